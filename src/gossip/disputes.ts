@@ -8,7 +8,8 @@ import { NetworkError } from '../network/errors.ts';
 import type { Network } from '../network/network.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { RateLimiter } from '../runtime/rate-limiter.ts';
-import { asProblem, GossipStoppedError, GossipSyncError } from './errors.ts';
+import { CheckerStoppedError } from '../signatures/errors.ts';
+import { asProblem, GossipSyncError } from './errors.ts';
 import type { GossipLimits } from './limits.ts';
 import { isAnnounced } from './rules.ts';
 import type { GossipStore } from './store.ts';
@@ -107,7 +108,7 @@ export class Disputes {
   #afterError(error: unknown): Finding {
     // The answer was not a valid message, which proves a forgery. A lost connection proves nothing.
     if (error instanceof WireError || error instanceof GossipError || error instanceof GossipSyncError) return 'forged';
-    if (!(error instanceof NetworkError || error instanceof GossipStoppedError))
+    if (!(error instanceof NetworkError || error instanceof CheckerStoppedError))
       this.#options.onProblem(asProblem(error));
     return 'unknown';
   }

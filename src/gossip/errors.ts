@@ -24,17 +24,3 @@ export function asProblem(error: unknown): RunnelError {
   const message = error instanceof Error ? error.message : String(error);
   return new RunnelError('gossip_internal', `unexpected in gossip: ${message}`, {}, { cause: error });
 }
-
-/** Thrown when the node is stopping and judges no more messages. */
-export class GossipStoppedError extends RunnelError {
-  constructor() {
-    super('gossip_stopped', 'the node is stopping, and checks no more gossip');
-  }
-}
-
-/** Reported when a thread that checks signatures broke down. */
-export class SignatureThreadError extends RunnelError {
-  constructor(cause: Error) {
-    super('gossip_thread', `a thread that checks signatures broke down: ${cause.message}`, {}, { cause });
-  }
-}

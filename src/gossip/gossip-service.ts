@@ -7,16 +7,17 @@ import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import type { GraphChange } from '../routing/graph/graph-change.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { RateLimiter } from '../runtime/rate-limiter.ts';
+import { CheckerStoppedError } from '../signatures/errors.ts';
+import type { SignatureChecker } from '../signatures/signature-checker.ts';
 import type { Database } from '../storage/database.ts';
 import { ChannelWatch } from './channel-watch.ts';
 import { DirectGossip } from './direct-gossip.ts';
 import { Disputes } from './disputes.ts';
-import { asProblem, GossipStoppedError, GossipSyncError } from './errors.ts';
+import { asProblem, GossipSyncError } from './errors.ts';
 import { FundingCheck } from './funding-check.ts';
 import { defaultGossipLimits, type GossipLimits } from './limits.ts';
 import { newsOf } from './news.ts';
 import type { GossipOutcome } from './outcome.ts';
-import type { SignatureChecker } from './signature-checker.ts';
 import { GossipStore } from './store.ts';
 import { updatedChannel } from './sync-messages.ts';
 import { SyncResponder } from './sync-responder.ts';
@@ -222,7 +223,7 @@ export class GossipService {
       if (disputed === undefined) return outcome.verdict;
       return this.#disputes.open(provenance.from, disputed) ? 'ignore' : 'reject';
     } catch (error) {
-      if (!(error instanceof GossipStoppedError)) onProblem(asProblem(error));
+      if (!(error instanceof CheckerStoppedError)) onProblem(asProblem(error));
       return 'ignore';
     }
   }

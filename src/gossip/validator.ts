@@ -11,12 +11,12 @@ import type { Network } from '../network/network.ts';
 import { BoundedMap } from '../runtime/bounded-map.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { RateLimiter } from '../runtime/rate-limiter.ts';
+import type { SignatureChecker } from '../signatures/signature-checker.ts';
 import type { FundingCheck, FundingFault, FundingOutput } from './funding-check.ts';
 import type { GossipLimits } from './limits.ts';
 import { ACCEPT, ignore, later, REJECT_MALFORMED, REJECT_SIGNATURE, type GossipOutcome } from './outcome.ts';
 import { PendingGossip } from './pending.ts';
 import { areAddressesSound, isAnnounced, knownUpdateFault, nodeFault, updateFault, type Known } from './rules.ts';
-import type { SignatureChecker } from './signature-checker.ts';
 import type { GossipStore } from './store.ts';
 
 export interface GossipValidatorOptions {

@@ -4,9 +4,9 @@ import { pathToFileURL } from 'node:url';
 import { afterEach, expect, it } from 'vitest';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import type { SignatureClaim } from '../../protocols/gossip/gossip-message.ts';
-import { SignaturePool as UncompiledPool, type SignaturePoolOptions } from '../../src/gossip/signature-pool.ts';
+import { SignaturePool as UncompiledPool, type SignaturePoolOptions } from '../../src/signatures/signature-pool.ts';
 
-const compiled = pathToFileURL(join(import.meta.dirname, '../../dist/src/gossip/signature-pool.js')).href;
+const compiled = pathToFileURL(join(import.meta.dirname, '../../dist/src/signatures/signature-pool.js')).href;
 const { SignaturePool } = (await import(compiled)) as {
   SignaturePool: new (options: SignaturePoolOptions) => UncompiledPool;
 };
@@ -73,8 +73,8 @@ it('answers nothing any more once it was stopped', async () => {
   const pool = poolOf(SignaturePool);
   const open = pool.areValid([claim(1)]);
   pool.stop();
-  await expect(open).rejects.toMatchObject({ code: 'gossip_stopped' });
-  await expect(pool.areValid([claim(1)])).rejects.toMatchObject({ code: 'gossip_stopped' });
+  await expect(open).rejects.toMatchObject({ code: 'checker_stopped' });
+  await expect(pool.areValid([claim(1)])).rejects.toMatchObject({ code: 'checker_stopped' });
 });
 
 it('checks by itself what a broken thread had, and says that it broke', async () => {
@@ -82,5 +82,5 @@ it('checks by itself what a broken thread had, and says that it broke', async ()
   // Its thread's file is not there uncompiled.
   const pool = poolOf(UncompiledPool);
   expect(await Promise.all([pool.areValid([claim(1)]), pool.areValid([claim(2, false)])])).toEqual([true, false]);
-  expect(problems[0]).toMatchObject({ code: 'gossip_thread' });
+  expect(problems[0]).toMatchObject({ code: 'signature_thread' });
 });

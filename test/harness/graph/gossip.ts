@@ -13,12 +13,12 @@ import { scidFromParts, scidToParts } from '../../../protocols/gossip/short-chan
 import type { NodeId } from '../../../protocols/units.ts';
 import { GossipService, type GossipServiceOptions } from '../../../src/gossip/gossip-service.ts';
 import type { GossipOutcome } from '../../../src/gossip/outcome.ts';
-import { inlineSignatures } from '../../../src/gossip/signature-checker.ts';
 import { NetworkError } from '../../../src/network/errors.ts';
 import type { GossipNews } from '../../../src/network/network.ts';
 import { ChannelGraph } from '../../../src/routing/graph/channel-graph.ts';
 import { applyGraphChange } from '../../../src/routing/graph/graph-change.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
+import { inlineSignatures } from '../../../src/signatures/signature-checker.ts';
 import { openDatabase, type Database } from '../../../src/storage/database.ts';
 
 export const CHAIN_HASH = new Uint8Array(32).fill(6);

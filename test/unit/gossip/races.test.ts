@@ -3,7 +3,7 @@ import { equals, fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import type { SignatureClaim } from '../../../protocols/gossip/gossip-message.ts';
 import type { Block } from '../../../src/chain/chain.ts';
-import { inlineSignatures } from '../../../src/gossip/signature-checker.ts';
+import { inlineSignatures } from '../../../src/signatures/signature-checker.ts';
 import {
   announcement,
   FakeChain,

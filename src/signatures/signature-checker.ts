@@ -2,7 +2,7 @@ import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import type { SignatureClaim } from '../../protocols/gossip/gossip-message.ts';
 
 export interface SignatureChecker {
-  /** Tells whether all signatures are valid. Rejects with `GossipStoppedError` if the checker was stopped meanwhile. */
+  /** Tells whether all signatures are valid. Rejects with `CheckerStoppedError` if the checker was stopped meanwhile. */
   areValid(claims: readonly SignatureClaim[]): Promise<boolean>;
   stop(): void;
 }

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import type { SignatureClaim } from '../../protocols/gossip/gossip-message.ts';
-import { GossipStoppedError, SignatureThreadError } from './errors.ts';
+import { CheckerStoppedError, SignatureThreadError } from './errors.ts';
 import { packClaims } from './signature-batch.ts';
 import { inlineSignatures, type SignatureChecker } from './signature-checker.ts';
 
@@ -52,7 +52,7 @@ export class SignaturePool implements SignatureChecker {
   }
 
   areValid(claims: readonly SignatureClaim[]): Promise<boolean> {
-    if (this.#isStopped) return Promise.reject(new GossipStoppedError());
+    if (this.#isStopped) return Promise.reject(new CheckerStoppedError());
     return new Promise((resolve, reject) => {
       this.#waiting.push({ claims, resolve, reject });
       this.#turn ??= setImmediate(() => {
@@ -69,7 +69,7 @@ export class SignaturePool implements SignatureChecker {
     this.#waiting = [];
     for (const { worker } of this.#threads) void worker.terminate();
     this.#threads.clear();
-    for (const question of open) question.reject(new GossipStoppedError());
+    for (const question of open) question.reject(new CheckerStoppedError());
   }
 
   #handOut(): void {
