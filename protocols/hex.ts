@@ -1,9 +1,11 @@
 import { fromString } from 'uint8arrays/from-string';
 import { toString } from 'uint8arrays/to-string';
+import { NodeBuffer } from './platform.ts';
 import type { DisplayTxid, Txid } from './units.ts';
 
 /** Returns bytes as lower-case hex, in their order. */
-export const hexOf = (bytes: Uint8Array): string => toString(bytes, 'base16');
+export const hexOf = (bytes: Uint8Array): string =>
+  NodeBuffer?.from(bytes).toString('hex') ?? toString(bytes, 'base16');
 
 /** Returns the bytes of lower-case hex. Throws for anything else. */
 export const bytesOf = (hex: string): Uint8Array => fromString(hex, 'base16');

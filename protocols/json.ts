@@ -1,5 +1,6 @@
-import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
+import { hexToBytes } from '@noble/hashes/utils.js';
 import { RunnelError } from './errors.ts';
+import { hexOf } from './hex.ts';
 
 /** Deeper nesting is a cycle or an attack. The code below is recursive. */
 const MAX_DEPTH = 256;
@@ -60,7 +61,7 @@ function writeString(value: string): string {
 
 function writeObject(value: object, depth: number): string {
   if (depth === MAX_DEPTH) throw unsupported(`nesting deeper than ${MAX_DEPTH}`);
-  if (value instanceof Uint8Array) return `{"$x":"${bytesToHex(value)}"}`;
+  if (value instanceof Uint8Array) return `{"$x":"${hexOf(value)}"}`;
   if (Array.isArray(value)) return writeArray(value, depth);
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype !== Object.prototype && prototype !== null) {

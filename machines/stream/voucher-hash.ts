@@ -1,6 +1,5 @@
-import { sha256 as hasher } from '@noble/hashes/sha2.js';
 import { concat } from 'uint8arrays/concat';
-import { hash256, sha256 } from '../../protocols/crypto/hash.ts';
+import { hash256 } from '../../protocols/crypto/hash.ts';
 import { toSatCeil, type Msat, type Sat } from '../../protocols/units.ts';
 import { returnScript, scriptHashOutput, streamScript } from './script.ts';
 import { spendableMsat, type StreamTerms } from './terms.ts';
@@ -9,50 +8,51 @@ const SIGHASH_SINGLE_ANYONECANPAY = 0x83;
 /** The closing transaction can be replaced by one with a higher fee (BIP 125). */
 export const CLOSING_SEQUENCE = 0xfffffffd;
 const NONE = new Uint8Array(32);
+/** The signed bytes end with the hash of the output, the lock time and the hash type. */
+const OUTPUT_HASH_FROM_END = 32 + 4 + 4;
 
 /**
  * Computes the hashes that the payer of one channel signs. They are those of BIP 143 for SIGHASH_SINGLE|ANYONECANPAY:
  * they cover the channel's input and the output that goes back to the payer, so the payee chooses all else.
  *
- * Thousands of payments a second need one each. All but the amount that goes back is the same for them, and was hashed
- * before.
+ * Thousands of payments a second need one each. All but the amount that goes back is the same for them, so the bytes
+ * are laid out once.
  */
 export class VoucherHashes {
   readonly #terms: StreamTerms;
-  readonly #returnOutput: Uint8Array;
-  readonly #beginning: ReturnType<typeof hasher.create>;
+  /** The output that goes back to the payer begins with its amount. */
+  readonly #output: Uint8Array;
+  readonly #amount: DataView;
+  readonly #preimage: Uint8Array;
 
   constructor(terms: StreamTerms) {
     const { outpoint, capacitySat, refundKey } = terms;
     const witnessScript = streamScript(terms);
+    const outputScript = scriptHashOutput(returnScript(refundKey));
     this.#terms = terms;
-    this.#returnOutput = scriptHashOutput(returnScript(refundKey));
-    this.#beginning = hasher
-      .create()
-      .update(
-        concat([
-          uint32(2),
-          NONE,
-          NONE,
-          outpoint.txid,
-          uint32(outpoint.outputIndex),
-          Uint8Array.of(witnessScript.length),
-          witnessScript,
-          uint64(capacitySat),
-          uint32(CLOSING_SEQUENCE),
-        ]),
-      );
+    this.#output = concat([uint64(0n), Uint8Array.of(outputScript.length), outputScript]);
+    this.#amount = new DataView(this.#output.buffer, this.#output.byteOffset, 8);
+    this.#preimage = concat([
+      uint32(2),
+      NONE,
+      NONE,
+      outpoint.txid,
+      uint32(outpoint.outputIndex),
+      Uint8Array.of(witnessScript.length),
+      witnessScript,
+      uint64(capacitySat),
+      uint32(CLOSING_SEQUENCE),
+      NONE,
+      uint32(0),
+      uint32(SIGHASH_SINGLE_ANYONECANPAY),
+    ]);
   }
 
   /** Returns the hash for a total. Totals that need the same number of whole satoshis have the same hash. */
   of(totalMsat: Msat): Uint8Array {
-    const output = concat([
-      uint64(this.returnSat(totalMsat)),
-      Uint8Array.of(this.#returnOutput.length),
-      this.#returnOutput,
-    ]);
-    const end = concat([hash256(output), uint32(0), uint32(SIGHASH_SINGLE_ANYONECANPAY)]);
-    return sha256(this.#beginning.clone().update(end).digest());
+    this.#amount.setBigUint64(0, this.returnSat(totalMsat), true);
+    this.#preimage.set(hash256(this.#output), this.#preimage.length - OUTPUT_HASH_FROM_END);
+    return hash256(this.#preimage);
   }
 
   /** Returns what goes back to the payer if the payee closes with this total. */

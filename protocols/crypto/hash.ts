@@ -1,15 +1,16 @@
 import { hmac } from '@noble/hashes/hmac.js';
 import { ripemd160 as nobleRipemd160 } from '@noble/hashes/legacy.js';
 import { sha256 as nobleSha256 } from '@noble/hashes/sha2.js';
+import { nodeCrypto } from '../platform.ts';
 
 /** Returns the SHA-256 hash, 32 bytes. */
 export function sha256(data: Uint8Array): Uint8Array {
-  return nobleSha256(data);
+  return nodeCrypto === undefined ? nobleSha256(data) : digestOf(nodeCrypto.hash('sha256', data, 'binary'));
 }
 
 /** Returns SHA-256 applied twice, 32 bytes. Bitcoin hashes transactions and blocks so, and BOLT 7 its messages. */
 export function hash256(data: Uint8Array): Uint8Array {
-  return nobleSha256(nobleSha256(data));
+  return sha256(sha256(data));
 }
 
 /** Returns the RIPEMD-160 hash, 20 bytes. */
@@ -19,10 +20,18 @@ export function ripemd160(data: Uint8Array): Uint8Array {
 
 /** Returns RIPEMD-160 of SHA-256, 20 bytes. Bitcoin hashes public keys so. */
 export function hash160(data: Uint8Array): Uint8Array {
-  return nobleRipemd160(nobleSha256(data));
+  return nobleRipemd160(sha256(data));
 }
 
 /** Returns HMAC-SHA-256, 32 bytes. BOLT 4 derives keys and authenticates messages with it. */
 export function hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array {
-  return hmac(nobleSha256, key, message);
+  if (nodeCrypto === undefined) return hmac(nobleSha256, key, message);
+  return digestOf(nodeCrypto.createHmac('sha256', key).update(message).digest('binary'));
+}
+
+/** Takes a digest as a text with one byte a character. Node.js needs longer to allocate a Buffer than to hash. */
+function digestOf(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let index = 0; index < text.length; index++) bytes[index] = text.charCodeAt(index);
+  return bytes;
 }
