@@ -10,6 +10,7 @@ import { RunnelError } from '../../protocols/errors.ts';
  * - `paywall_closed`: the paywall was closed
  * - `paywall_disk`: the disk refuses, so nothing can be sold
  * - `paywall_node`: the node does not answer, or refuses what the paywall asks
+ * - `paywall_thread`: a thread that checks signatures broke down, so the app checks them by itself
  */
 export type PaywallErrorCode =
   | 'paywall_option'
@@ -18,7 +19,8 @@ export type PaywallErrorCode =
   | 'paywall_in_use'
   | 'paywall_closed'
   | 'paywall_disk'
-  | 'paywall_node';
+  | 'paywall_node'
+  | 'paywall_thread';
 
 export class PaywallError extends RunnelError {
   declare readonly code: PaywallErrorCode;

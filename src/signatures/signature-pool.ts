@@ -10,6 +10,11 @@ export interface SignaturePoolOptions {
   readonly onProblem: (error: SignatureThreadError) => void;
   /** Threads that may run at once. The default is one less than the machine has cores, and at most four. */
   readonly maxThreads?: number;
+  /**
+   * So many questions go to a thread without waiting for the end of the event loop's turn. The thread then works while
+   * the caller reads on.
+   */
+  readonly earlyQuestions?: number;
 }
 
 /** A batch has this many signatures. It takes some milliseconds, so that the next one does not wait long. */
@@ -55,6 +60,7 @@ export class SignaturePool implements SignatureChecker {
     if (this.#isStopped) return Promise.reject(new CheckerStoppedError());
     return new Promise((resolve, reject) => {
       this.#waiting.push({ claims, resolve, reject });
+      if (this.#waiting.length === this.#options.earlyQuestions) this.#handOut();
       this.#turn ??= setImmediate(() => {
         this.#turn = undefined;
         this.#handOut();

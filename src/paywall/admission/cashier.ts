@@ -16,7 +16,7 @@ import { preflight, problemAnswer, type Answer } from './answer.ts';
 import type { ChallengeRate } from './challenge-rate.ts';
 import type { Challenger } from './challenges.ts';
 import type { CreditHolders } from './credit-holders.ts';
-import type { Holder } from './holder.ts';
+import type { Holder, HolderSearch } from './holder.ts';
 import type { KeyedRun } from './keyed-run.ts';
 import { receiptOf } from './receipts.ts';
 import { Refusal } from './refusal.ts';
@@ -65,10 +65,9 @@ export class Cashier {
     if (tariff.rateMsat === 0n) return this.#served(new FreeVisit(0n, 0n));
     if (!request.isSecure) return insecure;
     try {
-      const authorization = request.header('authorization');
-      let holder = this.#holderOf(authorization);
-      // The node had to be asked about a stream channel.
-      for (; holder instanceof Promise; holder = this.#holderOf(authorization)) await holder;
+      const search = this.#searchFor(request.header('authorization'));
+      let holder = search();
+      for (; holder instanceof Promise; holder = search()) await holder;
       if (holder === undefined) throw new Refusal('payment-required', 'This request costs money.');
       if (holder.hasPaid) this.#options.rate.paid(request.address);
       return await (holder.answer(request, tariff) ?? this.#serve(request, tariff, holder));
@@ -77,10 +76,12 @@ export class Cashier {
     }
   }
 
-  #holderOf(authorization: string | undefined): Holder | Promise<void> | undefined {
-    if (authorization === undefined) return undefined;
+  #searchFor(authorization: string | undefined): HolderSearch {
+    if (authorization === undefined) return () => undefined;
     const { credits, streams } = this.#options;
-    return credits.known(authorization) ?? streams.find(authorization) ?? credits.find(authorization);
+    const known = credits.known(authorization);
+    if (known !== undefined) return () => known;
+    return streams.search(authorization) ?? (() => credits.find(authorization));
   }
 
   async #serve(request: PaidRequest, tariff: Tariff, holder: Holder): Promise<Admission> {

@@ -26,3 +26,9 @@ export interface Holder {
   /** Describes a pause that ends when this much more is paid. */
   pauseNotice(missingMsat: Msat): PauseNotice;
 }
+
+/**
+ * Looks for the holder of one credential, and throws `Refusal` if it proves nothing. Where the node or a thread must be
+ * asked first, the search returns a promise and is called again after it: the account may have left the memory by then.
+ */
+export type HolderSearch = () => Holder | Promise<void> | undefined;

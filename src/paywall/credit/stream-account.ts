@@ -1,8 +1,8 @@
 import { spendableMsat, type StreamTerms, type Voucher } from '../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
-import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { toSatCeil, type DisplayTxid, type Msat } from '../../../protocols/units.ts';
 import type { Database } from '../../storage/database.ts';
+import type { VoucherChecker } from '../streams/voucher-checker.ts';
 import { Account } from './account.ts';
 
 /**
@@ -29,11 +29,6 @@ export interface StreamRecord {
 
 /** A payer may sign so many totals ahead of what it spends before some of them are forgotten. */
 const MAX_SIGNED = 1_000;
-
-/** Tells whether the payer of a channel has signed this total, and the channel has as much. */
-export const isPaymentOf = (terms: StreamTerms, voucher: Voucher, hashes = new VoucherHashes(terms)): boolean =>
-  voucher.totalMsat <= spendableMsat(terms) &&
-  secp256k1.verify(voucher.signature, hashes.of(voucher.totalMsat), terms.payerKey);
 
 /** A stream channel that pays this shop: each payment is a signature of the payer over a growing total. */
 export class StreamAccount extends Account {
@@ -74,14 +69,17 @@ export class StreamAccount extends Account {
     return this.#coverOf(this.spentMsat);
   }
 
-  /** Tells whether the channel's payer has signed this. */
-  isSigned(voucher: Voucher): boolean {
+  /** Tells whether the channel's payer has signed this total, and the channel has as much. */
+  isSigned(voucher: Voucher, checker: Pick<VoucherChecker, 'isValid'>): boolean | Promise<boolean> {
+    if (voucher.totalMsat > spendableMsat(this.terms)) return false;
     const { latest } = this;
     // Payments of less than a satoshi share signatures.
     const isKnown =
       toSatCeil(voucher.totalMsat) === toSatCeil(latest.totalMsat) &&
       Buffer.compare(voucher.signature, latest.signature) === 0;
-    return isKnown || isPaymentOf(this.terms, voucher, this.#hashes);
+    if (isKnown) return true;
+    const hash = this.#hashes.of(voucher.totalMsat);
+    return checker.isValid({ field: 'signature', signature: voucher.signature, hash, key: this.terms.payerKey });
   }
 
   /**

@@ -1,15 +1,19 @@
+import type { Voucher } from '../../../machines/stream/terms.ts';
+import type { HolderSearch } from '../admission/holder.ts';
 import type { StreamAccount } from '../credit/stream-account.ts';
 import type { NodeTerms } from './node-terms.ts';
-import { readStreamCredential } from './stream-credential.ts';
+import { readStreamCredential, type StreamCredential } from './stream-credential.ts';
 import { StreamHolder, type StreamHolderOptions } from './stream-holder.ts';
 import type { StreamOpener } from './stream-opener.ts';
 import { closes, unconfirmed, unknownChannel, wrongSignature } from './stream-refusals.ts';
+import type { VoucherChecker } from './voucher-checker.ts';
 
 /** While the node is away, its last word on a channel is good for this long: it may close the channel meanwhile. */
 const LAST_WORD_MS = 3_600_000;
 
 export interface StreamHoldersOptions extends StreamHolderOptions {
   readonly terms: NodeTerms;
+  readonly checker: VoucherChecker;
   /** Undefined if the shop takes no new channels. Those that it has go on. */
   readonly opener: StreamOpener | undefined;
 }
@@ -23,22 +27,35 @@ export class StreamHolders {
   }
 
   /**
-   * Returns undefined if the `Authorization` header has no credential for a stream channel. If the node must be asked
-   * first, returns a promise: once it resolves, this is to be called again. Throws `Refusal`, or `Http402Error` for a
+   * Returns undefined if the `Authorization` header has no credential for a stream channel. Throws `Http402Error` for a
    * malformed credential.
    */
-  find(authorization: string): StreamHolder | Promise<void> | undefined {
+  search(authorization: string): HolderSearch | undefined {
     const credential = readStreamCredential(authorization);
     if (credential === undefined) return undefined;
-    const { payload, challengeId } = credential;
-    const { accounts, reporter, opener } = this.#options;
+    const { payload } = credential;
+    const { accounts, opener, checker } = this.#options;
     const voucher = { totalMsat: BigInt(payload.totalMsat), signature: Buffer.from(payload.signature, 'hex') };
-    const account = accounts.find(payload.channel);
-    if (account === undefined) {
-      if (payload.action !== 'open' || opener === undefined) throw unknownChannel();
-      return opener.open(payload, voucher);
-    }
-    if (!account.isSigned(voucher)) throw wrongSignature();
+    let isSigned: boolean | Promise<boolean> | undefined;
+    return () => {
+      const account = accounts.find(payload.channel);
+      if (account === undefined) {
+        if (payload.action !== 'open' || opener === undefined) throw unknownChannel();
+        return opener.open(payload, voucher);
+      }
+      isSigned ??= account.isSigned(voucher, checker);
+      if (typeof isSigned !== 'boolean') return isSigned.then((verdict) => void (isSigned = verdict));
+      if (!isSigned) throw wrongSignature();
+      return this.#take(account, voucher, credential);
+    };
+  }
+
+  #take(
+    account: StreamAccount,
+    voucher: Voucher,
+    { payload, challengeId }: StreamCredential,
+  ): StreamHolder | Promise<void> {
+    const { reporter } = this.#options;
     if (payload.action === 'close') {
       return new StreamHolder({ account, challengeId, hasPaid: false, closing: voucher }, this.#options);
     }

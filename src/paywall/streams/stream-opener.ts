@@ -5,9 +5,10 @@ import type { StreamPayload } from '../../../protocols/http402/stream-method.ts'
 import { ApiError } from '../../api/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { RateLimiter } from '../../runtime/rate-limiter.ts';
+import { isSigned } from '../../streams/vouchers.ts';
 import { Refusal } from '../admission/refusal.ts';
 import type { Seller } from '../admission/seller.ts';
-import { isPaymentOf, type StreamRecord } from '../credit/stream-account.ts';
+import type { StreamRecord } from '../credit/stream-account.ts';
 import type { StreamAccounts } from '../credit/stream-accounts.ts';
 import { ENDED, offerStream, stateOf, UNFUNDED } from './node-streams.ts';
 import type { NodeTerms, StreamOffer } from './node-terms.ts';
@@ -51,7 +52,7 @@ export class StreamOpener {
     if (offer === undefined) throw new Refusal('method-unsupported', 'This server takes no stream channels.');
     if (!isPayeeSaltOf(rootKey, bytesOf(opening.payeeSalt))) throw unknownChannel();
     const record = recordOf(opening, voucher, offer);
-    if (!isPaymentOf(record.terms, voucher)) throw wrongSignature();
+    if (!isSigned(record.terms, voucher)) throw wrongSignature();
     // A payer may begin with many requests at once.
     const { channel, capacitySat, expiryHeight, payerKey, refundKey, payeeSalt } = opening;
     const key = [channel, capacitySat, expiryHeight, payerKey, refundKey, payeeSalt].join();

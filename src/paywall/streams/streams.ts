@@ -7,6 +7,7 @@ import { NodeTerms } from './node-terms.ts';
 import { StreamHolders } from './stream-holders.ts';
 import { StreamOpener } from './stream-opener.ts';
 import { StreamReporter } from './stream-reporter.ts';
+import { VoucherChecker } from './voucher-checker.ts';
 
 export interface StreamsOptions {
   readonly database: Database;
@@ -18,7 +19,7 @@ export interface StreamsOptions {
   /** False if clients may open no new channels. Those that the shop has go on. */
   readonly takesNew: boolean;
   readonly clock: Clock;
-  /** Hears why the disk refuses. */
+  /** Hears why the disk refuses, or a thread broke down. */
   readonly onProblem: (error: unknown) => void;
 }
 
@@ -28,6 +29,7 @@ export class Streams {
   /** What clients are offered. Undefined if they may open no channels. */
   readonly offer: NodeTerms | undefined;
   readonly #terms: NodeTerms;
+  readonly #checker: VoucherChecker;
   readonly #reporter: StreamReporter;
 
   constructor(options: StreamsOptions) {
@@ -36,7 +38,8 @@ export class Streams {
     const terms = new NodeTerms(seller, clock);
     const reporter = new StreamReporter({ ...options, accounts, shop: name });
     const opener = takesNew ? new StreamOpener({ ...options, accounts, reporter, terms }) : undefined;
-    this.holders = new StreamHolders({ ...options, accounts, reporter, terms, opener });
+    this.#checker = new VoucherChecker(options.onProblem);
+    this.holders = new StreamHolders({ ...options, accounts, reporter, terms, opener, checker: this.#checker });
     this.offer = takesNew ? terms : undefined;
     this.#terms = terms;
     this.#reporter = reporter;
@@ -45,6 +48,7 @@ export class Streams {
   /** Tells the node the last totals, if it can be reached. */
   async stop(): Promise<void> {
     this.#terms.stop();
+    this.#checker.stop();
     await this.#reporter.stop();
   }
 }

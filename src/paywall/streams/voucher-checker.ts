@@ -1,0 +1,40 @@
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import type { SignatureClaim } from '../../../protocols/gossip/gossip-message.ts';
+import { SignaturePool } from '../../signatures/signature-pool.ts';
+import { PaywallError } from '../errors.ts';
+
+/** So many signatures of one turn of the event loop are checked in place: a thread would answer them later. */
+const IN_PLACE = 4;
+const EARLY_QUESTIONS = 16;
+
+/**
+ * Checks the signatures of payments. A check takes longer than all else in a request, so a busy app has threads do it.
+ * An app with few requests at a time never starts one.
+ */
+export class VoucherChecker {
+  #pool: SignaturePool | undefined;
+  #checksInTurn = 0;
+
+  constructor(onProblem: (error: PaywallError) => void) {
+    this.#pool = new SignaturePool({
+      earlyQuestions: EARLY_QUESTIONS,
+      // A bundler may have left out the thread's file, and then each new thread would fail too.
+      onProblem: (cause) => {
+        if (this.#pool === undefined) return;
+        this.#pool = undefined;
+        const message = `${cause.message}. The app checks them by itself now, which is slower`;
+        onProblem(new PaywallError('paywall_thread', message, { cause }));
+      },
+    });
+  }
+
+  isValid(claim: SignatureClaim): boolean | Promise<boolean> {
+    if (this.#checksInTurn++ === 0) setImmediate(() => (this.#checksInTurn = 0));
+    if (this.#pool !== undefined && this.#checksInTurn > IN_PLACE) return this.#pool.areValid([claim]);
+    return secp256k1.verify(claim.signature, claim.hash, claim.key);
+  }
+
+  stop(): void {
+    this.#pool?.stop();
+  }
+}
