@@ -1,8 +1,9 @@
 import { toMsat, type Msat } from '../../protocols/units.ts';
-import { isTrimmed, openerCost } from '../commitment/fees.ts';
+import { openerCost } from '../commitment/fees.ts';
 import type { CommitmentHtlc, CommitmentSpec } from '../commitment/spec.ts';
 import { signingStep, stageOf, stateAfter, stateBefore, type Side } from '../htlc/htlc-states.ts';
-import type { HtlcRow, HtlcRows } from '../htlc/htlc-table.ts';
+import { HtlcTable, type HtlcRows } from '../htlc/htlc-table.ts';
+import { HtlcTally, type StateSums } from '../htlc/htlc-tally.ts';
 import type { HtlcState } from '../htlc/htlc.machine.ts';
 import type { ChannelData, NegotiatedChannel } from './data.ts';
 
@@ -21,7 +22,7 @@ export type Version = 'previous' | 'latest' | 'next' | 'all';
 interface Totals {
   readonly localMsat: Msat;
   readonly remoteMsat: Msat;
-  readonly standing: readonly HtlcRow[];
+  readonly standing: readonly Readonly<StateSums>[];
 }
 
 /** Tells whether an update in `state` is before, in or gone from that version of the commitment. */
@@ -34,21 +35,29 @@ export function stageIn(state: HtlcState, side: Side, version: Version): 'before
 }
 
 /**
+ * Returns the sums of the HTLCs by state, for one side's commitment. With anchors, the side's dust limit alone decides
+ * which HTLCs have no output (BOLT 3, "Trimmed Outputs").
+ */
+export function htlcSums(data: ChannelData, htlcs: HtlcRows, side: Side): Iterable<Readonly<StateSums>> {
+  const dustLimitMsat = toMsat(data[side]?.dustLimitSatoshis ?? 0n);
+  return (htlcs instanceof HtlcTable ? htlcs.tally(dustLimitMsat) : new HtlcTally(dustLimitMsat, htlcs.rows())).sums();
+}
+
+/**
  * Computes the balances from the HTLCs. An HTLC in the commitment belongs to neither side. One that is gone belongs to
  * the receiver if it was fulfilled, otherwise to the offerer.
  */
 function totals(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): Totals {
   let { toLocalMsat: localMsat, toRemoteMsat: remoteMsat } = data;
-  const standing: HtlcRow[] = [];
-  for (const row of htlcs.rows()) {
-    const { direction, amountMsat } = row.details;
-    const stage = stageIn(row.state, side, version);
+  const standing: StateSums[] = [];
+  for (const sums of htlcSums(data, htlcs, side)) {
+    const { direction, state } = sums;
+    const stage = stageIn(state, side, version);
     if (stage === 'before') continue;
-    const moved = stage === 'in' || row.removal?.kind === 'fulfilled';
-    if (!moved) continue;
+    const amountMsat = stage === 'in' ? sums.amountMsat : sums.fulfilledMsat;
     if (direction === 'offered') localMsat -= amountMsat;
     else remoteMsat -= amountMsat;
-    if (stage === 'in') standing.push(row);
+    if (stage === 'in') standing.push(sums);
     else if (direction === 'offered') remoteMsat += amountMsat;
     else localMsat += amountMsat;
   }
@@ -67,9 +76,9 @@ export function balancesBeside(
 } {
   let offeredMsat = 0n;
   let receivedMsat = 0n;
-  for (const { details } of htlcs.rows()) {
-    if (details.direction === 'offered') offeredMsat += details.amountMsat;
-    else receivedMsat += details.amountMsat;
+  for (const { direction, amountMsat } of htlcSums(data, htlcs, 'local')) {
+    if (direction === 'offered') offeredMsat += amountMsat;
+    else receivedMsat += amountMsat;
   }
   return {
     localMsat: data.toLocalMsat - offeredMsat,
@@ -93,7 +102,8 @@ export function feerateOf(data: ChannelData, side: Side, version: Version): numb
 
 /** Returns the content of a side's commitment, seen from its owner. */
 export function commitmentSpec(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): CommitmentSpec {
-  const { localMsat, remoteMsat, standing } = totals(data, htlcs, side, version);
+  const { localMsat, remoteMsat } = totals(data, htlcs, side, version);
+  const standing = [...htlcs.rows()].filter(({ state }) => stageIn(state, side, version) === 'in');
   const isLocal = side === 'local';
   return {
     feeratePerKw: feerateOf(data, side, version),
@@ -128,7 +138,7 @@ export interface AffordabilityOptions {
   /** The commitment must have room for this many more outputs. */
   readonly spareHtlcs?: number;
   /** The opener need not pay for the outputs of these HTLCs. */
-  readonly isFree?: (row: HtlcRow) => boolean;
+  readonly isFree?: (htlcs: Readonly<StateSums>) => boolean;
 }
 
 /**
@@ -146,26 +156,24 @@ export function affordability(
 ): Affordability {
   const { localMsat, remoteMsat, standing } = totals(channel, htlcs, side, version);
   const feeratePerKw = options.feeratePerKw ?? feerateOf(channel, side, version);
-  const dustLimitSatoshis = channel[side].dustLimitSatoshis;
   const offered = offerer === 'local' ? 'offered' : 'received';
-  const trimmed = (amountMsat: Msat, direction: 'offered' | 'received'): boolean =>
-    isTrimmed(FORMAT, feeratePerKw, dustLimitSatoshis, {
-      direction: (direction === 'offered') === (side === 'local') ? 'offered' : 'received',
-      amountMsat,
-    });
   let untrimmed = options.spareHtlcs ?? 0;
   let offeredCount = 0;
   let offeredMsat = 0n;
   let dustMsat = 0n;
-  const count = (amountMsat: Msat, direction: 'offered' | 'received', isFree = false): void => {
-    if (trimmed(amountMsat, direction)) dustMsat += amountMsat;
-    else if (!isFree) untrimmed += 1;
-    if (direction !== offered) return;
+  for (const sums of standing) {
+    dustMsat += sums.dustMsat;
+    if (options.isFree?.(sums) !== true) untrimmed += sums.count - sums.dustCount;
+    if (sums.direction !== offered) continue;
+    offeredCount += sums.count;
+    offeredMsat += sums.amountMsat;
+  }
+  if (addedMsat > 0n) {
+    if (addedMsat < toMsat(channel[side].dustLimitSatoshis)) dustMsat += addedMsat;
+    else untrimmed += 1;
     offeredCount += 1;
-    offeredMsat += amountMsat;
-  };
-  for (const row of standing) count(row.details.amountMsat, row.details.direction, options.isFree?.(row));
-  if (addedMsat > 0n) count(addedMsat, offered);
+    offeredMsat += addedMsat;
+  }
   return {
     localMsat: offerer === 'local' ? localMsat - addedMsat : localMsat,
     remoteMsat: offerer === 'remote' ? remoteMsat - addedMsat : remoteMsat,

@@ -36,7 +36,7 @@ export interface Step {
 export function negotiated(data: ChannelData): NegotiatedChannel {
   if (data.remote === undefined)
     throw new ChannelViolation('channel_not_negotiated', 'expected the peer to have declared its parameters');
-  return { ...data, remote: data.remote };
+  return data as NegotiatedChannel;
 }
 
 /** Returns the channel's id, or its temporary id until the funding is known. */

@@ -3,7 +3,7 @@ import { isTrimmed } from '../commitment/fees.ts';
 import { stageOf, type Side } from '../htlc/htlc-states.ts';
 import type { HtlcTable } from '../htlc/htlc-table.ts';
 import type { HtlcDetails } from '../htlc/htlc.machine.ts';
-import { feerateOf, FORMAT } from './balances.ts';
+import { feerateOf, FORMAT, htlcSums } from './balances.ts';
 import type { NegotiatedChannel } from './data.ts';
 
 /**
@@ -18,6 +18,8 @@ export function exceedsDustExposure(
   maxMsat: Msat,
 ): boolean {
   return (['local', 'remote'] as const).some((side) => {
+    // Nearly always all small HTLCs together are within the limit, and none needs a look.
+    if ([...htlcSums(channel, htlcs, side)].reduce((sum, { dustMsat }) => sum + dustMsat, 0n) <= maxMsat) return false;
     const isDust = dustIn(channel, side);
     if (!isDust({ direction: 'received', amountMsat: received.amountMsat })) return false;
     let dustMsat = 0n;

@@ -4,7 +4,8 @@ import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { maxOf, minOf, toMsat } from '../../protocols/units.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
 import { stageOf } from '../htlc/htlc-states.ts';
-import type { HtlcRow, HtlcTable } from '../htlc/htlc-table.ts';
+import type { HtlcTable } from '../htlc/htlc-table.ts';
+import type { StateSums } from '../htlc/htlc-tally.ts';
 import { affordability, feerateOf } from './balances.ts';
 import type { NegotiatedChannel } from './data.ts';
 import type { AddHtlcCommand } from './events.ts';
@@ -110,8 +111,8 @@ export function offerViolation(
  * the fee may then be less than the feerate asks for. If we refused the update, the same would happen on every
  * connection.
  */
-const isNewToPeer = ({ details, state }: HtlcRow): boolean =>
-  details.direction === 'offered' && stageOf(state, 'local') === 'before';
+const isNewToPeer = ({ direction, state }: StateSums): boolean =>
+  direction === 'offered' && stageOf(state, 'local') === 'before';
 
 /**
  * Tells whether the peer repeats an HTLC that it has already added. Such a message is ignored until the peer has

@@ -144,9 +144,9 @@ export function buildCommitment(
   const txid = transactionHash(transaction);
 
   const outputs = unplaced.map((output, index): CommitmentOutput => {
-    if (output.kind !== 'htlc') return { ...output, index };
+    if (output.kind !== 'htlc') return { index, ...output };
     const outpoint = { txid, index };
-    return { ...output, index, transaction: htlcTransaction(format, spec, output, outpoint, toLocalScriptPubkey) };
+    return { index, transaction: htlcTransaction(format, spec, output, outpoint, toLocalScriptPubkey), ...output };
   });
   return {
     parameters,

@@ -1,5 +1,8 @@
 import { createActor, type ActorRefFrom, type AnyActorRef, type SnapshotFrom } from 'xstate';
+import type { Msat } from '../../protocols/units.ts';
+import { htlcLogic } from './htlc-logic.ts';
 import { htlcStates, isSettled, isUncommitted, isUnsigned, statesMovedBy, type DanceStep } from './htlc-states.ts';
+import { HtlcTally } from './htlc-tally.ts';
 import { htlcMachine, type HtlcDetails, type HtlcEvent, type HtlcRemoval, type HtlcState } from './htlc.machine.ts';
 
 /** An HTLC's row is what the disk keeps of it, and what the rest of the channel reads. */
@@ -9,6 +12,13 @@ export interface HtlcRow {
   readonly removal: HtlcRemoval | undefined;
 }
 
+/** A turn has changed an HTLC. It has no row before if it is new, and none after if it is gone. */
+export interface HtlcChange {
+  readonly key: string;
+  readonly before: HtlcRow | undefined;
+  readonly after: HtlcRow | undefined;
+}
+
 /** Code that only reads HTLCs takes this: a table of live ones, or rows from disk. */
 export interface HtlcRows {
   rows(): Iterable<HtlcRow>;
@@ -16,6 +26,7 @@ export interface HtlcRows {
 
 interface Slot {
   readonly actor: ActorRefFrom<typeof htlcMachine>;
+  key: string;
   row: HtlcRow | undefined;
 }
 
@@ -25,6 +36,10 @@ interface Slot {
 export const htlcKey = (direction: HtlcDetails['direction'], id: bigint): string => `${direction}:${id}`;
 
 const keyOf = (details: HtlcDetails): string => htlcKey(details.direction, details.id);
+
+const UNSIGNED = htlcStates.filter(isUnsigned);
+const UNCOMMITTED = htlcStates.filter(isUncommitted);
+const SETTLED = htlcStates.filter(isSettled);
 
 const byId = (a: HtlcRow, b: HtlcRow): number => (a.details.id < b.details.id ? -1 : 1);
 
@@ -38,7 +53,10 @@ export class HtlcTable implements HtlcRows {
   readonly #slots = new Map<string, Slot>();
   readonly #free: Slot[] = [];
   readonly #byState = new Map<HtlcState, Set<Slot>>();
-  readonly #changed = new Set<string>();
+  /** The changed HTLCs had these rows at the last call of `takeChanges`. */
+  readonly #changed = new Map<string, HtlcRow | undefined>();
+  /** Each side's dust limit has a tally, from the first time that it is asked for. */
+  readonly #tallies: HtlcTally[] = [];
   #slotsMade = 0;
 
   readonly #stored: readonly HtlcRow[];
@@ -60,7 +78,8 @@ export class HtlcTable implements HtlcRows {
       });
       const slot = this.#makeSlot(snapshot);
       slot.row = row;
-      this.#slots.set(keyOf(row.details), slot);
+      slot.key = keyOf(row.details);
+      this.#slots.set(slot.key, slot);
       this.#index(row.state).add(slot);
     }
   }
@@ -77,6 +96,13 @@ export class HtlcTable implements HtlcRows {
     for (const slot of this.#slots.values()) if (slot.row !== undefined) yield slot.row;
   }
 
+  /** Returns the sums of the HTLCs, which follow each change. */
+  tally(dustLimitMsat: Msat): HtlcTally {
+    let tally = this.#tallies.find((each) => each.dustLimitMsat === dustLimitMsat);
+    if (tally === undefined) this.#tallies.push((tally = new HtlcTally(dustLimitMsat, this.rows())));
+    return tally;
+  }
+
   /** Returns the HTLCs in `state`, sorted by id, so that their order is the same after a restart. */
   inState(state: HtlcState): HtlcRow[] {
     return [...(this.#byState.get(state) ?? [])].flatMap((slot) => slot.row ?? []).sort(byId);
@@ -84,19 +110,20 @@ export class HtlcTable implements HtlcRows {
 
   /** Tells whether our next commitment_signed carries a change of an HTLC. */
   get hasUnsigned(): boolean {
-    return this.#some(isUnsigned);
+    return this.#some(UNSIGNED);
   }
 
   /** Tells whether the peer's next commitment_signed carries a change of an HTLC. */
   get hasUncommitted(): boolean {
-    return this.#some(isUncommitted);
+    return this.#some(UNCOMMITTED);
   }
 
   /** Begins an HTLC's life. */
   add(details: HtlcDetails): void {
     const slot = this.#free.pop() ?? this.#makeSlot();
-    this.#slots.set(keyOf(details), slot);
-    this.#send(slot, { type: details.direction === 'offered' ? 'offer' : 'receive', details }, keyOf(details));
+    slot.key = keyOf(details);
+    this.#slots.set(slot.key, slot);
+    this.#send(slot, { type: details.direction === 'offered' ? 'offer' : 'receive', details });
   }
 
   /**
@@ -104,9 +131,8 @@ export class HtlcTable implements HtlcRows {
    * event in any other state.
    */
   remove(direction: HtlcDetails['direction'], id: bigint, removal: HtlcRemoval): void {
-    const key = htlcKey(direction, id);
-    const slot = this.#slots.get(key);
-    if (slot !== undefined) this.#send(slot, { type: 'remove', removal }, key);
+    const slot = this.#slots.get(htlcKey(direction, id));
+    if (slot !== undefined) this.#send(slot, { type: 'remove', removal });
   }
 
   /** Takes every HTLC that a step of the dance concerns through that step. */
@@ -131,7 +157,7 @@ export class HtlcTable implements HtlcRows {
 
   /** Frees the slots of the HTLCs whose removal is irrevocable. Returns these HTLCs as they ended, sorted by id. */
   releaseSettled(): HtlcRow[] {
-    const ended = htlcStates.filter(isSettled).flatMap((state) => this.inState(state));
+    const ended = SETTLED.flatMap((state) => this.inState(state));
     for (const { details } of ended) {
       const slot = this.#slots.get(keyOf(details));
       if (slot !== undefined) this.#send(slot, { type: 'release' });
@@ -139,19 +165,16 @@ export class HtlcTable implements HtlcRows {
     return ended;
   }
 
-  /**
-   * Returns the keys of the HTLCs that changed since the last call, each with its present row. The row is undefined
-   * where the HTLC is gone.
-   */
-  takeChanges(): Map<string, HtlcRow | undefined> {
-    const changes = new Map([...this.#changed].map((key) => [key, this.#slots.get(key)?.row]));
+  /** Returns the HTLCs that changed since the last call. */
+  takeChanges(): HtlcChange[] {
+    const changes: HtlcChange[] = [];
+    for (const [key, before] of this.#changed) changes.push({ key, before, after: this.#slots.get(key)?.row });
     this.#changed.clear();
     return changes;
   }
 
-  #some(predicate: (state: HtlcState) => boolean): boolean {
-    for (const [state, slots] of this.#byState) if (slots.size > 0 && predicate(state)) return true;
-    return false;
+  #some(states: readonly HtlcState[]): boolean {
+    return states.some((state) => this.#index(state).size > 0);
   }
 
   #index(state: HtlcState): Set<Slot> {
@@ -166,22 +189,26 @@ export class HtlcTable implements HtlcRows {
       id: `htlc-${this.#slotsMade++}`,
       ...(snapshot && { snapshot }),
     };
-    return { actor: createActor(htlcMachine, options).start(), row: undefined };
+    return { actor: createActor(htlcLogic, options).start(), key: '', row: undefined };
   }
 
-  #send(slot: Slot, event: HtlcEvent, key = slot.row && keyOf(slot.row.details)): void {
-    const before = slot.row?.state;
-    slot.actor.send(event);
-    const { value, context } = slot.actor.getSnapshot();
-    if (before !== undefined) this.#byState.get(before)?.delete(slot);
-    if (key !== undefined) this.#changed.add(key);
+  #send(slot: Slot, event: HtlcEvent): void {
+    const { actor, key, row: before } = slot;
+    actor.send(event);
+    const { value, context } = actor.getSnapshot();
+    if (!this.#changed.has(key)) this.#changed.set(key, before);
+    if (before !== undefined) {
+      this.#index(before.state).delete(slot);
+      for (const tally of this.#tallies) tally.count(before, -1);
+    }
     if (context.details === undefined) {
-      if (key !== undefined) this.#slots.delete(key);
+      this.#slots.delete(key);
       slot.row = undefined;
       this.#free.push(slot);
       return;
     }
     slot.row = { details: context.details, state: value, removal: context.removal };
     this.#index(value).add(slot);
+    for (const tally of this.#tallies) tally.count(slot.row, 1);
   }
 }

@@ -4,7 +4,7 @@ import type { ChannelData } from '../../machines/channel/data.ts';
 import { isForgotten } from '../../machines/channel/event-readings.ts';
 import type { ChannelPolicy } from '../../machines/channel/policy.ts';
 import { recoveredChannelData, type StaticChannel } from '../../machines/channel/recovering.ts';
-import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
+import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc } from '../../machines/onchain/output.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import type { Signer } from '../keys/signer-api.ts';
@@ -22,7 +22,7 @@ import { writeChannel } from './write-channel.ts';
 interface Touched {
   readonly value: ChannelStateValue;
   readonly lifecycle: Lifecycle;
-  htlcs: ReadonlyMap<string, HtlcRow | undefined>;
+  htlcs: readonly HtlcChange[];
 }
 
 export interface ChannelManagerOptions {
@@ -82,7 +82,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   /** Returns the HTLCs that are over but may have been in this commitment of the peer. They are needed to punish it. */
   pastHtlcs(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
     const standing = this.#channels.get(channelIndex)?.htlcs;
-    const known = this.#options.store.pastHtlcs(channelIndex, commitmentNumber);
+    const known = this.#options.store.htlcs.past(channelIndex, commitmentNumber);
     return known.filter(({ direction, id }) => standing?.get(direction, id) === undefined);
   }
 
@@ -240,7 +240,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   /** Returns whether this is the channel's first event in this turn. */
   #touch(channel: LiveChannel): boolean {
     if (this.#touched.has(channel)) return false;
-    this.#touched.set(channel, { value: channel.value, lifecycle: channel.lifecycle, htlcs: new Map() });
+    this.#touched.set(channel, { value: channel.value, lifecycle: channel.lifecycle, htlcs: [] });
     return true;
   }
 
@@ -254,7 +254,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     );
   }
 
-  #write(channel: LiveChannel): ReadonlyMap<string, HtlcRow | undefined> {
+  #write(channel: LiveChannel): readonly HtlcChange[] {
     try {
       return writeChannel(this.#options, channel);
     } catch (error) {

@@ -2,7 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
 import type { AnnouncementSignatures } from '../../machines/channel/data.ts';
 import type { ChannelEffect, ChannelNotice, HtlcNotice } from '../../machines/channel/effects.ts';
-import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
+import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import { signedClosing, signedCommitment } from '../runtime/channel-wire.ts';
 import type { Turn } from '../runtime/turn.ts';
@@ -21,10 +21,9 @@ export interface ChannelWorld {
   releaseFunding(channelIndex: number): void;
   announce(channel: LiveChannel, shortChannelId: bigint, remote: AnnouncementSignatures): void;
   /**
-   * Called for each channel that a turn touched, with its state before the turn and the HTLCs that moved. An HTLC that
-   * ended is undefined.
+   * Called for each channel that a turn touched, with its state before the turn and the HTLCs that moved.
    */
-  changed(channel: LiveChannel, before: ChannelStateValue, htlcs: ReadonlyMap<string, HtlcRow | undefined>): void;
+  changed(channel: LiveChannel, before: ChannelStateValue, htlcs: readonly HtlcChange[]): void;
 }
 
 const notices: ReadonlySet<string> = new Set([

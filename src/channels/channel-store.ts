@@ -1,12 +1,10 @@
 import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
-import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
-import type { OutputHtlc } from '../../machines/onchain/output.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
-import { toMsat, type Msat } from '../../protocols/units.ts';
-import { StorageError, u64, type Database } from '../storage/database.ts';
-import { packEntry, unpackEntry } from './journal-packing.ts';
-import type { ChainedEntry, JournalEntry, JournalHead } from './journal.ts';
+import { StorageError, type Database } from '../storage/database.ts';
+import { HtlcStore } from './htlc-store.ts';
+import { packEntries, unpackEntries, type PackedEntries } from './journal-packing.ts';
+import type { ChainedEntry, JournalHead, NewEntry } from './journal.ts';
 import { channelMigrations } from './schema.ts';
 
 interface ChannelRow {
@@ -14,29 +12,12 @@ interface ChannelRow {
   readonly row: string;
 }
 
-interface HtlcRecord {
-  readonly id_u64: bigint;
-  readonly direction: 'offered' | 'received';
-  readonly amount_msat: Msat;
-  readonly payment_hash: Uint8Array;
-  readonly cltv_expiry: number;
-  readonly onion: Uint8Array;
-  readonly state: HtlcRow['state'];
-  readonly removal: string | null;
-}
-
-interface JournalRecord {
+interface JournalRecord extends PackedEntries {
   readonly sequence: number;
-  readonly hash: Uint8Array;
-  readonly entry: Uint8Array | string;
-  readonly wire: Uint8Array | null;
 }
 
 /** A journal is cut short by at most this many checkpoints at once. */
 const CHECKPOINTS_AT_ONCE = 8;
-
-/** The states of HTLCs that nobody has signed, as SQL. */
-const UNSIGNED = "'SENT_ADD_HTLC', 'RCVD_ADD_HTLC'";
 
 /** Returns the text of a channel's row: its chart's state and its data. The journal holds the hash of this text. */
 export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>): string =>
@@ -44,10 +25,12 @@ export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>): stri
 
 /** Stores channels, their HTLCs and their journals. The caller opens the turn's transaction for the writes. */
 export class ChannelStore {
+  readonly htlcs: HtlcStore;
   readonly #database: Database;
 
   constructor(database: Database) {
     this.#database = database;
+    this.htlcs = new HtlcStore(database);
     database.migrate('channels', channelMigrations);
   }
 
@@ -78,7 +61,7 @@ export class ChannelStore {
     );
     if (found === undefined) return undefined;
     const { value, data } = decodeJson(found.row) as Pick<ChannelSnapshot, 'value' | 'data'>;
-    return { value, data, htlcs: this.#htlcs(channelIndex) };
+    return { value, data, htlcs: this.htlcs.load(channelIndex) };
   }
 
   save(data: ChannelData, row: string, ended: boolean): void {
@@ -94,88 +77,22 @@ export class ChannelStore {
 
   /** Deletes all of a channel. */
   forget(channelIndex: number): void {
-    for (const table of ['htlcs', 'past_htlcs', 'journal', 'journal_checkpoints', 'channels'])
+    for (const table of ['htlcs', 'htlc_onions', 'past_htlcs', 'journal', 'journal_checkpoints', 'channels'])
       this.#database.run(`DELETE FROM ${table} WHERE channel_index = ?`, channelIndex);
   }
 
-  /**
-   * Writes changed HTLCs, and keeps those that are over. BOLT 5, "Revoked Transaction Close Handling": as long as the
-   * channel lives, the node must know every HTLC that was in a commitment of the peer, to take its output if the peer
-   * broadcasts that commitment.
-   *
-   * Two kinds are not kept. HTLCs below the dust limit have no output. HTLCs that were removed before anyone signed
-   * them were in no commitment, and a peer could make any number of them.
-   */
-  saveHtlcs(
-    { channelIndex, remoteCommitmentNumber, remote }: ChannelData,
-    changes: ReadonlyMap<string, HtlcRow | undefined>,
-  ): void {
-    const dustMsat = toMsat(remote?.dustLimitSatoshis ?? 0n);
-    for (const [key, htlc] of changes) {
-      if (htlc === undefined) {
-        this.#database.run(
-          `INSERT INTO past_htlcs
-           SELECT channel_index, id_u64, direction, amount_msat, payment_hash, cltv_expiry, first_commitment, ?
-           FROM htlcs WHERE channel_index = ? AND htlc_key = ? AND amount_msat >= ? AND state NOT IN (${UNSIGNED})`,
-          remoteCommitmentNumber,
-          channelIndex,
-          key,
-          dustMsat,
-        );
-        this.#database.run('DELETE FROM htlcs WHERE channel_index = ? AND htlc_key = ?', channelIndex, key);
-        continue;
-      }
-      const { direction, id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = htlc.details;
-      this.#database.run(
-        `INSERT INTO htlcs (channel_index, htlc_key, id_u64, direction, amount_msat, payment_hash, cltv_expiry, onion,
-           state, removal, first_commitment)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-         ON CONFLICT (channel_index, htlc_key) DO UPDATE SET state = excluded.state, removal = excluded.removal,
-         -- One that was undone may have left its number to another in the same turn.
-         amount_msat = excluded.amount_msat, payment_hash = excluded.payment_hash, cltv_expiry = excluded.cltv_expiry, onion = excluded.onion`,
-        channelIndex,
-        key,
-        u64(id),
-        direction,
-        amountMsat,
-        paymentHash,
-        cltvExpiry,
-        onionRoutingPacket,
-        htlc.state,
-        htlc.removal && encodeJson(htlc.removal),
-        remoteCommitmentNumber,
-      );
-    }
-  }
-
-  /**
-   * Returns the HTLCs that may have had an output in this commitment of the peer. It includes those that were pending
-   * when the turn began, since one of them may end with the very revocation that makes the commitment an old one.
-   */
-  pastHtlcs(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
-    const columns = 'direction, id_u64, amount_msat, payment_hash, cltv_expiry';
-    const sql = `SELECT ${columns} FROM past_htlcs WHERE channel_index = ? AND last_commitment >= ? AND first_commitment <= ?
-      UNION ALL
-      SELECT ${columns} FROM htlcs WHERE channel_index = ? AND first_commitment <= ? AND state NOT IN (${UNSIGNED})`;
-    const parameters = [channelIndex, commitmentNumber, commitmentNumber, channelIndex, commitmentNumber];
-    return this.#database.all<HtlcRecord>(sql, ...parameters).map((row) => ({
-      direction: row.direction,
-      id: row.id_u64,
-      amountMsat: row.amount_msat,
-      paymentHash: row.payment_hash,
-      cltvExpiry: row.cltv_expiry,
-    }));
-  }
-
-  append(channelIndex: number, { entry, hash }: ChainedEntry): void {
-    const { wire, ...rest } = entry;
+  /** Writes entries as one row. A checkpoint must come alone, since the journal is cut short before its row. */
+  append(channelIndex: number, entries: readonly NewEntry[]): void {
+    const last = entries.at(-1);
+    if (last === undefined) return;
+    const { entry, hash } = last;
     this.#database.run(
-      'INSERT INTO journal (channel_index, sequence, hash, entry, wire) VALUES (?, ?, ?, ?, ?)',
+      'INSERT INTO journal (channel_index, sequence, hash, entry, entries) VALUES (?, ?, ?, ?, ?)',
       channelIndex,
       entry.sequence,
       hash,
-      packEntry(encodeJson(rest)),
-      wire,
+      packEntries(entries),
+      entries.length,
     );
     if (entry.event.type !== 'checkpoint') return;
     this.#database.run(
@@ -187,12 +104,17 @@ export class ChannelStore {
 
   /** Returns at most `limit` entries of the journal, beginning with entry `from`. */
   journal(channelIndex: number, from: number, limit: number): ChainedEntry[] {
-    const sql =
-      'SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ? ORDER BY sequence LIMIT ?';
-    return this.#database.all<JournalRecord>(sql, channelIndex, from, limit).map(({ hash, entry, wire }) => ({
-      hash,
-      entry: { ...(decodeJson(unpackEntry(entry)) as JournalEntry), wire: wire ?? undefined },
-    }));
+    const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ?
+      ORDER BY sequence LIMIT 1`;
+    const entries: ChainedEntry[] = [];
+    for (let next = from; entries.length < limit;) {
+      const row = this.#database.get<JournalRecord>(sql, channelIndex, next);
+      if (row === undefined) break;
+      const wanted = unpackEntries(row).slice(next - row.sequence - 1);
+      entries.push(...wanted.slice(0, limit - entries.length));
+      next = row.sequence + 1;
+    }
+    return entries;
   }
 
   /** Returns the last entry's place in the chain, which the next entry follows. */
@@ -210,8 +132,8 @@ export class ChannelStore {
 
   /** Returns the sequence of the first entry that was not dropped. */
   journalStart(channelIndex: number): number | undefined {
-    const sql = 'SELECT sequence FROM journal WHERE channel_index = ? ORDER BY sequence LIMIT 1';
-    return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex)?.sequence;
+    const sql = 'SELECT sequence - entries + 1 AS start FROM journal WHERE channel_index = ? ORDER BY sequence LIMIT 1';
+    return this.#database.get<{ start: number }>(sql, channelIndex)?.start;
   }
 
   /** Returns the sequence of the last checkpoint at or before that entry. */
@@ -238,22 +160,6 @@ export class ChannelStore {
     for (const table of ['journal', 'journal_checkpoints']) {
       this.#database.run(`DELETE FROM ${table} WHERE channel_index = ? AND sequence < ?`, channelIndex, first.sequence);
     }
-  }
-
-  #htlcs(channelIndex: number): HtlcRow[] {
-    const sql = 'SELECT * FROM htlcs WHERE channel_index = ? ORDER BY direction, id_u64';
-    return this.#database.all<HtlcRecord>(sql, channelIndex).map((row) => ({
-      details: {
-        direction: row.direction,
-        id: row.id_u64,
-        amountMsat: row.amount_msat,
-        paymentHash: row.payment_hash,
-        cltvExpiry: row.cltv_expiry,
-        onionRoutingPacket: row.onion,
-      },
-      state: row.state,
-      removal: row.removal === null ? undefined : (decodeJson(row.removal) as HtlcRow['removal']),
-    }));
   }
 }
 

@@ -1,8 +1,22 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { hexOf } from '../../protocols/hex.ts';
+import { decodeJson } from '../../protocols/json.ts';
+import { Reader } from '../../protocols/wire/reader.ts';
 import { StorageError } from '../storage/database.ts';
+import type { NewEntry, ChainedEntry, JournalEntry } from './journal.ts';
 
-/** The first byte of a packed entry names the dictionary. */
-const FORMAT = 1;
+/** The first byte of a row names its format. Earlier versions packed a single entry, without its wire bytes. */
+const SINGLE = 1;
+/**
+ * A row of several entries has the format, the length of the deflated text in four bytes, that text, and raw bytes. The
+ * text has a line for each entry, and the number of bytes wherever the entry has hex. The raw bytes are those of each
+ * entry in their order, and then its hash. Onions and signatures are random, so deflating them would only take time.
+ */
+const SEVERAL = 2;
+const HEADER_BYTES = 5;
+const HASH_BYTES = 32;
+/** `encodeJson` writes this before hex and nowhere else, since the quotes in strings are escaped. */
+const BEFORE_HEX = '{"$x":"';
 
 /**
  * The parts that entries are made of, the most frequent last, since near matches cost least (RFC 1951). The dictionary
@@ -36,21 +50,74 @@ const DICTIONARY = Buffer.from(
 );
 
 /** Entries are short, so a small window compresses as well as a large one and is set up faster. */
-const OPTIONS = { level: 6, windowBits: 13, memLevel: 6, dictionary: DICTIONARY } as const;
+const OPTIONS = { level: 2, windowBits: 13, memLevel: 4, chunkSize: 2_048, dictionary: DICTIONARY } as const;
 
-/** Returns an entry's text as it is stored, in less than half the space. */
-export function packEntry(text: string): Uint8Array {
-  return Buffer.concat([Uint8Array.of(FORMAT), deflateRawSync(text, OPTIONS)]);
+/** A row of the journal has these columns. Only rows of earlier versions have text or `wire`. */
+export interface PackedEntries {
+  readonly hash: Uint8Array;
+  readonly entry: Uint8Array | string;
+  readonly wire: Uint8Array | null;
 }
 
-/** Returns the text of a stored entry. Earlier versions stored the text itself. */
-export function unpackEntry(packed: Uint8Array | string): string {
-  if (typeof packed === 'string') return packed;
-  if (packed[0] !== FORMAT)
-    throw new StorageError('storage_damaged', `expected a journal entry packed in format ${FORMAT}, got ${packed[0]}`);
+/** Returns entries as they are stored, in less than half the space of their text. */
+export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[]): Uint8Array {
+  const raw: Uint8Array[] = [];
+  const lines = entries.map(({ text, hash }) => {
+    const line = replaceHex(text, (hex) => {
+      raw.push(Buffer.from(hex, 'hex'));
+      return String(hex.length / 2);
+    });
+    raw.push(hash);
+    return line;
+  });
+  const deflated = deflateRawSync(lines.join('\n'), OPTIONS);
+  const header = Buffer.alloc(HEADER_BYTES, SEVERAL);
+  header.writeUInt32BE(deflated.length, 1);
+  return Buffer.concat([header, deflated, ...raw]);
+}
+
+/** Returns the entries of a row that any version wrote. Throws `StorageError` if the row is damaged. */
+export function unpackEntries({ hash, entry, wire }: PackedEntries): ChainedEntry[] {
   try {
-    return inflateRawSync(packed.subarray(1), OPTIONS).toString('utf8');
+    if (typeof entry === 'string') return [{ hash, entry: readEntry(entry, wire) }];
+    if (entry[0] === SINGLE) return [{ hash, entry: readEntry(inflate(entry.subarray(1)), wire) }];
+    if (entry[0] === SEVERAL) return unpackSeveral(entry);
   } catch (error) {
-    throw new StorageError('storage_damaged', `expected a packed journal entry: ${(error as Error).message}`);
+    throw new StorageError('storage_damaged', `expected packed journal entries: ${(error as Error).message}`);
   }
+  throw new StorageError('storage_damaged', `expected journal entries in format 1 or 2, got ${entry[0]}`);
+}
+
+function unpackSeveral(packed: Uint8Array): ChainedEntry[] {
+  const reader = new Reader(packed, 1);
+  const lines = inflate(reader.bytes(reader.uint(4))).split('\n');
+  const entries = lines.map((line) => ({
+    entry: readEntry(
+      replaceHex(line, (length) => hexOf(reader.bytes(Number(length)))),
+      null,
+    ),
+    hash: reader.bytes(HASH_BYTES),
+  }));
+  reader.expectEnd();
+  return entries;
+}
+
+function replaceHex(text: string, replace: (content: string) => string): string {
+  let result = '';
+  let end = 0;
+  for (let at = text.indexOf(BEFORE_HEX); at !== -1; at = text.indexOf(BEFORE_HEX, end)) {
+    const start = at + BEFORE_HEX.length;
+    result += text.slice(end, start);
+    end = text.indexOf('"', start);
+    if (end === -1) throw new RangeError('a text ends within its bytes');
+    result += replace(text.slice(start, end));
+  }
+  return result + text.slice(end);
+}
+
+const inflate = (deflated: Uint8Array): string => inflateRawSync(deflated, OPTIONS).toString('utf8');
+
+function readEntry(text: string, wire: Uint8Array | null): JournalEntry {
+  const entry = decodeJson(text) as JournalEntry;
+  return Object.assign(entry, { wire: wire ?? entry.wire });
 }

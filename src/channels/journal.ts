@@ -1,10 +1,10 @@
-import { concat } from 'uint8arrays';
+import { concat, fromString } from 'uint8arrays';
 import type { ChannelSnapshot, ChannelStateValue } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
 import type { ChannelPolicy } from '../../machines/channel/policy.ts';
 import type { SecretStore } from '../../machines/commitment/secrets.ts';
-import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
+import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { encodeJson } from '../../protocols/json.ts';
 
@@ -66,17 +66,28 @@ export interface ChainedEntry {
   readonly hash: Uint8Array;
 }
 
+/** An entry that is about to be written still has the text that was hashed. */
+export interface NewEntry extends ChainedEntry {
+  readonly text: string;
+}
+
 /** Returns the regions of the chart whose state has changed, with their new states. */
 export function changedRegions(before: ChannelStateValue, after: ChannelStateValue): JournalEntry['transitions'] {
   const was: Readonly<Record<string, unknown>> = before;
-  return Object.fromEntries(
-    Object.entries(after).filter(([region, state]) => encodeJson(state) !== encodeJson(was[region])),
-  );
+  const changed: Record<string, unknown> = {};
+  for (const [region, state] of Object.entries(after)) {
+    if (state !== was[region] && encodeJson(state) !== encodeJson(was[region])) changed[region] = state;
+  }
+  return changed;
 }
 
 /** Returns changed HTLCs in the form that an entry has them. */
-export const htlcChanges = (changes: ReadonlyMap<string, HtlcRow | undefined>): JournalEntry['htlcs'] =>
-  Object.fromEntries([...changes].map(([key, htlc]) => [key, htlc?.state ?? 'ended']));
+export function htlcChanges(changes: readonly HtlcChange[]): JournalEntry['htlcs'] {
+  // V8 keeps an object without a prototype as a hash table. Any other would get a new hidden class for each key.
+  const states: Record<string, string> = Object.create(null);
+  for (const { key, after } of changes) states[key] = after?.state ?? 'ended';
+  return states;
+}
 
 /** The end of a journal, which the next entry follows. */
 export interface JournalHead {
@@ -103,7 +114,7 @@ export const entryText = (entry: JournalEntry): string => encodeJson(entry);
 
 /** Hashes an entry by its text, which the caller may already have. */
 export function hashEntry(previous: Uint8Array, text: string): Uint8Array {
-  return sha256(concat([previous, new TextEncoder().encode(text)]));
+  return sha256(concat([previous, fromString(text)]));
 }
 
-export const hashState = (row: string): Uint8Array => sha256(new TextEncoder().encode(row));
+export const hashState = (row: string): Uint8Array => sha256(fromString(row));

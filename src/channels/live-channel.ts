@@ -30,11 +30,11 @@ import {
   entryText,
   GENESIS,
   hashEntry,
-  type ChainedEntry,
   type Checkpoint,
   type JournalEntry,
   type JournalEvent,
   type JournalHead,
+  type NewEntry,
 } from './journal.ts';
 
 /** A channel's machine threw, which is a fault in this program. The channel is frozen and comes back from disk. */
@@ -264,7 +264,7 @@ export class LiveChannel {
   }
 
   /** Returns the turn's entries, chained. The last one carries the hash of the row that is written with it. */
-  takeEntries(stateHash: Uint8Array, htlcs: Readonly<Record<string, string>>): ChainedEntry[] {
+  takeEntries(stateHash: Uint8Array, htlcs: Readonly<Record<string, string>>): NewEntry[] {
     const last = this.#entries.length - 1;
     const chained = this.#entries.map((entry, index) =>
       this.#chain(index === last ? { ...entry, htlcs, stateHash } : entry),
@@ -279,7 +279,7 @@ export class LiveChannel {
   }
 
   /** Returns a checkpoint that follows the turn's entries. The entries before it may then be dropped. */
-  takeCheckpoint(stateHash: Uint8Array, time: number): ChainedEntry {
+  takeCheckpoint(stateHash: Uint8Array, time: number): NewEntry {
     const {
       data,
       htlcs,
@@ -312,15 +312,16 @@ export class LiveChannel {
     return point;
   }
 
-  #chain(entry: JournalEntry): ChainedEntry {
-    const hash = hashEntry(this.#head.hash, entryText(entry));
+  #chain(entry: JournalEntry): NewEntry {
+    const text = entryText(entry);
+    const hash = hashEntry(this.#head.hash, text);
     const { sequence, event } = entry;
     this.#head = {
       length: sequence + 1,
       hash,
       checkpoint: event.type === 'checkpoint' ? sequence : this.#head.checkpoint,
     };
-    return { entry, hash };
+    return { entry, hash, text };
   }
 
   #journalEvent(event: ExternalChannelEvent): JournalEvent {
@@ -332,19 +333,12 @@ export class LiveChannel {
     this.#entries.push(this.#entryOf(time, event, what));
   }
 
-  #entryOf(time: number, event: JournalEvent, what?: Noted): JournalEntry {
+  #entryOf(
+    time: number,
+    event: JournalEvent,
+    { wire, signed = [], points = {}, transitions = {} }: Noted = {},
+  ): JournalEntry {
     const sequence = this.#head.length + this.#entries.length;
-    return {
-      wire: undefined,
-      signed: [],
-      points: {},
-      transitions: {},
-      htlcs: {},
-      stateHash: undefined,
-      ...what,
-      sequence,
-      time,
-      event,
-    };
+    return { event, htlcs: {}, points, sequence, signed, stateHash: undefined, time, transitions, wire };
   }
 }

@@ -76,4 +76,37 @@ export const channelMigrations: readonly Migration[] = [
       ) STRICT, WITHOUT ROWID;
     `,
   },
+  {
+    name: 'onions apart from the states of HTLCs, and one journal row a turn',
+    sql: `
+      ALTER TABLE htlcs RENAME TO htlcs_with_onions;
+      CREATE TABLE htlcs (
+        channel_index INTEGER NOT NULL REFERENCES channels,
+        direction TEXT NOT NULL,
+        id_u64 INTEGER NOT NULL,
+        amount_msat INTEGER NOT NULL,
+        payment_hash BLOB NOT NULL,
+        cltv_expiry INTEGER NOT NULL,
+        first_commitment INTEGER NOT NULL,
+        state TEXT NOT NULL,
+        removal TEXT,
+        PRIMARY KEY (channel_index, direction, id_u64)
+      ) STRICT, WITHOUT ROWID;
+      CREATE TABLE htlc_onions (
+        channel_index INTEGER NOT NULL,
+        direction TEXT NOT NULL,
+        id_u64 INTEGER NOT NULL,
+        onion BLOB NOT NULL,
+        PRIMARY KEY (channel_index, direction, id_u64)
+      ) STRICT;
+      INSERT INTO htlcs
+        SELECT channel_index, direction, id_u64, amount_msat, payment_hash, cltv_expiry, first_commitment, state, removal
+        FROM htlcs_with_onions;
+      INSERT INTO htlc_onions SELECT channel_index, direction, id_u64, onion FROM htlcs_with_onions;
+      DROP TABLE htlcs_with_onions;
+
+      -- A row holds this many entries. Its sequence and hash are those of the last one.
+      ALTER TABLE journal ADD COLUMN entries INTEGER NOT NULL DEFAULT 1;
+    `,
+  },
 ];

@@ -1,4 +1,4 @@
-import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
+import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { rowText, type ChannelStore } from './channel-store.ts';
 import { defaultJournalLimits, hashState, htlcChanges, type JournalLimits } from './journal.ts';
@@ -11,18 +11,17 @@ export interface ChannelWriting {
 }
 
 /**
- * Writes the channel's row, the HTLCs that changed, and the turn's journal entries. Returns those HTLCs; one that ended
- * is undefined.
+ * Writes the channel's row, the HTLCs that changed, and the turn's journal entries. Returns those HTLCs.
  */
-export function writeChannel(options: ChannelWriting, channel: LiveChannel): ReadonlyMap<string, HtlcRow | undefined> {
+export function writeChannel(options: ChannelWriting, channel: LiveChannel): readonly HtlcChange[] {
   const { store } = options;
   const { data, value } = channel;
   const row = rowText({ value, data });
   const stateHash = hashState(row);
   const changes = channel.htlcs.takeChanges();
   store.save(data, row, channel.isEnded);
-  store.saveHtlcs(data, changes);
-  for (const entry of channel.takeEntries(stateHash, htlcChanges(changes))) store.append(channel.index, entry);
+  store.htlcs.save(data, changes);
+  store.append(channel.index, channel.takeEntries(stateHash, htlcChanges(changes)));
   writeCheckpoint(options, channel, stateHash);
   return changes;
 }
@@ -34,6 +33,6 @@ function writeCheckpoint(
   stateHash: Uint8Array,
 ): void {
   if (channel.entriesSinceCheckpoint < checkpointEntries) return;
-  store.append(channel.index, channel.takeCheckpoint(stateHash, clock.now()));
+  store.append(channel.index, [channel.takeCheckpoint(stateHash, clock.now())]);
   if (keepEntries > 0) store.pruneJournal(channel.index, keepEntries);
 }

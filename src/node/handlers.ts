@@ -3,7 +3,7 @@
  * it.
  */
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
-import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
+import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import { hasFeature } from '../../protocols/wire/features.ts';
@@ -52,7 +52,7 @@ function channelChanged(
   parts: NodeParts,
   channel: LiveChannel,
   before: ChannelStateValue,
-  htlcs: ReadonlyMap<string, HtlcRow | undefined>,
+  htlcs: readonly HtlcChange[],
 ): void {
   const { opener, accepter, endings, backups, peers, balanceFees, closingScript, announcements, updates, channels } =
     parts;

@@ -1,6 +1,6 @@
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import { channelIdOf } from '../../../machines/channel/context.ts';
-import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
+import type { HtlcChange, HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -39,15 +39,10 @@ export class ChannelEvents {
   }
 
   /** The events of one turn, in order: the channel's HTLCs, its outputs on chain, its state and balances. */
-  of(
-    channel: EventfulChannel,
-    before: ChannelStateValue,
-    htlcs: ReadonlyMap<string, HtlcRow | undefined>,
-    timeMs: number,
-  ): NodeEvent[] {
+  of(channel: EventfulChannel, before: ChannelStateValue, htlcs: readonly HtlcChange[], timeMs: number): NodeEvent[] {
     const channelId = hexOf(channelIdOf(channel.data));
     return [
-      ...[...htlcs.values()].flatMap((htlc) => (htlc === undefined ? [] : [htlcEvent(channelId, htlc, timeMs)])),
+      ...htlcs.map(({ after }) => after && htlcEvent(channelId, after, timeMs)).filter((event) => event !== undefined),
       ...this.#outputEvents(channel, channelId, timeMs),
       ...this.#channelEvent(channel, channelId, before, timeMs),
     ];

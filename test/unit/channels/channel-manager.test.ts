@@ -285,8 +285,8 @@ describe('a channel at fault', () => {
     carol.reachNormal();
     const { index } = bench.channelOf('alice');
     const { store } = bench;
-    const save = store.saveHtlcs.bind(store);
-    store.saveHtlcs = (data, changes) => {
+    const save = store.htlcs.save.bind(store.htlcs);
+    store.htlcs.save = (data, changes) => {
       const isBad = data.channelIndex === index && changes.size > 0;
       if (isBad) throw new StorageError('storage_misuse', 'a row that does not fit');
       save(data, changes);

@@ -128,13 +128,16 @@ describe('a journal with checkpoints', () => {
     expect(before.some(({ entry }) => entry.event.type === 'checkpoint')).toBe(false);
     const { database } = bench;
     database.transaction(() => {
-      for (const { entry } of before) {
-        const { wire: _wire, ...rest } = entry;
+      database.run('DELETE FROM journal WHERE channel_index = ?', index);
+      for (const { entry, hash } of before) {
+        const { wire, ...rest } = entry;
         database.run(
-          'UPDATE journal SET entry = ? WHERE channel_index = ? AND sequence = ?',
-          encodeJson(rest),
+          'INSERT INTO journal (channel_index, sequence, hash, entry, wire) VALUES (?, ?, ?, ?, ?)',
           index,
           entry.sequence,
+          hash,
+          encodeJson(rest),
+          wire,
         );
       }
     });
