@@ -1,5 +1,6 @@
 /** The daemon's log: pino, as JSON lines or readable. */
 import { pino, stdSerializers, type DestinationStream, type Logger } from 'pino';
+import { hexOf } from '../protocols/hex.ts';
 import type { Config } from './config/config.ts';
 import { isReadByJournal, withSeverity } from './journal-prefix.ts';
 import { localTimeToMs } from './local-time.ts';
@@ -10,17 +11,24 @@ export type { Logger } from 'pino';
 const keySecrets = ['passphrase', 'seed', 'mnemonic', 'secret', 'secretKey'];
 const paymentSecrets = ['preimage', 'paymentPreimage', 'paymentSecret'];
 const accessSecrets = ['password', 'rpcPassword', 'token', 'authorization'];
-const secrets = [...keySecrets, ...paymentSecrets, ...accessSecrets];
-const redact = { paths: secrets.flatMap((name) => [name, `*.${name}`, `*.*.${name}`]), censor: '[secret]' };
+const secrets = new Set([...keySecrets, ...paymentSecrets, ...accessSecrets]);
 
 /** JSON has no bigint: amounts are logged as decimal strings, and bytes as hex. */
-function loggable(value: unknown, depth = 0): unknown {
+function loggable(value: unknown, depth: number): unknown {
   if (typeof value === 'bigint') return value.toString();
   if (typeof value !== 'object' || value === null || depth > 3) return value;
-  if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.length).toString('hex');
+  if (value instanceof Uint8Array) return hexOf(value);
   if (Array.isArray(value)) return value.map((item) => loggable(item, depth + 1));
-  if (value instanceof Error) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, loggable(inner, depth + 1)]));
+  return loggableFields(value instanceof Error ? stdSerializers.err(value) : value, depth);
+}
+
+/** Leaves out secrets on the same walk. pino's `redact` would walk each field once for each secret name and depth. */
+function loggableFields(fields: object, depth = 0): Record<string, unknown> {
+  const result: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(fields)) {
+    result[name] = secrets.has(name) ? '[secret]' : loggable(value, depth + 1);
+  }
+  return result;
 }
 
 const LABELS: Readonly<Record<number, string>> = {
@@ -82,9 +90,9 @@ export function createLogger(options: Config['log'], destination: DestinationStr
       level: options.level,
       onChild: (child) => children.add(new WeakRef(child)),
       base: null,
-      redact,
-      serializers: { err: stdSerializers.err },
-      formatters: { log: (fields) => loggable(fields) as Record<string, unknown> },
+      // `loggable` has serialized errors already.
+      serializers: { err: (fields: unknown) => fields },
+      formatters: { log: (fields) => loggableFields(fields) },
     },
     options.format === 'json' ? destination : readable,
   );

@@ -1,26 +1,25 @@
-import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
 import { bytesOf, hexOf } from '../../protocols/hex.ts';
-import { encodeJson } from '../../protocols/json.ts';
-import { EventHub, type NodeEvent } from '../api/events.ts';
+import { EventHub } from '../api/events.ts';
 import type { StartNode } from '../api/facade.ts';
 import { backupFileIn, readBackupFile } from '../backup/backup-file.ts';
 import { CHAIN_HASHES } from '../chain/chain-hashes.ts';
 import type { Config } from '../config/config.ts';
 import { announcedAddresses } from '../gossip/announced-addresses.ts';
-import type { Logger } from '../logging.ts';
 import { joinNetworks } from '../network/joined-network.ts';
 import { createLibp2pNetwork } from '../network/libp2p-network.ts';
 import { LightningNetwork } from '../network/lightning/lightning-network.ts';
 import { nodeApi } from '../node/api/node-api.ts';
 import { createNode, type Node } from '../node/node.ts';
 import { systemClock } from '../runtime/clock.ts';
+import { pooledRandomBytes } from '../runtime/random.ts';
 import { SignaturePool } from '../signatures/signature-pool.ts';
 import { openDatabase } from '../storage/database.ts';
 import { lockDataFolder } from '../storage/lock.ts';
 import { connectChain } from './chain-connection.ts';
 import { logCrypto } from './crypto-notice.ts';
+import { eventLog } from './event-log.ts';
 import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
 import { NodeMetrics } from './metrics.ts';
@@ -89,7 +88,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       signatures: new SignaturePool({
         onProblem: (error) => logger.warn({ err: error }, 'a thread that checks signatures failed'),
       }),
-      randomBytes: (size) => new Uint8Array(randomBytes(size)),
+      randomBytes: pooledRandomBytes(),
       logger,
       events,
       channelPolicy: channelPolicy(config),
@@ -145,29 +144,6 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     throw error;
   }
 };
-
-/** These events come often, and so are logged at level `debug` only. The event `payment` has what a purchase cost. */
-const DETAILS: ReadonlySet<NodeEvent['type']> = new Set(['block', 'htlc', 'purchase', 'sale']);
-
-/** Logs the API's events. Changes of balances are details too. */
-function eventLog(logger: Logger): (event: NodeEvent) => void {
-  const states = new Map<string, string>();
-  const isDetail = (event: NodeEvent): boolean => {
-    if (event.type !== 'channel') return DETAILS.has(event.type);
-    const { channelId, state, stateValue, connection, shortChannelId, error } = event;
-    const { lifecycle, announcement } = typeof stateValue === 'object' ? stateValue : {};
-    const text = encodeJson({ lifecycle, announcement, connection, shortChannelId, error });
-    const isSame = states.get(channelId) === text;
-    if (state === 'closed' || state === 'abandoned') states.delete(channelId);
-    else states.set(channelId, text);
-    return isSame;
-  };
-  return (event) => {
-    const { timeMs: _timeMs, type, ...fields } = event;
-    if (isDetail(event)) logger.debug(fields, type);
-    else logger.info(fields, type);
-  };
-}
 
 function channelPolicy({ channel }: Config): ChannelPolicy {
   return {

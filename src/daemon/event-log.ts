@@ -1,0 +1,44 @@
+import { encodeJson } from '../../protocols/json.ts';
+import type { NodeEvent } from '../api/events.ts';
+import type { Logger } from '../logging.ts';
+
+/** These events come often, and so are logged at level `debug` only. The event `payment` has what a purchase cost. */
+const DETAILS: ReadonlySet<NodeEvent['type']> = new Set(['block', 'htlc', 'purchase', 'sale']);
+
+/** A node may make a thousand payments a second. Of those that go well, so many events a second are logged at `info`. */
+const ROUTINE_EVENTS_A_SECOND = 20;
+
+function isRoutine(event: NodeEvent): boolean {
+  if (event.type === 'payment') return event.status !== 'failed' && event.attempt <= 1;
+  return event.type === 'invoice' && (event.status === 'open' || event.status === 'paid');
+}
+
+/** Logs the API's events. Changes of balances are details too. */
+export function eventLog(logger: Logger): (event: NodeEvent) => void {
+  const states = new Map<string, string>();
+  let routine = { second: 0, count: 0 };
+  const isOneTooMany = ({ timeMs }: NodeEvent): boolean => {
+    const second = Math.floor(timeMs / 1_000);
+    if (second !== routine.second) routine = { second, count: 0 };
+    if (routine.count++ === ROUTINE_EVENTS_A_SECOND)
+      logger.info('the other payments and invoices that go well in this second are logged at level debug');
+    return routine.count > ROUTINE_EVENTS_A_SECOND;
+  };
+  const isDetail = (event: NodeEvent): boolean => {
+    if (isRoutine(event)) return isOneTooMany(event);
+    if (event.type !== 'channel') return DETAILS.has(event.type);
+    const { channelId, state, stateValue, connection, shortChannelId, error } = event;
+    const { lifecycle, announcement } = typeof stateValue === 'object' ? stateValue : {};
+    const text = encodeJson({ lifecycle, announcement, connection, shortChannelId, error });
+    const isSame = states.get(channelId) === text;
+    if (state === 'closed' || state === 'abandoned') states.delete(channelId);
+    else states.set(channelId, text);
+    return isSame;
+  };
+  return (event) => {
+    const level = isDetail(event) ? 'debug' : 'info';
+    if (!logger.isLevelEnabled(level)) return;
+    const { timeMs: _timeMs, type, ...fields } = event;
+    logger[level](fields, type);
+  };
+}
