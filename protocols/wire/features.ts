@@ -63,7 +63,9 @@ export function encodeFeatureBits(bits: readonly number[]): Uint8Array {
 
 /** Returns the bits that are set, in ascending order. */
 export function featureBits(features: Uint8Array): number[] {
-  return Array.from({ length: features.length * 8 }, (_, bit) => bit).filter((bit) => hasFeatureBit(features, bit));
+  const bits: number[] = [];
+  for (let bit = 0; bit < features.length * 8; bit++) if (hasFeatureBit(features, bit)) bits.push(bit);
+  return bits;
 }
 
 /** Tells whether a bit is set. Bit 0 is the lowest of the last byte. */
@@ -120,12 +122,14 @@ export function missingRequired(theirs: Uint8Array, ours: Uint8Array): string[] 
   });
 }
 
+const dependent = named.filter(([, { dependsOn }]) => dependsOn !== undefined);
+
 /**
  * Lists the features that are set without another one on which they depend. BOLT 1 closes the connection over any of
  * them.
  */
 export function missingDependencies(features: Uint8Array): { feature: FeatureName; dependency: FeatureName }[] {
-  return named.flatMap(([feature, { dependsOn: dependency }]) => {
+  return dependent.flatMap(([feature, { dependsOn: dependency }]) => {
     if (dependency === undefined || !hasFeature(features, feature) || hasFeature(features, dependency)) return [];
     const { assumed }: Feature = FEATURES[dependency];
     return assumed === true ? [] : [{ feature, dependency }];

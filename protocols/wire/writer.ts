@@ -1,6 +1,9 @@
 import { WireError } from './errors.ts';
 
-const INITIAL_CAPACITY = 256;
+/** V8 keeps up to 64 bytes within the array's object. A larger array takes ten times as long to make. */
+const INITIAL_CAPACITY = 64;
+/** An unsigned integer of so many bytes is below this. */
+const LIMITS = [0, 1, 2, 3, 4, 5, 6].map((size) => 256 ** size);
 
 /** Writes big-endian values one after another into a buffer that grows. */
 export class Writer {
@@ -13,7 +16,7 @@ export class Writer {
 
   /** Writes a big-endian unsigned integer of 1 to 6 bytes. Throws `WireError` for a value that does not fit. */
   uint(value: number, size: number): void {
-    if (!Number.isInteger(value) || value < 0 || value >= 256 ** size) {
+    if (!Number.isInteger(value) || value < 0 || value >= (LIMITS[size] ?? 0)) {
       throw new WireError('wire_bad_value', `expected an unsigned integer of ${size} bytes, got ${String(value)}`);
     }
     const start = this.#reserve(size);
@@ -40,9 +43,9 @@ export class Writer {
     this.#bytes.set(value, start);
   }
 
-  /** Returns a copy of everything that was written. */
+  /** Returns everything that was written. Later writes do not change it. */
   finish(): Uint8Array {
-    return this.#bytes.slice(0, this.#length);
+    return this.#length === this.#bytes.length ? this.#bytes : this.#bytes.slice(0, this.#length);
   }
 
   #reserve(size: number): number {

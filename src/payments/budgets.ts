@@ -35,7 +35,7 @@ export function costOf({ state, data, search }: Pick<StoredPayment, 'state' | 'd
 export interface BudgetsOptions {
   readonly tokens: Pick<TokenStore, 'valid'>;
   readonly purchases: Pick<Purchases, 'buyerOf' | 'chargedSince'>;
-  readonly store: Pick<PaymentStore, 'chargedSince'>;
+  readonly store: Pick<PaymentStore, 'charges'>;
   /** The payments in flight, and those that have ended in the present turn. */
   readonly live: () => Iterable<LivePayment>;
   readonly clock: Pick<Clock, 'now'>;
@@ -91,7 +91,7 @@ export class Budgets {
   spentMsat({ id, budget }: Pick<Token, 'id'> & { readonly budget: Budget | undefined }): Msat {
     const { store, live, clock, lockedSince } = this.#options;
     const sinceMs = budget === undefined ? 0 : Math.max(0, clock.now() - periodsMs[budget.per]);
-    let spentMsat = store.chargedSince(id, sinceMs) + lockedSince(id, sinceMs);
+    let spentMsat = store.charges.since(id, sinceMs) + lockedSince(id, sinceMs);
     for (const payment of live()) {
       if (payment.tokenId === id) spentMsat += liveCharge(payment);
     }

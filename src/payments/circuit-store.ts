@@ -3,8 +3,9 @@ import type { CircuitState } from '../../machines/forwarding/forwarding.machine.
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
 import type { Msat } from '../../protocols/units.ts';
 import { u64, type Database } from '../storage/database.ts';
-import { all, parametersOf, readPage, within, type Condition } from './list-page.ts';
+import { all, parametersOf, readPage, within, type Condition, type PageOfRows } from './list-page.ts';
 import type { ForwardRecord, ForwardStatus, Page } from './records.ts';
+import { HOUR_MS } from './totals-schema.ts';
 
 /** A circuit's row: the chart's data, and the secrets and times that the chart does not need. */
 export interface StoredCircuit {
@@ -114,8 +115,7 @@ export class CircuitStore {
   }
 
   list({ status, ...page }: Page & { readonly status?: ForwardStatus } = {}): ForwardList {
-    const conditions = [...(status === undefined ? [] : [[WHERE[status]] as const]), ...over(page)];
-    const { total, rows, next } = readPage<CircuitRow>(this.#database, 'circuits', conditions, page);
+    const { total, rows, next } = this.#page(status, page);
     const { earnedMsat, lostMsat } = this.totals();
     return { total, feeMsat: earnedMsat - lostMsat, forwards: rows.map((row) => forwardRecord(fromRow(row))), next };
   }
@@ -139,20 +139,29 @@ export class CircuitStore {
 
   /** Returns the fees of the forwards that were settled since `sinceMs`, or of all forwards if that is 0. */
   earnedSince(sinceMs: number): Msat {
-    const when = sinceMs > 0 ? 'AND finished_ms >= ?' : '';
+    const wholeHour = Math.ceil(sinceMs / HOUR_MS);
     const earned = this.#database.get<{ fee_msat: Msat | null }>(
-      `SELECT SUM(incoming_msat - outgoing_msat) AS fee_msat FROM circuits WHERE state = 'settled' ${when}`,
-      ...(sinceMs > 0 ? [sinceMs] : []),
+      `SELECT SUM(fee_msat) AS fee_msat FROM (
+         SELECT fee_msat FROM circuit_totals WHERE state = 'settled' AND hour >= ?
+         UNION ALL
+         SELECT incoming_msat - outgoing_msat FROM circuits WHERE state = 'settled' AND finished_ms >= ? AND finished_ms < ?)`,
+      wholeHour,
+      sinceMs,
+      wholeHour * HOUR_MS,
     );
     return earned?.fee_msat ?? 0n;
   }
 
   /** Counts the forwards of each status. */
   counts(): Readonly<Record<ForwardStatus, number>> {
-    const count = (status: ForwardStatus): number =>
-      this.#database.get<{ total: number }>(`SELECT COUNT(*) AS total FROM circuits WHERE ${WHERE[status]}`)?.total ??
-      0;
+    const count = (status: ForwardStatus): number => this.#page(status, { limit: 0 }).total;
     return { inFlight: count('inFlight'), settled: count('settled'), failed: count('failed'), lost: count('lost') };
+  }
+
+  #page(status: ForwardStatus | undefined, page: Page): PageOfRows<CircuitRow> {
+    const conditions = [...(status === undefined ? [] : [[WHERE[status]] as const]), ...over(page)];
+    const totals = status === 'inFlight' || page.channelIndex !== undefined ? undefined : 'circuit_totals';
+    return readPage(this.#database, 'circuits', conditions, page, totals);
   }
 }
 

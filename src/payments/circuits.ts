@@ -97,7 +97,7 @@ export class Circuits {
     this.#send(circuit, {
       type: 'forward',
       onionRoutingPacket: nextOnion,
-      channel: channel && { ...channel, channelUpdate: this.#channelUpdate(data) },
+      channel: channel && { channelUpdate: this.#channelUpdate(data), ...channel },
       blockHeight: directory.blockHeight(),
     });
   }

@@ -19,6 +19,7 @@ import {
   type PaymentPlan,
   type PayRequest,
 } from './payment-request.ts';
+import type { StoredPayment } from './payment-store.ts';
 import { PaymentsReader, unknown } from './payments-reader.ts';
 import { planProbe, type ProbeRequest } from './probe.ts';
 import { checkRebalancing, planRebalancing, type RebalanceRequest, type OwnNode } from './rebalancing.ts';
@@ -118,8 +119,8 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     tokenId?: number,
   ): Promise<PaymentRecord> {
     const plan = (): PaymentPlan => ({
-      ...planInvoice(request, this.#options.currency, this.#actors.moment()),
       purchase,
+      ...planInvoice(request, this.#options.currency, this.#actors.moment()),
     });
     return this.getPayment(await this.#begin(plan, tokenId, label));
   }
@@ -235,12 +236,16 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     return this.#actors.liveActors;
   }
 
+  protected override findPayment(paymentHash: Uint8Array): StoredPayment | undefined {
+    return this.#actors.payments.justWritten(paymentHash) ?? super.findPayment(paymentHash);
+  }
+
   /** Begins the payment in a turn, and resolves with its payment hash once that is on disk. */
   #begin(plan: () => PaymentPlan, tokenId: number | undefined, label?: string): Promise<Uint8Array> {
     return this.#actors.command(() => {
       const planned = plan();
       try {
-        this.#actors.payments.pay({ ...planned, tokenId });
+        this.#actors.payments.pay({ tokenId, ...planned });
       } catch (error) {
         if (planned.search.request.circular === true) this.#actors.invoices.withdraw(planned.paymentHash);
         throw error;

@@ -27,6 +27,11 @@ export class InvoiceExpiry {
     this.#options = options;
   }
 
+  /** Hears of an invoice that is open now. Most expire after the one that the timer waits for. */
+  opened(expiresAtMs = Infinity): void {
+    if (expiresAtMs < (this.#options.timers.timeOf('expiry') ?? Infinity)) this.watch();
+  }
+
   /** Sets the timers for the invoices that expire or are deleted next. */
   watch(): void {
     const { store, expire, remove } = this.#options;

@@ -91,7 +91,8 @@ export const TEMPORARY_KEPT_MS = 3_600_000;
 
 /** Most invoices may be paid over one channel. So they are read by time, and only as many as a page has. */
 const PAID_OVER_CHANNEL = `EXISTS (
-  SELECT 1 FROM invoice_channels c WHERE c.channel_index = ? AND c.payment_hash = invoices.payment_hash)`;
+  SELECT 1 FROM invoice_channels c WHERE c.channel_index = ? AND c.created_ms = invoices.created_ms
+    AND c.payment_hash = invoices.payment_hash)`;
 
 export class InvoiceStore {
   readonly #database: Database;
@@ -204,14 +205,15 @@ export class InvoiceStore {
         u64(part.id),
       );
       // These parts were paid. Those of an invoice in another state were failed.
-      if (state === 'settling' || state === 'paid') this.#saveChannel(data.paymentHash, part.channelIndex);
+      if (state === 'settling' || state === 'paid') this.#saveChannel(data.paymentHash, createdAtMs, part.channelIndex);
     }
   }
 
   list({ status, ...page }: Page & { readonly status?: InvoiceStatus } = {}): InvoiceList {
     const conditions: Condition[] = status === undefined ? [] : [[WHERE[status]]];
     if (page.channelIndex !== undefined) conditions.push([PAID_OVER_CHANNEL, page.channelIndex]);
-    const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page);
+    const totals = page.channelIndex === undefined ? 'invoice_totals' : undefined;
+    const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
     // The parts say how much a hold invoice holds, and for how long. Other records do not show them.
     const stored = rows.map((row) => (row.state === 'held' ? this.#fromRow(row) : fromRows(row, [])));
     return { total, invoices: stored.map(invoiceRecord), next };
@@ -232,10 +234,11 @@ export class InvoiceStore {
     );
   }
 
-  #saveChannel(paymentHash: Uint8Array, channelIndex: number): void {
+  #saveChannel(paymentHash: Uint8Array, createdAtMs: number, channelIndex: number): void {
     this.#database.run(
-      'INSERT OR IGNORE INTO invoice_channels (channel_index, payment_hash) VALUES (?, ?)',
+      'INSERT OR IGNORE INTO invoice_channels (channel_index, created_ms, payment_hash) VALUES (?, ?, ?)',
       channelIndex,
+      createdAtMs,
       paymentHash,
     );
   }

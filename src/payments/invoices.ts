@@ -3,6 +3,7 @@ import type { HtlcDetails, HtlcRemoval } from '../../machines/htlc/htlc.machine.
 import type { InvoiceEffect, InvoiceEvent, InvoicePart } from '../../machines/invoice/invoice.ts';
 import { unknownDetails } from '../../machines/invoice/rules.ts';
 import type { FinalPayload } from '../../protocols/onion/payload.ts';
+import { BoundedMap } from '../runtime/bounded-map.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { PaymentError } from './errors.ts';
@@ -38,10 +39,14 @@ export interface InvoicesOptions extends InvoiceMakerOptions {
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
-/** The invoices. Those that have HTLCs or that this turn has changed are in memory, all others are on disk alone. */
+/** Programs pay most invoices within moments. So many of the newest open ones are kept, and need not be read again. */
+const RECENT_INVOICES = 1_024;
+
+/** The invoices. Those that have HTLCs or that this turn has changed are live, all others wait on disk. */
 export class Invoices {
   readonly #options: InvoicesOptions;
   readonly #live = new Map<string, LiveInvoice>();
+  readonly #recent = new BoundedMap<string, LiveInvoice>(RECENT_INVOICES);
   readonly #byPart = new Map<string, LiveInvoice>();
   readonly #touched = new Set<LiveInvoice>();
   /** The turn deletes these when it is written. */
@@ -74,7 +79,7 @@ export class Invoices {
       throw new PaymentError('payment_hash_taken', message, { paymentHash: hashKey(terms.paymentHash) });
     }
     const made = newInvoice(
-      { ...terms, amountMsat: request.amountMsat, isHold: request.hold !== undefined },
+      { amountMsat: request.amountMsat, isHold: request.hold !== undefined, ...terms },
       {
         preimage,
         invoice: text,
@@ -188,6 +193,7 @@ export class Invoices {
         invoice.savedParts = actor.markSaved().data.parts;
       }
       if (actor.state === 'open' || actor.isFinished) this.#live.delete(key);
+      if (actor.state === 'open') this.#recent.set(key, invoice);
     }
     this.#touched.clear();
   }
@@ -195,6 +201,7 @@ export class Invoices {
   reset(): void {
     this.stop();
     this.#live.clear();
+    this.#recent.clear();
     this.#byPart.clear();
     this.#touched.clear();
     this.#outdated.length = 0;
@@ -216,13 +223,18 @@ export class Invoices {
   }
 
   #find(paymentHash: Uint8Array): LiveInvoice | undefined {
-    const live = this.#live.get(hashKey(paymentHash));
+    const key = hashKey(paymentHash);
+    const live = this.#live.get(key);
     if (live !== undefined) return live;
-    const row = this.#options.store.get(paymentHash);
-    if (row === undefined) return undefined;
-    const invoice = this.#add(liveInvoice(row));
-    this.#touch(invoice);
+    const invoice = this.#recent.get(key) ?? this.#read(paymentHash);
+    this.#recent.delete(key);
+    if (invoice !== undefined) this.#touch(this.#add(invoice));
     return invoice;
+  }
+
+  #read(paymentHash: Uint8Array): LiveInvoice | undefined {
+    const row = this.#options.store.get(paymentHash);
+    return row && liveInvoice(row);
   }
 
   /** Throws `PaymentError` `invoice_unknown`. */
@@ -284,7 +296,8 @@ export class Invoices {
       }
       if (isRefused || state === before) return;
       publish({ type: 'invoice', invoice: invoiceRecord(storedInvoice(invoice)) });
-      if (state === 'open' || state === 'cancelled') this.#expiry.watch();
+      if (state === 'open') this.#expiry.opened(data.expiresAtMs);
+      if (state === 'cancelled') this.#expiry.watch();
     });
   }
 

@@ -22,6 +22,9 @@ export class Labels {
   /** The labels of this turn, which are not on disk yet. */
   readonly #new = new Map<string, NewLabel>();
 
+  /** Most nodes have no label at all, and each payment would ask for one several times. */
+  #hasAny: boolean;
+
   constructor(database: Database) {
     this.#database = database;
     database.migrate('labels', [
@@ -38,9 +41,11 @@ export class Labels {
         `,
       },
     ]);
+    this.#hasAny = database.get('SELECT kind FROM labels LIMIT 1') !== undefined;
   }
 
   get(kind: Labelled, paymentHash: Uint8Array): string | undefined {
+    if (!this.#hasAny) return undefined;
     const changed = this.#new.get(keyOf(kind, paymentHash));
     if (changed !== undefined) return changed.label;
     const row = this.#database.get<{ label: string }>(
@@ -75,6 +80,7 @@ export class Labels {
 
   /** Sets or removes a label. The caller has checked that no other invoice has it. */
   set(kind: Labelled, paymentHash: Uint8Array, label: string | undefined): void {
+    this.#hasAny ||= label !== undefined;
     this.#new.set(keyOf(kind, paymentHash), { kind, paymentHash, label });
   }
 

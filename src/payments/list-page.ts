@@ -12,6 +12,8 @@ export interface PageOfRows<Row> {
   readonly next: string | undefined;
 }
 
+type Totals = 'payment_totals' | 'invoice_totals' | 'circuit_totals';
+
 interface Position {
   readonly created_ms: number;
   readonly position: number;
@@ -29,17 +31,22 @@ const positions = {
 /**
  * Reads a page of a table, newest first. A cursor names the last row of the page before. So a list that is read page by
  * page has each row once, also while new rows come in. The cursor also has the total, so that only the first page counts
- * all rows.
+ * all rows. `totals` names a table of totals that has the columns of the conditions: then no page counts them, unless
+ * it is limited in time.
  */
 export function readPage<Row extends object>(
   database: Database,
   table: keyof typeof positions,
   conditions: readonly Condition[],
   { limit = DEFAULT_PAGE_LIMIT, offset = 0, cursor, ...times }: Page,
+  totals?: Totals,
 ): PageOfRows<Row> {
   const filters = [...conditions, ...within(times)];
   const column = positions[table];
-  const [createdMs, position, total = count(database, table, filters)] = cursor?.split('.').map(Number) ?? [];
+  const isWhole = totals !== undefined && filters.length === conditions.length;
+  const countAll = (): number => (isWhole ? totalOf(database, totals, filters) : count(database, table, filters));
+  const [createdMs, position, total = countAll()] = cursor?.split('.').map(Number) ?? [];
+  if (limit === 0) return { total, rows: [], next: undefined };
   if (createdMs !== undefined) filters.push([`(created_ms, ${column}) < (?, ?)`, createdMs, position]);
   const rows = database.all<Row & Position>(
     `SELECT *, ${column} AS position FROM ${table} WHERE ${all(filters)}
@@ -58,6 +65,11 @@ export function within({ sinceMs, untilMs }: Pick<Page, 'sinceMs' | 'untilMs'>):
   if (sinceMs !== undefined) conditions.push(['created_ms >= ?', sinceMs]);
   if (untilMs !== undefined) conditions.push(['created_ms <= ?', untilMs]);
   return conditions;
+}
+
+function totalOf(database: Database, totals: Totals, filters: readonly Condition[]): number {
+  const sql = `SELECT SUM(total) AS total FROM ${totals} WHERE ${all(filters)}`;
+  return database.get<{ total: number | null }>(sql, ...parametersOf(filters))?.total ?? 0;
 }
 
 function count(database: Database, table: string, filters: readonly Condition[]): number {

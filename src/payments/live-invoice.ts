@@ -37,15 +37,15 @@ export function newInvoice(
   >,
 ): LiveInvoice {
   const data: InvoiceData = {
-    ...asked,
     parts: [],
     totalMsat: undefined,
     deadlineMs: undefined,
     receivedMsat: undefined,
     paidAtMs: undefined,
+    ...asked,
   };
   const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => createInvoiceActor(data, emit));
-  return { ...rest, key: hashKey(asked.paymentHash), actor, partSecrets: new Map(), savedParts: [] };
+  return { key: hashKey(asked.paymentHash), actor, partSecrets: new Map(), savedParts: [], ...rest };
 }
 
 /**

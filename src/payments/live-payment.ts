@@ -11,7 +11,7 @@ import type { Finding } from '../routing/liquidity/findings.ts';
 import { hashKey } from './invoice-store.ts';
 import { LiveActor } from './live-actor.ts';
 import type { PaymentPlan } from './payment-request.ts';
-import type { PartSecrets, PaymentSearch, StoredPayment } from './payment-store.ts';
+import type { PartSecrets, PaymentSearch, SavedPayment, StoredPayment } from './payment-store.ts';
 
 /** A payment in memory: its actor, and the data that the chart does not need. */
 export interface LivePayment extends Omit<StoredPayment, 'state' | 'data'> {
@@ -21,8 +21,10 @@ export interface LivePayment extends Omit<StoredPayment, 'state' | 'data'> {
   readonly learnt: Map<number, readonly Finding[]>;
   search: PaymentSearch;
   finishedAtMs: number | undefined;
-  /** The parts as they are on disk. Undefined if the payment is not stored yet, or is to replace one that failed. */
-  savedParts: readonly PaymentPart[] | undefined;
+  /** The payment is on disk like this. Undefined if it is not stored yet. */
+  saved: SavedPayment | undefined;
+  /** The disk has a failed payment with the same hash, which goes when this one is first written. */
+  readonly replacesFailed: boolean;
 }
 
 /** One part of a payment in memory. */
@@ -32,18 +34,9 @@ export interface LivePart {
 }
 
 /** Makes a payment that waits for `search`. */
-export function newPayment(plan: PaymentPlan, createdAtMs: number): LivePayment {
-  const {
-    purpose,
-    paymentHash,
-    amountMsat,
-    deadlineMs,
-    maxAttempts,
-    tokenId,
-    purchase: _purchase,
-    refundOf,
-    ...rest
-  } = plan;
+export function newPayment(plan: PaymentPlan, createdAtMs: number, replacesFailed: boolean): LivePayment {
+  const { purpose, paymentHash, amountMsat, deadlineMs, maxAttempts } = plan;
+  const { payee, tokenId, isKeysend, refundOf, invoice, description, search } = plan;
   const data: PaymentData = {
     purpose,
     paymentHash,
@@ -55,16 +48,21 @@ export function newPayment(plan: PaymentPlan, createdAtMs: number): LivePayment 
     failure: undefined,
   };
   return {
-    ...rest,
+    payee,
     tokenId,
+    isKeysend,
     refundOf,
+    invoice,
+    description,
+    search,
     key: hashKey(paymentHash),
     actor: new LiveActor((emit) => createPayment(data, emit)),
     createdAtMs,
     finishedAtMs: undefined,
     partSecrets: new Map(),
     learnt: new Map(),
-    savedParts: undefined,
+    saved: undefined,
+    replacesFailed,
   };
 }
 
@@ -77,14 +75,30 @@ export function livePayment({ state, data, ...rest }: StoredPayment): LivePaymen
     actor: actor.markSaved(),
     partSecrets: new Map(rest.partSecrets),
     learnt: new Map(rest.learnt),
-    savedParts: data.parts,
+    saved: { parts: data.parts, search: rest.search },
+    replacesFailed: false,
   };
 }
 
 /** Returns the row that is to be saved. */
 export function storedPayment(payment: LivePayment): StoredPayment {
-  const { key: _key, savedParts: _savedParts, actor, ...rest } = payment;
-  return { ...rest, state: actor.state, data: actor.data };
+  const { payee, tokenId, isKeysend, refundOf, invoice, description, createdAtMs, finishedAtMs } = payment;
+  const { actor, search, partSecrets, learnt } = payment;
+  return {
+    state: actor.state,
+    data: actor.data,
+    payee,
+    tokenId,
+    isKeysend,
+    refundOf,
+    invoice,
+    description,
+    createdAtMs,
+    finishedAtMs,
+    search,
+    partSecrets,
+    learnt,
+  };
 }
 
 const REFERENCE = /^pay\/([0-9a-f]{64})\/(\d+)$/;

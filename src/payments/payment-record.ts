@@ -10,13 +10,13 @@ export function paymentRecord(payment: Stored): PaymentRecord {
   const { state, data, isKeysend, refundOf, learnt } = payment;
   const attempts = data.parts.map((part) => attemptOf(part, learnt.get(part.number)));
   return {
-    ...common(payment),
     status: state === 'succeeded' || state === 'failed' ? state : 'inFlight',
     feeMsat: attempts.reduce((sum, { status, route }) => (status === 'failed' ? sum : sum + route.totalFeeMsat), 0n),
     isKeysend,
     refundOf,
     preimage: data.paymentPreimage,
     attempts,
+    ...common(payment),
   };
 }
 

@@ -1,24 +1,19 @@
 import { concat } from 'uint8arrays';
 import type { PaymentState } from '../../machines/payment/payment.machine.ts';
-import type {
-  PartOutcome,
-  PaymentData,
-  PaymentFailure,
-  PaymentPart,
-  PaymentPurpose,
-} from '../../machines/payment/payment.ts';
-import type { Route } from '../../machines/payment/route.ts';
-import { decodeJson, encodeJson } from '../../protocols/json.ts';
+import type { PaymentData, PaymentPart, PaymentPurpose } from '../../machines/payment/payment.ts';
+import { encodeJson } from '../../protocols/json.ts';
 import type { Msat, NodeId } from '../../protocols/units.ts';
 import type { PayeeDetails } from '../routing/hop-payloads.ts';
 import type { Finding } from '../routing/liquidity/findings.ts';
 import type { RouteRequest } from '../routing/route-request.ts';
-import { u64, type Database } from '../storage/database.ts';
+import { u64, type Database, type SqlParameter } from '../storage/database.ts';
 import { chargeOf, costOf } from './budgets.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { paymentRecord, probeRecord } from './payment-record.ts';
+import { paymentFromRows, type PartRow, type PaymentRow } from './payment-rows.ts';
 import type { Page, PaymentRecord, PaymentStatus, ProbeRecord, ProbeStatus } from './records.ts';
 import { storedText } from './schema.ts';
+import { TokenCharges } from './token-charges.ts';
 
 /** These secrets are stored with a part until its HTLC ends. */
 export interface PartSecrets {
@@ -59,35 +54,10 @@ export interface StoredPayment {
   readonly learnt: ReadonlyMap<number, readonly Finding[]>;
 }
 
-interface PaymentRow {
-  readonly payment_hash: Uint8Array;
-  readonly purpose: PaymentPurpose;
-  readonly state: PaymentState;
-  readonly payee: NodeId;
-  readonly token_id: number | null;
-  readonly refunded_invoice: Uint8Array | null;
-  readonly amount_msat: Msat;
-  readonly is_keysend: number;
-  readonly invoice: string | null;
-  readonly description: string | null;
-  readonly created_ms: number;
-  readonly finished_ms: number | null;
-  readonly deadline_ms: number;
-  readonly max_attempts: number;
-  readonly preimage: Uint8Array | null;
-  readonly failure: string | null;
-  readonly search: string;
-}
-
-interface PartRow {
-  readonly number: number;
-  readonly route: string;
-  readonly channel_index: number | null;
-  readonly htlc_u64: bigint | null;
-  readonly outcome: string | null;
-  readonly shared_secrets: Uint8Array;
-  readonly onion_hash: Uint8Array;
-  readonly learnt: string | null;
+/** The disk has these parts and this search of a payment. Neither is written again unless it changes. */
+export interface SavedPayment {
+  readonly parts: readonly PaymentPart[];
+  readonly search: PaymentSearch;
 }
 
 export interface PaymentQuery extends Page {
@@ -122,19 +92,19 @@ const WHERE_PROBE: Readonly<Record<ProbeStatus, string>> = {
 
 /** A payment that succeeded belongs to the channels that carried it, and not to those where an attempt failed. */
 const USES_CHANNEL = `EXISTS (
-  SELECT 1 FROM payment_parts p WHERE p.channel_index = ? AND p.payment_hash = payments.payment_hash
-    AND (state <> 'succeeded' OR p.outcome = '{"kind":"succeeded"}'))`;
+  SELECT 1 FROM payment_parts p WHERE p.created_ms = payments.created_ms AND p.payment_hash = payments.payment_hash
+    AND p.channel_index = ? AND (state <> 'succeeded' OR p.outcome = '{"kind":"succeeded"}'))`;
 
 /** The number of finished probes that are kept. Unlike payments, they are not part of the node's accounts. */
 const PROBES_KEPT = 1_000;
 
-const SECRET_BYTES = 32;
-
 export class PaymentStore {
+  readonly charges: TokenCharges;
   readonly #database: Database;
 
   constructor(database: Database) {
     this.#database = database;
+    this.charges = new TokenCharges(database);
   }
 
   get(paymentHash: Uint8Array): StoredPayment | undefined {
@@ -150,70 +120,27 @@ export class PaymentStore {
 
   /** Deletes a failed payment that is tried again, or an old probe. */
   delete(paymentHash: Uint8Array): void {
-    this.#database.run('DELETE FROM payment_parts WHERE payment_hash = ?', paymentHash);
+    this.#database.run(
+      `DELETE FROM payment_parts
+         WHERE (created_ms, payment_hash) = (SELECT created_ms, payment_hash FROM payments WHERE payment_hash = ?)`,
+      paymentHash,
+    );
     this.#database.run('DELETE FROM payments WHERE payment_hash = ?', paymentHash);
   }
 
-  /** Writes the payment, and of its parts only those that differ from `partsBefore`. */
-  save(payment: StoredPayment, partsBefore: readonly PaymentPart[]): void {
-    const {
-      state,
-      data,
-      payee,
-      tokenId,
-      isKeysend,
-      refundOf,
-      invoice,
-      description,
-      createdAtMs,
-      finishedAtMs,
-      search,
-      partSecrets,
-      learnt,
-    } = payment;
-    this.#database.run(
-      `INSERT INTO payments (payment_hash, purpose, state, payee, amount_msat, is_keysend, invoice, description, created_ms,
-         finished_ms, deadline_ms, max_attempts, preimage, failure, search, token_id, charged_msat,
-         refunded_invoice, refunded_msat)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-       ON CONFLICT (payment_hash) DO UPDATE SET state = excluded.state, finished_ms = excluded.finished_ms,
-         preimage = excluded.preimage, failure = excluded.failure, search = excluded.search,
-         charged_msat = excluded.charged_msat, refunded_msat = excluded.refunded_msat`,
-      data.paymentHash,
-      data.purpose,
-      state,
-      payee,
-      data.amountMsat,
-      isKeysend,
-      invoice,
-      storedText(description),
-      createdAtMs,
-      finishedAtMs,
-      data.deadlineMs,
-      data.maxAttempts,
-      data.paymentPreimage,
-      data.failure && encodeJson(data.failure),
-      encodeJson(search),
-      tokenId,
-      tokenId === undefined ? 0 : chargeOf(payment),
-      refundOf,
-      refundOf === undefined ? 0 : costOf(payment),
-    );
+  /** Writes a new payment, or what has changed since it was `before`. */
+  save(payment: StoredPayment, before: SavedPayment | undefined): void {
+    const { data, tokenId, finishedAtMs } = payment;
+    if (before === undefined) this.#insert(payment);
+    else this.#update(payment, before);
     for (const part of data.parts) {
-      if (partsBefore[part.number] !== part)
-        this.#savePart(data.paymentHash, part, partSecrets.get(part.number), learnt.get(part.number));
+      const saved = before?.parts[part.number];
+      if (saved === undefined) this.#insertPart(payment, part);
+      else if (saved !== part) this.#updatePart(payment, part);
     }
-    if (data.purpose === 'probe' && finishedAtMs !== undefined) this.#forgetOldProbes();
-  }
-
-  /** Returns what the payments of a token that ended after `sinceMs` take from its budget. */
-  chargedSince(tokenId: number, sinceMs: number): Msat {
-    const sums = this.#database.get<{ charged_msat: Msat }>(
-      'SELECT COALESCE(SUM(charged_msat), 0) AS charged_msat FROM payments WHERE token_id = ? AND finished_ms > ?',
-      tokenId,
-      sinceMs,
-    );
-    return sums?.charged_msat ?? 0n;
+    if (finishedAtMs === undefined) return;
+    if (tokenId !== undefined) this.charges.add(tokenId, finishedAtMs, chargeOf(payment));
+    if (data.purpose === 'probe') this.#forgetOldProbes();
   }
 
   /** Returns what refunds take of the amount that an invoice received: all of them, or only those that have ended. */
@@ -250,7 +177,8 @@ export class PaymentStore {
     if (status !== undefined) conditions.push([status]);
     if (tokenId !== undefined) conditions.push(['token_id = ?', tokenId]);
     if (page.channelIndex !== undefined) conditions.push([USES_CHANNEL, page.channelIndex]);
-    const { total, rows, next } = readPage<PaymentRow>(this.#database, 'payments', conditions, page);
+    const totals = areFew || page.channelIndex !== undefined ? undefined : 'payment_totals';
+    const { total, rows, next } = readPage<PaymentRow>(this.#database, 'payments', conditions, page, totals);
     return { total, stored: rows.map((row) => this.#fromRow(row)), next };
   }
 
@@ -262,80 +190,96 @@ export class PaymentStore {
     for (const { payment_hash: paymentHash } of old) this.delete(paymentHash);
   }
 
-  #savePart(
-    paymentHash: Uint8Array,
-    { number, route, htlc, outcome }: PaymentPart,
-    secrets: PartSecrets | undefined,
-    learnt: readonly Finding[] | undefined,
-  ): void {
+  #insert(payment: StoredPayment): void {
+    const { data, payee, tokenId, isKeysend, refundOf, invoice, description, createdAtMs, search } = payment;
     this.#database.run(
-      `INSERT INTO payment_parts (payment_hash, number, route, channel_index, htlc_u64, outcome, shared_secrets,
-         onion_hash, learnt)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
-       ON CONFLICT (payment_hash, number) DO UPDATE SET channel_index = excluded.channel_index,
-         htlc_u64 = excluded.htlc_u64, outcome = excluded.outcome, learnt = excluded.learnt`,
-      paymentHash,
-      number,
-      encodeJson(route),
-      secrets?.channelIndex,
-      htlc && u64(htlc.id),
-      outcome && encodeJson(outcome),
+      `INSERT INTO payments (state, finished_ms, preimage, failure, charged_msat, refunded_msat, payment_hash,
+         purpose, payee, amount_msat, is_keysend, invoice, description,
+         created_ms, deadline_ms, max_attempts, search, token_id, refunded_invoice)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      ...progressOf(payment),
+      data.paymentHash,
+      data.purpose,
+      payee,
+      data.amountMsat,
+      isKeysend,
+      invoice,
+      storedText(description),
+      createdAtMs,
+      data.deadlineMs,
+      data.maxAttempts,
+      encodeJson(search),
+      tokenId,
+      refundOf,
+    );
+  }
+
+  #update(payment: StoredPayment, before: SavedPayment): void {
+    const { data, search } = payment;
+    this.#database.run(
+      `UPDATE payments SET state = ?, finished_ms = ?, preimage = ?, failure = ?, charged_msat = ?, refunded_msat = ?,
+         search = COALESCE(?, search) WHERE payment_hash = ?`,
+      ...progressOf(payment),
+      search === before.search ? undefined : encodeJson(search),
+      data.paymentHash,
+    );
+  }
+
+  #insertPart(payment: StoredPayment, part: PaymentPart): void {
+    const secrets = payment.partSecrets.get(part.number);
+    this.#database.run(
+      `INSERT INTO payment_parts (channel_index, htlc_u64, outcome, learnt, created_ms, payment_hash, number, route,
+         shared_secrets, onion_hash)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      ...progressAndKeyOf(payment, part),
+      encodeJson(part.route),
       concat([...(secrets?.sharedSecrets ?? [])]),
       secrets?.onionHash ?? new Uint8Array(),
-      learnt && encodeJson(learnt),
+    );
+  }
+
+  #updatePart(payment: StoredPayment, part: PaymentPart): void {
+    this.#database.run(
+      `UPDATE payment_parts SET channel_index = ?, htlc_u64 = ?, outcome = ?, learnt = ?
+         WHERE created_ms = ? AND payment_hash = ? AND number = ?`,
+      ...progressAndKeyOf(payment, part),
     );
   }
 
   #fromRow(row: PaymentRow): StoredPayment {
     const parts = this.#database.all<PartRow>(
-      'SELECT * FROM payment_parts WHERE payment_hash = ? ORDER BY number',
+      'SELECT * FROM payment_parts WHERE created_ms = ? AND payment_hash = ? ORDER BY number',
+      row.created_ms,
       row.payment_hash,
     );
-    return {
-      state: row.state,
-      data: {
-        purpose: row.purpose,
-        paymentHash: row.payment_hash,
-        amountMsat: row.amount_msat,
-        maxAttempts: row.max_attempts,
-        deadlineMs: row.deadline_ms,
-        parts: parts.map(partFromRow),
-        paymentPreimage: row.preimage ?? undefined,
-        failure: row.failure === null ? undefined : (decodeJson(row.failure) as PaymentFailure),
-      },
-      payee: row.payee,
-      tokenId: row.token_id ?? undefined,
-      isKeysend: row.is_keysend === 1,
-      refundOf: row.refunded_invoice ?? undefined,
-      invoice: row.invoice ?? undefined,
-      description: row.description ?? undefined,
-      createdAtMs: row.created_ms,
-      finishedAtMs: row.finished_ms ?? undefined,
-      // A payment that an earlier version stored has no `maxParts`: its parts went one at a time.
-      search: { maxParts: 1, ...(decodeJson(row.search) as Omit<PaymentSearch, 'maxParts'>) },
-      partSecrets: new Map(parts.flatMap((part) => secretsFromRow(part))),
-      learnt: new Map(
-        parts.flatMap(({ number, learnt }) => (learnt === null ? [] : [[number, decodeJson(learnt) as Finding[]]])),
-      ),
-    };
+    return paymentFromRows(row, parts);
   }
 }
 
-function partFromRow(row: PartRow): PaymentPart {
-  const { number, channel_index: channelIndex, htlc_u64: id } = row;
-  return {
-    number,
-    route: decodeJson(row.route) as Route,
-    htlc: channelIndex === null || id === null ? undefined : { channelIndex, id },
-    outcome: row.outcome === null ? undefined : (decodeJson(row.outcome) as PartOutcome),
-  };
+/** Returns the values of the columns that change while a payment is in flight. */
+function progressOf(payment: StoredPayment): SqlParameter[] {
+  const { state, data, finishedAtMs, tokenId, refundOf } = payment;
+  const chargedMsat = tokenId === undefined ? 0n : chargeOf(payment);
+  const refundedMsat = refundOf === undefined ? 0n : costOf(payment);
+  return [
+    state,
+    finishedAtMs,
+    data.paymentPreimage,
+    data.failure && encodeJson(data.failure),
+    chargedMsat,
+    refundedMsat,
+  ];
 }
 
-/** Returns nothing for a part that ended before a channel was asked for its HTLC. */
-function secretsFromRow(row: PartRow): [number, PartSecrets][] {
-  const { number, channel_index: channelIndex, shared_secrets: joined, onion_hash: onionHash } = row;
-  if (channelIndex === null) return [];
-  const count = joined.length / SECRET_BYTES;
-  const secretAt = (index: number): Uint8Array => joined.slice(index * SECRET_BYTES, (index + 1) * SECRET_BYTES);
-  return [[number, { channelIndex, onionHash, sharedSecrets: Array.from({ length: count }, (_, i) => secretAt(i)) }]];
+function progressAndKeyOf(payment: StoredPayment, { number, htlc, outcome }: PaymentPart): SqlParameter[] {
+  const learnt = payment.learnt.get(number);
+  return [
+    payment.partSecrets.get(number)?.channelIndex,
+    htlc && u64(htlc.id),
+    outcome && encodeJson(outcome),
+    learnt && encodeJson(learnt),
+    payment.createdAtMs,
+    payment.data.paymentHash,
+    number,
+  ];
 }

@@ -7,7 +7,13 @@ import { invoiceRecord } from './invoice-record.ts';
 import { hashKey, InvoiceStore, type InvoiceList } from './invoice-store.ts';
 import { Labels, type Labelled } from './labels.ts';
 import { paymentRecord, probeRecord } from './payment-record.ts';
-import { PaymentStore, type PaymentList, type PaymentQuery, type ProbeList } from './payment-store.ts';
+import {
+  PaymentStore,
+  type PaymentList,
+  type PaymentQuery,
+  type ProbeList,
+  type StoredPayment,
+} from './payment-store.ts';
 import type {
   ForwardStatus,
   InvoiceRecord,
@@ -45,7 +51,7 @@ export class PaymentsReader {
 
   /** Throws `PaymentError` `payment_unknown`. */
   getPayment(paymentHash: Uint8Array): PaymentRecord {
-    const payment = this.stores.payments.get(paymentHash);
+    const payment = this.findPayment(paymentHash);
     if (payment?.data.purpose !== 'payment') throw unknown('payment_unknown', 'payment', paymentHash);
     return this.withLabel('payment', paymentRecord(payment));
   }
@@ -110,6 +116,10 @@ export class PaymentsReader {
 
   countForwards(): Readonly<Record<ForwardStatus, number>> {
     return this.stores.circuits.counts();
+  }
+
+  protected findPayment(paymentHash: Uint8Array): StoredPayment | undefined {
+    return this.stores.payments.get(paymentHash);
   }
 
   /** Adds the owner's label, if there is one. */

@@ -37,7 +37,7 @@ import { isUnknownToPayee, notSent, notTaken, readPartFailure, type PartReport }
 import { makePartOnion } from './part-onion.ts';
 import { noticeOf } from './payment-record.ts';
 import type { PaymentPlan } from './payment-request.ts';
-import type { PartSecrets, PaymentStore } from './payment-store.ts';
+import type { PartSecrets, PaymentStore, StoredPayment } from './payment-store.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
 
@@ -68,6 +68,7 @@ export class Payments {
   readonly #options: PaymentsOptions;
   readonly #live = new LivePayments();
   readonly #touched = new Set<LivePayment>();
+  readonly #written = new Map<string, StoredPayment>();
   readonly budgets: Budgets;
 
   constructor(options: PaymentsOptions) {
@@ -85,6 +86,11 @@ export class Payments {
     return this.#live.all();
   }
 
+  /** Returns a payment that the latest turn with payments wrote. The API asks for these at once, to answer its calls. */
+  justWritten(paymentHash: Uint8Array): StoredPayment | undefined {
+    return this.#written.get(hashKey(paymentHash));
+  }
+
   /**
    * Begins a payment. A payment that succeeded before is not made again, and costs no budget. One that failed before is
    * replaced. Throws `PaymentError` `payment_in_flight` or `budget_exceeded`, and `TokenError`.
@@ -96,13 +102,14 @@ export class Payments {
       const message = `a payment with the payment hash ${key} is still in flight`;
       throw new PaymentError('payment_in_flight', message, { paymentHash: key });
     }
-    if (this.#options.store.get(paymentHash)?.state === 'succeeded') return;
-    const payment = newPayment(plan, this.#options.clock.now());
+    const earlier = this.#options.store.get(paymentHash);
+    if (earlier?.state === 'succeeded') return;
+    const payment = newPayment(plan, this.#options.clock.now(), earlier !== undefined);
     this.budgets.check(payment);
     if (purchase !== undefined) {
       this.budgets.checkPurchase(payment, purchase);
       this.#options.purchases.begin(payment, purchase);
-    } else this.#options.purchases.resume(payment);
+    } else if (earlier !== undefined) this.#options.purchases.resume(payment);
     this.#live.add(payment);
     this.#send(payment, { type: 'search' });
   }
@@ -163,6 +170,7 @@ export class Payments {
 
   persist(): void {
     const { store, purchases, clock } = this.#options;
+    if (this.#touched.size > 0) this.#written.clear();
     for (const payment of this.#touched) {
       const { actor } = payment;
       if (actor.isFinished) {
@@ -170,10 +178,12 @@ export class Payments {
         this.#live.remove(payment);
       }
       if (!actor.isChanged) continue;
-      if (payment.savedParts === undefined) store.delete(actor.data.paymentHash);
-      store.save(storedPayment(payment), payment.savedParts ?? []);
-      purchases.save(storedPayment(payment));
-      payment.savedParts = actor.markSaved().data.parts;
+      if (payment.saved === undefined && payment.replacesFailed) store.delete(actor.data.paymentHash);
+      const stored = storedPayment(payment);
+      store.save(stored, payment.saved);
+      if (purchases.buyerOf(payment) !== undefined) purchases.save(stored);
+      payment.saved = { parts: actor.markSaved().data.parts, search: payment.search };
+      this.#written.set(payment.key, stored);
     }
     this.#touched.clear();
   }
@@ -181,6 +191,8 @@ export class Payments {
   reset(): void {
     this.#live.clear();
     this.#touched.clear();
+    this.#written.clear();
+    this.#options.store.charges.reset();
     this.#options.purchases.reset();
     this.#load();
   }
@@ -199,7 +211,10 @@ export class Payments {
     const row = this.#options.store.get(paymentHash);
     if (row?.state !== 'failed') return undefined;
     const part = row.data.parts.find((candidate) => candidate.htlc && htlcKey(candidate.htlc) === htlcKey(htlc));
-    return part && { payment: livePayment(row), part };
+    if (part === undefined) return undefined;
+    const payment = livePayment(row);
+    this.#options.purchases.resume(payment);
+    return { payment, part };
   }
 
   #send(payment: LivePayment, event: PaymentEvent): void {
@@ -272,13 +287,13 @@ export class Payments {
     try {
       const { channelIndex } = channel;
       const { amountMsat: totalMsat } = payment.actor.data;
-      const { packet, ...secrets } = makePartOnion(
+      const { packet, sharedSecrets, onionHash } = makePartOnion(
         part.route,
-        { ...payment.search.details, totalMsat },
+        { totalMsat, ...payment.search.details },
         paymentHash,
         randomBytes,
       );
-      payment.partSecrets.set(part.number, { ...secrets, channelIndex });
+      payment.partSecrets.set(part.number, { channelIndex, sharedSecrets, onionHash });
       const reference = referenceOf(payment, part);
       presentTurn.offerHtlc(channelIndex, {
         reference,

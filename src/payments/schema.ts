@@ -1,4 +1,5 @@
 import type { Migration } from '../storage/database.ts';
+import { totalsMigration } from './totals-schema.ts';
 
 /** Replaces the NULs in the text of an invoice, at which SQLite would cut it off. Anyone may have written that text. */
 export const storedText = (text: string | undefined): string | undefined => text?.replaceAll('\0', '\ufffd');
@@ -201,4 +202,53 @@ export const paymentsMigrations: readonly Migration[] = [
     name: 'records that came with spontaneous payments',
     sql: 'ALTER TABLE invoices ADD COLUMN custom_records BLOB;',
   },
+  {
+    // A row that is ordered by a hash lands on a page of its own, so each one made the commit write 4 kB.
+    name: 'rows in the order of time',
+    sql: `
+      ALTER TABLE payment_parts RENAME TO parts_by_hash;
+      CREATE TABLE payment_parts (
+        -- The payment was made at this time.
+        created_ms INTEGER NOT NULL,
+        payment_hash BLOB NOT NULL,
+        number INTEGER NOT NULL,
+        channel_index INTEGER,
+        htlc_u64 INTEGER,
+        outcome TEXT,
+        route TEXT NOT NULL,
+        shared_secrets BLOB NOT NULL,
+        onion_hash BLOB NOT NULL,
+        learnt TEXT,
+        PRIMARY KEY (created_ms, payment_hash, number)
+      ) STRICT;
+      INSERT INTO payment_parts
+        SELECT created_ms, payment_hash, number, channel_index, htlc_u64, outcome, route, shared_secrets, onion_hash, learnt
+        FROM payments CROSS JOIN parts_by_hash USING (payment_hash);
+      DROP TABLE parts_by_hash;
+
+      ALTER TABLE invoice_channels RENAME TO channels_by_hash;
+      CREATE TABLE invoice_channels (
+        channel_index INTEGER NOT NULL,
+        -- The invoice was made at this time.
+        created_ms INTEGER NOT NULL DEFAULT 0,
+        payment_hash BLOB NOT NULL,
+        PRIMARY KEY (channel_index, created_ms, payment_hash)
+      ) STRICT, WITHOUT ROWID;
+      INSERT INTO invoice_channels
+        SELECT channel_index, created_ms, payment_hash FROM channels_by_hash JOIN invoices USING (payment_hash);
+      DROP TABLE channels_by_hash;
+
+      ALTER TABLE onions_seen RENAME TO onions_by_key;
+      CREATE TABLE onions_seen (
+        replay_key BLOB NOT NULL UNIQUE,
+        channel_index INTEGER NOT NULL,
+        htlc_u64 INTEGER NOT NULL,
+        cltv_expiry INTEGER NOT NULL
+      ) STRICT;
+      INSERT INTO onions_seen SELECT * FROM onions_by_key ORDER BY cltv_expiry;
+      DROP TABLE onions_by_key;
+      CREATE INDEX onions_seen_until ON onions_seen (cltv_expiry);
+    `,
+  },
+  totalsMigration,
 ];

@@ -32,6 +32,10 @@ export class Timers {
     this.#wait(name, atMs, work);
   }
 
+  timeOf(name: string): number | undefined {
+    return this.#timers.get(name)?.atMs;
+  }
+
   cancel(name: string): void {
     this.#timers.get(name)?.cancel();
     this.#timers.delete(name);

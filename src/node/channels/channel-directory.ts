@@ -2,7 +2,6 @@ import { spendableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { exceedsDustExposure } from '../../../machines/channel/dust.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { hexOf } from '../../../protocols/hex.ts';
 import { toMsat, type NodeId } from '../../../protocols/units.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
@@ -33,7 +32,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     const { data, lifecycle, htlcs } = channel;
     const { remote, shortChannelId } = data;
     if (remote === undefined || shortChannelId === undefined) return [];
-    const peer = hexOf(data.remoteNodeId);
+    const peer = channel.nodeId;
     const capacityMsat = toMsat(data.fundingSatoshis);
     const allowedMsat = remote.maxHtlcValueInFlightMsat;
     const theirs = updates.theirs(shortChannelId) ?? gossip.graph.policy(shortChannelId, directionOf(peer, self));
@@ -42,9 +41,9 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         channelIndex: channel.index,
         peer,
         policy: {
-          ...policies.of(channel.index),
           htlcMinimumMsat: remote.htlcMinimumMsat,
           htlcMaximumMsat: allowedMsat < capacityMsat ? allowedMsat : capacityMsat,
+          ...policies.of(channel.index),
         },
         olderFees: policies.olderFees(channel.index),
         // The `channel_update` of a closing channel disables it too, so the failure must name the channel as disabled

@@ -1,6 +1,5 @@
 import { spendableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { hexOf } from '../../../protocols/hex.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LocalChannel } from '../../routing/route-request.ts';
 
@@ -12,7 +11,7 @@ export function localChannels(channels: Pick<ChannelManager, 'all' | 'isFrozen'>
     if (channel.lifecycle !== 'normal' || data.remote === undefined || data.shortChannelId === undefined) return [];
     return {
       shortChannelId: data.shortChannelId,
-      peer: hexOf(data.remoteNodeId),
+      peer: channel.nodeId,
       spendableMsat: spendableMsat(negotiated(data), htlcs, 'local'),
       htlcMinimumMsat: data.remote.htlcMinimumMsat,
       htlcMaximumMsat: data.remote.maxHtlcValueInFlightMsat,

@@ -32,6 +32,13 @@ const booksMigrations: readonly Migration[] = [
         WHERE h.direction = 'received' AND i.state = 'paid';
     `,
   },
+  {
+    name: 'times of those invoices',
+    sql: `
+      UPDATE OR REPLACE invoice_channels SET created_ms = i.created_ms
+        FROM invoices i WHERE i.payment_hash = invoice_channels.payment_hash AND invoice_channels.created_ms = 0;
+    `,
+  },
 ];
 
 /** The prefix of the network's invoices: BOLT 11, "Human-Readable Part". */

@@ -58,8 +58,8 @@ export function paymentView(payment: PaymentRecord, node: NodeNames): PaymentVie
   const nameOf: NodeName = (nodeId) => nodeName(node, nodeId);
   const { status, feeMsat, isKeysend, refundOf, preimage, attempts, label } = payment;
   return {
-    ...paymentFacts(payment, node),
     status,
+    ...paymentFacts(payment, node),
     feeMsat,
     keysend: isKeysend,
     ...(refundOf && { refundOf: hexOf(refundOf) }),

@@ -51,9 +51,7 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
   const view = (payment: PaymentRecord): PaymentView => paymentView(payment, node);
   return {
     invoice: async ({ temporary: isTemporary = false, ...terms }, caller) =>
-      invoiceView(
-        await payments.createInvoice({ ...defined(terms), ...defined({ tokenId: caller?.id }), isTemporary }),
-      ),
+      invoiceView(await payments.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms }))),
     invoices: async ({ paymentHash, label, status, ...query }, caller) => {
       if (label !== undefined) {
         const invoice = payments.invoiceLabelled(label);
