@@ -184,12 +184,30 @@ export function affordability(
   };
 }
 
+/** Returns the largest HTLC that `side` can offer now, in msat, or 0. */
+export const spendableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
+  isFull(channel, htlcs, side) ? 0n : affordableMsat(channel, htlcs, side);
+
+/** Tells whether `side` has offered as many HTLCs as the other's `max_accepted_htlcs` allows. */
+export function isFull(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): boolean {
+  const other: Side = side === 'local' ? 'remote' : 'local';
+  const offered = side === 'local' ? 'offered' : 'received';
+  let theirs = 0;
+  let own = 0;
+  for (const { direction, state, count } of htlcSums(channel, htlcs, side)) {
+    if (direction !== offered) continue;
+    if (stageIn(state, other, 'next') === 'in') theirs += count;
+    if (stageIn(state, side, 'all') === 'in') own += count;
+  }
+  return Math.max(theirs, own) >= channel[other].maxAcceptedHtlcs;
+}
+
 /**
- * Returns the largest HTLC that `side` can offer now, in msat, or 0. That is its balance less the reserve and, for the
- * opener, the cost with one more output at twice the feerate, as `offerViolation` demands. The limits on HTLCs in
- * flight apply as well.
+ * Returns the largest HTLC that `side` can offer if the channel is not full, in msat, or 0. That is its balance less the
+ * reserve and, for the opener, the cost with one more output at twice the feerate, as `offerViolation` demands. The
+ * limit on the amount in flight applies as well.
  */
-export function spendableMsat(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat {
+export function affordableMsat(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat {
   const other: Side = side === 'local' ? 'remote' : 'local';
   const limits = channel[other];
   const isOpener = (side === 'local') === channel.isOpener;
@@ -205,9 +223,7 @@ export function spendableMsat(channel: NegotiatedChannel, htlcs: HtlcRows, side:
     ({ localMsat, remoteMsat }) =>
       (side === 'local' ? localMsat : remoteMsat) - toMsat(limits.channelReserveSatoshis) - costMsat,
   );
-  const inFlight = views.map(({ offeredMsat, offeredCount }) =>
-    offeredCount >= limits.maxAcceptedHtlcs ? 0n : limits.maxHtlcValueInFlightMsat - offeredMsat,
-  );
+  const inFlight = views.map(({ offeredMsat }) => limits.maxHtlcValueInFlightMsat - offeredMsat);
   const least = [...free, ...inFlight].reduce((lowest, value) => (value < lowest ? value : lowest));
   return least < limits.htlcMinimumMsat ? 0n : least;
 }

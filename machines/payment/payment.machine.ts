@@ -46,6 +46,13 @@ function afterAttempts({ parts }: PaymentData, failure: PaymentFailure): Payment
     : failure;
 }
 
+const FULL = "this node's channels that lead to the payee have as many payments in flight as they take";
+const CHANNELS_FULL: PaymentFailure = {
+  code: 'no_route',
+  message: `No route: ${FULL} (max_accepted_htlcs).`,
+  cause: FULL,
+};
+
 /** An event about a part that has already ended changes nothing. */
 const stale = { guard: not('isOutstanding'), actions: 'reportUnexpected' } as const;
 
@@ -97,7 +104,8 @@ export const paymentMachine = setup({
       event.type === 'partFailed' && event.mayRetry && !isTimeUp(data, event) && data.parts.length < data.maxAttempts,
   },
   actions: {
-    findRoutes: always(() => ({ effects: [{ type: 'findRoutes' }] })),
+    findFirstRoutes: always(({ parts }) => ({ effects: [{ type: 'findRoutes', isFirst: parts.length === 0 }] })),
+    findRoutes: always(() => ({ effects: [{ type: 'findRoutes', isFirst: false }] })),
     sendParts: step('routesFound', ({ parts }, { routes }) => {
       const added = routes.map((route, index): PaymentPart => ({
         number: parts.length + index,
@@ -121,6 +129,10 @@ export const paymentMachine = setup({
     })),
     noteEnd: step('partFailed', (data, event) => ({ data: { failure: reasonToEnd(data, event) } })),
     noteNoRoute: step('noRoute', (data, { failure }) => ({ data: { failure: afterAttempts(data, failure) } })),
+    awaitChannel: step('channelFull', (_, { shortChannelId }) => ({
+      effects: [{ type: 'awaitChannel', shortChannelId }],
+    })),
+    noteFull: always((data) => ({ data: { failure: afterAttempts(data, CHANNELS_FULL) } })),
     reportUnexpected,
   },
 }).createMachine({
@@ -137,14 +149,28 @@ export const paymentMachine = setup({
         'before. ' +
         '(BOLT 4, "Basic Multi-Part Payments")',
       on: {
-        search: { actions: 'findRoutes' },
+        search: { actions: 'findFirstRoutes' },
         routesFound: { target: 'sending', actions: 'sendParts' },
+        channelFull: [
+          { guard: 'isNothingOut', target: 'queued', actions: 'awaitChannel' },
+          { target: 'failing', actions: 'noteFull' },
+        ],
         noRoute: [
           { guard: 'isNothingOut', target: 'failed', actions: 'noteNoRoute' },
           { target: 'failing', actions: 'noteNoRoute' },
         ],
         htlcFulfilled: fulfilled,
         partFailed: [stale, ...end, { actions: 'notePartFailure' }],
+      },
+    },
+    queued: {
+      description:
+        'The channel that leads to the payee has as many HTLCs as the peer accepts. Nothing is in flight, and the ' +
+        'payment waits for its turn. ' +
+        '(BOLT 2, "Adding an HTLC: update_add_htlc")',
+      on: {
+        search: { target: 'routing', actions: 'findRoutes' },
+        timeUp: { target: 'failed', actions: 'noteFull' },
       },
     },
     sending: {

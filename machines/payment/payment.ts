@@ -63,6 +63,9 @@ export type PaymentEvent =
   /** The router found routes for the whole amount that is not in flight, one for each part. */
   | { readonly type: 'routesFound'; readonly routes: readonly Route[] }
   | { readonly type: 'noRoute'; readonly failure: PaymentFailure }
+  /** The only routes begin with channels of ours that take no more HTLCs now. The best one begins with this channel. */
+  | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
+  | { readonly type: 'timeUp' }
   | { readonly type: 'htlcOffered'; readonly part: number; readonly htlc: HtlcLocation }
   | { readonly type: 'htlcFulfilled'; readonly part: number; readonly paymentPreimage: Uint8Array }
   /**
@@ -80,8 +83,13 @@ export type PaymentEvent =
     };
 
 export type PaymentEffect =
-  /** Asks for routes for the whole amount that is not in flight. `routesFound` or `noRoute` answers it. */
-  | { readonly type: 'findRoutes' }
+  /**
+   * Asks for routes for the whole amount that is not in flight. `routesFound`, `channelFull` or `noRoute` answers it.
+   * `isFirst` says that the payment has neither waited nor tried a route yet.
+   */
+  | { readonly type: 'findRoutes'; readonly isFirst: boolean }
+  /** Asks for `search` once the channel takes an HTLC again, or for `timeUp` at the payment's deadline. */
+  | { readonly type: 'awaitChannel'; readonly shortChannelId: bigint }
   /** `htlcOffered` or `partFailed` answers it. */
   | { readonly type: 'sendPart'; readonly part: PaymentPart }
   | Unexpected;

@@ -40,6 +40,8 @@ export interface ChannelDirectory {
   /** Finds a channel by its real short channel id or by an alias that we gave away. */
   byShortChannelId(shortChannelId: bigint): OwnChannel | undefined;
   channels(): Iterable<OwnChannel>;
+  /** Returns the short channel ids of the usable channels that take no HTLC of ours until another one has ended. */
+  fullChannels(): readonly bigint[];
   /**
    * Returns our latest `channel_update` of a channel, under the short channel id that the onion used (BOLT 4). The two
    * bytes of the message type may be missing. The result is empty if there is no update to be shown.

@@ -75,6 +75,10 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     this.#actors.handle(event, turn);
   }
 
+  endTurn(turn: Turn): void {
+    this.#actors.endTurn(turn);
+  }
+
   persist(): void {
     this.#actors.persist();
   }

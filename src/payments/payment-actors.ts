@@ -56,7 +56,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   constructor(options: PaymentActorsOptions) {
     this.#options = options;
     const { stores, labels } = options;
-    const common = { ...options, presentTurn: this.#presentTurn };
+    const common = { ...options, presentTurn: this.#presentTurn, later: (work: () => void) => this.#later(work) };
     this.payments = new Payments({
       ...common,
       store: stores.payments,
@@ -66,14 +66,12 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.invoices = new Invoices({
       ...common,
       store: stores.invoices,
-      later: (work) => this.#later(work),
       onDeleted: (paymentHash) => labels.set('invoice', paymentHash, undefined),
     });
     this.tips = new Tips({
       ...common,
       store: new TipStore(options.database),
       payments: stores.payments,
-      later: (work) => this.#later(work),
       plan: (request) => planKeysend(request, options.randomBytes, this.moment()),
       pay: (plan) => this.payments.pay(plan),
     });
@@ -98,6 +96,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
 
   /** Stops all timers. */
   stop(): void {
+    this.payments.stop();
     this.invoices.stop();
     this.tips.stop();
   }
@@ -108,12 +107,20 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
         case 'htlcNotice':
           this.#notice(event.channelIndex, event.notice);
           return;
+        case 'continueQueued':
+          // The event comes again behind this payment's HTLC, so the next payment sees the channel with it.
+          if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
+          return;
         case 'blockHeight':
           this.#onionsSeen.blockHeight(event.height);
           this.#circuits.blockHeight(event.height);
           this.invoices.blockHeight(event.height);
       }
     });
+  }
+
+  endTurn(turn: Turn): void {
+    if (this.payments.hasQueued) turn.dispatch({ to: 'payments', event: { type: 'continueQueued' } });
   }
 
   persist(): void {

@@ -2,19 +2,10 @@ import { equals } from 'uint8arrays';
 import type { ReturnCode } from '../../machines/channel/effects.ts';
 import type { HtlcLocation } from '../../machines/forwarding/circuit.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
-import {
-  outstanding,
-  type PaymentEffect,
-  type PaymentEvent,
-  type PaymentFailure,
-  type PaymentPart,
-} from '../../machines/payment/payment.ts';
+import type { PaymentEffect, PaymentEvent, PaymentFailure, PaymentPart } from '../../machines/payment/payment.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../protocols/errors.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../routing/liquidity/interpret-outcome.ts';
-import type { NoRoute } from '../routing/no-route.ts';
-import type { FoundParts } from '../routing/parts/find-parts.ts';
-import type { RouteRequest } from '../routing/route-request.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import type { TokenStore } from '../tokens/token-store.ts';
 import type { Purchases } from '../trade/purchases.ts';
@@ -32,20 +23,16 @@ import {
   type LivePayment,
 } from './live-payment.ts';
 import { LivePayments } from './live-payments.ts';
-import { requestAt, requestForRest } from './next-request.ts';
 import { isUnknownToPayee, notSent, notTaken, readPartFailure, type PartReport } from './part-failure.ts';
 import { makePartOnion } from './part-onion.ts';
+import { PaymentQueue } from './payment-queue.ts';
 import { noticeOf } from './payment-record.ts';
 import type { PaymentPlan } from './payment-request.ts';
 import type { PartSecrets, PaymentStore, StoredPayment } from './payment-store.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
-
-/** The calls that payments make to the router. */
-export interface PaymentRouter {
-  findParts(request: RouteRequest, maxParts: number): FoundParts | NoRoute;
-  reportOutcome(outcome: AttemptOutcome): RetryAdvice;
-}
+import { searchRoutes, type PaymentRouter } from './search-routes.ts';
+import { Timers } from './timers.ts';
 
 export interface PaymentsOptions {
   readonly store: PaymentStore;
@@ -57,6 +44,8 @@ export interface PaymentsOptions {
   readonly router: PaymentRouter;
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
+  /** Runs `work` soon, in a turn of its own. */
+  readonly later: (work: () => void) => void;
   /** Hears that a rebalancing payment has failed. It may hear so more than once. */
   readonly onRebalancingFailed: (paymentHash: Uint8Array) => void;
   readonly publish: (notice: PaymentsNotice) => void;
@@ -69,10 +58,13 @@ export class Payments {
   readonly #live = new LivePayments();
   readonly #touched = new Set<LivePayment>();
   readonly #written = new Map<string, StoredPayment>();
+  readonly #queue: PaymentQueue;
   readonly budgets: Budgets;
 
   constructor(options: PaymentsOptions) {
     this.#options = options;
+    const timers = new Timers(options.clock, options.later);
+    this.#queue = new PaymentQueue(timers, (payment) => this.#send(payment, { type: 'timeUp' }));
     this.budgets = new Budgets({ ...options, live: () => this.live() });
     this.#load();
   }
@@ -168,6 +160,22 @@ export class Payments {
     }
   }
 
+  get hasQueued(): boolean {
+    return this.#queue.channels().length > 0;
+  }
+
+  /** Continues one payment whose channel is not full any more. Returns false if there is none. */
+  continueQueued(): boolean {
+    const payment = this.#queue.takeNext(this.#options.directory.fullChannels());
+    if (payment !== undefined) this.#send(payment, { type: 'search' });
+    return payment !== undefined;
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#queue.clear();
+  }
+
   persist(): void {
     const { store, purchases, clock } = this.#options;
     if (this.#touched.size > 0) this.#written.clear();
@@ -189,6 +197,7 @@ export class Payments {
   }
 
   reset(): void {
+    this.stop();
     this.#live.clear();
     this.#touched.clear();
     this.#written.clear();
@@ -203,6 +212,8 @@ export class Payments {
       const payment = livePayment(row);
       purchases.resume(payment);
       this.#live.add(payment);
+      // The disk does not say which channel was full. No channel has the id 0, so the next turn searches again.
+      if (row.state === 'queued') this.#queue.add(0n, payment);
     }
   }
 
@@ -239,7 +250,10 @@ export class Payments {
   #perform(payment: LivePayment, effect: PaymentEffect): void {
     switch (effect.type) {
       case 'findRoutes':
-        this.#send(payment, this.#search(payment));
+        this.#send(payment, searchRoutes(this.#options, payment, this.#busyChannels(effect.isFirst)));
+        return;
+      case 'awaitChannel':
+        this.#queue.add(effect.shortChannelId, payment);
         return;
       case 'sendPart':
         this.#sendPart(payment, effect.part);
@@ -254,18 +268,10 @@ export class Payments {
     }
   }
 
-  #search({ search, actor }: LivePayment): PaymentEvent {
-    const { router, directory } = this.#options;
-    try {
-      const request = requestAt(requestForRest(search.request, actor.data), directory.blockHeight());
-      const result = router.findParts(request, Math.max(1, search.maxParts - outstanding(actor.data).length));
-      if (result.found) return { type: 'routesFound', routes: result.parts.map(({ route }) => route) };
-      return { type: 'noRoute', failure: { code: 'no_route', message: result.message, cause: result.cause } };
-    } catch (error) {
-      // An invoice may ask for more than any route can give, such as a time lock of 2^32 blocks.
-      if (!(error instanceof RunnelError)) throw error;
-      return { type: 'noRoute', failure: { code: error.code, message: error.message } };
-    }
+  /** A new payment must not overtake those that wait, so their channels count as full for it. */
+  #busyChannels(isNew: boolean): readonly bigint[] {
+    const full = this.#options.directory.fullChannels();
+    return isNew ? [...new Set([...full, ...this.#queue.channels()])] : full;
   }
 
   #sendPart(payment: LivePayment, part: PaymentPart): void {

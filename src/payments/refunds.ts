@@ -17,7 +17,7 @@ import {
   type PaymentPlan,
 } from './payment-request.ts';
 import type { PaymentStore } from './payment-store.ts';
-import type { PaymentRouter } from './payments.ts';
+import type { PaymentRouter } from './search-routes.ts';
 import { SettledInvoices } from './settled-invoices.ts';
 
 export interface RefundRequest extends PaymentLimits {

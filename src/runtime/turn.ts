@@ -16,7 +16,9 @@ export type ChannelTurnEvent = Extract<TurnEvent, { readonly to: 'channel' }>;
 /** Events from channels and the chain for the actors that pay, get paid and forward. */
 export type PaymentsEvent =
   | { readonly type: 'htlcNotice'; readonly channelIndex: number; readonly notice: HtlcNotice }
-  | { readonly type: 'blockHeight'; readonly height: number };
+  | { readonly type: 'blockHeight'; readonly height: number }
+  /** The turn's other events are done, so channels that were full may take queued payments. */
+  | { readonly type: 'continueQueued' };
 
 /**
  * A turn lasts from taking external events off the queue to the commit. Messages and transactions may leave the node

@@ -1,4 +1,4 @@
-import { spendableMsat } from '../../../machines/channel/balances.ts';
+import { isFull, spendableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { exceedsDustExposure } from '../../../machines/channel/dust.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
@@ -66,6 +66,10 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     isChainOld,
     byShortChannelId: (scid) => [...channels.all()].filter(({ data }) => data.shortChannelId === scid).flatMap(view)[0],
     channels: () => [...channels.all()].flatMap(view),
+    fullChannels: () =>
+      [...channels.all()]
+        .filter(({ isUsable, data, htlcs }) => isUsable && isFull(negotiated(data), htlcs, 'local'))
+        .flatMap(({ data }) => data.shortChannelId ?? []),
     channelUpdate(channelIndex, scid) {
       const own = channels.get(channelIndex);
       if (own !== undefined && !own.isUsable) announceUnusable(own);

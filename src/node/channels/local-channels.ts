@@ -1,9 +1,12 @@
-import { spendableMsat } from '../../../machines/channel/balances.ts';
+import { affordableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LocalChannel } from '../../routing/route-request.ts';
 
-/** The node's own channels as the router sees them, with the amount that each can send now. */
+/**
+ * The node's own channels as the router sees them, with the amount that each can send. A full channel counts too,
+ * since payments wait for it.
+ */
 export function localChannels(channels: Pick<ChannelManager, 'all' | 'isFrozen'>): LocalChannel[] {
   return [...channels.all()].flatMap((channel) => {
     const { data, htlcs } = channel;
@@ -12,7 +15,7 @@ export function localChannels(channels: Pick<ChannelManager, 'all' | 'isFrozen'>
     return {
       shortChannelId: data.shortChannelId,
       peer: channel.nodeId,
-      spendableMsat: spendableMsat(negotiated(data), htlcs, 'local'),
+      spendableMsat: affordableMsat(negotiated(data), htlcs, 'local'),
       htlcMinimumMsat: data.remote.htlcMinimumMsat,
       htlcMaximumMsat: data.remote.maxHtlcValueInFlightMsat,
       online,
