@@ -17,7 +17,7 @@ export const errorKinds = {
   /** The request contradicts the present state: its goal is already reached or under way, or something is in use. */
   conflict: 409,
   tooLarge: 413,
-  /** The request asks for the stream of events, but does not upgrade to a WebSocket. */
+  /** The request asks for a stream, but does not upgrade to a WebSocket. */
   upgradeRequired: 426,
   /**
    * The node understood the request, but the rules or the present state do not allow it: there is no route, the funds
@@ -59,8 +59,8 @@ export class ApiError extends RunnelError {
 }
 
 /**
- * Thrown when no node answers, when another program or a node that cannot be trusted answers, or when the stream of
- * events was lost.
+ * Thrown when no node answers, when another program or a node that cannot be trusted answers, or when a stream of
+ * events or calls was lost.
  */
 export class ConnectionError extends ApiError {
   readonly url: string;

@@ -1,8 +1,9 @@
+import type { WebSocket } from 'ws';
 import type { z } from 'zod';
-import { ConnectionError, errorOfAnswer, parseJson } from './errors.ts';
+import { ConnectionError, parseJson } from './errors.ts';
 import { eventSchema, type EventType, type NodeEvent } from './events.ts';
-import { pinnedConnection } from './pinned-connection.ts';
-import { connectionError, type ClientOptions } from './transport.ts';
+import { openSocket } from './open-socket.ts';
+import type { ClientOptions } from './transport.ts';
 
 /**
  * This many events wait for a reader that is busy. A reader that falls further behind loses the stream with an error.
@@ -22,17 +23,15 @@ export interface EventSubscription extends AsyncIterableIterator<NodeEvent, unde
  * answers.
  */
 export async function subscribe(
-  { url, token, fingerprint }: ClientOptions,
+  options: ClientOptions,
   types: readonly EventType[] | undefined,
 ): Promise<EventSubscription> {
-  const { WebSocket } = await import('ws');
-  const address = new URL('/v1/events', url.replace(/^http/, 'ws'));
-  if (types !== undefined) address.searchParams.set('types', types.join(','));
-  const socket = new WebSocket(address, {
-    headers: { authorization: `Bearer ${token}` },
-    perMessageDeflate: false,
-    ...(fingerprint !== undefined && { createConnection: pinnedConnection(fingerprint) }),
-  });
+  const { url } = options;
+  const query = types === undefined ? '' : `?${new URLSearchParams({ types: types.join(',') })}`;
+  return openSocket(options, `/v1/events${query}`, (socket) => queueEvents(socket, url));
+}
+
+function queueEvents(socket: WebSocket, url: string): EventQueue {
   const queue = new EventQueue(() => socket.terminate());
 
   socket.on('message', (data) => {
@@ -48,22 +47,6 @@ export async function subscribe(
     queue.end(
       new ConnectionError('stream_closed', url, `the stream of events ended: ${reason.toString() || `code ${code}`}`),
     );
-  });
-  await new Promise<void>((resolve, reject) => {
-    socket.once('open', resolve);
-    // This listener stays. After an error on the open stream comes 'close', which ends the queue.
-    socket.on('error', (cause) => reject(connectionError(url, cause)));
-    socket.once('unexpected-response', (_, response) => {
-      let text = '';
-      response.setEncoding('utf8');
-      response.on('data', (chunk: string) => {
-        text = (text + chunk).slice(0, 10_000);
-      });
-      response.on('close', () => {
-        reject(errorOfAnswer(url, response.statusCode ?? 0, parseJson(text)));
-        socket.terminate();
-      });
-    });
   });
   return queue;
 }

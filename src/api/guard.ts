@@ -14,10 +14,12 @@ export interface LimitedTokens {
   /** Finds a token by its secret. Throws `TokenError` if it has expired or was revoked. */
   find(secret: string): Token | undefined;
   isValid(token: Token): boolean;
+  /** Finds a token by its number. Throws as `find` does. */
+  valid(id: number): Token | undefined;
 }
 
 /** Used by servers that know no tokens with limits. */
-export const noLimitedTokens: LimitedTokens = { find: () => undefined, isValid: () => false };
+export const noLimitedTokens: LimitedTokens = { find: () => undefined, isValid: () => false, valid: () => undefined };
 
 export interface GuardOptions {
   /** The token that may do all. */

@@ -18,12 +18,12 @@ import { requireRight, type Needs } from './rights.ts';
 import { TlsListeners, type RemoteAccess } from './tls-listeners.ts';
 
 /** A request's body may have at most this many bytes. An invoice with some options is much shorter. */
-const BODY_LIMIT_BYTES = 65_536;
+export const BODY_LIMIT_BYTES = 65_536;
 /** A request must have arrived completely within this time. */
 const REQUEST_TIMEOUT_MS = 10_000;
 const UNSUPPORTED_MEDIA_TYPE = 415;
 /** When the server closes, requests that are under way have this long to end. Then their connections are closed. */
-const CLOSE_GRACE_MS = 5_000;
+export const CLOSE_GRACE_MS = 5_000;
 
 /** Accepts WebSockets at a path of the server. */
 export interface Stream {
@@ -211,7 +211,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
  * Turns an error into status and body. An untyped error is a bug: the caller learns only that, and `onUnexpected` gets
  * the error.
  */
-function answerTo(error: unknown, onUnexpected: (error: unknown) => void): { status: number; body: ErrorBody } {
+export function answerTo(error: unknown, onUnexpected: (error: unknown) => void): { status: number; body: ErrorBody } {
   if (error instanceof RunnelError) {
     const { code, message, details } = error;
     return {

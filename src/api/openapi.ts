@@ -1,5 +1,6 @@
 /** Derives the OpenAPI 3.1 description of the API from the contract. */
 import { z } from 'zod';
+import { CALLS_PATH, MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from './calls/frames.ts';
 import { contract, methodNames } from './contract.ts';
 import { errorBody } from './errors.ts';
 import { eventSchema, eventTypes } from './events.ts';
@@ -31,6 +32,7 @@ export function describeApi(version: string): Json {
     paths[spec.http.path] = { ...paths[spec.http.path], [spec.http.method.toLowerCase()]: operation };
   }
   paths['/v1/events'] = { get: describeEvents(schemaOf) };
+  paths[CALLS_PATH] = { get: describeCalls(schemaOf) };
   paths['/metrics'] = { get: metricsOperation };
 
   return {
@@ -113,6 +115,26 @@ const metricsOperation: Json = {
     '`authorization: { credentials_file: <file with the token> }` in the scrape_config.',
   responses: { 200: { description: 'The metrics', content: { 'text/plain': { schema: { type: 'string' } } } } },
 };
+
+function describeCalls(schemaOf: (schema: z.core.$ZodType) => Json): Json {
+  return {
+    operationId: 'calls',
+    summary: 'Call many methods over a WebSocket',
+    description:
+      'Upgrades the connection to a WebSocket. Each text frame of the client is a JSON list of calls: ' +
+      '`{ id, method, input }`. `id` is a whole number of your choice, `method` an `operationId`, and `input` has the ' +
+      "method's parameters and body. Each frame of the node is a list of answers, in any order: `{ id, output }` or " +
+      '`{ id, status, error }`.\n\n' +
+      `A frame may have ${MAX_FRAME_BYTES} bytes, and ${MAX_CALLS_UNDERWAY} calls may be under way.`,
+    responses: {
+      101: { description: 'The stream of calls' },
+      default: {
+        description: 'An error: `code` is for programs, `message` and `hint` for people',
+        content: { 'application/json': { schema: schemaOf(errorBody) } },
+      },
+    },
+  };
+}
 
 function describeEvents(schemaOf: (schema: z.core.$ZodType) => Json): Json {
   return {

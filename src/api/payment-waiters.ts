@@ -1,10 +1,20 @@
 import type { Clock } from '../runtime/clock.ts';
 import type { NodeEvents } from './events.ts';
+import type { Hangup } from './hangup.ts';
 
 /** The part of a payment or a probe that this file needs. */
 export interface Underway {
   readonly paymentHash: string;
   readonly status: string;
+}
+
+interface Wait {
+  /** Starts the payment or probe. */
+  readonly begin: () => Promise<Underway>;
+  /** Returns the present state of the payment or probe. */
+  readonly look: (paymentHash: string) => Promise<Underway>;
+  readonly timeoutMs: number;
+  readonly hangup: Hangup;
 }
 
 /**
@@ -26,17 +36,10 @@ export class PaymentWaiters {
     });
   }
 
-  /**
-   * Returns the payment or probe after its end, or in its present state when `timeoutMs` have passed or `signal` is
-   * aborted. `look` returns that state.
-   */
-  async settled<T extends Underway>(
-    begun: T,
-    look: () => Promise<T>,
-    timeoutMs: number,
-    signal: AbortSignal,
-  ): Promise<T> {
-    if (begun.status !== 'inFlight' || this.#closed || signal.aborted) return begun;
+  /** Returns the payment or probe after its end, or in its present state when the time is up or the caller is gone. */
+  async settled({ begin, look, timeoutMs, hangup }: Wait): Promise<Underway> {
+    const begun = await begin();
+    if (begun.status !== 'inFlight' || this.#closed || hangup.hasHappened) return begun;
     const { paymentHash } = begun;
     let stop = (): void => {};
     const woken = new Promise<void>((resolve) => {
@@ -45,16 +48,16 @@ export class PaymentWaiters {
     const waiters = this.#waiting.get(paymentHash) ?? new Set();
     this.#waiting.set(paymentHash, waiters.add(stop));
     const cancelTimer = this.#clock.setTimer(timeoutMs, stop);
-    signal.addEventListener('abort', stop);
+    hangup.listeners.add(stop);
     try {
       // The payment may have ended before this call was registered.
-      const now = await look();
+      const now = await look(paymentHash);
       if (now.status !== 'inFlight') return now;
       await woken;
-      return signal.aborted ? now : await look();
+      return hangup.hasHappened ? now : await look(paymentHash);
     } finally {
       cancelTimer();
-      signal.removeEventListener('abort', stop);
+      hangup.listeners.delete(stop);
       waiters.delete(stop);
       if (waiters.size === 0 && this.#waiting.get(paymentHash) === waiters) this.#waiting.delete(paymentHash);
     }

@@ -8,11 +8,11 @@ import { ApiError } from './errors.ts';
 /**
  * This much data may wait for a client that does not read. A client that exceeds it is disconnected, with the reason.
  */
-const MAX_BUFFERED_BYTES = 1_048_576;
+export const MAX_BUFFERED_BYTES = 1_048_576;
 /** Each token has this many streams of its own, so that no program takes those of another. */
-const MAX_CLIENTS_PER_TOKEN = 64;
+export const MAX_CLIENTS_PER_TOKEN = 64;
 /** Clients are pinged at this interval. A client that has not answered by the next ping is considered gone. */
-const PING_INTERVAL_MS = 30_000;
+export const PING_INTERVAL_MS = 30_000;
 /** A browser asks for this subprotocol, beside `token.<token>`. */
 export const SUBPROTOCOL = 'runnel';
 

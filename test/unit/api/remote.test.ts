@@ -68,6 +68,9 @@ describe('a client on another machine', () => {
     fake.events.publish({ type: 'block', timeMs: 1, height: 7, hash: 'cd'.repeat(32) });
     expect((await events.next()).value).toMatchObject({ height: 7 });
     events.close();
+    const calls = await client.calls();
+    expect((await calls.getinfo()).alias).toBe('alice');
+    calls.close();
   });
 
   it('sends nothing to a node with another key, or without a reason to trust it', async () => {
@@ -76,6 +79,7 @@ describe('a client on another machine', () => {
       const client = createClient({ url, token: TOKEN, ...known });
       await expect(client.getinfo()).rejects.toMatchObject({ code: 'untrusted' });
       await expect(client.events()).rejects.toMatchObject({ code: 'untrusted' });
+      await expect(client.calls()).rejects.toMatchObject({ code: 'untrusted' });
     }
     expect(fake.calls).toEqual([]);
   });

@@ -1,0 +1,96 @@
+import { z } from 'zod';
+import type { Clock } from '../runtime/clock.ts';
+import type { Token } from '../tokens/token.ts';
+import { contract, type Api, type MethodName, type Output } from './contract.ts';
+import { ApiError, invalidRequest, problemsOf, type InputProblem } from './errors.ts';
+import type { NodeEvents } from './events.ts';
+import type { Hangup } from './hangup.ts';
+import { addIsoTimes } from './iso-times.ts';
+import type { MethodSpec } from './method.ts';
+import { PaymentWaiters, type Underway } from './payment-waiters.ts';
+import { requireRight } from './rights.ts';
+
+const PAY_TIMEOUT_SECONDS = 60;
+/** The server waits this much longer than the node tries to pay, since the failure still has to come back. */
+const PAY_GRACE_MS = 1_000;
+
+export interface MethodCall {
+  readonly name: MethodName;
+  /** The input is JSON that nobody has checked yet. */
+  readonly json: unknown;
+  /** An HTTP request may have put its input in the wrong place. The error names this together with wrong fields. */
+  readonly problems?: readonly InputProblem[];
+  /** The token that may do all is undefined here. */
+  readonly caller: Token | undefined;
+  readonly hangup: Hangup;
+}
+
+/** Answers the contract's methods. HTTP requests and streams of calls both end here, so they keep the same rules. */
+export class Answerer {
+  readonly #api: Api;
+  readonly #waiters: PaymentWaiters;
+
+  constructor(api: Api, events: NodeEvents, clock: Clock) {
+    this.#api = api;
+    this.#waiters = new PaymentWaiters(events, clock);
+  }
+
+  /** Resolves with the output as JSON. Rejects with `ApiError` for a missing right or a wrong input, or as the node does. */
+  async answer({ name, json, problems = [], caller, hangup }: MethodCall): Promise<unknown> {
+    const spec: MethodSpec = contract[name];
+    requireRight(caller, spec.needs, name);
+    const { data: input, error } = spec.input.safeParse(json);
+    if (error !== undefined || problems.length > 0) {
+      throw invalidRequest([...problems, ...(error === undefined ? [] : problemsOf(error))]);
+    }
+    const call = this.#api[name] as (input: unknown, caller: Token | undefined) => Promise<unknown>;
+    const look = awaited[name];
+    const { timeoutSeconds = PAY_TIMEOUT_SECONDS } = input as { timeoutSeconds?: number };
+    const output = await (look === undefined
+      ? call(input, caller)
+      : this.#waiters.settled({
+          begin: () => call(input, caller) as Promise<Underway>,
+          look: (paymentHash) => look(this.#api, paymentHash),
+          timeoutMs: timeoutSeconds * 1_000 + PAY_GRACE_MS,
+          hangup,
+        }));
+    return addIsoTimes(spec.output, z.encode(spec.output, output));
+  }
+
+  /** Answers the calls that wait for a payment with its present state. */
+  close(): void {
+    this.#waiters.close();
+  }
+}
+
+/**
+ * These methods answer only when the payment or probe that they start has ended. The functions look up its present
+ * state.
+ */
+const awaited: Partial<Record<MethodName, (api: Api, paymentHash: string) => Promise<Underway>>> = {
+  pay: lookAtPayment,
+  keysend: lookAtPayment,
+  refund: lookAtRefund,
+  rebalance: lookAtPayment,
+  probe: lookAtProbe,
+};
+
+function lookAtPayment(api: Api, paymentHash: string): Promise<Underway> {
+  return api.payment({ paymentHash });
+}
+
+async function lookAtRefund(api: Api, returnHash: string): Promise<Output<'refund'>> {
+  const payment = await api.payment({ paymentHash: returnHash });
+  const { invoices } = await api.invoices({ paymentHash: payment.refundOf });
+  const { receivedMsat = 0n, refundedMsat = 0n } = invoices[0] ?? {};
+  return { ...payment, refundedMsat, leftMsat: receivedMsat - refundedMsat };
+}
+
+async function lookAtProbe(api: Api, paymentHash: string): Promise<Underway> {
+  const {
+    probes: [probe],
+  } = await api.probes({ paymentHash });
+  if (probe === undefined)
+    throw new ApiError('notFound', 'probe_unknown', `no probe has the payment hash ${paymentHash}`);
+  return probe;
+}
