@@ -34,6 +34,20 @@ export function perCommitmentSecret(seed: Uint8Array, commitmentNumber: number):
   return generateSecret(seed, secretIndex(commitmentNumber));
 }
 
+/** The secrets whose indexes differ only in so many low bits derive from one base. */
+const RUN_BITS = 8;
+
+/** Returns `perCommitmentSecret` for one seed. Numbers in a row take four hashes on average instead of some forty. */
+export function secretsOf(seed: Uint8Array): (commitmentNumber: number) => Uint8Array {
+  let base: StoredSecret | undefined;
+  return (commitmentNumber) => {
+    const index = secretIndex(commitmentNumber);
+    const baseIndex = index - (index % 2 ** RUN_BITS);
+    if (base?.index !== baseIndex) base = { index: baseIndex, secret: generateSecret(seed, baseIndex) };
+    return deriveSecret(base.secret, RUN_BITS, index);
+  };
+}
+
 /** Implements `generate_from_seed` of BOLT 3, with up to 48 hashes. */
 export function generateSecret(seed: Uint8Array, index: number): Uint8Array {
   return deriveSecret(seed, INDEX_BITS, index);
@@ -41,8 +55,7 @@ export function generateSecret(seed: Uint8Array, index: number): Uint8Array {
 
 /**
  * Implements `derive_secret` of BOLT 3. The secret at `index` follows from a base secret whose index agrees with it
- * above the lowest `bits` bits and is zero in these. To get many secrets in a row, keep `deriveSecret(seed, 48, index)`
- * of an index that ends in zeros and derive the others from it: that takes a fraction of the hashes.
+ * above the lowest `bits` bits and is zero in these.
  */
 export function deriveSecret(base: Uint8Array, bits: number, index: number): Uint8Array {
   let secret = base;

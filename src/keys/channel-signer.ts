@@ -1,5 +1,5 @@
 import { derivePrivateKey, deriveRevocationPrivateKey } from '../../machines/commitment/keys.ts';
-import { perCommitmentSecret } from '../../machines/commitment/secrets.ts';
+import { secretsOf } from '../../machines/commitment/secrets.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import type { ChannelSecrets } from './derivation.ts';
 import { KeysError } from './errors.ts';
@@ -16,11 +16,13 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
   readonly channelIndex: number;
   readonly publicKeys: ChannelPublicKeys;
   readonly #secrets: ChannelSecrets;
+  readonly #secretOf: (commitmentNumber: number) => Uint8Array;
   readonly #points = new Map<number, Uint8Array>();
 
   constructor(channelIndex: number, secrets: ChannelSecrets) {
     this.channelIndex = channelIndex;
     this.#secrets = secrets;
+    this.#secretOf = secretsOf(secrets.perCommitmentSeed);
     this.publicKeys = {
       fundingPubkey: secp256k1.publicKey(secrets.funding),
       revocationBasepoint: secp256k1.publicKey(secrets.revocation),
@@ -33,7 +35,7 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
   perCommitmentPoint(commitmentNumber: number): Uint8Array {
     const cached = this.#points.get(commitmentNumber);
     if (cached !== undefined) return cached;
-    const point = secp256k1.publicKey(perCommitmentSecret(this.#secrets.perCommitmentSeed, commitmentNumber));
+    const point = secp256k1.publicKey(this.#secretOf(commitmentNumber));
     if (this.#points.size >= CACHED_POINTS) this.#points.delete(Math.min(...this.#points.keys()));
     this.#points.set(commitmentNumber, point);
     return point;
@@ -49,7 +51,7 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
         { channelIndex: this.channelIndex, commitmentNumber, latestLocalCommitment },
       );
     }
-    return perCommitmentSecret(this.#secrets.perCommitmentSeed, commitmentNumber);
+    return this.#secretOf(commitmentNumber);
   }
 
   signRemoteCommitment(commitment: RemoteCommitmentToSign): { signature: Uint8Array; htlcSignatures: Uint8Array[] } {
