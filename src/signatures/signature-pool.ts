@@ -22,6 +22,8 @@ const BATCH_CLAIMS = 128;
 /** A thread works on one batch, and has the next one ready. */
 const BATCHES_PER_THREAD = 2;
 const MAX_THREADS = 4;
+/** A thread holds some 15 MB, so it ends after this time without work. */
+const IDLE_MS = 20_000;
 
 interface Question {
   readonly claims: readonly SignatureClaim[];
@@ -31,6 +33,7 @@ interface Question {
 
 interface Thread {
   readonly worker: Worker;
+  readonly idle: NodeJS.Timeout;
   /** The batches that the thread has not answered yet, oldest first. */
   readonly batches: (readonly Question[])[];
 }
@@ -73,8 +76,7 @@ export class SignaturePool implements SignatureChecker {
     clearImmediate(this.#turn);
     const open = [...this.#waiting, ...[...this.#threads].flatMap(({ batches }) => batches.flat())];
     this.#waiting = [];
-    for (const { worker } of this.#threads) void worker.terminate();
-    this.#threads.clear();
+    for (const thread of this.#threads) this.#end(thread);
     for (const question of open) question.reject(new CheckerStoppedError());
   }
 
@@ -84,6 +86,8 @@ export class SignaturePool implements SignatureChecker {
       if (thread === undefined) return;
       const batch = this.#takeBatch();
       thread.batches.push(batch);
+      // A thread keeps the process alive only while somebody waits for it.
+      thread.worker.ref();
       const packed = packClaims(batch.flatMap(({ claims }) => claims));
       thread.worker.postMessage(packed, [packed.buffer]);
     }
@@ -108,9 +112,8 @@ export class SignaturePool implements SignatureChecker {
 
   #start(): Thread {
     const worker = new Worker(new URL('./signature-worker.js', import.meta.url));
-    // An idle thread must not keep the process alive.
-    worker.unref();
-    const thread: Thread = { worker, batches: [] };
+    const idle = setTimeout(() => thread.batches.length === 0 && this.#end(thread), IDLE_MS).unref();
+    const thread: Thread = { worker, idle, batches: [] };
     worker.on('message', (verdicts: Uint8Array) => this.#answer(thread, verdicts));
     worker.on('error', (error) => this.#lost(thread, error));
     worker.on('exit', (code) => this.#lost(thread, new Error(`it ended with status ${code}`)));
@@ -118,7 +121,15 @@ export class SignaturePool implements SignatureChecker {
     return thread;
   }
 
+  #end(thread: Thread): void {
+    this.#threads.delete(thread);
+    clearTimeout(thread.idle);
+    void thread.worker.terminate();
+  }
+
   #answer(thread: Thread, verdicts: Uint8Array): void {
+    thread.idle.refresh();
+    if (thread.batches.length === 1) thread.worker.unref();
     let at = 0;
     for (const { claims, resolve } of thread.batches.shift() ?? []) {
       const end = at + claims.length;
