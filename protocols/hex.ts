@@ -8,7 +8,11 @@ export const hexOf = (bytes: Uint8Array): string =>
   NodeBuffer?.from(bytes).toString('hex') ?? toString(bytes, 'base16');
 
 /** Returns the bytes of lower-case hex. Throws for anything else. */
-export const bytesOf = (hex: string): Uint8Array => fromString(hex, 'base16');
+export function bytesOf(hex: string): Uint8Array {
+  // Node.js stops without an error at the first character that is no digit.
+  if (NodeBuffer === undefined || hex.length % 2 === 1 || /[^\da-f]/.test(hex)) return fromString(hex, 'base16');
+  return new Uint8Array(NodeBuffer.from(hex, 'hex'));
+}
 
 /** Returns the hash of a block or a transaction as people and bitcoind write it: its bytes in reverse, in hex. */
 export const displayHash = (hash: Uint8Array): string => hexOf(Uint8Array.from(hash).reverse());

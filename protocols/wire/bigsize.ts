@@ -26,9 +26,9 @@ export const tu64: Codec<bigint> = {
     if (typeof value !== 'bigint' || value < 0n || value >= 1n << 64n) {
       throw new WireError('wire_bad_value', `expected an unsigned 64-bit bigint, got ${String(value)}`);
     }
-    for (let shift = 56n; shift >= 0n; shift -= 8n) {
-      if (value >> shift > 0n) writer.uint(Number((value >> shift) & 0xffn), 1);
-    }
+    if (value <= 0xffff_ffffn) return tu32.write(writer, Number(value));
+    tu32.write(writer, Number(value >> 32n));
+    writer.uint(Number(value & 0xffff_ffffn), 4);
   },
 };
 

@@ -66,10 +66,12 @@ export function hopPayloads(route: Route, payee: PayeeDetails): HopPayload[] {
     throw new RoutingError('invalid_route', 'expected a route of at least one hop, got none');
   }
   return route.hops.map(({ nodeId, amountToForwardMsat, outgoingCltvExpiry }, index) => {
-    const common = { amtToForwardMsat: amountToForwardMsat, outgoingCltvValue: outgoingCltvExpiry };
     const next = route.hops[index + 1];
-    if (next !== undefined) return { nodeId, payload: { ...common, shortChannelId: next.shortChannelId } };
-    return { nodeId, payload: { ...common, ...payeeRecords(payee, totalMsat) } };
+    const records = next === undefined ? payeeRecords(payee, totalMsat) : { shortChannelId: next.shortChannelId };
+    return {
+      nodeId,
+      payload: { amtToForwardMsat: amountToForwardMsat, outgoingCltvValue: outgoingCltvExpiry, ...records },
+    };
   });
 }
 
@@ -77,8 +79,9 @@ export function hopPayloads(route: Route, payee: PayeeDetails): HopPayload[] {
  * Returns how many bytes the payee's payload takes beside amount and expiry, for `RouteRequest.finalPayloadExtraBytes`.
  */
 export function finalPayloadExtraBytes(payee: PayeeDetails, totalMsat: Msat): number {
-  const bare = { amtToForwardMsat: 0n, outgoingCltvValue: 0 };
-  return encodePayload({ ...bare, ...payeeRecords(payee, totalMsat) }).length - encodePayload(bare).length;
+  return (
+    encodePayload({ amtToForwardMsat: 0n, outgoingCltvValue: 0, ...payeeRecords(payee, totalMsat) }).length - BARE_BYTES
+  );
 }
 
 /**
@@ -90,13 +93,16 @@ export function finalPayloadExtraBytes(payee: PayeeDetails, totalMsat: Msat): nu
  * a power of 256.
  */
 export function maxHopsInOnion(maxAmountMsat: Msat, maxExpiry: number, finalExtraBytes: number): number {
-  const common = { amtToForwardMsat: maxAmountMsat, outgoingCltvValue: maxExpiry };
-  const final = framed(encodePayload(common).length + finalExtraBytes);
-  const forward = framed(encodePayload({ ...common, shortChannelId: 0n }).length);
+  const commonBytes = encodePayload({ amtToForwardMsat: maxAmountMsat, outgoingCltvValue: maxExpiry }).length;
+  const final = framed(commonBytes + finalExtraBytes);
+  const forward = framed(commonBytes + CHANNEL_RECORD_BYTES);
   return final > PAYLOADS_BYTES ? 0 : 1 + Math.floor((PAYLOADS_BYTES - final) / forward);
 }
 
 const PAYLOADS_BYTES = 1300;
+const BARE_BYTES = encodePayload({ amtToForwardMsat: 0n, outgoingCltvValue: 0 }).length;
+/** The record `short_channel_id` has a type, a length and eight bytes. */
+const CHANNEL_RECORD_BYTES = 10;
 
 /**
  * Returns the size of a payload with its length and its HMAC. The length is a BigSize, here never above three bytes.

@@ -1,0 +1,23 @@
+import { hmac } from '@noble/hashes/hmac.js';
+import { sha256 as nobleSha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex } from '@noble/hashes/utils.js';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { hmacSha256, sha256 } from '../../../protocols/crypto/hash.ts';
+import { bytesOf, hexOf } from '../../../protocols/hex.ts';
+
+it('hashes and writes hex in Node.js as a page does, also for a part of a buffer', () => {
+  const bytes = fc.uint8Array({ maxLength: 300, size: 'max' }).map((whole) => whole.subarray(1, -1));
+  fc.assert(
+    fc.property(bytes, bytes, (key, data) => {
+      expect(sha256(data)).toStrictEqual(nobleSha256(data));
+      expect(hmacSha256(key, data)).toStrictEqual(hmac(nobleSha256, key, data));
+      expect(hexOf(data)).toBe(bytesToHex(data));
+      expect(bytesOf(hexOf(data))).toStrictEqual(data);
+    }),
+  );
+});
+
+it.each(['0', '00zz', '00 1', '0x00'])('refuses %j as hex', (text) => {
+  expect(() => bytesOf(text)).toThrow(SyntaxError);
+});
