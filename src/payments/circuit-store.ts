@@ -86,31 +86,37 @@ export class CircuitStore {
 
   save({ state, data, sharedSecret, onionHash, createdAtMs, finishedAtMs }: StoredCircuit): void {
     const { incoming, outgoing, paymentHash, paymentPreimage, failure } = data;
-    this.#database.run(
-      `INSERT INTO circuits (incoming_channel, incoming_htlc_u64, payment_hash, state, incoming_msat, incoming_expiry,
-         outgoing_scid_u64, outgoing_channel, outgoing_htlc_u64, outgoing_msat, outgoing_expiry, shared_secret,
-         onion_hash, preimage, failure, created_ms, finished_ms)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-       ON CONFLICT (incoming_channel, incoming_htlc_u64) DO UPDATE SET state = excluded.state,
-         outgoing_htlc_u64 = excluded.outgoing_htlc_u64, preimage = excluded.preimage,
-         failure = excluded.failure, finished_ms = excluded.finished_ms`,
+    const progressAndKey = [
+      state,
+      outgoing.id === undefined ? undefined : u64(outgoing.id),
+      paymentPreimage,
+      failure && encodeJson(finishedAtMs === undefined ? failure : withoutReason(failure)),
+      finishedAtMs,
       incoming.channelIndex,
       u64(incoming.id),
+    ];
+    const { changes } = this.#database.run(
+      `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?
+         WHERE incoming_channel = ? AND incoming_htlc_u64 = ?`,
+      ...progressAndKey,
+    );
+    if (changes > 0) return;
+    this.#database.run(
+      `INSERT OR FAIL INTO circuits (state, outgoing_htlc_u64, preimage, failure, finished_ms, incoming_channel,
+         incoming_htlc_u64, payment_hash, incoming_msat, incoming_expiry, outgoing_scid_u64, outgoing_channel,
+         outgoing_msat, outgoing_expiry, shared_secret, onion_hash, created_ms)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      ...progressAndKey,
       paymentHash,
-      state,
       incoming.amountMsat,
       incoming.cltvExpiry,
       u64(outgoing.shortChannelId),
       outgoing.channelIndex,
-      outgoing.id === undefined ? undefined : u64(outgoing.id),
       outgoing.amountMsat,
       outgoing.cltvExpiry,
       sharedSecret,
       onionHash,
-      paymentPreimage,
-      failure && encodeJson(finishedAtMs === undefined ? failure : withoutReason(failure)),
       createdAtMs,
-      finishedAtMs,
     );
   }
 

@@ -150,49 +150,42 @@ export class InvoiceStore {
     this.#database.run('DELETE FROM invoices WHERE payment_hash = ?', paymentHash);
   }
 
-  /** Writes the invoice, and of its parts only those that came or went since `partsBefore`. */
-  save(
-    {
-      state,
-      data,
-      preimage,
-      partSecrets,
-      invoice,
-      description,
-      createdAtMs,
-      tokenId,
-      isTemporary,
-      customRecords,
-    }: StoredInvoice,
-    partsBefore: readonly InvoicePart[],
-  ): void {
-    this.#database.run(
-      `INSERT INTO invoices (payment_hash, state, invoice, description, amount_msat, payment_secret, preimage,
-         min_final_cltv_expiry_delta, is_hold, created_ms, expires_ms, total_msat, deadline_ms, received_msat, paid_ms,
-         token_id, is_temporary, custom_records)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-       ON CONFLICT (payment_hash) DO UPDATE SET state = excluded.state, preimage = excluded.preimage,
-         total_msat = excluded.total_msat,
-         deadline_ms = excluded.deadline_ms, received_msat = excluded.received_msat, paid_ms = excluded.paid_ms`,
-      data.paymentHash,
-      state,
-      invoice,
-      storedText(description),
-      data.amountMsat,
-      data.paymentSecret,
-      preimage ?? NOT_KNOWN,
-      data.minFinalCltvExpiryDelta,
-      data.isHold ? 1 : 0,
-      createdAtMs,
-      data.expiresAtMs,
-      data.totalMsat,
-      data.deadlineMs,
-      data.receivedMsat,
-      data.paidAtMs,
-      tokenId,
-      isTemporary ? 1 : 0,
-      customRecords.length === 0 ? undefined : encode(rawTlvStream, customRecords),
-    );
+  /** Writes a new invoice, or what has changed of one that the disk has with `partsBefore`. */
+  save(stored: StoredInvoice, partsBefore: readonly InvoicePart[] | undefined): void {
+    const { state, data, preimage = NOT_KNOWN, customRecords } = stored;
+    const progress = [state, preimage, data.totalMsat, data.deadlineMs, data.receivedMsat, data.paidAtMs];
+    if (partsBefore === undefined) {
+      this.#database.run(
+        `INSERT OR FAIL INTO invoices (state, preimage, total_msat, deadline_ms, received_msat, paid_ms, payment_hash,
+           invoice, description, amount_msat, payment_secret, min_final_cltv_expiry_delta, is_hold, created_ms,
+           expires_ms, token_id, is_temporary, custom_records)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+        ...progress,
+        data.paymentHash,
+        stored.invoice,
+        storedText(stored.description),
+        data.amountMsat,
+        data.paymentSecret,
+        data.minFinalCltvExpiryDelta,
+        data.isHold,
+        stored.createdAtMs,
+        data.expiresAtMs,
+        stored.tokenId,
+        stored.isTemporary,
+        customRecords.length === 0 ? undefined : encode(rawTlvStream, customRecords),
+      );
+    } else {
+      this.#database.run(
+        `UPDATE OR FAIL invoices SET state = ?, preimage = ?, total_msat = ?, deadline_ms = ?, received_msat = ?, paid_ms = ?
+           WHERE payment_hash = ?`,
+        ...progress,
+        data.paymentHash,
+      );
+    }
+    this.#saveParts(stored, partsBefore ?? []);
+  }
+
+  #saveParts({ state, data, partSecrets, createdAtMs }: StoredInvoice, partsBefore: readonly InvoicePart[]): void {
     const before = new Set(partsBefore.map(htlcKey));
     const now = new Set(data.parts.map(htlcKey));
     for (const part of data.parts)

@@ -21,8 +21,8 @@ export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'pre
   /** The owner of a hold invoice may give it later. */
   preimage: Uint8Array | undefined;
   readonly partSecrets: Map<string, Uint8Array>;
-  /** The parts as they are on disk. */
-  savedParts: readonly InvoicePart[];
+  /** The parts as they are on disk. Undefined if the invoice is not stored yet. */
+  savedParts: readonly InvoicePart[] | undefined;
 }
 
 /** Makes an open invoice. */
@@ -45,7 +45,7 @@ export function newInvoice(
     ...asked,
   };
   const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => createInvoiceActor(data, emit));
-  return { key: hashKey(asked.paymentHash), actor, partSecrets: new Map(), savedParts: [], ...rest };
+  return { key: hashKey(asked.paymentHash), actor, partSecrets: new Map(), savedParts: undefined, ...rest };
 }
 
 /**

@@ -193,7 +193,7 @@ export class PaymentStore {
   #insert(payment: StoredPayment): void {
     const { data, payee, tokenId, isKeysend, refundOf, invoice, description, createdAtMs, search } = payment;
     this.#database.run(
-      `INSERT INTO payments (state, finished_ms, preimage, failure, charged_msat, refunded_msat, payment_hash,
+      `INSERT OR FAIL INTO payments (state, finished_ms, preimage, failure, charged_msat, refunded_msat, payment_hash,
          purpose, payee, amount_msat, is_keysend, invoice, description,
          created_ms, deadline_ms, max_attempts, search, token_id, refunded_invoice)
        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
@@ -217,7 +217,7 @@ export class PaymentStore {
   #update(payment: StoredPayment, before: SavedPayment): void {
     const { data, search } = payment;
     this.#database.run(
-      `UPDATE payments SET state = ?, finished_ms = ?, preimage = ?, failure = ?, charged_msat = ?, refunded_msat = ?,
+      `UPDATE OR FAIL payments SET state = ?, finished_ms = ?, preimage = ?, failure = ?, charged_msat = ?, refunded_msat = ?,
          search = COALESCE(?, search) WHERE payment_hash = ?`,
       ...progressOf(payment),
       search === before.search ? undefined : encodeJson(search),

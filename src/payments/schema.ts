@@ -237,6 +237,8 @@ export const paymentsMigrations: readonly Migration[] = [
       INSERT INTO invoice_channels
         SELECT channel_index, created_ms, payment_hash FROM channels_by_hash JOIN invoices USING (payment_hash);
       DROP TABLE channels_by_hash;
+      -- invoices_by_state finds these invoices too.
+      DROP INDEX invoices_with_parts;
 
       ALTER TABLE onions_seen RENAME TO onions_by_key;
       CREATE TABLE onions_seen (

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { InvoiceStore } from '../../../src/payments/invoice-store.ts';
+import { OnionsSeen } from '../../../src/payments/onions-seen.ts';
 import { PaymentStore } from '../../../src/payments/payment-store.ts';
 import { paymentsMigrations } from '../../../src/payments/schema.ts';
 import { openDatabase } from '../../../src/storage/database.ts';
@@ -17,7 +18,7 @@ it('opens payments from before there were tokens with limits', () => {
   const store = new PaymentStore(database);
   expect(store.list().payments).toMatchObject([{ amountMsat: 5n, tokenId: undefined }]);
   expect(store.list({ tokenId: 1 }).total).toBe(0);
-  expect(store.chargedSince(1, 0)).toBe(0n);
+  expect(store.charges.since(1, 0)).toBe(0n);
   database.close();
 });
 
@@ -71,5 +72,39 @@ it('invoices that an earlier version stored are read as they were, and are no ho
     preimage: new Uint8Array(32).fill(9),
   });
   expect(store.list({ status: 'accepted' }).total).toBe(1);
+  database.close();
+});
+
+it('keeps parts, channels of invoices and seen onions that were ordered by hash', () => {
+  const database = openDatabase({ path: ':memory:' });
+  const before = paymentsMigrations.findIndex(({ name }) => name === 'rows in the order of time');
+  database.migrate('payments', paymentsMigrations.slice(0, before));
+  database.run(
+    `INSERT INTO payments (payment_hash, state, payee, amount_msat, is_keysend, created_ms, deadline_ms, max_attempts, search)
+     VALUES (x'01', 'waiting', '02', 5, 0, 11, 3, 4, '{}')`,
+  );
+  database.run(
+    `INSERT INTO payment_parts VALUES (x'01', 0, '{"totalFeeMsat":{"$n":"2"}}', 7, 9, NULL, zeroblob(32), x'aa', '[]')`,
+  );
+  database.run(
+    `INSERT INTO invoices (payment_hash, state, preimage, min_final_cltv_expiry_delta, created_ms)
+     VALUES (x'02', 'paid', x'03', 24, 12)`,
+  );
+  database.run("INSERT INTO invoice_channels VALUES (7, x'02')");
+  database.run("INSERT INTO onions_seen VALUES (x'04', 7, 1, 500)");
+  database.migrate('payments', paymentsMigrations);
+
+  const payments = new PaymentStore(database);
+  const [payment] = payments.inFlight();
+  expect(payment?.data.parts).toEqual([{ number: 0, route: { totalFeeMsat: 2n }, htlc: { channelIndex: 7, id: 9n } }]);
+  expect(payment?.partSecrets.get(0)).toEqual({
+    channelIndex: 7,
+    onionHash: Uint8Array.of(0xaa),
+    sharedSecrets: [new Uint8Array(32)],
+  });
+  expect([7, 8].map((channelIndex) => payments.list({ channelIndex }).total)).toEqual([1, 0]);
+  expect([7, 8].map((channelIndex) => new InvoiceStore(database).list({ channelIndex }).total)).toEqual([1, 0]);
+  const onion = { replayKey: Uint8Array.of(4), channelIndex: 7, cltvExpiry: 500 };
+  expect([2n, 1n].map((id) => new OnionsSeen(database).accept({ id, ...onion }))).toEqual([false, true]);
   database.close();
 });
