@@ -58,7 +58,7 @@ export class HtlcStore {
     }));
   }
 
-  save(channel: ChannelData, changes: Iterable<HtlcChange>): void {
+  save(channel: ChannelData, changes: readonly HtlcChange[]): void {
     const moves = new Map<string, Move>();
     for (const { before, after } of changes) {
       if (after !== undefined && after.details !== before?.details) this.#add(channel, after);

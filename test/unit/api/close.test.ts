@@ -247,8 +247,7 @@ describe('events of outputs', () => {
     const { bench } = here;
     const live = (): ReturnType<Bench['channelOf']> => bench.channelOf('alice');
     let events = new ChannelEvents(bench.channels.all());
-    const told = (): NodeEvent[] =>
-      events.of(live(), live().value, new Map(), 5).filter(({ type }) => type === 'output');
+    const told = (): NodeEvent[] => events.of(live(), live().value, [], 5).filter(({ type }) => type === 'output');
     expect(told()).toEqual([]);
     await here.close({ force: true });
     bench.block({ transactions: [bench.broadcasts[0] as Transaction] });

@@ -287,7 +287,7 @@ describe('a channel at fault', () => {
     const { store } = bench;
     const save = store.htlcs.save.bind(store.htlcs);
     store.htlcs.save = (data, changes) => {
-      const isBad = data.channelIndex === index && changes.size > 0;
+      const isBad = data.channelIndex === index && changes.length > 0;
       if (isBad) throw new StorageError('storage_misuse', 'a row that does not fit');
       save(data, changes);
     };

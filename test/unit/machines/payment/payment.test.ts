@@ -45,6 +45,7 @@ const part = (changes: Partial<PaymentPart> = {}): PaymentPart => ({
 
 const dataIn: Record<PaymentState, PaymentData> = {
   routing: payment,
+  queued: payment,
   failing: {
     ...payment,
     parts: [part({ htlc }), part({ number: 1, htlc, outcome: { kind: 'failed', failure } })],
@@ -68,6 +69,8 @@ const events = {
   search: { type: 'search' },
   routesFound: { type: 'routesFound', routes: [route] },
   noRoute: { type: 'noRoute', failure },
+  channelFull: { type: 'channelFull', shortChannelId: 1n },
+  timeUp: { type: 'timeUp' },
   htlcOffered: { type: 'htlcOffered', part: 0, htlc },
   htlcFulfilled: { type: 'htlcFulfilled', part: 0, paymentPreimage: preimage },
   failedForNow: failed(),
@@ -92,7 +95,9 @@ const answers: Record<PaymentState, Partial<Record<keyof typeof events, Reaction
     search: { to: 'routing', effects: ['findRoutes'] },
     routesFound: { to: 'sending', effects: ['sendPart'] },
     noRoute: ignored('failed'),
+    channelFull: { to: 'queued', effects: ['awaitChannel'] },
   },
+  queued: { search: { to: 'routing', effects: ['findRoutes'] }, timeUp: ignored('failed') },
   sending: { ...failures, htlcOffered: ignored('waiting'), htlcFulfilled: ignored('succeeded') },
   failing: {
     htlcOffered: ignored('failing'),
