@@ -246,6 +246,13 @@ export const configSchema = z.strictObject({
         .describe('Blocks that the peer must wait for its money after it closes a channel by force (144 is a day)'),
     })
     .describe('Terms of new channels'),
+  stream: z
+    .strictObject({
+      minDepth: integer(1, 100)
+        .optional()
+        .describe('Confirmations that a stream channel needs before it pays this node (default: 3, on regtest 1)'),
+    })
+    .describe('Terms of stream channels'),
   journal: z
     .strictObject({
       checkpointEntries: integer(10, 1_000_000)

@@ -92,6 +92,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       logger,
       events,
       channelPolicy: channelPolicy(config),
+      ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
       forwardingPolicy: {
         feeBaseMsat: Number(config.policy.feeBaseMsat),
         feeProportionalMillionths: config.policy.feePpm,

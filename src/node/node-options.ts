@@ -13,6 +13,7 @@ import type { Weights } from '../routing/weights.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import type { SignatureChecker } from '../signatures/signature-checker.ts';
 import type { Database } from '../storage/database.ts';
+import type { StreamMargins } from '../streams/margins.ts';
 import type { Recovery } from './channels/backups.ts';
 import type { ChosenPolicy } from './policies/forwarding-policies.ts';
 
@@ -39,6 +40,8 @@ export interface NodeOptions {
   readonly logger: Logger;
   readonly events: EventHub;
   readonly channelPolicy: ChannelPolicy;
+  /** These rules for stream channels replace the chain's usual ones (`marginsOf`). */
+  readonly streamMargins?: Partial<StreamMargins>;
   readonly forwardingPolicy: ChosenPolicy;
   /** The limit on how often a fee that follows the balance changes (default `DEFAULT_UPDATE_RATE`). */
   readonly feeUpdateRate?: UpdateRate;

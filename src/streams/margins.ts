@@ -25,11 +25,18 @@ const margins: StreamMargins = {
   // A day: the fee can rise, and a node that is down can be started again.
   closingBlocks: 144,
   idleBlocks: 1_008,
-  confirmations: 1,
+  // Lightning channels wait as long (`channel.min_depth`). Reorgs of one block happen every year.
+  confirmations: 3,
 };
 
 /** Blocks of a test chain come when somebody asks for them, so few are enough there. */
-const regtestMargins: StreamMargins = { ...margins, leastBlocks: 60, serviceEndsBlocks: 30, closingBlocks: 20 };
+const regtestMargins: StreamMargins = {
+  ...margins,
+  leastBlocks: 60,
+  serviceEndsBlocks: 30,
+  closingBlocks: 20,
+  confirmations: 1,
+};
 
 /** `chainName` is that of bitcoind. */
 export const marginsOf = (chainName: string): StreamMargins => (chainName === 'regtest' ? regtestMargins : margins);

@@ -12,7 +12,7 @@ const TIMEOUT_MS = 300_000;
 
 let cluster: TestCluster;
 beforeAll(async () => {
-  cluster = await startTestCluster(2, []);
+  cluster = await startTestCluster(2, [], ['--stream-min-depth', '2']);
 }, TIMEOUT_MS);
 afterAll(() => cluster?.stop());
 
@@ -41,10 +41,11 @@ it(
     await fundWallets(cluster, [{ node: payer, amountSat: 100_000n }]);
     await payer.client.connect({ nodeId: payee.id, address: payee.address });
     expect(await runnel(payer, 'stream', 'open', payee.id, '50000')).toContain(payee.id.slice(0, 20));
-    await cluster.chain.mine(1);
+    expect(await payee.client.streamterms({})).toMatchObject({ confirmations: 2 });
+    await cluster.chain.mine(2);
     await waitForChain(cluster);
     await waitUntil('the payee has taken the channel', 30_000, async () =>
-      (await totalOf(payee)) === undefined ? 'it knows none' : undefined,
+      (await payee.client.streams()).streams[0]?.state === 'open' ? undefined : 'none is open',
     );
     const channel = (await payer.client.streams()).streams[0]?.channel ?? '';
     expect(await runnel(payer, 'stream', 'pay', channel.slice(0, 16), '10000', '--message', 'track 7')).toBe(

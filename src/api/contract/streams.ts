@@ -110,7 +110,7 @@ export const streamsMethods = {
   }),
   openstream: methodForPrograms({
     summary: 'Open a stream channel to a node, so that each payment to it is only a signature',
-    description: `The node asks the peer for its terms, and locks the coins for it alone. It can pay once a block has them. ${payeeRule}`,
+    description: `The node asks the peer for its terms, and locks the coins for it alone. It can pay once they have the confirmations that the peer wants, usually 3. ${payeeRule}`,
     http: { method: 'POST', path: '/v1/streams/open' },
     needs: ['pay'],
     input: z.strictObject({

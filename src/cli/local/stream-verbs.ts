@@ -26,7 +26,8 @@ export const streamOpenVerb: LocalVerb = {
   words: 'stream open',
   summary: 'Open a stream channel to a server or node, so that each payment there is only a signature',
   description:
-    'The node locks the coins for this payee alone. Once a block has them, `runnel fetch` and programs with the same ' +
+    'The node locks the coins for this payee alone. Once they have the confirmations that it wants, usually 3, ' +
+    '`runnel fetch` and programs with the same ' +
     'token pay a server through the channel, and `runnel stream pay` pays a node. What is not spent comes back when the ' +
     'payee closes the channel, or after its expiry. Opening and closing cost some 700 sat at 2 sat/vB, so this is for ' +
     'someone whom you pay often.',

@@ -31,12 +31,13 @@ export function loadStreams({
   database,
   chainName,
   channelPolicy,
+  streamMargins,
   logger,
-}: Pick<NodeOptions, 'database' | 'chainName' | 'channelPolicy' | 'logger'>): StreamRows {
+}: Pick<NodeOptions, 'database' | 'chainName' | 'channelPolicy' | 'streamMargins' | 'logger'>): StreamRows {
   const streamStore = new StreamStore(database);
   const streams = new Streams({
     store: streamStore,
-    margins: marginsOf(chainName),
+    margins: { ...marginsOf(chainName), ...streamMargins },
     irrevocableDepth: channelPolicy.irrevocableDepth,
     onUnexpected: ({ role, state, terms }, event) =>
       logger.warn(

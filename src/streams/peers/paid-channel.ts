@@ -68,6 +68,8 @@ export class PaidChannel {
   requireOpen(): void {
     if (this.#status === 'closing') throw closing(this.nodeId);
     if (this.#refusal !== undefined) throw this.#refusal;
+    if (this.#status === 'waiting')
+      throw new StreamError('stream_waiting', `${this.nodeId} wants more confirmations of the stream channel`);
     if (this.#status !== 'open')
       throw new StreamError('stream_waiting', `${this.nodeId} has not taken the stream channel yet`);
     if (this.#unanswered.length >= MAX_UNANSWERED)

@@ -4,6 +4,7 @@ import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { createMemoryHub, type MemoryHub } from '../../../src/network/memory-network.ts';
 import type { HoldTerms } from '../../../src/payments/invoice-maker.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
+import type { StreamMargins } from '../../../src/streams/margins.ts';
 import { addressToScript, bitcoinNetwork } from '../../../src/wallet/address.ts';
 import { Seeded } from '../seeded.ts';
 import { MeshChain, START_MS } from './chain.ts';
@@ -18,6 +19,8 @@ export interface MeshOptions {
   readonly maxDelayMs?: number;
   /** What a node asks of its channels, other than all do. */
   readonly policyOf?: (name: string) => Partial<ChannelPolicy>;
+  /** All nodes have these rules for stream channels in place of regtest's. */
+  readonly streamMargins?: Partial<StreamMargins>;
 }
 
 export interface OpenOptions {
@@ -48,7 +51,14 @@ export class Mesh {
   readonly #trace: { readonly atMs: number; readonly line: () => string }[] = [];
   readonly #cuts = new Set<readonly [MeshNode, MeshNode]>();
 
-  constructor({ seed, nodes, minDelayMs = 1, maxDelayMs = 20, policyOf = () => ({}) }: MeshOptions) {
+  constructor({
+    seed,
+    nodes,
+    minDelayMs = 1,
+    maxDelayMs = 20,
+    policyOf = () => ({}),
+    streamMargins = {},
+  }: MeshOptions) {
     this.random = new Seeded(seed);
     const links = this.random.fork('links');
     this.hub = createMemoryHub({ clock: this.clock, random: () => links.next(), minDelayMs, maxDelayMs });
@@ -58,6 +68,7 @@ export class Mesh {
       hub: this.hub,
       chain: this.chain,
       policyOf,
+      streamMargins,
       trace: (line) => this.trace(line),
       problem: (what) => void this.problems.push(`${this.#moment(this.clock.now())} ${what}`),
     };

@@ -21,6 +21,7 @@ import type { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 import { inlineSignatures } from '../../../src/signatures/signature-checker.ts';
 import { APPLICATION_ID } from '../../../src/storage/database-file.ts';
 import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { StreamMargins } from '../../../src/streams/margins.ts';
 import { REGTEST_CHAIN_HASH, signerOf } from '../channel/pair.ts';
 import type { Seeded } from '../seeded.ts';
 import type { MeshChain } from './chain.ts';
@@ -32,6 +33,7 @@ export interface MeshWorld {
   readonly hub: MemoryHub;
   readonly chain: MeshChain;
   readonly policyOf: (name: string) => Partial<ChannelPolicy>;
+  readonly streamMargins: Partial<StreamMargins>;
   /** Notes what happens, for whoever must find out why a seed fails. */
   readonly trace: (line: () => string) => void;
   /** What must not happen between honest nodes whose disks work. */
@@ -214,6 +216,7 @@ export class MeshNode {
       logger: this.#logger(process),
       events: new EventHub((error) => problem(`${name}: a listener threw ${String(error)}`)),
       channelPolicy: { ...MESH_POLICY, ...this.#world.policyOf(name) },
+      streamMargins: this.#world.streamMargins,
       forwardingPolicy: { ...MESH_FORWARDING, ...this.forwarding },
       feeUpdateRate: MESH_FEE_UPDATE_RATE,
       // Many checkpoints, each of which must be what follows from the journal before it.

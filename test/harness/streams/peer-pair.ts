@@ -2,6 +2,7 @@ import type { Msat, Sat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../src/api/events.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
+import type { StreamMargins } from '../../../src/streams/margins.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../mesh/mesh.ts';
 import type { MeshNode } from '../mesh/node.ts';
 import { CAPACITY_SAT, walletSat, type StreamView } from './stream-pair.ts';
@@ -24,8 +25,8 @@ export class PeerPair {
     this.payee = mesh.named('payee');
   }
 
-  static async create(seed: string): Promise<PeerPair> {
-    const pair = new PeerPair(await Mesh.create({ seed, nodes: ['payer', 'payee'] }));
+  static async create(seed: string, streamMargins: Partial<StreamMargins> = {}): Promise<PeerPair> {
+    const pair = new PeerPair(await Mesh.create({ seed, nodes: ['payer', 'payee'], streamMargins }));
     pair.listen();
     await pair.mesh.outcome(pair.mesh.connect(pair.payer, pair.payee));
     return pair;

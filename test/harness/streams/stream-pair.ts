@@ -7,6 +7,7 @@ import type { Msat, Sat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../src/api/contract.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
 import type { Node } from '../../../src/node/node.ts';
+import type { StreamMargins } from '../../../src/streams/margins.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../mesh/mesh.ts';
 import type { MeshNode } from '../mesh/node.ts';
 
@@ -36,8 +37,8 @@ export class StreamPair {
     this.payee = mesh.named('payee');
   }
 
-  static async create(seed: string): Promise<StreamPair> {
-    return new StreamPair(await Mesh.create({ seed, nodes: ['payer', 'payee'] }));
+  static async create(seed: string, streamMargins: Partial<StreamMargins> = {}): Promise<StreamPair> {
+    return new StreamPair(await Mesh.create({ seed, nodes: ['payer', 'payee'], streamMargins }));
   }
 
   /** Calls a method of a node's API, and lets time pass until it has answered. */

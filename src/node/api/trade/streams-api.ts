@@ -4,7 +4,6 @@ import { formatPurse } from '../../../../protocols/stream/purse.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { formatStreamProof } from '../../../audit/stream-proof.ts';
-import { marginsOf } from '../../../streams/margins.ts';
 import { leftMsat } from '../../../streams/money.ts';
 import { isNodeId } from '../../../streams/peers/peer-link.ts';
 import type { PeerPayer } from '../../../streams/peers/peer-payer.ts';
@@ -12,6 +11,7 @@ import type { StreamAccepter } from '../../../streams/stream-accepter.ts';
 import type { StreamFunder } from '../../../streams/stream-funder.ts';
 import type { StreamReports } from '../../../streams/stream-reports.ts';
 import type { PayerStream, Stream } from '../../../streams/stream.ts';
+import type { Streams } from '../../../streams/streams.ts';
 import { outpointKey } from '../../../sweep/sweep.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { findStream, type StreamRows } from './find-stream.ts';
@@ -30,6 +30,7 @@ type StreamMethods =
 
 /** The parts of a node that these methods use. */
 export interface StreamsApiParts extends StreamViewParts, StreamRows {
+  readonly streams: Pick<Streams, 'steps'>;
   readonly peerPayer: Pick<PeerPayer, 'close'>;
   readonly streamFunder: Pick<StreamFunder, 'fund'>;
   readonly streamAccepter: Pick<StreamAccepter, 'accept'>;
@@ -61,9 +62,7 @@ export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> 
       return { proof: formatStreamProof(options.chainName, terms, voucher) };
     },
     streamterms: async () => {
-      const { minCapacitySat, leastBlocks, mostBlocks, serviceEndsBlocks, confirmations } = marginsOf(
-        options.chainName,
-      );
+      const { minCapacitySat, leastBlocks, mostBlocks, serviceEndsBlocks, confirmations } = node.streams.steps.margins;
       return {
         network: options.chainName,
         blockHeight: node.height,
