@@ -201,9 +201,10 @@ export class Eclair implements ForeignNode {
     await this.#call('forceclose', { channelId: await this.#channelId(fundingOutpoint) });
   }
 
+  /** eclair 0.13.0 lists a closed channel with its commitments for another minute (`Channel.scala`). */
   async isOver(fundingOutpoint: string): Promise<boolean> {
     return !(await this.#channels()).some(
-      (channel) => channel.data.commitments.active[0]!.fundingInput === fundingOutpoint,
+      ({ state, data }) => state !== 'CLOSED' && data.commitments.active[0]!.fundingInput === fundingOutpoint,
     );
   }
 
