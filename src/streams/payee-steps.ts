@@ -22,7 +22,9 @@ export function payeeConnected(before: PayeeStream, height: number, news: Stream
   stream = opened(stream, height, steps);
   if (news.spend !== undefined && stream.spend === undefined) {
     const { txid, isRefund, returnedSat } = news.spend;
-    if (stream.state === 'funding') return stepPayee(stream, { type: 'timedOut' }, steps);
+    // After a reorg, the spend can be in a block before the funding is deep again. The next reorg may remove it, so the
+    // channel must not be given up.
+    if (stream.state === 'funding') stream = confirmed(stream, steps);
     stream = { ...stream, spend: { txid, returnedSat } };
     // A copy of this node may have closed the channel.
     if (!isRefund && stream.state === 'open') stream = stepPayee(stream, { type: 'close', reason: 'asked' }, steps);
@@ -51,8 +53,13 @@ export function opened(stream: PayeeStream, height: number, steps: Steps): Payee
   const { state, confirmedHeight } = stream;
   if (state !== 'funding' || confirmedHeight === undefined) return stream;
   if (height - confirmedHeight + 1 < steps.margins.confirmations) return stream;
-  return closedIfDue({ ...stepPayee(stream, { type: 'confirmed' }, steps), wasOpen: true }, height, steps);
+  return closedIfDue(confirmed(stream, steps), height, steps);
 }
+
+const confirmed = (stream: PayeeStream, steps: Steps): PayeeStream => ({
+  ...stepPayee(stream, { type: 'confirmed' }, steps),
+  wasOpen: true,
+});
 
 /** Closes a channel if there is a reason for it. */
 export function closedIfDue(stream: PayeeStream, height: number, steps: Steps): PayeeStream {
