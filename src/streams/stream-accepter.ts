@@ -127,7 +127,9 @@ export class StreamAccepter {
     const payees = streams.all().filter((stream): stream is PayeeStream => stream.role === 'payee');
     if (payees.length >= MAX_CHANNELS)
       throw new StreamError('stream_limit', `expected fewer than ${MAX_CHANNELS} stream channels that pay this node`);
-    const [oldest, ...others] = payees.filter(({ state, wasOpen }) => state === 'funding' && !wasOpen);
+    const [oldest, ...others] = payees.filter(
+      ({ state, wasOpen, confirmedHeight }) => state === 'funding' && !wasOpen && confirmedHeight === undefined,
+    );
     if (oldest !== undefined && others.length + 1 >= MAX_UNCONFIRMED)
       streams.put(stepPayee(oldest, { type: 'timedOut' }, streams.steps));
   }

@@ -22,6 +22,15 @@ describe('the confirmations that a payee wants', () => {
     expect(await pair.shown(payee, purse)).toMatchObject({ state: 'open', confirmations: 3 });
   });
 
+  it('do not let new channels push out one that a block has', async () => {
+    const pair = await StreamPair.create('crowd', { confirmations: 20 });
+    for (let count = 0; count < 101; count++) {
+      await pair.offer(await pair.fund(), 1_000n);
+      if (count % 10 === 0) await pair.mesh.mine(1);
+    }
+    expect((await pair.ask(pair.payee, 'streams', {})).streams).toHaveLength(101);
+  }, 120_000);
+
   it('keep a peer from paying earlier', async () => {
     const pair = await PeerPair.create('depth', { confirmations: 3 });
     await pair.open();
