@@ -1,11 +1,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { endingsDocument } from '../harness/endings/docs.ts';
+import { streamEndingsDocument } from '../harness/streams/endings/docs.ts';
 
-const path = new URL('../../docs/endings.md', import.meta.url);
-
-it('docs/endings.md says what the tests hold', () => {
-  const document = endingsDocument();
+it.each([
+  ['endings.md', endingsDocument],
+  ['stream-endings.md', streamEndingsDocument],
+])('docs/%s says what the tests hold', (name, write) => {
+  const path = new URL(`../../docs/${name}`, import.meta.url);
+  const document = write();
   if (process.env['RUNNEL_WRITE_DOCS'] !== undefined) writeFileSync(path, document);
   expect(readFileSync(path, 'utf8')).toBe(document);
 });

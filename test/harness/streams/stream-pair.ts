@@ -83,19 +83,7 @@ export class StreamPair {
 
   /** Offers the channel to the payee. `served` is true if the paywall knows it already. */
   offer(purse: PurseContent, totalMsat: Msat, served = false): Promise<StreamView> {
-    const { channel, capacitySat, expiryHeight, refundKey, payerSecret, payeeSalt } = purse;
-    return this.ask(this.payee, 'acceptstream', {
-      channel,
-      capacitySat,
-      expiryHeight,
-      payerKey: hexOf(secp256k1.publicKey(payerSecret)),
-      refundKey: hexOf(refundKey),
-      payeeSalt: hexOf(payeeSalt),
-      totalMsat,
-      signature: signatureOf(purse, totalMsat),
-      shop: 'radio',
-      served,
-    });
+    return this.ask(this.payee, 'acceptstream', { ...offerOf(purse, totalMsat), served });
   }
 
   /** Reports to the payee what the payer has signed. */
@@ -130,6 +118,22 @@ export class StreamPair {
     const [payer, payee] = [await this.shown(this.payer, purse), await this.shown(this.payee, purse)];
     throw new Error(`expected ${states.join(' and ')}, got ${payer.state} and ${payee.state}`);
   }
+}
+
+/** Returns what a paywall tells its node of a new channel. */
+export function offerOf(purse: PurseContent, totalMsat: Msat) {
+  const { channel, capacitySat, expiryHeight, refundKey, payerSecret, payeeSalt } = purse;
+  return {
+    channel,
+    capacitySat,
+    expiryHeight,
+    payerKey: hexOf(secp256k1.publicKey(payerSecret)),
+    refundKey: hexOf(refundKey),
+    payeeSalt: hexOf(payeeSalt),
+    totalMsat,
+    signature: signatureOf(purse, totalMsat),
+    shop: 'radio',
+  };
 }
 
 export function signatureOf(purse: PurseContent, totalMsat: Msat): string {

@@ -1,12 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { BLOCKS, CAPACITY_SAT, StreamPair, walletSat } from '../../../harness/streams/stream-pair.ts';
 
-const PAID_MSAT = 20_000_000n;
 const TIMEOUT_MS = 120_000;
 
-/** Begins something that the node may not survive, and starts it again. Returns whether it ended. */
-async function interrupted(pair: StreamPair, name: 'payer' | 'payee', after: number, begin: () => Promise<unknown>) {
-  const node = pair[name];
+/** Begins something that the payer's node may not survive, and starts it again. Returns whether it ended. */
+async function interrupted(pair: StreamPair, after: number, begin: () => Promise<unknown>) {
+  const node = pair.payer;
   const { crashes } = node.mishaps;
   node.crashAfter(after);
   let isDone = false;
@@ -34,7 +33,7 @@ describe('a crash', () => {
         const before = walletSat(payer);
         const request = await pair.request(CAPACITY_SAT, 3);
         const { node } = payer;
-        const hasCrashed = await interrupted(pair, 'payer', boundary, () => pair.call(node, 'fundstream', request));
+        const hasCrashed = await interrupted(pair, boundary, () => pair.call(node, 'fundstream', request));
         await mesh.mine(1);
         const { streams } = await pair.ask(payer, 'streams', {});
         ends[streams.length === 0 ? 'whole' : 'locked'] += 1;
@@ -50,31 +49,6 @@ describe('a crash', () => {
       }
       expect(ends.whole).toBeGreaterThan(0);
       expect(ends.locked).toBeGreaterThan(1);
-    },
-    TIMEOUT_MS,
-  );
-
-  it(
-    'of the payee at any effect of a closing loses nothing that was reported',
-    async () => {
-      for (let boundary = 1; ; boundary++) {
-        const pair = await StreamPair.create(`closing ${boundary}`);
-        const { mesh, payee } = pair;
-        const purse = await pair.open(PAID_MSAT);
-        const { node } = payee;
-        const channel = purse.channel.slice(0, 10);
-        const hasCrashed = await interrupted(pair, 'payee', boundary, () =>
-          pair.call(node, 'closestream', { channel }),
-        );
-        const { state } = await pair.shown(payee, purse);
-        if (state === 'open') await pair.ask(payee, 'closestream', { channel });
-        await mesh.runFor(1_000);
-        await pair.finish(purse, ['returned', 'settled']);
-        expect(pair.missingSat).toBe(0n);
-        expect((await pair.shown(pair.payer, purse)).paidMsat).toBe(PAID_MSAT);
-        expect(mesh.problems).toEqual([]);
-        if (!hasCrashed) break;
-      }
     },
     TIMEOUT_MS,
   );

@@ -4,28 +4,6 @@ import { BLOCKS, CAPACITY_SAT, StreamPair } from '../../../harness/streams/strea
 const PAID_MSAT = 20_000_000n;
 
 describe('a reorg', () => {
-  it('that removes the closing transaction, or the funding too, changes nothing in the end', async () => {
-    for (const depth of [1, 2]) {
-      const pair = await StreamPair.create(`reorg ${depth}`);
-      const { mesh, payee } = pair;
-      const purse = await pair.open(PAID_MSAT);
-      await pair.ask(payee, 'closestream', { channel: purse.channel });
-      await mesh.runFor(1_000);
-      await mesh.mine(1);
-      expect(await pair.shown(pair.payer, purse)).toMatchObject({ state: 'closing' });
-      expect(await pair.shown(payee, purse)).toMatchObject({ state: 'closing', confirmations: 2 });
-      await mesh.reorg(depth);
-      const isFunded = depth === 1;
-      expect(await pair.shown(pair.payer, purse)).toMatchObject({ state: isFunded ? 'open' : 'funding' });
-      expect(await pair.shown(payee, purse)).toMatchObject({ state: isFunded ? 'closing' : 'funding' });
-      await mesh.runFor(1_000);
-      await pair.finish(purse, ['returned', 'settled']);
-      expect(pair.missingSat).toBe(0n);
-      expect((await pair.shown(pair.payer, purse)).paidMsat).toBe(PAID_MSAT);
-      expect(mesh.problems).toEqual([]);
-    }
-  });
-
   it('gives the payee another chance, if it removes the refund of the payer', async () => {
     const pair = await StreamPair.create('reorg of a refund');
     const { mesh, payer, payee } = pair;

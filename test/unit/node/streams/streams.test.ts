@@ -1,37 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { BLOCKS, CAPACITY_SAT, StreamPair, walletSat } from '../../../harness/streams/stream-pair.ts';
-
-const PAID_MSAT = 12_345_600n;
-const PAID_SAT = 12_346n;
+import { BLOCKS, CAPACITY_SAT, StreamPair } from '../../../harness/streams/stream-pair.ts';
 
 describe('a stream channel', () => {
-  it('pays the payee what was signed, gives the rest back, and loses nothing but fees', async () => {
-    const pair = await StreamPair.create('closed');
-    const { mesh, payer, payee } = pair;
-    const [payerSat, payeeSat] = [walletSat(payer), walletSat(payee)];
-    const purse = await pair.open(1_000n);
-    expect(await pair.shown(payer, purse)).toMatchObject({ state: 'open', role: 'payer', capacitySat: CAPACITY_SAT });
-    expect(await pair.report(purse, PAID_MSAT)).toMatchObject({ state: 'open', paidMsat: PAID_MSAT });
-    expect(pair.missingSat).toBe(CAPACITY_SAT);
-    const closing = await pair.ask(payee, 'closestream', { channel: purse.channel.slice(0, 8) });
-    expect(closing).toMatchObject({ state: 'closing', reason: 'asked' });
-    await mesh.runFor(1_000);
-    await pair.finish(purse, ['returned', 'settled']);
-    expect(pair.missingSat).toBe(0n);
-    const fees = mesh.chain.transactions.map(({ transaction }) => mesh.chain.feeSat(transaction));
-    const [fundingSat = 0n, closingSat = 0n, sweepSat = 0n, ...others] = fees;
-    expect(others).toEqual([]);
-    expect(walletSat(payee) - payeeSat).toBe(PAID_SAT - closingSat);
-    expect(payerSat - walletSat(payer)).toBe(PAID_SAT + fundingSat + sweepSat);
-    expect(await pair.shown(payer, purse)).toMatchObject({
-      paidMsat: PAID_SAT * 1_000n,
-      leftMsat: 0n,
-      returnedSat: CAPACITY_SAT - PAID_SAT,
-    });
-    expect(mesh.problems).toEqual([]);
-  });
-
   it('comes back whole after its expiry if the payee takes nothing', async () => {
     const pair = await StreamPair.create('refunded');
     const purse = await pair.fund();

@@ -1,0 +1,38 @@
+/**
+ * Each ending of a stream channel comes out the same, to the satoshi, wherever the process of either side ends.
+ * `RUNNEL_CRASHES=all` tries every effect boundary, and a number so many of each ending and side.
+ */
+import { describe, expect, it } from 'vitest';
+import { isThorough, sampled } from '../../harness/effort.ts';
+import { Seeded } from '../../harness/seeded.ts';
+import { expectEnding } from '../../harness/streams/endings/books.ts';
+import { SIDES } from '../../harness/streams/endings/stage.ts';
+import { ENDINGS } from '../../harness/streams/endings/table.ts';
+
+const CRASHES = process.env['RUNNEL_CRASHES'] ?? (isThorough ? '6' : '2');
+const SEED = process.env['RUNNEL_CRASHES_SEED'] ?? '1';
+/** Short endings are always tried at every boundary. The long ones add mostly the commits of empty blocks. */
+const FEW_BOUNDARIES = 20;
+const TIMEOUT_MS = 20 * 60_000;
+
+const endings = CRASHES === 'all' ? ENDINGS : sampled(ENDINGS);
+
+function placesAmong(boundaries: number, random: Seeded): number[] {
+  if (CRASHES === 'all' || boundaries <= FEW_BOUNDARIES)
+    return Array.from({ length: boundaries }, (_, index) => index + 1);
+  return Array.from({ length: Number(CRASHES) }, () => random.between(1, boundaries));
+}
+
+describe.each(endings.map((ending) => [ending.name, ending] as const))('%s', (name, ending) => {
+  it.each(SIDES)(
+    'ends the same if the %s crashes',
+    async (side) => {
+      const boundaries = (await expectEnding(ending, { reorgs: 'none' })).stage.boundariesOf(side);
+      for (const at of placesAmong(boundaries, new Seeded(`${name} ${side} ${SEED}`))) {
+        const { stage } = await expectEnding(ending, { reorgs: 'none', crash: { side, at } });
+        expect(stage.restarts, `restarts after boundary ${at} of ${boundaries}`).toBe(1);
+      }
+    },
+    TIMEOUT_MS,
+  );
+});
