@@ -1,24 +1,28 @@
 /** Many payers pay one app through stream channels while nodes are killed: all is accounted for to the millisatoshi. */
 import { mkdtempSync, rmSync } from 'node:fs';
+import { Agent } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Block, type Transaction } from 'bitcoinjs-lib';
 import Fastify, { type FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { sumOf, toMsat, toSatCeil } from '../../protocols/units.ts';
+import { parsePurse } from '../../protocols/stream/purse.ts';
+import { sumOf, toSatCeil } from '../../protocols/units.ts';
 import { waitForChain } from '../../src/cluster/funding.ts';
 import type { NodeProcess } from '../../src/cluster/node-process.ts';
 import { freePorts } from '../../src/cluster/ports.ts';
 import { waitUntil } from '../../src/cluster/wait.ts';
-import { payer } from '../../src/pay/payer.ts';
 import { fundingFor } from '../../src/pay/stream/funding.ts';
 import { streamOfferOf } from '../../src/pay/stream/stream-offer.ts';
 import { paywall, type Paywall } from '../../src/paywall/paywall.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
+import { buyAtRate, fetchingBuyer, leanBuyer, type Customer } from '../harness/streams/load.ts';
 
 const TIMEOUT_MS = 600_000;
 const PAYERS = 20;
+const PER_SECOND = 100;
 const REQUESTS = effort('RUNNEL_STREAM_REQUESTS', { quick: 40, thorough: 2_000 });
 const CAPACITY_SAT = 100_000n;
 /**
@@ -26,7 +30,10 @@ const CAPACITY_SAT = 100_000n;
  * totals are no whole satoshis.
  */
 const PRICE_MSAT = 60_000_000n / BigInt(REQUESTS) + 1n;
+const PAID_MSAT = PRICE_MSAT * BigInt(REQUESTS);
 
+const agent = new Agent({ keepAlive: true });
+let served = 0;
 let cluster: TestCluster;
 let alice: NodeProcess;
 let bob: NodeProcess;
@@ -44,11 +51,14 @@ beforeAll(async () => {
   app = Fastify({ forceCloseConnections: true });
   app.get(
     '/quote',
-    pay.fastify({ msat: PRICE_MSAT }, async () => ({ price: 42 })),
+    pay.fastify({ msat: PRICE_MSAT }, async () => ({ number: ++served })),
   );
   url = `${await app.listen({ port: 0, host: '127.0.0.1' })}/quote`;
+  await mine(1, (await alice.client.newaddress()).address);
+  await mine(100);
 }, TIMEOUT_MS);
 afterAll(async () => {
+  agent.destroy();
   await app?.close();
   await pay?.close();
   await cluster?.stop();
@@ -60,69 +70,83 @@ async function mine(blocks: number, address?: string): Promise<void> {
   await waitForChain(cluster);
 }
 
-/** Opens a channel for each payer, and returns their purses. */
-async function openChannels(): Promise<string[]> {
-  await mine(1, (await alice.client.newaddress()).address);
-  await mine(100);
-  const purses: string[] = [];
-  while (purses.length < PAYERS) {
+async function openChannels(): Promise<Customer[]> {
+  const customers: Customer[] = [];
+  while (customers.length < PAYERS) {
     // Each answer has a key of its own, so each payer gets a channel of its own.
     const offer = streamOfferOf(await fetch(url));
     if (offer === undefined) await sleep(100);
-    else purses.push((await alice.client.fundstream(fundingFor(url, offer.terms, CAPACITY_SAT))).purse);
+    else {
+      const { purse } = await alice.client.fundstream(fundingFor(url, offer.terms, CAPACITY_SAT));
+      customers.push({ url, purse, challenge: offer.challenge, priceMsat: PRICE_MSAT, agent });
+    }
   }
   await mine(1);
-  return purses;
+  return customers;
 }
 
-it(
-  'nothing is lost or paid twice',
-  async () => {
-    const purses = await openChannels();
-    const payers = purses.map((purse) => payer({ purse, budget: { perRequestSat: 10_000n } }));
-    const spentMsat = payers.map(() => 0n);
-    const request = async (index: number): Promise<void> => {
-      const answer = await payers[index]!.fetch(url);
-      expect([answer.status, answer.payment?.msat]).toEqual([200, PRICE_MSAT]);
-      spentMsat[index]! += answer.payment!.msat;
-    };
-    // The app has its node look at each new channel.
-    await Promise.all(payers.map((_, index) => request(index)));
-    const killed = (async () => {
-      for (const node of [bob, alice, bob]) {
-        await node.kill();
-        await node.restart();
-      }
-    })();
-    await Promise.all(
-      payers.map(async (_, index) => {
-        for (let sent = 1; sent < REQUESTS; sent++) await request(index);
-      }),
-    );
-    await killed;
-    const paidMsat = PRICE_MSAT * BigInt(REQUESTS);
-    expect(new Set(spentMsat)).toEqual(new Set([paidMsat]));
+/** Spreads the kills over the time for which the payers pay. */
+async function killNodes(): Promise<void> {
+  for (const node of [bob, alice, bob]) {
+    await sleep((REQUESTS * 1_000) / PER_SECOND / 6);
+    await node.kill();
+    await node.restart();
+  }
+}
 
-    await waitUntil('the node knows all payments', TIMEOUT_MS, async () => {
-      const { streams } = await bob.client.streams({});
-      const sums = new Set(streams.map((stream) => stream.paidMsat));
-      return streams.length === PAYERS && sums.size === 1 && sums.has(paidMsat) ? undefined : [...sums].join(', ');
-    });
-    const before = (await bob.client.balance()).onchain.confirmedSat;
-    const { streams } = await bob.client.streams({});
-    for (const { channel } of streams) await bob.client.closestream({ channel });
-    await waitUntil('all channels are closed', TIMEOUT_MS, async () => {
-      await mine(1);
-      const left = (await alice.client.streams({})).streams.filter(({ state }) => state === 'open');
-      return left.length === 0 ? undefined : `${left.length} are open`;
-    });
-    const closed = (await alice.client.streams({ all: true })).streams;
-    const returnedSat = closed.map((stream) => stream.returnedSat ?? 0n);
-    expect(new Set(returnedSat)).toEqual(new Set([CAPACITY_SAT - toSatCeil(paidMsat)]));
-    const earnedSat = (await bob.client.balance()).onchain.confirmedSat - before;
-    const feesSat = BigInt(PAYERS) * toSatCeil(paidMsat) - earnedSat;
+const shown = async ({ client }: NodeProcess, channels: readonly string[]) =>
+  (await client.streams({ all: true })).streams.filter(({ channel }) => channels.includes(channel));
+
+/** Has the payee close the channels, and returns the closing transactions as the blocks have them. */
+async function closeChannels(channels: readonly string[]): Promise<Transaction[]> {
+  const { rpc } = cluster.chain;
+  const mined: Transaction[] = [];
+  for (const channel of channels) await bob.client.closestream({ channel });
+  await waitUntil('all channels are closed', TIMEOUT_MS, async () => {
+    await mine(1);
+    const hash = String(await rpc.call('getbestblockhash'));
+    mined.push(...(Block.fromHex(String(await rpc.call('getblock', [hash, 0]))).transactions ?? []));
+    const left = (await shown(alice, channels)).filter(({ state }) => state === 'open');
+    return left.length === 0 ? undefined : `${left.length} are open`;
+  });
+  const txids = (await shown(alice, channels)).map(({ closingTxid }) => closingTxid);
+  return mined.filter((transaction) => txids.includes(transaction.getId()));
+}
+
+it.each([
+  ['runnel/pay', fetchingBuyer],
+  ['node:http', leanBuyer],
+])(
+  'nothing is lost or paid twice by payers with %s',
+  async (name, buyerOf) => {
+    const customers = await openChannels();
+    const channels = customers.map(({ purse }) => parsePurse(purse).channel);
+    const buyers = customers.map(buyerOf);
+    served = 0;
+    // The app has its node look at each new channel, so that node must run for the first payments.
+    const firstMsat = await Promise.all(buyers.map((buy) => buy()));
+    const startMs = performance.now();
+    const load = Promise.all(buyers.map((buy) => buyAtRate(buy, REQUESTS - 1, PER_SECOND)));
+    const [costsMsat, endMs] = await Promise.all([load, load.then(() => performance.now()), killNodes()]);
+    const seconds = (endMs - startMs) / 1_000;
+    const count = served - PAYERS;
+    process.stdout.write(
+      `${name}: ${count} payments in ${seconds.toFixed(1)} s, ${Math.round(count / seconds)} a second\n`,
+    );
+    expect(new Set([firstMsat, ...costsMsat].flat())).toEqual(new Set([PRICE_MSAT]));
+    expect(served).toBe(PAYERS * REQUESTS);
+
+    const totalsMsat = async () => (await shown(bob, channels)).map(({ paidMsat }) => paidMsat);
+    await expect.poll(totalsMsat, { timeout: TIMEOUT_MS / 10 }).toEqual(channels.map(() => PAID_MSAT));
+    const beforeSat = (await bob.client.balance()).onchain.confirmedSat;
+    const closings = await closeChannels(channels);
+    const returnedSat = (await shown(alice, channels)).map((stream) => stream.returnedSat);
+    expect(returnedSat).toEqual(channels.map(() => CAPACITY_SAT - toSatCeil(PAID_MSAT)));
+    const outputsSat = sumOf(closings.flatMap(({ outs }) => outs.map(({ value }) => value)));
+    const feesSat = BigInt(PAYERS) * CAPACITY_SAT - outputsSat;
     expect(feesSat).toBeGreaterThan(0n);
-    expect(toMsat(sumOf(returnedSat) + earnedSat + feesSat)).toBe(toMsat(CAPACITY_SAT) * BigInt(PAYERS));
+    const earnedSat = (await bob.client.balance()).onchain.confirmedSat - beforeSat;
+    expect(earnedSat).toBe(BigInt(PAYERS) * toSatCeil(PAID_MSAT) - feesSat);
     expect(cluster.failed).toEqual([]);
   },
   TIMEOUT_MS,
