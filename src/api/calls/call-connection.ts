@@ -81,7 +81,7 @@ export class CallConnection {
   #admit(): void {
     // The token may have been revoked, or have expired, since the stream was opened.
     if (this.caller !== undefined) this.#parts.limited.valid(this.caller.id);
-    if (this.#isStopping) throw new ApiError('unavailable', 'stopping', STOPPING);
+    if (this.#isStopping) throw new ApiError('unavailable', 'node_stopping', STOPPING);
     if (this.#underway <= MAX_CALLS_UNDERWAY) return;
     const message = `this stream has ${MAX_CALLS_UNDERWAY} calls under way, which is the maximum`;
     throw new ApiError('unavailable', 'too_many_calls', message, { hint: 'wait for an answer, and call again' });

@@ -94,7 +94,7 @@ describe('a stream of calls', () => {
       { id: MAX_CALLS_UNDERWAY, status: 503, error: { code: 'too_many_calls' } },
     ]);
     const stopped = stop();
-    expect(await exchange(socket, many(1, 'getinfo'))).toMatchObject([{ error: { code: 'stopping' } }]);
+    expect(await exchange(socket, many(1, 'getinfo'))).toMatchObject([{ error: { code: 'node_stopping' } }]);
     while (clock.runNext());
     await stopped;
   });
