@@ -1,12 +1,12 @@
-import { z } from 'zod';
 import type { Clock } from '../runtime/clock.ts';
 import type { Token } from '../tokens/token.ts';
+import { safeDecode } from './compiled.ts';
 import { contract, type Api, type MethodName, type Output } from './contract.ts';
 import { ApiError, invalidRequest, problemsOf, type InputProblem } from './errors.ts';
 import type { NodeEvents } from './events.ts';
 import type { Hangup } from './hangup.ts';
-import { addIsoTimes } from './iso-times.ts';
 import type { MethodSpec } from './method.ts';
+import { outputJson } from './output-json.ts';
 import { PaymentWaiters, type Underway } from './payment-waiters.ts';
 import { requireRight } from './rights.ts';
 
@@ -39,7 +39,7 @@ export class Answerer {
   async answer({ name, json, problems = [], caller, hangup }: MethodCall): Promise<unknown> {
     const spec: MethodSpec = contract[name];
     requireRight(caller, spec.needs, name);
-    const { data: input, error } = spec.input.safeParse(json);
+    const { data: input, error } = safeDecode(spec.input, json);
     if (error !== undefined || problems.length > 0) {
       throw invalidRequest([...problems, ...(error === undefined ? [] : problemsOf(error))]);
     }
@@ -54,7 +54,7 @@ export class Answerer {
           timeoutMs: timeoutSeconds * 1_000 + PAY_GRACE_MS,
           hangup,
         }));
-    return addIsoTimes(spec.output, z.encode(spec.output, output));
+    return outputJson(spec.output, output);
   }
 
   /** Answers the calls that wait for a payment with its present state. */

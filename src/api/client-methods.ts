@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { safeDecode, safeEncode } from './compiled.ts';
 import { contract, methodNames, type Input, type MethodName, type Output } from './contract.ts';
 import { ApiError, ConnectionError } from './errors.ts';
 import type { MethodSpec } from './method.ts';
@@ -20,9 +21,9 @@ type Carry = (name: MethodName, input: Record<string, unknown>, signal: AbortSig
 export function typedMethods(url: string, carry: Carry): Methods {
   const call = async (name: MethodName, input: unknown, signal: AbortSignal | undefined): Promise<unknown> => {
     const spec: MethodSpec = contract[name];
-    const encoded = z.safeEncode(spec.input, input as z.output<typeof spec.input>);
+    const encoded = safeEncode(spec.input, input);
     if (!encoded.success) throw new ApiError('invalid', 'invalid_request', z.prettifyError(encoded.error));
-    const output = spec.output.safeParse(await carry(name, encoded.data, signal));
+    const output = safeDecode(spec.output, await carry(name, encoded.data, signal));
     if (output.success) return output.data;
     throw new ConnectionError(
       'bad_answer',

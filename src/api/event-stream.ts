@@ -1,13 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { z } from 'zod';
 import type { Logger } from '../logging.ts';
 import type { Token } from '../tokens/token.ts';
 import { ApiError } from './errors.ts';
 import { eventSchemas, eventTypes, heardBy, type EventType, type NodeEvent, type NodeEvents } from './events.ts';
 import type { LimitedTokens } from './guard.ts';
 import type { Stream } from './http-server.ts';
-import { addIsoTimes } from './iso-times.ts';
+import { outputJson } from './output-json.ts';
 import { isAllowed, requireRight } from './rights.ts';
 import { SocketClients } from './socket-clients.ts';
 
@@ -54,8 +53,7 @@ export class EventStream implements Stream {
 
   #encode(event: NodeEvent): string | undefined {
     try {
-      const schema: z.ZodType = eventSchemas[event.type];
-      return JSON.stringify(addIsoTimes(schema, z.encode(schema, event)));
+      return JSON.stringify(outputJson(eventSchemas[event.type], event));
     } catch (error) {
       this.#logger.error(
         { err: error, type: event.type },

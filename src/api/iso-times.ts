@@ -27,7 +27,7 @@ export function withIso<const Times extends z.ZodRawShape>(
 
 /** Returns the JSON of an answer or event, with its times in ISO 8601 as well. */
 export function addIsoTimes<Json>(schema: z.core.$ZodType, json: Json): Json {
-  return (fillerOf(schema)?.(json) ?? json) as Json;
+  return ((fillers.get(schema) ?? fillerOf(schema))?.(json) ?? json) as Json;
 }
 
 /** Returns a copy of JSON with the missing fields. */
@@ -62,7 +62,8 @@ function objectFiller(shape: z.core.$ZodShape): Filler | undefined {
   if (times.size === 0 && inner.size === 0) return undefined;
   return (json) => {
     const filled: Record<string, unknown> = {};
-    for (const [name, value] of Object.entries(json as object)) {
+    for (const name of Object.keys(json as object)) {
+      const value = (json as Record<string, unknown>)[name];
       filled[name] = value === undefined ? value : (inner.get(name)?.(value) ?? value);
       const field = times.get(name);
       if (field === undefined || typeof value !== 'number') continue;
