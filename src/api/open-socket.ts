@@ -14,7 +14,7 @@ export async function openSocket<Listener>(
 ): Promise<Listener> {
   const ws = await import('ws');
   const socket = new ws.WebSocket(new URL(path, url.replace(/^http/, 'ws')), {
-    headers: { authorization: `Bearer ${token}` },
+    headers: { authorization: `Bearer ${token}`.trimEnd() },
     perMessageDeflate: false,
     ...(fingerprint !== undefined && { createConnection: pinnedConnection(fingerprint) }),
   });

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { fingerprintOf } from './fingerprint.ts';
 
-/** Whoever accepts the connection must answer within this time. `fetch` waits as long. */
+/** Whoever accepts the connection must answer within this time. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 /** The server has another key than the one whose fingerprint the client knows. */
@@ -32,6 +32,7 @@ export const pinnedConnection =
       rejectUnauthorized: false,
       ALPNProtocols: ['http/1.1'],
     });
+    socket.setNoDelay();
     const fail = (error: Error): void => done(error, socket);
     const giveUp = (): void => void socket.destroy(new Error(`no answer within ${timeoutMs} ms`));
     socket.once('error', fail);

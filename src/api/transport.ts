@@ -1,7 +1,12 @@
 /** Sends the client's requests to a node: on this machine, or on another one over TLS. */
-import { request as httpsRequest } from 'node:https';
+import type { ClientRequest as HttpRequest } from 'node:http';
+import { ConnectionPool } from './connection-pool.ts';
 import { ConnectionError } from './errors.ts';
-import { pinnedConnection, WrongKeyError } from './pinned-connection.ts';
+import { WrongKeyError } from './pinned-connection.ts';
+
+const CLOSED = new Set(['ECONNRESET', 'EPIPE']);
+/** No redirect is followed, since it would carry the token elsewhere. */
+const REDIRECTS = new Set([301, 302, 303, 307, 308]);
 
 /** A client needs the address of a node, and a token. */
 export interface ClientOptions {
@@ -34,34 +39,42 @@ export async function send(
   signal: AbortSignal | undefined,
 ): Promise<Answer> {
   const headers = {
-    authorization: `Bearer ${token}`,
+    // A token that was read from its file ends with a line break, which no header may have.
+    authorization: `Bearer ${token}`.trimEnd(),
     ...(body === undefined ? {} : { 'content-type': 'application/json' }),
   };
   const address = new URL(path, url);
   try {
-    if (fingerprint !== undefined) return await sendPinned(address, fingerprint, { method, headers, signal }, body);
-    const response = await fetch(address, { method, headers, body, signal, redirect: 'error' });
-    return { status: response.status, text: await response.text() };
+    const pool = ConnectionPool.of(address, fingerprint);
+    await pool.dropStale();
+    for (;;) {
+      signal?.throwIfAborted();
+      const request = pool.request(address, { method, headers, signal });
+      try {
+        return await answerOf(request, body);
+      } catch (error) {
+        // The node may just have closed a connection that was idle. Only a read is safe to repeat: keysend would pay twice.
+        const isStale = request.reusedSocket && CLOSED.has((error as NodeJS.ErrnoException).code ?? '');
+        if (!isStale || method !== 'GET') throw error;
+      }
+    }
   } catch (cause) {
-    if (signal?.aborted === true) throw cause;
+    signal?.throwIfAborted();
     throw connectionError(url, cause);
   }
 }
 
-function sendPinned(
-  url: URL,
-  fingerprint: string,
-  options: { readonly method: string; readonly headers: Record<string, string>; readonly signal?: AbortSignal },
-  body: string | undefined,
-): Promise<Answer> {
+function answerOf(request: HttpRequest, body: string | undefined): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    const request = httpsRequest(url, { ...options, createConnection: pinnedConnection(fingerprint) }, (response) => {
+    request.on('response', (response) => {
+      const status = response.statusCode ?? 0;
       const chunks: Buffer[] = [];
       response.on('data', (chunk: Buffer) => chunks.push(chunk));
       response.on('error', reject);
-      response.on('end', () =>
-        resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString('utf8') }),
-      );
+      response.on('end', () => {
+        if (REDIRECTS.has(status)) reject(new Error('expected an answer, got a redirect'));
+        else resolve({ status, text: Buffer.concat(chunks).toString('utf8') });
+      });
     });
     request.on('error', reject);
     request.end(body);
@@ -72,15 +85,17 @@ function sendPinned(
 const UNTRUSTED = /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_.*|CERT_.*|ERR_TLS_CERT_.*)$/;
 
 /** Tells whether a connection failed because the server speaks plain HTTP. */
-export const isWithoutTls = (error: unknown): boolean =>
-  (error as NodeJS.ErrnoException | undefined)?.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
+export function isWithoutTls(error: unknown): boolean {
+  const { code, message = '' } = (error ?? {}) as Partial<NodeJS.ErrnoException>;
+  // A request that was written before the handshake failed has OpenSSL's reason only in its message.
+  return code === 'ERR_SSL_WRONG_VERSION_NUMBER' || (code === 'EPROTO' && message.includes('wrong version number'));
+}
 
-/** Says why no node answered. `cause` may hold the system's error, as that of `fetch` does. */
+/** Says why no node answered. */
 export function connectionError(url: string, cause: unknown): ConnectionError {
-  const inner = (cause as { cause?: unknown }).cause ?? cause;
-  const { code = '', message } = inner as NodeJS.ErrnoException;
+  const { code = '', message } = cause as NodeJS.ErrnoException;
   const hint = '`runnel getinfo` on the node shows its fingerprint';
-  if (inner instanceof WrongKeyError) return new ConnectionError('untrusted', url, message, { hint, cause });
+  if (cause instanceof WrongKeyError) return new ConnectionError('untrusted', url, message, { hint, cause });
   if (UNTRUSTED.test(code)) {
     const what = `nobody that this machine trusts vouches for the certificate of ${url}: ${message}`;
     return new ConnectionError('untrusted', url, what, {
@@ -88,7 +103,7 @@ export function connectionError(url: string, cause: unknown): ConnectionError {
       cause,
     });
   }
-  if (isWithoutTls(inner)) {
+  if (isWithoutTls(cause)) {
     const hint = `write ${url.replace(/^https:/i, 'http:')}`;
     return new ConnectionError('unreachable', url, `${url} does not speak https`, { hint, cause });
   }

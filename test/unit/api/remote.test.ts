@@ -75,6 +75,11 @@ describe('a client on another machine', () => {
 
   it('sends nothing to a node with another key, or without a reason to trust it', async () => {
     const url = `https://${address()}`;
+    // This leaves an open connection, which a client that expects another key must not use.
+    await createClient({ url, token: TOKEN, fingerprint: fingerprint() }).getinfo();
+    fake.calls.length = 0;
+    const inTheClear = createClient({ url: server.url, token: TOKEN, fingerprint: fingerprint() });
+    await expect(inTheClear.getinfo()).rejects.toMatchObject({ code: 'unreachable' });
     for (const known of [{ fingerprint: '00'.repeat(32) }, {}]) {
       const client = createClient({ url, token: TOKEN, ...known });
       await expect(client.getinfo()).rejects.toMatchObject({ code: 'untrusted' });
