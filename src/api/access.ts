@@ -1,7 +1,7 @@
 /**
  * Manages the two files in the data folder with which a client on this machine finds the daemon and proves its access.
  */
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -74,10 +74,10 @@ function readToken(path: string): string | undefined {
   return text;
 }
 
-/** Compares two tokens in a time that does not reveal where they differ. */
+/** Compares two tokens in a time that does not reveal where they differ. The length of a token is no secret. */
 export function sameToken(expected: string, given: string): boolean {
-  const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
-  return timingSafeEqual(digest(expected), digest(given));
+  const [ours, theirs] = [Buffer.from(expected), Buffer.from(given)];
+  return ours.length === theirs.length && timingSafeEqual(ours, theirs);
 }
 
 /** Writes the file with the API's address. `removeApiFile` removes it when the daemon stops. */

@@ -69,8 +69,9 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const { app } = server;
   const answerer = new Answerer(api, events, clock);
   for (const name of methodNames) addRoute(app, name, answerer);
-  const description = describeApi(options.version);
-  app.get('/openapi.json', { config: { public: true } }, async () => description);
+  // Few nodes are ever asked for the description, and making it takes time and memory.
+  let description: unknown;
+  app.get('/openapi.json', { config: { public: true } }, async () => (description ??= describeApi(options.version)));
   app.get('/metrics', { config: { needs: ['read'] } }, async (_, reply) => {
     const { contentType, text } = await options.metrics();
     return reply.header('Content-Type', contentType).send(text);

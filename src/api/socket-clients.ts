@@ -75,6 +75,7 @@ export class SocketClients<Interest> {
 
   /** Sends a text to all clients that want it. The text is made only if there is one; an undefined text is not sent. */
   send(makeText: () => string | undefined, isWanted: (interest: Interest) => boolean = () => true): void {
+    if (this.#clients.size === 0) return;
     const listening = this.#present().filter(([, { interest }]) => isWanted(interest));
     if (listening.length === 0) return;
     const text = makeText();
