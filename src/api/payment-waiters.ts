@@ -2,6 +2,9 @@ import type { Clock } from '../runtime/clock.ts';
 import type { NodeEvents } from './events.ts';
 import type { Hangup } from './hangup.ts';
 
+/** The hashes of this many ended payments are kept, which is far more than end while one begins. */
+const MAX_RECENT_ENDS = 4_096;
+
 /** The part of a payment or a probe that this file needs. */
 export interface Underway {
   readonly paymentHash: string;
@@ -26,18 +29,23 @@ export class PaymentWaiters {
   readonly #waiting = new Map<string, Set<() => void>>();
   readonly #unsubscribe: () => void;
   readonly #clock: Clock;
+  /** These payments and probes have ended lately. A full set is replaced, by which a call sees that it missed some. */
+  #recentEnds = new Set<string>();
   #closed = false;
 
   constructor(events: NodeEvents, clock: Clock) {
     this.#clock = clock;
     this.#unsubscribe = events.subscribe((event) => {
-      if ((event.type === 'payment' || event.type === 'probe') && event.status !== 'inFlight')
-        this.#wake(event.paymentHash);
+      if ((event.type !== 'payment' && event.type !== 'probe') || event.status === 'inFlight') return;
+      if (this.#recentEnds.size >= MAX_RECENT_ENDS) this.#recentEnds = new Set();
+      this.#recentEnds.add(event.paymentHash);
+      this.#wake(event.paymentHash);
     });
   }
 
   /** Returns the payment or probe after its end, or in its present state when the time is up or the caller is gone. */
   async settled({ begin, look, timeoutMs, hangup }: Wait): Promise<Underway> {
+    const ends = this.#recentEnds;
     const begun = await begin();
     if (begun.status !== 'inFlight' || this.#closed || hangup.hasHappened) return begun;
     const { paymentHash } = begun;
@@ -50,11 +58,13 @@ export class PaymentWaiters {
     const cancelTimer = this.#clock.setTimer(timeoutMs, stop);
     hangup.listeners.add(stop);
     try {
-      // The payment may have ended before this call was registered.
-      const now = await look(paymentHash);
-      if (now.status !== 'inFlight') return now;
+      // The payment may have ended before this call was registered. A recent end may also be that of an earlier try.
+      if (ends !== this.#recentEnds || ends.has(paymentHash)) {
+        const now = await look(paymentHash);
+        if (now.status !== 'inFlight') return now;
+      }
       await woken;
-      return hangup.hasHappened ? now : await look(paymentHash);
+      return hangup.hasHappened ? begun : await look(paymentHash);
     } finally {
       cancelTimer();
       hangup.listeners.delete(stop);

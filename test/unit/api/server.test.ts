@@ -1,7 +1,7 @@
 import { request as httpRequest } from 'node:http';
 import { afterEach, describe, expect, it } from 'vitest';
 import { RunnelError } from '../../../protocols/errors.ts';
-import { contract, methodNames, type Api } from '../../../src/api/contract.ts';
+import { contract, methodNames } from '../../../src/api/contract.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 import { exampleOutput, fakeNode, TOKEN } from '../../harness/api/fake-node.ts';
@@ -103,40 +103,46 @@ describe('payments', () => {
   const ended = (status: 'succeeded' | 'failed' = 'succeeded', paymentHash = payment.paymentHash) =>
     fake.events.publish({ type: 'payment', timeMs: 1, paymentHash, status, amountMsat: 1n, feeMsat: 0n, attempt: 1 });
 
-  it('that end after the answer of the node are held until they end', async () => {
-    let looked = 0;
-    let now: Api['payment'] = () => Promise.resolve(inFlight);
+  /** Begins a payment, and does `next` once the server waits for its end. */
+  const inFlightUntil = (next: () => unknown) => async () => {
+    setImmediate(next);
+    return inFlight;
+  };
+
+  it.each([
+    ['for the first time', 1],
+    ['again after a failure', 2],
+  ])('that are tried %s are held until they end, and looked up %i times', async (_, looks) => {
+    let now: typeof payment = inFlight;
     await start({
-      pay: () => Promise.resolve(inFlight),
-      payment: (input) => {
-        looked += 1;
-        if (looked === 1) {
-          // Another payment's end must not wake this one; its own does.
-          setImmediate(() => {
-            ended('succeeded', '00'.repeat(32));
-            now = () => Promise.resolve(payment);
-            ended();
-          });
-        }
-        return now(input);
-      },
+      pay: inFlightUntil(() => {
+        // Another payment's end must not wake this one; its own does.
+        ended('succeeded', '00'.repeat(32));
+        setImmediate(() => {
+          now = payment;
+          ended();
+        });
+      }),
+      payment: async () => now,
     });
+    if (looks === 2) ended('failed');
     expect((await exampleRequest('pay')).body.status).toBe('succeeded');
-    expect(looked).toBe(2);
+    expect(fake.calls.filter(({ name }) => name === 'payment')).toHaveLength(looks);
   });
 
-  it('that ended before the server listened are answered at once', async () => {
-    await start({ pay: () => Promise.resolve(inFlight) });
+  it.each([0, 10_000])('that ended among %i others before the server listened are answered at once', async (others) => {
+    const pay = async (): Promise<typeof inFlight> => {
+      for (let other = 0; other <= others; other++)
+        ended('succeeded', other === others / 2 ? undefined : String(other));
+      return inFlight;
+    };
+    await start({ pay }, new VirtualClock());
     expect((await exampleRequest('pay')).body.status).toBe('succeeded');
   });
 
   it('that do not end in time are answered in flight', async () => {
     const clock = new VirtualClock();
-    const payment = (): Promise<typeof inFlight> => {
-      setImmediate(() => clock.runNext());
-      return Promise.resolve(inFlight);
-    };
-    await start({ keysend: () => Promise.resolve(inFlight), payment }, clock);
+    await start({ keysend: inFlightUntil(() => clock.runNext()), payment: async () => inFlight }, clock);
     const { status, body } = await post('/v1/payments/keysend', {
       ...contract.keysend.example.input,
       timeoutSeconds: 7,
@@ -148,16 +154,10 @@ describe('payments', () => {
 
   it('are answered in flight when the server closes', async () => {
     let held = (): void => {};
-    const looked = new Promise<void>((resolve) => (held = resolve));
-    await start({
-      pay: () => Promise.resolve(inFlight),
-      payment: () => {
-        held();
-        return Promise.resolve(inFlight);
-      },
-    });
+    const waiting = new Promise<void>((resolve) => (held = resolve));
+    await start({ pay: inFlightUntil(held), payment: async () => inFlight });
     const answer = exampleRequest('pay');
-    await looked;
+    await waiting;
     await server?.close();
     expect((await answer).body.status).toBe('inFlight');
   });
@@ -167,7 +167,10 @@ describe('payments', () => {
     const invoice = { ...exampleOutput('invoice'), receivedMsat: 10n, refundedMsat: 4n };
     const asked: unknown[] = [];
     await start({
-      refund: () => Promise.resolve({ ...refund, status: 'inFlight' as const, refundedMsat: 9n, leftMsat: 1n }),
+      refund: async () => {
+        setImmediate(() => ended('succeeded', refund.paymentHash));
+        return { ...refund, status: 'inFlight' as const, refundedMsat: 9n, leftMsat: 1n };
+      },
       payment: () => Promise.resolve({ ...payment, refundOf: refund.refundOf }),
       invoices: (input) => {
         asked.push(input);

@@ -136,9 +136,9 @@ describe('payments', () => {
   it('that are in flight when the time is up are status 5, with what to do', async () => {
     const inFlight = { ...payment, status: 'inFlight' as const };
     await start({
-      pay: () => Promise.resolve(inFlight),
-      payment: () => {
-        void server?.close();
+      payment: () => Promise.resolve(inFlight),
+      pay: () => {
+        setImmediate(() => void server?.close());
         return Promise.resolve(inFlight);
       },
     });
@@ -175,7 +175,7 @@ describe('a probe', () => {
     const inFlight = { ...probe, status: 'inFlight' as const, held };
     await start({ probe: () => Promise.resolve(inFlight), probes: async () => ({ total: 1, probes: [inFlight] }) });
     const waiting = runnel(...args);
-    await expect.poll(() => fake.calls.map(({ name }) => name)).toContain('probes');
+    await expect.poll(() => fake.calls.map(({ name }) => name)).toContain('probe');
     fake.events.publish({
       type: 'probe',
       timeMs: 1,
@@ -209,11 +209,10 @@ describe('a probe', () => {
     const inFlight = { ...probe, status: 'inFlight' as const };
     let isOver = false;
     await start({
-      probe: async () => inFlight,
-      probes: async () => {
-        const now = isOver ? probe : inFlight;
-        isOver = true;
-        setImmediate(() =>
+      probes: async () => ({ total: 1, probes: [isOver ? probe : inFlight] }),
+      probe: async () => {
+        setImmediate(() => {
+          isOver = true;
           fake.events.publish({
             type: 'probe',
             timeMs: 1,
@@ -221,9 +220,9 @@ describe('a probe', () => {
             status: 'arrived',
             amountMsat: 1n,
             attempt: 2,
-          }),
-        );
-        return { total: 1, probes: [now] };
+          });
+        });
+        return inFlight;
       },
     });
     const { status, stdout } = await runnel(...args, '--json');

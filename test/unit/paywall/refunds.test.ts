@@ -12,6 +12,7 @@ const FEE = 30n;
 let refund: (input: RefundInput) => Promise<Awaited<ReturnType<Client['refund']>>>;
 let asked: RefundInput[];
 const shop = new Shop({
+  payment: async () => ({ ...payment, status: 'inFlight' }),
   refund: async (input) => {
     asked.push(input as RefundInput);
     return refund(input as RefundInput);
@@ -71,7 +72,11 @@ describe('a credit that its payer closes', () => {
   });
 
   it('cannot be spent while the outcome is unknown, and is settled after a crash', async () => {
-    refund = async () => ({ ...payment, status: 'inFlight' });
+    refund = async () => {
+      // The event ends the server's wait as the timeout would: the payment is still in flight.
+      setImmediate(() => shop.node.events.publish({ ...payment, type: 'payment', timeMs: 1, attempt: 1 }));
+      return { ...payment, status: 'inFlight' };
+    };
     const unknown = await close();
     expect(unknown).not.toHaveProperty('refundStatus');
     expect((await ask(session.act('bearer'))).status).toBe(402);
