@@ -1,0 +1,44 @@
+/** Describes the work that both implementations get, and what came of it. */
+import type { Msat, Sat } from '../../../protocols/units.ts';
+
+/** Each side of a channel starts with half of this. */
+export const CAPACITY_SAT: Sat = 10_000_000n;
+/** A payer leaves this much for the channel's reserve and the commitment's fee. Then the other end pays. */
+export const KEPT_MSAT: Msat = 300_000_000n;
+/** No forwarding node takes more for a payment. */
+export const MAX_HOP_FEE_MSAT: Msat = 5_000n;
+
+export interface Load {
+  readonly amountMsat: Msat;
+  readonly atOnce: number;
+  /** By default Runnel gets its calls on a stream. */
+  readonly isByHttp?: boolean;
+  /** By default each payment has an invoice, whose making counts in the payment's time. */
+  readonly isKeysend?: boolean;
+}
+
+export const SMALL: Load = { amountMsat: 1_000n, atOnce: 100 };
+
+/** No payment starts after the first of these limits. Those under way end, and their time counts. */
+export interface Until {
+  readonly payments?: number;
+  readonly seconds?: number;
+}
+
+export interface Outcome {
+  readonly seconds: number;
+  /** Each payment that succeeded has its time here. */
+  readonly latenciesMs: readonly number[];
+  /** Each payment that failed has its reason here. */
+  readonly failures: readonly string[];
+}
+
+export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+export const perSecond = ({ latenciesMs, seconds }: Outcome): number => latenciesMs.length / seconds;
+
+export const joinOutcomes = (outcomes: readonly Outcome[]): Outcome => ({
+  seconds: sum(outcomes.map(({ seconds }) => seconds)),
+  latenciesMs: outcomes.flatMap(({ latenciesMs }) => latenciesMs),
+  failures: outcomes.flatMap(({ failures }) => failures),
+});

@@ -1,0 +1,36 @@
+import { choosePorts, startCluster } from '../../../src/cluster/cluster.ts';
+import { openChannels, waitForChannels, waitForGossip } from '../../../src/cluster/open-channels.ts';
+import { ProcessGroup } from '../../../src/cluster/process.ts';
+import { StateFolder } from '../../../src/cluster/state.ts';
+import { LineEnd } from './line-end.ts';
+import { Line } from './line.ts';
+import { CAPACITY_SAT } from './load.ts';
+
+/** Runs fresh daemons in a line, with their default settings, for as long as `use` takes. */
+export async function withLine<Result>(hops: number, use: (line: Line) => Promise<Result>): Promise<Result> {
+  const edges = Array.from({ length: hops }, (_, opener) => ({
+    opener,
+    accepter: opener + 1,
+    capacitySat: CAPACITY_SAT,
+  }));
+  const state = new StateFolder(undefined);
+  const group = new ProcessGroup((child) => process.stderr.write(`${child.failure()}\n`));
+  // A long run that is interrupted would leave gigabytes.
+  const removeState = (): void => state.close({ leave: false });
+  process.once('exit', removeState);
+  try {
+    const ports = await choosePorts(hops + 1, []);
+    const settings = { nodes: hops + 1, topology: 'line', seed: 'payments', chain: 'embedded', ports } as const;
+    const cluster = await startCluster({ group, state, settings });
+    await openChannels(cluster, edges);
+    await waitForChannels(cluster, edges);
+    await waitForGossip(cluster, edges);
+    const [first, last] = [cluster.nodes[0], cluster.nodes[hops]];
+    if (first === undefined || last === undefined) throw new Error(`expected ${hops + 1} nodes`);
+    return await use(new Line(cluster.nodes, await LineEnd.open(first), await LineEnd.open(last)));
+  } finally {
+    await group.stop();
+    process.off('exit', removeState);
+    removeState();
+  }
+}
