@@ -136,10 +136,10 @@ describe('a stream of calls', () => {
     // Without back-pressure, each pass of the event loop would start a call.
     for (let pass = 0; pass < 2 * total; pass++) await nextPass();
     expect(fake.calls.length).toBeLessThan(total / 2);
-    let answered = 0;
-    socket.on('message', (data) => (answered += (JSON.parse(String(data)) as unknown[]).length));
+    const answers: unknown[] = [];
+    socket.on('message', (data) => answers.push(...(JSON.parse(String(data)) as unknown[])));
     socket.resume();
-    while (answered < total) await once(socket, 'message');
+    while (answers.length < total) await once(socket, 'message');
     expect(fake.calls).toHaveLength(total);
   });
 });
