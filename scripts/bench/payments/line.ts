@@ -6,6 +6,8 @@ import { joinUsages, meter, usageOf, type Usage } from './usage.ts';
 
 /** The JIT has compiled a payment's path after about this many. */
 const WARM_UP_PAYMENTS = 3_000;
+/** A slow machine warms up with fewer payments, so that a run still takes only minutes. */
+const WARM_UP_SECONDS = 20;
 /** Nodes that are warm need little time for another kind of load. */
 const CHANGE_OF_LOAD_SECONDS = 3;
 
@@ -43,7 +45,7 @@ export class Line {
   }
 
   async warmUp(load: Load): Promise<void> {
-    if (!this.#isWarm) await this.run({ ...load, ...SMALL }, { payments: WARM_UP_PAYMENTS });
+    if (!this.#isWarm) await this.run({ ...load, ...SMALL }, { payments: WARM_UP_PAYMENTS, seconds: WARM_UP_SECONDS });
     this.#isWarm = true;
     await this.run(load, { payments: WARM_UP_PAYMENTS, seconds: CHANGE_OF_LOAD_SECONDS });
   }
