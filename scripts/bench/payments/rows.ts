@@ -8,7 +8,7 @@ import { withLine } from './start-line.ts';
 const ROUNDS = 2;
 const ROUND = { seconds: 3 };
 /** WebAssembly is compiled sooner than JavaScript. */
-const LDK_WARM_UP = { payments: 1_000, seconds: 3 };
+const LDK_WARM_UP = { payments: 800, seconds: 8 };
 
 interface Row {
   readonly name: string;
