@@ -39,35 +39,41 @@ export function selectFunds(shortage: Shortage, first: readonly Coin[], others: 
   const inputFeeSat = feeFor(INPUT_WEIGHT, shortage.feeratePerKw);
   const isWorthy = ({ amountSat }: Coin): boolean => amountSat > inputFeeSat;
   const chosen: Coin[] = [];
-  const suffices = (coin?: Coin): boolean => complete(shortage, coin ? [...chosen, coin] : chosen) !== undefined;
+  let chosenSat = 0n;
+  const choose = (coin: Coin): void => {
+    chosen.push(coin);
+    chosenSat += coin.amountSat;
+  };
+  const suffices = (coin?: Coin): boolean =>
+    complete(shortage, chosen.length + (coin ? 1 : 0), chosenSat + (coin?.amountSat ?? 0n)) !== undefined;
   for (const coin of first.filter(isWorthy)) {
     if (suffices()) break;
-    chosen.push(coin);
+    choose(coin);
   }
   const rest = others.filter(isWorthy).sort((a, b) => (a.amountSat < b.amountSat ? -1 : 1));
   while (!suffices()) {
     const largest = rest.pop();
     if (largest === undefined) throw insufficientFunds(shortage, [...first, ...others]);
     // The last coin is the smallest that suffices, so that large ones are left for later.
-    chosen.push(suffices(largest) ? (rest.find(suffices) ?? largest) : largest);
+    choose(suffices(largest) ? (rest.find(suffices) ?? largest) : largest);
   }
-  const result = complete(shortage, chosen);
+  const result = complete(shortage, chosen.length, chosenSat);
   if (result === undefined) throw insufficientFunds(shortage, [...first, ...others]);
   relayedWeight(result.weight, shortage.inputs.length + chosen.length);
-  return result;
+  return { ...result, coins: chosen };
 }
 
-/** Returns the transaction with these coins, or undefined if they do not suffice. */
-function complete(shortage: Shortage, coins: readonly Coin[]): AddedFunds | undefined {
+/** Returns the transaction with so many coins of this sum, or undefined if they do not suffice. */
+function complete(shortage: Shortage, coinCount: number, coinsSat: Sat): Omit<AddedFunds, 'coins'> | undefined {
   const { inputs, outputs, feeratePerKw, extraFeeSat } = shortage;
-  const leftSat = sumOf(inputs) + sumOf(coins) - sumOf(outputs);
-  const changeWeight = weightOf(shortage, coins.length, true);
+  const leftSat = sumOf(inputs) + coinsSat - sumOf(outputs);
+  const changeWeight = weightOf(shortage, coinCount, true);
   const changeFeeSat = feeFor(changeWeight, feeratePerKw) + extraFeeSat;
   const changeSat = leftSat - changeFeeSat;
-  if (changeSat >= CHANGE_DUST_SAT) return { coins, feeSat: changeFeeSat, changeSat, weight: changeWeight };
-  const weight = weightOf(shortage, coins.length, false);
+  if (changeSat >= CHANGE_DUST_SAT) return { feeSat: changeFeeSat, changeSat, weight: changeWeight };
+  const weight = weightOf(shortage, coinCount, false);
   if (outputs.length === 0 || leftSat < feeFor(weight, feeratePerKw) + extraFeeSat) return undefined;
-  return { coins, feeSat: leftSat, changeSat: 0n, weight };
+  return { feeSat: leftSat, changeSat: 0n, weight };
 }
 
 function weightOf({ inputs, outputs }: Shortage, coinCount: number, hasChange: boolean): number {

@@ -95,11 +95,11 @@ export class Ledger {
 
   /** A block has spent these outputs, so all other transactions that spend them are void, with their descendants. */
   #markConflicts(transaction: Transaction, height: number): void {
-    for (const outpoint of outpoints(transaction)) {
-      for (const rival of this.#store.unconfirmedSpenders(outpoint)) {
-        if (rival === transaction.getId()) continue;
-        for (const txid of [rival, ...this.#store.descendants(rival)]) this.#store.setConflict(txid, height);
-      }
+    const rivals = new Set(outpoints(transaction).flatMap((outpoint) => this.#store.unconfirmedSpenders(outpoint)));
+    // A txid is a hash of the whole transaction, and most transactions of a block need none.
+    if (rivals.size > 0) rivals.delete(transaction.getId());
+    for (const rival of rivals) {
+      for (const txid of [rival, ...this.#store.descendants(rival)]) this.#store.setConflict(txid, height);
     }
   }
 
