@@ -9,6 +9,7 @@ import {
 import type { Sat } from '../../protocols/units.ts';
 import { CommitmentError } from '../commitment/errors.ts';
 import type { Claim, ClaimWitness } from './claim.ts';
+import { inputSighashes } from './input-sighashes.ts';
 
 export interface ClaimOutput {
   readonly script: Uint8Array;
@@ -92,14 +93,19 @@ export function claimTransaction(claims: readonly Claim[], outputs: readonly Cla
 /**
  * Returns the hash that we sign for the claim. The transaction must be complete except for its witnesses. The sighash
  * type is always SIGHASH_ALL, since otherwise anyone could add to the transaction (BOLT 5, "Generation of HTLC
- * Transactions").
+ * Transactions"). Several claims of one transaction share its `sighashes`.
  *
  * Throws `RangeError` if input `inputIndex` does not belong to the claim, or if the output, sequence or lock time of an
  * HTLC transaction differ from what the peer signed.
  */
-export function claimSighash(transaction: Transaction, inputIndex: number, claim: Claim): Uint8Array {
+export function claimSighash(
+  transaction: Transaction,
+  inputIndex: number,
+  claim: Claim,
+  sighashes = inputSighashes(transaction),
+): Uint8Array {
   expectPlace(transaction, inputIndex, claim);
-  return transaction.hashForWitnessV0(inputIndex, claim.witnessScript, claim.amountSat, SIGHASH_ALL);
+  return sighashes(inputIndex, claim.witnessScript, claim.amountSat);
 }
 
 /**

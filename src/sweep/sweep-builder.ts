@@ -9,6 +9,7 @@ import {
   pairedOutputs,
 } from '../../machines/onchain/claim-transaction.ts';
 import { remainderSat, type Claim, type ClaimWitness } from '../../machines/onchain/claim.ts';
+import { inputSighashes } from '../../machines/onchain/input-sighashes.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../protocols/feerate.ts';
 import { displayTxid } from '../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../protocols/units.ts';
@@ -59,8 +60,9 @@ export class SweepBuilder {
   build(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const built = job.isFunded ? this.#funded(job, feeratePerKw, replaced) : this.#paying(job, feeratePerKw, replaced);
     if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
+    const sighashes = inputSighashes(built.transaction);
     for (const [index, { channelIndex, claim }] of job.claims.entries()) {
-      const sighash = claimSighash(built.transaction, index, claim);
+      const sighash = claimSighash(built.transaction, index, claim, sighashes);
       const signature = this.#sign(channelIndex, claim, sighash);
       built.transaction.setWitness(index, claimWitness(claim, signature));
     }

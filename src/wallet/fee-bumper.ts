@@ -13,7 +13,7 @@ import { WalletError } from './errors.ts';
 import { selectFunds } from './funds.ts';
 import type { Outpoint, Replaceable } from './records.ts';
 import type { WalletStore } from './store.ts';
-import { buildTransaction, REPLACEABLE, signInput, type SpendableCoin } from './transaction-builder.ts';
+import { buildTransaction, REPLACEABLE, signInputs, type SpendableCoin } from './transaction-builder.ts';
 import type { FeeBump, PaidTransaction } from './types.ts';
 
 /**
@@ -117,8 +117,7 @@ export class FeeBumper {
       extraFeeSat: missingSat,
       keep: [],
     });
-    for (const [index, coin] of this.#coinsOf(transaction).entries())
-      signInput(transaction, index, coin, this.#options.signer);
+    signInputs(transaction, this.#coinsOf(transaction), this.#options.signer);
     return {
       kind: 'child',
       bumpedTxid: change.txid,

@@ -1,7 +1,10 @@
-import { payments, script as scripts, Transaction } from 'bitcoinjs-lib';
+import { opcodes, Transaction } from 'bitcoinjs-lib';
 import { compare } from 'uint8arrays/compare';
 import { equals } from 'uint8arrays/equals';
+import { inputSighashes } from '../../machines/onchain/input-sighashes.ts';
+import { hash160 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
 import { txidOf } from '../../protocols/hex.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { Payment } from './coin-selection.ts';
@@ -32,7 +35,7 @@ export function buildTransaction(
     [...outputs].sort(byAmountAndScript),
     lockTime,
   );
-  for (const [index, coin] of inputs.entries()) signInput(transaction, index, coin, signer);
+  signInputs(transaction, inputs, signer);
   return transaction;
 }
 
@@ -50,18 +53,31 @@ export function unsignedTransaction(
   return transaction;
 }
 
-/** Adds the witness of an input: P2WPKH (BIP 143), SIGHASH_ALL. */
-export function signInput(transaction: Transaction, index: number, coin: SigningCoin, signer: OnchainSigner): void {
-  // BIP 143: the script code of a P2WPKH output is that of P2PKH.
-  const { output: scriptCode } = payments.p2pkh({ hash: coin.script.subarray(2) });
-  if (scriptCode === undefined) throw new TypeError('bitcoinjs-lib made no script of a hash');
-  const sighash = transaction.hashForWitnessV0(index, scriptCode, coin.amountSat, Transaction.SIGHASH_ALL);
-  const { signature, publicKey } = signer.signInput(sighash, coin);
-  const { output } = payments.p2wpkh({ pubkey: publicKey });
-  if (output === undefined || !equals(output, coin.script) || !secp256k1.verify(signature, sighash, publicKey))
-    throw new TypeError('the signer made a signature that is not valid');
-  transaction.setWitness(index, [scripts.signature.encode(signature, Transaction.SIGHASH_ALL), publicKey]);
+/**
+ * Adds the witnesses of the wallet's inputs: P2WPKH (BIP 143), SIGHASH_ALL. `coins` has the coin of each input, or
+ * undefined where the input belongs to others.
+ */
+export function signInputs(
+  transaction: Transaction,
+  coins: readonly (SigningCoin | undefined)[],
+  signer: OnchainSigner,
+): void {
+  const sighashes = inputSighashes(transaction);
+  for (const [index, coin] of coins.entries()) {
+    if (coin === undefined) continue;
+    const sighash = sighashes(index, scriptCodeOf(coin.script), coin.amountSat);
+    const { signature, publicKey } = signer.signInput(sighash, coin);
+    if (!equals(p2wpkhOf(publicKey), coin.script) || !secp256k1.verify(signature, sighash, publicKey))
+      throw new TypeError('the signer made a signature that is not valid');
+    transaction.setWitness(index, [toWitnessSignature(signature, SIGHASH_ALL), publicKey]);
+  }
 }
+
+const p2wpkhOf = (publicKey: Uint8Array): Uint8Array => Uint8Array.of(opcodes.OP_0, 20, ...hash160(publicKey));
+
+/** BIP 143: the script code of a P2WPKH output is that of P2PKH. */
+const scriptCodeOf = (p2wpkh: Uint8Array): Uint8Array =>
+  Uint8Array.of(opcodes.OP_DUP, opcodes.OP_HASH160, ...p2wpkh.subarray(1), opcodes.OP_EQUALVERIFY, opcodes.OP_CHECKSIG);
 
 function byAmountAndScript(a: Payment, b: Payment): number {
   if (a.amountSat !== b.amountSat) return a.amountSat < b.amountSat ? -1 : 1;

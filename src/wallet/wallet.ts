@@ -18,7 +18,7 @@ import type { HistoryEntry, Replaceable } from './records.ts';
 import { ReservationStore } from './reservation-store.ts';
 import { checkFeerate, Spender } from './spender.ts';
 import { WalletStore } from './store.ts';
-import { REPLACEABLE, signInput, unsignedTransaction } from './transaction-builder.ts';
+import { REPLACEABLE, signInputs, unsignedTransaction } from './transaction-builder.ts';
 import type {
   FeeBump,
   FeeReserve,
@@ -248,12 +248,11 @@ export class Wallet implements SweepWallet {
   }
 
   signInputs(transaction: Transaction): void {
-    for (const [index, input] of transaction.ins.entries()) {
-      const txid = displayTxid(input.hash);
-      const output = this.#store.output({ txid, outputIndex: input.index });
-      if (output === undefined) continue;
-      signInput(transaction, index, { ...output, script: this.#addresses.scriptAt(output) }, this.#signer);
-    }
+    const coins = transaction.ins.map(({ hash, index }) => {
+      const output = this.#store.output({ txid: displayTxid(hash), outputIndex: index });
+      return output && { ...output, script: this.#addresses.scriptAt(output) };
+    });
+    signInputs(transaction, coins, this.#signer);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { inputSighashes } from '../../../../machines/onchain/input-sighashes.ts';
 import { RejectedError } from '../rejection.ts';
 import { scriptErrorMessage } from '../script/errors.ts';
 import { CONSENSUS_FLAGS, STANDARD_FLAGS } from '../script/flags.ts';
@@ -61,10 +62,11 @@ function firstFailure(
   coins: readonly Coin[],
   flags: number,
 ): { message: string; debug: string } | undefined {
+  const sighashes = inputSighashes(transaction);
   for (const [index, { script, amountSat }] of coins.entries()) {
     const debug = `input ${index} of ${txid} (wtxid ${wtxid}), spending ${spends[index]}`;
     if (isTaproot(script)) return { message: 'Taproot spends cannot be verified by the embedded chain', debug };
-    const error = verifyScript(script, flags, { transaction, index, amountSat });
+    const error = verifyScript(script, flags, { transaction, index, amountSat, sighashes });
     if (error !== undefined) return { message: scriptErrorMessage(error), debug };
   }
   return undefined;

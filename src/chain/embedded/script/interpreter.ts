@@ -1,6 +1,8 @@
 import { opcodes, type Transaction } from 'bitcoinjs-lib';
 import bitcore, { type InterpreterTransaction, type ScriptChunk } from 'bitcore-lib';
 import { concat } from 'uint8arrays';
+import type { InputSighashes } from '../../../../machines/onchain/input-sighashes.ts';
+import { SIGHASH_ALL } from '../../../../protocols/crypto/witness-signature.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import { type ScriptError, fromBitcore } from './errors.ts';
 import { ScriptFlag } from './flags.ts';
@@ -21,6 +23,8 @@ export interface ScriptInput {
   readonly transaction: Transaction;
   readonly index: number;
   readonly amountSat: Sat;
+  /** The inputs of a transaction may share these, so that it is not hashed again for each of them. */
+  readonly sighashes?: InputSighashes;
 }
 
 export type ScriptResult =
@@ -141,9 +145,12 @@ class SignatureCheckingInterpreter extends Interpreter {
       checkSignatureEncoding(signature, this.flags) ?? checkPublicKeyEncoding(publicKey, this.flags, this.#version);
     if (error !== undefined) return this.#stop(error);
     if (signature.length === 0) return false;
-    const { transaction, index, amountSat } = this.#input;
+    const { transaction, index, amountSat, sighashes } = this.#input;
     const hashType = signature.at(-1) ?? 0;
-    const hash = signatureHash(transaction, index, scriptCode, hashType, this.#version, amountSat);
+    const isShared = sighashes !== undefined && this.#version === 'witness_v0' && hashType === SIGHASH_ALL;
+    const hash = isShared
+      ? sighashes(index, scriptCode, amountSat)
+      : signatureHash(transaction, index, scriptCode, hashType, this.#version, amountSat);
     return verifyEcdsa(signature.subarray(0, -1), publicKey, hash);
   }
 

@@ -1,0 +1,50 @@
+import type { Transaction, TxInput } from 'bitcoinjs-lib';
+import { concat } from 'uint8arrays/concat';
+import { hash256 } from '../../protocols/crypto/hash.ts';
+import { SIGHASH_ALL } from '../../protocols/crypto/witness-signature.ts';
+import type { Sat } from '../../protocols/units.ts';
+
+/** Returns what a signature of this input signs with SIGHASH_ALL. Throws `RangeError` if there is no such input. */
+export type InputSighashes = (inputIndex: number, scriptCode: Uint8Array, amountSat: Sat) => Uint8Array;
+
+/**
+ * Hashes once what the signatures of all inputs share (BIP 143). `hashForWitnessV0` of bitcoinjs-lib hashes the whole
+ * transaction for each input, which takes seconds for a thousand. Only the witnesses may change after this call.
+ */
+export function inputSighashes({ version, ins, outs, locktime }: Transaction): InputSighashes {
+  const head = concat([
+    uint32(version),
+    hash256(concat(ins.flatMap(outpoint))),
+    hash256(concat(ins.map(({ sequence }) => uint32(sequence)))),
+  ]);
+  const tail = concat([
+    hash256(concat(outs.flatMap(({ value, script }) => [uint64(value), ...withLength(script)]))),
+    uint32(locktime),
+    uint32(SIGHASH_ALL),
+  ]);
+  return (inputIndex, scriptCode, amountSat) => {
+    const input = ins[inputIndex];
+    if (input === undefined) throw new RangeError(`expected one of ${ins.length} inputs, got input ${inputIndex}`);
+    return hash256(
+      concat([head, ...outpoint(input), ...withLength(scriptCode), uint64(amountSat), uint32(input.sequence), tail]),
+    );
+  };
+}
+
+const outpoint = ({ hash, index }: TxInput): Uint8Array[] => [hash, uint32(index)];
+
+/** Puts Bitcoin's variable-length count before a script. */
+function withLength(script: Uint8Array): Uint8Array[] {
+  const { length } = script;
+  if (length < 0xfd) return [Uint8Array.of(length), script];
+  if (length <= 0xffff) return [Uint8Array.of(0xfd, length, length >>> 8), script];
+  return [Uint8Array.of(0xfe), uint32(length), script];
+}
+
+const uint32 = (value: number): Uint8Array => Uint8Array.of(value, value >>> 8, value >>> 16, value >>> 24);
+
+function uint64(value: bigint): Uint8Array {
+  const bytes = new Uint8Array(8);
+  new DataView(bytes.buffer).setBigUint64(0, value, true);
+  return bytes;
+}
