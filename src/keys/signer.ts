@@ -3,7 +3,8 @@ import { derivePrivateKey } from '../../machines/commitment/keys.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { backupCipher } from './backup-cipher.ts';
 import { SeedChannelSigner } from './channel-signer.ts';
-import { keyTree, secretOf, type KeyTree } from './derivation.ts';
+import { childSecret } from './child-secrets.ts';
+import { keyTree, type KeyTree } from './derivation.ts';
 import { messageHash } from './signed-message.ts';
 import type { AddressPath, NodeSigner, OnchainSigner, Signer, StreamSigner } from './signer-api.ts';
 
@@ -49,7 +50,7 @@ function nodeSigner(nodeKey: Uint8Array): NodeSigner {
 
 function onchainSigner(account: HDKey): OnchainSigner {
   const chains = [account.deriveChild(0), account.deriveChild(1)] as const;
-  const secretAt = ({ chain, index }: AddressPath): Uint8Array => secretOf(chains[chain].deriveChild(index));
+  const secretAt = ({ chain, index }: AddressPath): Uint8Array => childSecret(chains[chain], index);
   return {
     publicKey: (path) => secp256k1.publicKey(secretAt(path)),
     signInput(sighash, path) {
