@@ -3,10 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { inputSighashes } from '../../../../machines/onchain/input-sighashes.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { MAX_SAT } from '../../../../protocols/units.ts';
 
 const uint32 = fc.integer({ min: 0, max: 0xffff_ffff });
-const amount = fc.bigInt(0n, MAX_SAT);
+const amount = fc.bigInt(0n, 2n ** 63n - 1n);
 /** The count before a script changes its form at these lengths. */
 const longScript = fc.constantFrom(0xfc, 0xfd, 0xffff, 0x1_0000).map((length) => new Uint8Array(length).fill(7));
 const script = fc.oneof(fc.uint8Array(), longScript);
