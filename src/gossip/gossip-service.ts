@@ -98,6 +98,7 @@ export class GossipService {
         if (from === options.self) this.store.flush();
         const news = newsOf(gossip, from, this.store);
         if (news !== undefined) options.network.tellGossip(news);
+        if (gossip.message.type === 'channel_announcement') this.#scheduler.hurry(options.graph.channelCount);
       },
       onOutcome: (outcome, from) => {
         this.tally.judged(outcome.reason);
@@ -115,6 +116,10 @@ export class GossipService {
       funding: this.#funding,
       tally: this.tally,
       disputes: this.#disputes,
+      onFound: (messages) => {
+        if (!this.#isStopped) void this.#passOn(messages);
+        this.#scheduler.hurry(options.graph.channelCount);
+      },
     });
     this.#direct = new DirectGossip({
       limits,

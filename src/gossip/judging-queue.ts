@@ -1,3 +1,4 @@
+import { decodeGossip } from '../../protocols/gossip/gossip-message.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import { badReply, updatedChannel } from './sync-messages.ts';
 import type { GossipValidator } from './validator.ts';
@@ -9,6 +10,11 @@ import type { GossipValidator } from './validator.ts';
 const CONCURRENCY = 128;
 /** The answers to one query may lead to this many disputes. */
 const MAX_DISPUTED = 4;
+/**
+ * A sync that finds more messages passes on none: this node was away then, and its peers have them. A peer of the mesh
+ * lets 512 messages of one sender wait.
+ */
+const MAX_PASSED_ON = 500;
 
 /** Judges a peer's answers in a sync, in the order in which they come, several at a time. */
 export class JudgingQueue {
@@ -16,6 +22,8 @@ export class JudgingQueue {
   readonly #from: NodeId;
   readonly #running: Promise<void>[] = [];
   readonly #maxFalseChannels: number;
+  /** The messages to pass on, or undefined once they are too many. */
+  #found: Uint8Array[] | undefined = [];
   #disputed: bigint[] = [];
   #accepted = 0;
   #falseChannels = 0;
@@ -30,6 +38,11 @@ export class JudgingQueue {
   /** The number of messages that were accepted so far. */
   get accepted(): number {
     return this.#accepted;
+  }
+
+  /** The accepted messages and those that had waited for them, unless they are too many to pass on. */
+  get found(): readonly Uint8Array[] {
+    return this.#found ?? [];
   }
 
   /**
@@ -56,8 +69,8 @@ export class JudgingQueue {
 
   async #judge(raw: Uint8Array): Promise<void> {
     try {
-      const { verdict, reason } = await this.#validator.validate(raw, { from: this.#from, solicited: true });
-      if (verdict === 'accept') this.#accepted++;
+      const { verdict, reason, released } = await this.#validator.validate(raw, { from: this.#from, solicited: true });
+      if (verdict === 'accept') this.#accept(raw, released);
       // The peer may not have noticed that a few channels were spent. Each of them costs us a question to the chain.
       if (reason === 'no_output' || reason === 'wrong_output') this.#falseChannels++;
       if (this.#falseChannels > this.#maxFalseChannels)
@@ -68,6 +81,13 @@ export class JudgingQueue {
     } catch (error) {
       this.#failure ??= error;
     }
+  }
+
+  #accept(raw: Uint8Array, released: readonly Uint8Array[]): void {
+    this.#accepted++;
+    // A message is passed on in the form in which it is kept, with the lower form of its signatures.
+    this.#found?.push(decodeGossip(raw).raw, ...released);
+    if (this.found.length > MAX_PASSED_ON) this.#found = undefined;
   }
 
   #check(): void {

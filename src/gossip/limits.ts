@@ -72,6 +72,11 @@ export interface GossipLimits {
   readonly maxSyncPeers: number;
   readonly minSyncIntervalMs: number;
   readonly maxSyncIntervalMs: number;
+  /**
+   * News shorten the interval to this time for each known channel, since a sync costs bytes for each. Mainnet's graph
+   * so stays at the longest interval, and no smaller one costs more an hour.
+   */
+  readonly syncIntervalMsPerChannel: number;
 }
 
 const DAY = 24 * 60 * 60;
@@ -104,4 +109,5 @@ export const defaultGossipLimits: GossipLimits = {
   maxSyncPeers: 3,
   minSyncIntervalMs: 5_000,
   maxSyncIntervalMs: 60 * 60_000,
+  syncIntervalMsPerChannel: 72,
 };

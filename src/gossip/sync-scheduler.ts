@@ -14,6 +14,8 @@ export interface SyncSchedulerOptions {
 
 interface Turn {
   intervalMs: number;
+  /** The end of the pause, or undefined during a sync. */
+  dueMs?: number | undefined;
   cancelTimer: () => void;
 }
 
@@ -48,6 +50,16 @@ export class SyncScheduler {
     this.#fill();
   }
 
+  /** Shortens the pauses after news. Messages get lost while a network changes, however long it was quiet before. */
+  hurry(channelCount: number): void {
+    const { clock, limits } = this.#options;
+    const pauseMs = Math.max(limits.minSyncIntervalMs, channelCount * limits.syncIntervalMsPerChannel);
+    for (const [peer, turn] of this.#turns) {
+      turn.intervalMs = Math.min(turn.intervalMs, pauseMs);
+      if (turn.dueMs !== undefined && turn.dueMs > clock.now() + pauseMs) this.#pause(peer, turn, pauseMs);
+    }
+  }
+
   stop(): void {
     this.#isStopped = true;
     for (const { cancelTimer } of this.#turns.values()) cancelTimer();
@@ -70,6 +82,13 @@ export class SyncScheduler {
     return undefined;
   }
 
+  #pause(peer: NodeId, turn: Turn, pauseMs: number): void {
+    const { clock } = this.#options;
+    turn.cancelTimer();
+    turn.dueMs = clock.now() + pauseMs;
+    turn.cancelTimer = clock.setTimer(pauseMs, () => this.#handOn(peer, turn));
+  }
+
   /** Gives the turn to the next peer, which may be the same one again. */
   #handOn(peer: NodeId, turn: Turn): void {
     this.#turns.delete(peer);
@@ -78,7 +97,8 @@ export class SyncScheduler {
   }
 
   async #sync(peer: NodeId, turn: Turn): Promise<void> {
-    const { syncWith, clock, limits, onProblem } = this.#options;
+    const { syncWith, limits, onProblem } = this.#options;
+    turn.dueMs = undefined;
     this.#turns.set(peer, turn);
     this.#connected.delete(peer);
     this.#connected.add(peer);
@@ -94,9 +114,7 @@ export class SyncScheduler {
     if (this.#turns.get(peer) !== turn) return;
     // After a failed sync the next peer does not wait long.
     const isSoon = hasFailed && this.#next() !== undefined;
-    turn.cancelTimer = clock.setTimer(isSoon ? limits.minSyncIntervalMs : turn.intervalMs, () =>
-      this.#handOn(peer, turn),
-    );
+    this.#pause(peer, turn, isSoon ? limits.minSyncIntervalMs : turn.intervalMs);
     if (!isSoon) turn.intervalMs = Math.min(2 * turn.intervalMs, limits.maxSyncIntervalMs);
   }
 }

@@ -32,6 +32,11 @@ export interface GossipSyncOptions {
   readonly tally: GossipTally;
   readonly funding: Pick<FundingCheck, 'isEmpty'>;
   readonly disputes: Pick<Disputes, 'isExcused'>;
+  /**
+   * Called after a sync that brought a few new messages, even if it then failed. They must be passed on: their broadcast
+   * has either missed this node, or will end here as a duplicate.
+   */
+  readonly onFound: (messages: readonly Uint8Array[]) => void;
 }
 
 /** After it has looked at this many channels of an offer, a sync lets other tasks of the process run. */
@@ -74,11 +79,15 @@ export class GossipSync {
     const offer = await readOffer(this.#ask(peer, rangeQuery(chainHash)), chainHash, limits.maxSyncChannels);
     const queue = new JudgingQueue(validator, peer, limits.maxFalseChannels);
     const channels = wantedChannels(offer, store, funding, limits, Math.floor(clock.now() / 1000));
-    const ofChannels = await this.#fetch(peer, queue, offer, channels, new Set());
-    const asked = new Set<bigint | NodeId>();
-    const nodes = wantedNodes(offer, store, this.#nodeRounds.next(store.graph.nodeCount), asked);
-    const ofNodes = await this.#fetch(peer, queue, offer, nodes, asked);
-    return { offered: offer.shortChannelIds.length, requested: ofChannels + ofNodes, accepted: queue.accepted };
+    try {
+      const ofChannels = await this.#fetch(peer, queue, offer, channels, new Set());
+      const asked = new Set<bigint | NodeId>();
+      const nodes = wantedNodes(offer, store, this.#nodeRounds.next(store.graph.nodeCount), asked);
+      const ofNodes = await this.#fetch(peer, queue, offer, nodes, asked);
+      return { offered: offer.shortChannelIds.length, requested: ofChannels + ofNodes, accepted: queue.accepted };
+    } finally {
+      if (queue.found.length > 0) this.#options.onFound(queue.found);
+    }
   }
 
   /**
