@@ -216,8 +216,7 @@ export class Purchases {
   /** Returns how many purchases succeeded, the requests that were paid from them, and their cost with fees. */
   total(): { readonly purchases: number; readonly requests: number; readonly chargedMsat: Msat } {
     const row = this.#database.get<Pick<SumRow, 'purchases' | 'requests' | 'charged_msat'>>(
-      `SELECT COUNT(*) AS purchases, COALESCE(SUM(requests), 0) AS requests,
-         COALESCE(SUM(charged_msat), 0) AS charged_msat FROM purchases WHERE status = 'succeeded'`,
+      'SELECT purchases, requests, charged_msat FROM purchase_totals',
     );
     return { purchases: row?.purchases ?? 0, requests: row?.requests ?? 0, chargedMsat: row?.charged_msat ?? 0n };
   }

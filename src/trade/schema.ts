@@ -65,4 +65,31 @@ export const tradeMigrations: readonly Migration[] = [
         WHERE status <> 'failed' AND is_closed = 0 AND left_msat > 0;
     `,
   },
+  {
+    name: 'totals of purchases',
+    sql: `
+      -- The only row adds up the purchases that succeeded, so that a scrape of the metrics need not read them all.
+      CREATE TABLE purchase_totals (
+        purchases INTEGER NOT NULL,
+        -- Payers report any number of requests. An INTEGER could overflow, and would then fail a payment's write.
+        requests REAL NOT NULL,
+        charged_msat INTEGER NOT NULL
+      ) STRICT;
+      INSERT INTO purchase_totals
+        SELECT COUNT(*), TOTAL(requests), COALESCE(SUM(charged_msat), 0) FROM purchases WHERE status = 'succeeded';
+      -- A purchase is inserted while it is in flight, so only an update can make it count.
+      CREATE TRIGGER purchases_counted AFTER UPDATE ON purchases WHEN NEW.status = 'succeeded' BEGIN
+        UPDATE purchase_totals SET purchases = purchases + 1, requests = requests + NEW.requests,
+          charged_msat = charged_msat + NEW.charged_msat;
+      END;
+      CREATE TRIGGER purchases_changed AFTER UPDATE ON purchases WHEN OLD.status = 'succeeded' BEGIN
+        UPDATE purchase_totals SET purchases = purchases - 1, requests = requests - OLD.requests,
+          charged_msat = charged_msat - OLD.charged_msat;
+      END;
+      CREATE TRIGGER purchases_gone AFTER DELETE ON purchases WHEN OLD.status = 'succeeded' BEGIN
+        UPDATE purchase_totals SET purchases = purchases - 1, requests = requests - OLD.requests,
+          charged_msat = charged_msat - OLD.charged_msat;
+      END;
+    `,
+  },
 ];
