@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { RunnelError } from '../../protocols/errors.ts';
+import { abridged, firstProblems, MAX_PROBLEMS } from '../input/error-size.ts';
 import { ApiError, ConnectionError, kindOfStatus, type ErrorKind } from './api-error.ts';
 
 export { ApiError, ConnectionError, errorKinds, kindOfStatus, type ErrorKind } from './api-error.ts';
@@ -38,10 +39,13 @@ export interface InputProblem {
   readonly message: string;
 }
 
-/** Makes the error for a wrong input, with all its problems. */
+/** Makes the error for a wrong input, with the first of its problems. */
 export function invalidRequest(problems: readonly InputProblem[]): ApiError {
-  const message = problems.map(({ field, message }) => (field === '' ? message : `${field}: ${message}`)).join('; ');
-  return new ApiError('invalid', 'invalid_request', message, { details: { problems } });
+  const lines = problems.map(({ field, message }) => (field === '' ? message : `${field}: ${message}`));
+  const first = problems
+    .slice(0, MAX_PROBLEMS)
+    .map(({ field, message }) => ({ field: abridged(field), message: abridged(message) }));
+  return new ApiError('invalid', 'invalid_request', firstProblems(lines).join('; '), { details: { problems: first } });
 }
 
 export function problemsOf({ issues }: z.ZodError): InputProblem[] {

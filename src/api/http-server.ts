@@ -2,11 +2,12 @@
  * Does what all HTTP servers of Runnel have in common. They listen on 127.0.0.1, and elsewhere only over TLS. They check
  * every request with the guard first, answer errors in one form, and open WebSockets at the paths of streams.
  */
-import { STATUS_CODES, type IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { fastify, type FastifyInstance, type FastifyReply } from 'fastify';
 import { RunnelError } from '../../protocols/errors.ts';
+import { abridged } from '../input/error-size.ts';
 import type { Logger } from '../logging.ts';
 import { systemClock, type Clock } from '../runtime/clock.ts';
 import type { Token } from '../tokens/token.ts';
@@ -14,13 +15,17 @@ import { addAllowedPages } from './allowed-pages.ts';
 import { ApiError, errorKinds, hintOf, kindOf, kindOfStatus, type ErrorBody } from './errors.ts';
 import { Guard, noLimitedTokens, type LimitedTokens } from './guard.ts';
 import { readJsonBodies } from './json-body.ts';
+import {
+  BODY_LIMIT_BYTES,
+  limitRefusal,
+  PATH_FIELD_LIMIT,
+  rawAnswer,
+  refuseUnreadable,
+  REQUEST_TIMEOUT_MS,
+} from './request-limits.ts';
 import { requireRight, type Needs } from './rights.ts';
 import { TlsListeners, type RemoteAccess } from './tls-listeners.ts';
 
-/** A request's body may have at most this many bytes. An invoice with some options is much shorter. */
-export const BODY_LIMIT_BYTES = 65_536;
-/** A request must have arrived completely within this time. */
-const REQUEST_TIMEOUT_MS = 10_000;
 const UNSUPPORTED_MEDIA_TYPE = 415;
 /** When the server closes, requests that are under way have this long to end. Then their connections are closed. */
 export const CLOSE_GRACE_MS = 5_000;
@@ -105,7 +110,8 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     bodyLimit: BODY_LIMIT_BYTES,
     requestTimeout: REQUEST_TIMEOUT_MS,
     forceCloseConnections: 'idle',
-    routerOptions: { maxParamLength: 256 },
+    routerOptions: { maxParamLength: PATH_FIELD_LIMIT },
+    clientErrorHandler: refuseUnreadable,
     // A request whose path cannot be read never reaches the error handler.
     frameworkErrors: (error, _, reply) => {
       const { status, body } = answerTo(error, () => {});
@@ -129,9 +135,10 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
       requireRight(request.caller, config.needs ?? 'all', config.operation ?? `${request.method} ${url}`);
   });
   app.setErrorHandler((error, request, reply) => {
-    const { status, body } = answerTo(error, (unexpected) => {
+    const log = (unexpected: unknown): void => {
       logger.error({ err: unexpected, method: request.method, route: request.routeOptions.url }, 'internal error');
-    });
+    };
+    const { status, body } = answerTo(error, log, request.routeOptions.bodyLimit);
     return reply.code(status).send(body);
   });
   app.setNotFoundHandler((request) => {
@@ -211,22 +218,28 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
  * Turns an error into status and body. An untyped error is a bug: the caller learns only that, and `onUnexpected` gets
  * the error.
  */
-export function answerTo(error: unknown, onUnexpected: (error: unknown) => void): { status: number; body: ErrorBody } {
+export function answerTo(
+  error: unknown,
+  onUnexpected: (error: unknown) => void,
+  bodyLimitBytes?: number,
+): { status: number; body: ErrorBody } {
   if (error instanceof RunnelError) {
     const { code, message, details } = error;
     return {
       status: errorKinds[kindOf(error)],
-      body: { code, message, details: jsonSafe(details), hint: hintOf(error) },
+      body: { code, message: abridged(message), details: jsonSafe(details), hint: hintOf(error) },
     };
   }
+  const overLimit = limitRefusal(error, bodyLimitBytes);
+  if (overLimit !== undefined) return overLimit;
   const status = (error as { statusCode?: unknown } | null)?.statusCode;
   if (typeof status === 'number' && status >= 400 && status < 500) {
-    // These are Fastify's own errors: the body is not JSON, is too large, or has another content type.
+    // These are Fastify's own errors: the body is not JSON, or has another content type.
     const code = status === errorKinds.tooLarge ? 'request_too_large' : 'invalid_request';
     const message =
       status === UNSUPPORTED_MEDIA_TYPE
         ? 'expected a JSON body with the header `Content-Type: application/json`'
-        : (error as Error).message;
+        : abridged((error as Error).message);
     return { status: errorKinds[kindOfStatus(status)], body: { code, message, details: {} } };
   }
   onUnexpected(error);
@@ -241,15 +254,7 @@ function jsonSafe(details: Readonly<Record<string, unknown>>): Record<string, un
 }
 
 function refuseUpgrade(socket: Duplex, error: unknown): void {
-  const { status, body } = answerTo(error, () => {});
-  const json = JSON.stringify(body);
-  const head = [
-    `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`,
-    'Content-Type: application/json',
-    `Content-Length: ${Buffer.byteLength(json)}`,
-    'Connection: close',
-  ];
-  socket.end(`${head.join('\r\n')}\r\n\r\n${json}`, () => socket.destroy());
+  socket.end(rawAnswer(answerTo(error, () => {})), () => socket.destroy());
 }
 
 function listenError(error: unknown, port: number, portFlag: string): ApiError {

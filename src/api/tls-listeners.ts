@@ -7,6 +7,7 @@ import { toHostPort, type NodeAddress } from '../../protocols/gossip/node-addres
 import type { Logger } from '../logging.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { fingerprintOf } from './fingerprint.ts';
+import { refuseUnreadable } from './request-limits.ts';
 
 /** A private key and its certificate, as PEM. */
 export interface TlsCredentials {
@@ -66,6 +67,7 @@ export class TlsListeners {
         socket.once('close', () => this.#connections.delete(socket));
       });
       server.on('upgrade', handlers.upgrade);
+      server.on('clientError', refuseUnreadable);
       server.on('tlsClientError', (error) => options.logger.debug({ err: error }, 'API: TLS failed'));
       return { server, address };
     });

@@ -2,6 +2,7 @@
 import { RunnelError } from '../../protocols/errors.ts';
 import { ApiAccessError } from '../api/access.ts';
 import { ApiError, ConnectionError, hintOf as hintOfNode, kindOf, type ErrorKind } from '../api/errors.ts';
+import { abridged } from '../input/error-size.ts';
 import { shellWord } from '../input/shell.ts';
 import { harmless, json } from './text.ts';
 import { UsageError } from './verbs.ts';
@@ -126,7 +127,11 @@ export function reportFailure(
     readonly surroundings: { err(text: string): void };
   },
 ): ExitStatus {
-  const { status, code, message, details, hint: general } = failureOf(error, settings.dataDir);
+  const { status, code, message: whole, details, hint: general } = failureOf(error, settings.dataDir);
+  const message = whole
+    .split('\n')
+    .map((line) => abridged(line))
+    .join('\n');
   const hint = general && forDataDir(general, settings.namedDataDir);
   const lines = [...message.split('\n'), ...(hint === undefined ? [] : [hint])].map(harmless);
   settings.surroundings.err(

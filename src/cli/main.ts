@@ -1,6 +1,7 @@
 /** Runs a command line for a running node. `runnel.ts` has the parts that concern the process. */
 import { Command, CommanderError } from 'commander';
 import { dataDirectory } from '../config/data-directory.ts';
+import { abridged } from '../input/error-size.ts';
 import { requireUtf8 } from './arguments.ts';
 import type { Lookup } from './completion/complete.ts';
 import { addConnectionOptions, findNode, type ConnectionFlags } from './connection.ts';
@@ -75,6 +76,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
       writeOut: (text) => surroundings.out(text),
       // With --json the error is printed once, below.
       writeErr: (text) => (wantsJson(args) ? undefined : surroundings.err(text)),
+      outputError: (text, write) => write(abridged(text)),
     })
     .showHelpAfterError('(add --help to see all arguments and options)')
     .exitOverride()
@@ -127,6 +129,7 @@ function wantsJson(args: readonly string[]): boolean {
 }
 
 function usageJson({ code, message }: CommanderError): string {
-  const what = code === 'commander.help' ? 'expected a verb, such as getinfo' : message.replace(/^error: /, '');
+  const what =
+    code === 'commander.help' ? 'expected a verb, such as getinfo' : abridged(message).replace(/^error: /, '');
   return json({ code: 'usage', message: what, hint: 'add --help to see all arguments and options' });
 }

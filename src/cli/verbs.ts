@@ -8,6 +8,7 @@ import type { VerbSpec } from '../api/method.ts';
 import { fieldOf, jsonFromText, type Field } from '../api/text-input.ts';
 import { feerateProblem, parseFeerate } from '../feerates.ts';
 import { readAmountMsat } from '../input/amounts.ts';
+import { firstProblems } from '../input/error-size.ts';
 import { InputError } from '../input/errors.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';
@@ -176,7 +177,7 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
       const problems = result.error.issues.map(
         (issue) => `${names.get(String(issue.path[0])) ?? issue.path.join('.')}: ${issue.message}`,
       );
-      throw new UsageError(problems.join('\n'), spec.cli.example);
+      throw new UsageError(firstProblems(problems).join('\n'), spec.cli.example);
     }
     await run({
       name,

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { parse, TomlError } from 'smol-toml';
 import type { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
+import { abridged, firstProblems } from '../input/error-size.ts';
 import { InputError } from '../input/errors.ts';
 import { userPath } from '../input/paths.ts';
 import { readTextFile } from '../input/read-file.ts';
@@ -31,12 +32,14 @@ export interface LoadedConfig {
  */
 export class ConfigError extends RunnelError {
   constructor(problems: readonly string[], options?: ErrorOptions) {
-    super('config_invalid', problems.join('\n'), { problems }, options);
+    const first = firstProblems(problems);
+    super('config_invalid', first.join('\n'), { problems: first }, options);
   }
 }
 
 export const CONFIG_FILE = 'runneld.toml';
 const MAX_FILE_BYTES = 1024 * 1024;
+const MAX_SHOWN_CHARACTERS = 300;
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -187,7 +190,7 @@ function describeIssue(issue: z.core.$ZodIssue, entries: ReadonlyMap<string, Ent
   if (key === undefined || entry === undefined) return `${issue.path.join('.')}: ${issue.message}`;
   const index = issue.path[key.path.length];
   const value = Array.isArray(entry.value) && typeof index === 'number' ? entry.value[index] : entry.value;
-  const got = key.flag === undefined ? 'something else' : show(value);
+  const got = key.flag === undefined ? 'something else' : abridged(show(value), MAX_SHOWN_CHARACTERS);
   return `${key.name} (from ${entry.source}): ${issue.message}, got ${got}`;
 }
 

@@ -5,12 +5,14 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { RunnelError } from '../../protocols/errors.ts';
 import type { TlsCredentials } from '../api/tls-listeners.ts';
+import { readFileBytes } from '../input/read-file.ts';
 import { writeFileDurably } from '../storage/files.ts';
 import { selfSigned } from './self-signed.ts';
 
 export const CERTIFICATE_FILE = 'tls.cert';
 export const KEY_FILE = 'tls.key';
 
+const MAX_FILE_BYTES = 1024 * 1024;
 const DAY_MS = 86_400_000;
 const RENEW_BEFORE_MS = 60 * DAY_MS;
 /** P-256, by OpenSSL's name. */
@@ -36,8 +38,8 @@ export function ownCertificate(dataDir: string, names: readonly string[], nowMs:
 /** Reads a certificate that the user has from elsewhere. Throws `RunnelError` `certificate_unusable`. */
 export function readCertificate(certificateFile: string, keyFile: string): TlsCredentials {
   try {
-    const cert = readFileSync(certificateFile, 'utf8');
-    const key = readFileSync(keyFile, 'utf8');
+    const cert = readPem(certificateFile);
+    const key = readPem(keyFile);
     if (new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) return { key, cert };
   } catch (error) {
     const message = `${certificateFile} and ${keyFile}: expected a certificate and its key as PEM: ${(error as Error).message}`;
@@ -46,6 +48,9 @@ export function readCertificate(certificateFile: string, keyFile: string): TlsCr
   const message = `${keyFile} is not the key of the certificate in ${certificateFile}`;
   throw new RunnelError('certificate_unusable', message);
 }
+
+/** A PEM file may have comments in any encoding, so bytes that are not UTF-8 are no error. */
+const readPem = (path: string): string => Buffer.from(readFileBytes(path, MAX_FILE_BYTES)).toString('utf8');
 
 function readOptional(path: string): string | undefined {
   try {

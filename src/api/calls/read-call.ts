@@ -1,8 +1,8 @@
 import type { MethodCall } from '../answerer.ts';
 import { contract, type MethodName } from '../contract.ts';
 import { ApiError, invalidRequest } from '../errors.ts';
-import { BODY_LIMIT_BYTES } from '../http-server.ts';
 import type { MethodSpec } from '../method.ts';
+import { BODY_LIMIT_BYTES } from '../request-limits.ts';
 import type { Item } from './frames.ts';
 
 const FIELDS = ['id', 'method', 'input'];

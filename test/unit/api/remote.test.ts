@@ -73,6 +73,11 @@ describe('a client on another machine', () => {
     calls.close();
   });
 
+  it('is told the limit of headers', async () => {
+    const client = createClient({ url: `https://${address()}`, token: 'a'.repeat(20_000), fingerprint: fingerprint() });
+    await expect(client.getinfo()).rejects.toMatchObject({ code: 'request_too_large', details: { maxBytes: 16_384 } });
+  });
+
   it('sends nothing to a node with another key, or without a reason to trust it', async () => {
     const url = `https://${address()}`;
     // This leaves an open connection, which a client that expects another key must not use.

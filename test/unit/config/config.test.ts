@@ -29,6 +29,19 @@ function problems(sources: Omit<Parameters<typeof loadConfig>[0], 'dataDir'> = {
 }
 
 describe('the configuration', () => {
+  it('refuses a file of more than 1 MiB', () => {
+    toml('#'.repeat(1_048_577));
+    expect(problems()).toEqual([expect.stringContaining('expected at most 1048576 bytes')]);
+  });
+
+  it('quotes only the ends of a long value, and names only the first of many problems', () => {
+    toml(`alias = "${'a'.repeat(500_000)}"`);
+    expect(problems().join().length).toBeLessThan(600);
+    toml(Array.from({ length: 5_000 }, (_, index) => `key${index} = 1`).join('\n'));
+    expect(problems()).toHaveLength(21);
+    expect(problems().at(-1)).toBe('and 4980 more');
+  });
+
   it('has defaults for everything', () => {
     const { config, warnings } = loadConfig({ dataDir });
     expect(config).toMatchObject({
