@@ -109,6 +109,8 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
     kind: 'refused',
     hint: '`runnel balance` shows what the wallet has; deposit more at an address of `runnel newaddress`',
   },
+  { code: /^transaction_too_large$/, hint: 'send less, or merge coins with `runnel consolidate` and wait for a block' },
+  { code: /^nothing_to_merge$/, hint: '`runnel utxos` shows the coins' },
   {
     code: /^invoice_(not_bech32|unknown_prefix|bad_amount|truncated|bad_field|missing_field|conflicting_fields|bad_signature)$/,
     kind: 'invalid',

@@ -16,6 +16,10 @@ function estimateFor({ name, input }: VerbCall): Input<'estimatefee'> | undefine
       const { label: _label, ...withdrawal } = input as Input<'withdraw'>;
       return { action: 'withdraw', ...withdrawal };
     }
+    case 'consolidate': {
+      const { belowSat, feeratePerKw } = input as Input<'consolidate'>;
+      return { action: 'consolidate', belowSat, feeratePerKw };
+    }
     case 'open': {
       const { amountSat, feeratePerKw } = input as Input<'open'>;
       return { action: 'open', amountSat, feeratePerKw };

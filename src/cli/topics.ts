@@ -2,7 +2,10 @@
 export const topics: readonly (readonly [topic: string, verbs: readonly string[]])[] = [
   ['To start', ['daemon', 'cluster', 'chain', 'demo shop', 'demo radio']],
   ['The node', ['getinfo', 'overview', 'dashboard', 'debuglevel', 'stop', 'passphrase', 'service']],
-  ['The wallet', ['newaddress', 'balance', 'utxos', 'transactions', 'withdraw', 'bumpfee', 'estimatefee', 'labeltx']],
+  [
+    'The wallet',
+    ['newaddress', 'balance', 'utxos', 'transactions', 'withdraw', 'consolidate', 'bumpfee', 'estimatefee', 'labeltx'],
+  ],
   ['Peers', ['connect', 'disconnect', 'peers']],
   ['Channels', ['open', 'open --many', 'channels', 'channel', 'setpolicy', 'close', 'pending']],
   ['Being paid', ['invoice', 'invoices', 'holdinvoice', 'settleinvoice', 'cancelinvoice', 'refund']],

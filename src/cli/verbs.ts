@@ -39,7 +39,7 @@ const waitingVerbs: Partial<Record<VerbName, readonly { flag: string; waiting: W
 /** These verbs can show the evidence for a failure: what was reported, and how many channels were ruled out. */
 const explainingVerbs: ReadonlySet<VerbName> = new Set(['pay', 'keysend', 'refund', 'rebalance', 'payment', 'probe']);
 /** These verbs make a transaction whose fee may be out of proportion. */
-const payingVerbs: ReadonlySet<VerbName> = new Set(['withdraw', 'open', 'openmany', 'close', 'bumpfee']);
+const payingVerbs: ReadonlySet<VerbName> = new Set(['withdraw', 'consolidate', 'open', 'openmany', 'close', 'bumpfee']);
 
 const groupSummaries: Readonly<Record<string, string>> = {
   audit: 'Export a channel as a file that proves its history, and check such files',

@@ -76,6 +76,12 @@ export function selectCoins(coins: readonly Coin[], payments: readonly Payment[]
     feeratePerKw,
   );
   if (inputs === undefined) throw insufficientFunds(coins, amountSat, lengths, feeratePerKw);
+  const most = maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]);
+  if (inputs.length > most) {
+    // To avoid change, coinselect may take many small coins where fewer large ones would fit.
+    const largest = largestFirst(coins).slice(0, most);
+    if (netSat(largest, lengths, feeratePerKw) >= amountSat) return selectCoins(largest, payments, feeratePerKw);
+  }
   return complete(
     inputs.map(({ coin }) => coin),
     amountSat,
@@ -89,13 +95,33 @@ export function selectCoins(coins: readonly Coin[], payments: readonly Payment[]
  * amount above dust. Throws as `selectCoins` does.
  */
 export function selectAll(coins: readonly Coin[], script: Uint8Array, feeratePerKw: number, keptSat: Sat): Selection {
-  const inputFee = feeFor(INPUT_WEIGHT, feeratePerKw);
-  const worthy = coins.filter((coin) => coin.amountSat > inputFee);
+  const worthy = worthyCoins(coins, feeratePerKw);
   const lengths = keptSat === 0n ? [script.length] : [script.length, P2WPKH_SCRIPT_LENGTH];
   const feeSat = feeFor(standardWeight(worthy.length, lengths), feeratePerKw);
   if (sumOf(worthy) < feeSat + keptSat + dustLimit(script))
     throw insufficientFunds(coins, dustLimit(script) + keptSat, lengths, feeratePerKw);
   return { coins: worthy, feeSat, changeSat: keptSat };
+}
+
+/** Returns the coins that are worth more than the fee of their own input. */
+export function worthyCoins(coins: readonly Coin[], feeratePerKw: number): Coin[] {
+  const inputFeeSat = feeFor(INPUT_WEIGHT, feeratePerKw);
+  return coins.filter(({ amountSat }) => amountSat > inputFeeSat);
+}
+
+export const largestFirst = (coins: readonly Coin[]): Coin[] =>
+  coins.toSorted((a, b) => Number(b.amountSat - a.amountSat));
+
+/** Returns the most coins that nodes relay in one transaction to scripts of these lengths. */
+export function maxInputs(scriptLengths: readonly number[]): number {
+  const count = Math.floor((MAX_WEIGHT - transactionWeight(0, scriptLengths)) / INPUT_WEIGHT);
+  // The count of the inputs grows by two bytes, which may take the room of the last one.
+  return Math.max(0, transactionWeight(count, scriptLengths) > MAX_WEIGHT ? count - 1 : count);
+}
+
+/** Returns what the coins leave for scripts of these lengths and the change, after the fee. It may be negative. */
+export function netSat(coins: readonly Coin[], scriptLengths: readonly number[], feeratePerKw: number): Sat {
+  return sumOf(coins) - feeFor(transactionWeight(coins.length, [...scriptLengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
 }
 
 /** Computes the exact fee, and the change if it is worth an output. */
@@ -120,8 +146,7 @@ export function relayedWeight(weight: number, inputCount: number): number {
   if (weight <= MAX_WEIGHT) return weight;
   throw new WalletError(
     'transaction_too_large',
-    `the transaction would have ${inputCount} inputs and a weight of ${weight}, more than the maximum of ${MAX_WEIGHT}: ` +
-      'send less, or send the coins to yourself first',
+    `the transaction would have ${inputCount} inputs and a weight of ${weight}, more than the maximum of ${MAX_WEIGHT}`,
     { weight, inputCount },
   );
 }

@@ -11,6 +11,7 @@ export type WalletErrorCode =
   | 'invalid_feerate'
   | 'dust_output'
   | 'transaction_too_large'
+  | 'nothing_to_merge'
   | 'reservation_exists'
   | 'unknown_network'
   | 'block_out_of_order';

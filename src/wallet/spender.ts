@@ -16,10 +16,11 @@ import {
 import type { Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { reserveError } from './fee-reserve.ts';
+import { selectMerge, withSendable } from './many-coins.ts';
 import type { ReservationStore } from './reservation-store.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction } from './transaction-builder.ts';
-import type { FundedTransaction, FundingRequest } from './types.ts';
+import type { FundedTransaction, FundingRequest, Merge, MergeRequest } from './types.ts';
 
 export interface SpenderOptions {
   readonly store: WalletStore;
@@ -41,7 +42,8 @@ export class Spender {
   fund({ outputs, feeratePerKw, reference }: FundingRequest): FundedTransaction {
     if (outputs.length === 0) throw new WalletError('invalid_amount', 'expected at least one output');
     this.#check(outputs, feeratePerKw, reference);
-    const selection = this.#select(outputs, feeratePerKw);
+    const scripts = outputs.map(({ script }) => script);
+    const selection = this.#namingSendable(scripts, feeratePerKw, () => this.#select(outputs, feeratePerKw));
     this.#checkReserve(outputs, selection);
     return this.#complete(outputs, selection, reference);
   }
@@ -52,9 +54,29 @@ export class Spender {
     const confirmed = coins.confirmed();
     const missingSat = reserveSat() - sumOf(coins.ownChange());
     const keptSat = missingSat <= 0n ? 0n : missingSat < CHANGE_DUST_SAT ? CHANGE_DUST_SAT : missingSat;
-    const selection = this.#selectAll(confirmed, script, feeratePerKw, keptSat);
+    const selection = this.#namingSendable([script], feeratePerKw, () =>
+      this.#selectAll(confirmed, script, feeratePerKw, keptSat),
+    );
     const amountSat = sumOf(selection.coins) - selection.feeSat - selection.changeSat;
     return this.#complete([{ script, amountSat }], selection, reference);
+  }
+
+  merge(request: MergeRequest): Merge {
+    this.#check([], request.feeratePerKw, request.reference);
+    const { coins, reserveSat } = this.#options;
+    const selection = selectMerge(coins.confirmed(), request, reserveSat());
+    return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
+  }
+
+  /** Runs a selection. If it needs too many coins, its error names an amount that would go. */
+  #namingSendable(scripts: readonly Uint8Array[], feeratePerKw: number, select: () => Selection): Selection {
+    try {
+      return select();
+    } catch (error) {
+      if (!(error instanceof WalletError) || error.code !== 'transaction_too_large') throw error;
+      const { coins, reserveSat } = this.#options;
+      throw withSendable(error, coins.confirmed(), scripts, feeratePerKw, reserveSat() - sumOf(coins.ownChange()));
+    }
   }
 
   #selectAll(coins: Parameters<typeof selectAll>[0], script: Uint8Array, feerate: number, keptSat: Sat): Selection {

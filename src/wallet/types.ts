@@ -68,6 +68,19 @@ export interface SendRequest {
   readonly reference: string;
 }
 
+export interface MergeRequest {
+  /** Only smaller coins are merged. By default their size does not matter. */
+  readonly belowSat?: Sat | undefined;
+  readonly feeratePerKw: number;
+  readonly reference: string;
+}
+
+/** The only output of a merge is its change. */
+export interface Merge extends FundedTransaction {
+  /** So many more coins would have been merged, if one transaction had room for them. */
+  readonly numLeft: number;
+}
+
 /** A full transaction and its fee. */
 export interface PaidTransaction {
   readonly transaction: Transaction;

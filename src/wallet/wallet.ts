@@ -24,6 +24,8 @@ import type {
   FeeReserve,
   FundedTransaction,
   FundingRequest,
+  Merge,
+  MergeRequest,
   PaidTransaction,
   PayingChild,
   SendRequest,
@@ -191,8 +193,8 @@ export class Wallet implements SweepWallet {
    * coins, and if these do not suffice also the wallet's own unconfirmed change. It leaves the fee reserve.
    *
    * Throws `WalletError`: `insufficient_funds` (details `neededSat`, `availableSat`), `fee_reserve` (details
-   * `reserveSat`, `sendableSat`), `dust_output`, `invalid_feerate`, `invalid_amount`, `transaction_too_large`,
-   * `reservation_exists`.
+   * `reserveSat`, `sendableSat`), `dust_output`, `invalid_feerate`, `invalid_amount`, `transaction_too_large`
+   * (details `sendableSat`), `reservation_exists`.
    */
   fundTransaction(request: FundingRequest): FundedTransaction {
     return atomically(this.#database, () => this.#spender.fund(request));
@@ -206,6 +208,14 @@ export class Wallet implements SweepWallet {
     const script = addressToScript(address, this.#network);
     if (amountSat !== 'all') return this.fundTransaction({ ...request, outputs: [{ script, amountSat }] });
     return atomically(this.#database, () => this.#spender.sendAll(script, request));
+  }
+
+  /**
+   * Returns a signed transaction that makes one coin of many, and reserves them. Throws `WalletError`
+   * `nothing_to_merge`, `invalid_feerate`, `reservation_exists`.
+   */
+  buildMerge(request: MergeRequest): Merge {
+    return atomically(this.#database, () => this.#spender.merge(request));
   }
 
   /** Runs calls of this wallet and takes back what they did, to know what they would cost. */

@@ -12,16 +12,19 @@ export const feeEstimatesMethods = {
   estimatefee: method({
     summary: 'Say what a transaction would cost, without making it',
     description:
-      'Uses the coins and feerates of this moment. `withdraw`, `open`, `close` and `bumpfee` ask for it by themselves, ' +
-      'and warn if the fee is more than a tenth of the amount.',
+      'Uses the coins and feerates of this moment. `withdraw`, `consolidate`, `open`, `close` and `bumpfee` ask for ' +
+      'it by themselves, and warn if the fee is more than a tenth of the amount.',
     http: { method: 'GET', path: '/v1/fees/estimate' },
     needs: ['read'],
     input: z
       .strictObject({
-        action: z.enum(['withdraw', 'open', 'close', 'bumpfee']).meta({ description: 'What the transaction would do' }),
+        action: z
+          .enum(['withdraw', 'open', 'close', 'bumpfee', 'consolidate'])
+          .meta({ description: 'What the transaction would do' }),
         address: bitcoinAddress.optional().meta({ description: 'Address that a withdrawal would pay' }),
         amountSat: sat.optional().meta({ description: 'Amount of a withdrawal, or capacity of all new channels' }),
         all: z.boolean().optional().meta({ description: 'The withdrawal would send the whole balance' }),
+        belowSat: sat.optional().meta({ description: 'Only coins below this amount would be merged' }),
         numChannels: integer(1, MAX_CHANNELS_AT_ONCE)
           .optional()
           .meta({ description: 'Number of channels that one transaction would fund (default: 1)' }),
@@ -33,6 +36,7 @@ export const feeEstimatesMethods = {
           .meta({ description: 'Feerate in sat per 1,000 weight units (default: the estimate that the action uses)' }),
       })
       .superRefine((input, { addIssue }) => {
+        if (input.action === 'consolidate') return;
         const needed = NEEDED[input.action];
         if (input[needed] === undefined)
           addIssue({ code: 'custom', path: [needed], message: `needed for ${input.action}` });

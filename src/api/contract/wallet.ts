@@ -208,11 +208,45 @@ export const walletMethods = {
       output: { txid: FUNDING_TXID, amountSat: '50000', feeSat: '141', rawTransaction: '0200' },
     },
   }),
+  consolidate: method({
+    summary: 'Merge coins of the on-chain wallet into one',
+    description:
+      'One transaction can spend at most 1,469 coins, and each costs a fee, so merge them while feerates are low. The ' +
+      'smallest confirmed coins go first. Coins that are not worth their fee stay, and so do enough of the largest to ' +
+      'pay fees when channels close. Everybody can see on the chain that the merged coins had one owner.',
+    http: { method: 'POST', path: '/v1/wallet/consolidate' },
+    needs: 'all',
+    input: z.strictObject({
+      belowSat: sat.optional().meta({ description: 'Merge only coins below this amount' }),
+      feeratePerKw: feeratePerKw
+        .optional()
+        .meta({ description: 'Feerate in sat per 1,000 weight units (default: an estimate for 6 blocks)' }),
+      label: label.optional().meta({ description: 'Name for the transaction that only you see' }),
+    }),
+    output: z.object({
+      txid,
+      numMerged: count.meta({ description: 'Number of coins that the transaction spends' }),
+      numLeft: count.meta({ description: 'Number of coins for which the transaction had no room' }),
+      amountSat: sat.meta({ description: 'Amount of the new coin' }),
+      feeSat: sat,
+      rawTransaction: hex,
+      warning,
+    }),
+    cli: {
+      args: [],
+      flags: { feeratePerKw: '--feerate <feerate>' },
+      example: 'runnel consolidate --below 100000',
+    },
+    example: {
+      input: { belowSat: '100000' },
+      output: { txid: HASH, numMerged: 20, numLeft: 0, amountSat: '198581', feeSat: '1419', rawTransaction: '0200' },
+    },
+  }),
   bumpfee: method({
     summary: 'Raise the fee of a transaction that waits for a block',
     description:
       'A withdrawal is replaced by one that pays a higher fee, taken from its change (or, after --all, from the ' +
-      'amount sent). So are transactions that collect money from a closed channel.\n\n' +
+      'amount sent). So are transactions that merge coins, or collect money from a closed channel.\n\n' +
       'The transactions that fund or close a channel cannot be replaced. For these the node makes a second ' +
       'transaction, which spends an output of the first and pays for both.',
     http: { method: 'POST', path: '/v1/wallet/bumpfee' },

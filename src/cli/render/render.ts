@@ -30,6 +30,7 @@ import {
   renderBalance,
   renderBump,
   renderEstimate,
+  renderMerge,
   renderTransactions,
   renderUtxos,
   renderWithdrawal,
@@ -71,6 +72,7 @@ const renderers: Renderers = {
   utxos: renderUtxos,
   transactions: renderTransactions,
   withdraw: renderWithdrawal,
+  consolidate: renderMerge,
   bumpfee: renderBump,
   estimatefee: renderEstimate,
   connect: ({ nodeId, address, untriedAddress }) => {

@@ -63,6 +63,12 @@ export function renderWithdrawal({ txid, amountSat, feeSat, warning }: Output<'w
   return list({ txid, 'amount (sat)': amountSat, 'fee (sat)': feeSat, warning });
 }
 
+export function renderMerge({ txid, numMerged, numLeft, amountSat, feeSat, warning }: Output<'consolidate'>): string {
+  const merged = list({ txid, 'coins merged': numMerged, 'new coin (sat)': amountSat, 'fee (sat)': feeSat, warning });
+  if (numLeft === 0) return merged;
+  return `${merged}\n\nThe transaction had no room for ${numLeft} more. Repeat the command to merge the rest.`;
+}
+
 export function renderBump({ txid, kind, bumpedTxid, feeSat, warning }: Output<'bumpfee'>): string {
   return list({
     txid,

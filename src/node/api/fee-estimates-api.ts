@@ -18,7 +18,7 @@ import { WITHDRAW_TARGET_BLOCKS } from './wallet-api.ts';
 export interface FeeEstimatesParts extends CloseParts {
   readonly sweeper: CloseParts['sweeper'] & Pick<Sweeper, 'estimateRaise'>;
   readonly wallet: CloseParts['wallet'] &
-    Pick<Wallet, 'rehearse' | 'buildSend' | 'fundTransaction' | 'bumpTransaction' | 'amountOf'>;
+    Pick<Wallet, 'rehearse' | 'buildSend' | 'buildMerge' | 'fundTransaction' | 'bumpTransaction' | 'amountOf'>;
 }
 
 type Estimate = Output<'estimatefee'>;
@@ -43,6 +43,14 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
       });
       return { feeSat, amountSat: transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n };
     });
+  };
+
+  const merge = async ({ belowSat, feeratePerKw }: Input<'estimatefee'>): Promise<Estimate> => {
+    const feerate = feeratePerKw ?? (await chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS));
+    const { feeSat, changeSat } = wallet.rehearse(() =>
+      wallet.buildMerge({ belowSat, feeratePerKw: feerate, reference: REFERENCE }),
+    );
+    return { feeSat, amountSat: changeSat };
   };
 
   const opening = async ({
@@ -90,6 +98,8 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
       switch (input.action) {
         case 'withdraw':
           return withdrawal(input);
+        case 'consolidate':
+          return merge(input);
         case 'open':
           return opening(input);
         case 'close':

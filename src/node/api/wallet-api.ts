@@ -1,5 +1,5 @@
 import type { NodeApi } from '../../api/contract.ts';
-import type { Wallet } from '../../wallet/wallet.ts';
+import type { FundedTransaction, Wallet } from '../../wallet/wallet.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { broadcastBooked } from './closing/broadcast-booked.ts';
@@ -19,9 +19,15 @@ export interface WalletApiParts extends RaiseFeeParts {
 /** The API's methods for the on-chain wallet. */
 export function walletApi(
   node: WalletApiParts,
-): Pick<NodeApi, 'newaddress' | 'balance' | 'utxos' | 'withdraw' | 'bumpfee'> {
+): Pick<NodeApi, 'newaddress' | 'balance' | 'utxos' | 'withdraw' | 'consolidate' | 'bumpfee'> {
   const { chain, clock } = node.options;
   let withdrawals = 0;
+
+  const send = (built: FundedTransaction, sendsAll: boolean, label: string | undefined) => {
+    node.wallet.recordWithdrawal(built, sendsAll);
+    if (label !== undefined) node.wallet.history.setLabel(built.txid, label);
+    return broadcastBooked(node, built.transaction, () => node.wallet.abandonTransaction(built.txid));
+  };
 
   return {
     newaddress: async () => ({ address: node.wallet.newAddress().address }),
@@ -40,11 +46,18 @@ export function walletApi(
       const reference = `withdraw-${clock.now()}-${withdrawals++}`;
       const built = node.wallet.buildSend({ address, amountSat: amountSat ?? 'all', feeratePerKw: feerate, reference });
       const { transaction, txid, outputIndexes, feeSat } = built;
-      node.wallet.recordWithdrawal(built, amountSat === undefined);
-      if (label !== undefined) node.wallet.history.setLabel(txid, label);
-      const more = await broadcastBooked(node, transaction, () => node.wallet.abandonTransaction(txid));
+      const more = await send(built, amountSat === undefined, label);
       const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
       return { txid, amountSat: sentSat, feeSat, rawTransaction: transaction.toHex(), ...more };
+    },
+    consolidate: async ({ belowSat, feeratePerKw, label }) => {
+      const feerate = feeratePerKw ?? (await chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS));
+      const reference = `withdraw-${clock.now()}-${withdrawals++}`;
+      const built = node.wallet.buildMerge({ belowSat, feeratePerKw: feerate, reference });
+      const { transaction, txid, numLeft, changeSat: amountSat, feeSat } = built;
+      const more = await send(built, false, label);
+      const numMerged = transaction.ins.length;
+      return { txid, numMerged, numLeft, amountSat, feeSat, rawTransaction: transaction.toHex(), ...more };
     },
     bumpfee: async ({ txid, feeratePerKw }) => {
       const bumped = await raiseFee(node, findWaitingTransaction(node, txid), feeratePerKw);

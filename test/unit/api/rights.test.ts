@@ -57,6 +57,7 @@ describe('a token with limits', () => {
   it('changes nothing that costs money or keeps the node from running, whatever it can', () => {
     const dangerous = [
       'withdraw',
+      'consolidate',
       'bumpfee',
       'open',
       'close',

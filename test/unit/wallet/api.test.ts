@@ -49,6 +49,21 @@ describe("the wallet's API", () => {
     await expect(api.bumpfee({ txid: bumped.txid, feeratePerKw: 300 })).rejects.toMatchObject({ code: 'fee_too_low' });
   });
 
+  it('merges coins, raises the fee of that, and undoes a merge that the chain refuses', async () => {
+    const { rig, api, fate } = await setUp();
+    rig.deposit(5_000n, 6_000n, 7_000n);
+    fate.broadcast = new BroadcastRejectedError('00', 'min relay fee not met');
+    await expect(api.consolidate({})).rejects.toThrow('min relay fee');
+    expect(rig.wallet.balance()).toMatchObject({ confirmedSat: 118_000n, reservedSat: 0n });
+    fate.broadcast = undefined;
+    const merged = await api.consolidate({ belowSat: 100_000n, feeratePerKw: 253 });
+    expect(merged).toMatchObject({ numMerged: 3, numLeft: 0, amountSat: 18_000n - merged.feeSat });
+    const bumped = await api.bumpfee({ txid: merged.txid });
+    expect(rig.chain.mempool).toEqual([bumped.txid]);
+    rig.mine();
+    expect(rig.wallet.listUnspent().map(({ amountSat }) => amountSat)).toEqual([100_000n, 18_000n - bumped.feeSat]);
+  });
+
   it('keeps the label of a withdrawal when its fee is raised', async () => {
     const { rig, api } = await setUp();
     const { history } = rig.wallet;
