@@ -135,6 +135,7 @@ export function paywall(options: PaywallOptions): Paywall {
     tool: (name, price, handler) => paidTool(gate, name, price, handler),
     async close() {
       refunds.stop();
+      await streams.checker.stop();
       await ledger.idle();
       await reporter.stop();
       await streams.stop();

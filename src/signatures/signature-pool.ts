@@ -82,7 +82,13 @@ export class SignaturePool implements SignatureChecker {
 
   #handOut(): void {
     while (this.#waiting.length > 0) {
-      const thread = this.#leastBusy();
+      let thread: Thread | undefined;
+      try {
+        thread = this.#leastBusy();
+      } catch (error) {
+        // A process may be forbidden to start threads, or be bundled without the address of their file.
+        this.#answerInPlace(this.#waiting.splice(0), error as Error);
+      }
       if (thread === undefined) return;
       const batch = this.#takeBatch();
       thread.batches.push(batch);
@@ -142,10 +148,12 @@ export class SignaturePool implements SignatureChecker {
   /** Answers a lost thread's questions in the calling thread. The next question starts a new thread. */
   #lost(thread: Thread, cause: Error): void {
     if (!this.#threads.delete(thread)) return;
-    this.#options.onProblem(new SignatureThreadError(cause));
-    for (const { claims, resolve, reject } of thread.batches.flat()) {
-      inlineSignatures.areValid(claims).then(resolve, reject);
-    }
+    this.#answerInPlace(thread.batches.flat(), cause);
     this.#handOut();
+  }
+
+  #answerInPlace(questions: readonly Question[], cause: Error): void {
+    for (const { claims, resolve, reject } of questions) inlineSignatures.areValid(claims).then(resolve, reject);
+    this.#options.onProblem(new SignatureThreadError(cause));
   }
 }

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 /** Threads are started from compiled files, as in a daemon. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -83,4 +84,18 @@ it('checks by itself what a broken thread had, and says that it broke', async ()
   const pool = poolOf(UncompiledPool);
   expect(await Promise.all([pool.areValid([claim(1)]), pool.areValid([claim(2, false)])])).toEqual([true, false]);
   expect(problems[0]).toMatchObject({ code: 'signature_thread' });
+});
+
+it('checks by itself in a process that may not start threads', () => {
+  const program = `
+    const { SignaturePool } = await import('${compiled}');
+    const pool = new SignaturePool({ onProblem: ({ code }) => console.log(code) });
+    console.log(String(await pool.areValid([])));`;
+  const restrict = process.allowedNodeEnvironmentFlags.has('--permission')
+    ? '--permission'
+    : '--experimental-permission';
+  const flags = [restrict, '--allow-fs-read=*', '--no-warnings', '--input-type=module'];
+  expect(execFileSync(process.execPath, [...flags, '-e', program], { encoding: 'utf8' })).toBe(
+    'signature_thread\ntrue\n',
+  );
 });

@@ -29,7 +29,7 @@ export class Streams {
   /** What clients are offered. Undefined if they may open no channels. */
   readonly offer: NodeTerms | undefined;
   readonly #terms: NodeTerms;
-  readonly #checker: VoucherChecker;
+  readonly checker: VoucherChecker;
   readonly #reporter: StreamReporter;
 
   constructor(options: StreamsOptions) {
@@ -38,8 +38,8 @@ export class Streams {
     const terms = new NodeTerms(seller, clock);
     const reporter = new StreamReporter({ ...options, accounts, shop: name });
     const opener = takesNew ? new StreamOpener({ ...options, accounts, reporter, terms }) : undefined;
-    this.#checker = new VoucherChecker(options.onProblem);
-    this.holders = new StreamHolders({ ...options, accounts, reporter, terms, opener, checker: this.#checker });
+    this.checker = new VoucherChecker(options.onProblem);
+    this.holders = new StreamHolders({ ...options, accounts, reporter, terms, opener, checker: this.checker });
     this.offer = takesNew ? terms : undefined;
     this.#terms = terms;
     this.#reporter = reporter;
@@ -48,7 +48,6 @@ export class Streams {
   /** Tells the node the last totals, if it can be reached. */
   async stop(): Promise<void> {
     this.#terms.stop();
-    this.#checker.stop();
     await this.#reporter.stop();
   }
 }

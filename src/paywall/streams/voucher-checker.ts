@@ -14,6 +14,7 @@ const EARLY_QUESTIONS = 16;
 export class VoucherChecker {
   #pool: SignaturePool | undefined;
   #checksInTurn = 0;
+  readonly #underWay = new Set<Promise<boolean>>();
 
   constructor(onProblem: (error: PaywallError) => void) {
     this.#pool = new SignaturePool({
@@ -30,11 +31,23 @@ export class VoucherChecker {
 
   isValid(claim: SignatureClaim): boolean | Promise<boolean> {
     if (this.#checksInTurn++ === 0) setImmediate(() => (this.#checksInTurn = 0));
-    if (this.#pool !== undefined && this.#checksInTurn > IN_PLACE) return this.#pool.areValid([claim]);
-    return secp256k1.verify(claim.signature, claim.hash, claim.key);
+    if (this.#pool === undefined || this.#checksInTurn <= IN_PLACE)
+      return secp256k1.verify(claim.signature, claim.hash, claim.key);
+    const verdict: Promise<boolean> = this.#pool.areValid([claim]).then((isValid) => {
+      this.#underWay.delete(verdict);
+      return isValid;
+    });
+    this.#underWay.add(verdict);
+    return verdict;
   }
 
-  stop(): void {
-    this.#pool?.stop();
+  /** Ends the threads once they have answered, so that no request fails for it. Later checks are made in place. */
+  async stop(): Promise<void> {
+    const pool = this.#pool;
+    this.#pool = undefined;
+    await Promise.all(this.#underWay);
+    pool?.stop();
+    // The requests that waited reach the ledger before the paywall closes it.
+    await new Promise(setImmediate);
   }
 }
