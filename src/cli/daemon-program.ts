@@ -1,3 +1,4 @@
+import { setFlagsFromString } from 'node:v8';
 /** Runs a node as a process of its own, from its flags to its exit status. */
 import { CommanderError } from 'commander';
 import { ConfigError, loadConfig, type Config } from '../config/config.ts';
@@ -24,6 +25,9 @@ const passphraseErrors: readonly KeysErrorCode[] = [
 
 export async function runDaemonProgram(readFlags: () => Flags): Promise<number> {
   outliveReader();
+  // On a machine with much memory, V8 lets the heap grow to four times what is alive before it collects garbage. V8 reads
+  // this flag after each collection, so it can be set while the process runs.
+  setFlagsFromString('--heap-growing-percent=50');
   for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
     process.on(event, (error: unknown) => {
       // After an unexpected error the program must not go on with money. The data on disk is consistent.
