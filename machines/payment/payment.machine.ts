@@ -170,7 +170,7 @@ export const paymentMachine = setup({
         '(BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         search: { target: 'routing', actions: 'findRoutes' },
-        timeUp: { target: 'failed', actions: 'noteFull' },
+        giveUp: { target: 'failed', actions: 'noteFull' },
       },
     },
     sending: {

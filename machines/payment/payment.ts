@@ -65,7 +65,8 @@ export type PaymentEvent =
   | { readonly type: 'noRoute'; readonly failure: PaymentFailure }
   /** The only routes begin with channels of ours that take no more HTLCs now. The best one begins with this channel. */
   | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
-  | { readonly type: 'timeUp' }
+  /** The payment cannot wait for the channel: its time is up, or too many others wait. */
+  | { readonly type: 'giveUp' }
   | { readonly type: 'htlcOffered'; readonly part: number; readonly htlc: HtlcLocation }
   | { readonly type: 'htlcFulfilled'; readonly part: number; readonly paymentPreimage: Uint8Array }
   /**
@@ -88,7 +89,7 @@ export type PaymentEffect =
    * `isFirst` says that the payment has neither waited nor tried a route yet.
    */
   | { readonly type: 'findRoutes'; readonly isFirst: boolean }
-  /** Asks for `search` once the channel takes an HTLC again, or for `timeUp` at the payment's deadline. */
+  /** Asks for `search` once the channel takes an HTLC again, or for `giveUp` at the payment's deadline. */
   | { readonly type: 'awaitChannel'; readonly shortChannelId: bigint }
   /** `htlcOffered` or `partFailed` answers it. */
   | { readonly type: 'sendPart'; readonly part: PaymentPart }

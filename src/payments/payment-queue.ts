@@ -1,6 +1,9 @@
 import type { LivePayment } from './live-payment.ts';
 import type { Timers } from './timers.ts';
 
+/** Each waiting payment is an actor in memory. One stream of calls cannot have this many under way. */
+export const MAX_QUEUED = 5_000;
+
 /** Holds the payments that wait for a full channel, in the order of their arrival. */
 export class PaymentQueue {
   readonly #timers: Timers;
@@ -11,6 +14,10 @@ export class PaymentQueue {
   constructor(timers: Timers, onTimeUp: (payment: LivePayment) => void) {
     this.#timers = timers;
     this.#onTimeUp = onTimeUp;
+  }
+
+  get hasRoom(): boolean {
+    return [...this.#byChannel.values()].reduce((sum, { size }) => sum + size, 0) < MAX_QUEUED;
   }
 
   /** Returns the short channel ids of the channels for which payments wait. */

@@ -64,7 +64,7 @@ export class Payments {
   constructor(options: PaymentsOptions) {
     this.#options = options;
     const timers = new Timers(options.clock, options.later);
-    this.#queue = new PaymentQueue(timers, (payment) => this.#send(payment, { type: 'timeUp' }));
+    this.#queue = new PaymentQueue(timers, (payment) => this.#send(payment, { type: 'giveUp' }));
     this.budgets = new Budgets({ ...options, live: () => this.live() });
     this.#load();
   }
@@ -167,8 +167,10 @@ export class Payments {
   /** Continues one payment whose channel is not full any more. Returns false if there is none. */
   continueQueued(): boolean {
     const payment = this.#queue.takeNext(this.#options.directory.fullChannels());
-    if (payment !== undefined) this.#send(payment, { type: 'search' });
-    return payment !== undefined;
+    if (payment === undefined) return false;
+    // The timer of the deadline may not have had its turn yet.
+    this.#send(payment, { type: this.#options.clock.now() < payment.actor.data.deadlineMs ? 'search' : 'giveUp' });
+    return true;
   }
 
   /** Stops all timers. */
@@ -213,6 +215,7 @@ export class Payments {
       purchases.resume(payment);
       this.#live.add(payment);
       // The disk does not say which channel was full. No channel has the id 0, so the next turn searches again.
+      // After a restart no peer is connected by then, and the payment fails.
       if (row.state === 'queued') this.#queue.add(0n, payment);
     }
   }
@@ -253,7 +256,8 @@ export class Payments {
         this.#send(payment, searchRoutes(this.#options, payment, this.#busyChannels(effect.isFirst)));
         return;
       case 'awaitChannel':
-        this.#queue.add(effect.shortChannelId, payment);
+        if (this.#queue.hasRoom) this.#queue.add(effect.shortChannelId, payment);
+        else this.#send(payment, { type: 'giveUp' });
         return;
       case 'sendPart':
         this.#sendPart(payment, effect.part);

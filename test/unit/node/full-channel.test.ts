@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { MAX_QUEUED } from '../../../src/payments/payment-queue.ts';
 import { Mesh } from '../../harness/mesh/mesh.ts';
 
 const SLOTS = 2;
@@ -56,6 +57,15 @@ describe('payments that find their channel full', () => {
         failure: { code: 'no_route', message: expect.stringContaining('as many payments in flight') },
       },
     ]);
+  });
+
+  it('fail at once if too many wait already', { timeout: 120_000 }, async () => {
+    const { mesh, alice, bob, pay, look } = await setUp();
+    await pay(SLOTS, {});
+    const hashes = await mesh.outcome(
+      Promise.all(Array.from({ length: MAX_QUEUED + 1 }, () => mesh.keysend(alice, bob, 1n))),
+    );
+    expect(look(hashes.slice(-2))).toMatchObject([{ status: 'inFlight' }, { status: 'failed' }]);
   });
 
   it('fail at once if the channel could not pay them anyway', async () => {

@@ -70,7 +70,7 @@ const events = {
   routesFound: { type: 'routesFound', routes: [route] },
   noRoute: { type: 'noRoute', failure },
   channelFull: { type: 'channelFull', shortChannelId: 1n },
-  timeUp: { type: 'timeUp' },
+  giveUp: { type: 'giveUp' },
   htlcOffered: { type: 'htlcOffered', part: 0, htlc },
   htlcFulfilled: { type: 'htlcFulfilled', part: 0, paymentPreimage: preimage },
   failedForNow: failed(),
@@ -97,7 +97,7 @@ const answers: Record<PaymentState, Partial<Record<keyof typeof events, Reaction
     noRoute: ignored('failed'),
     channelFull: { to: 'queued', effects: ['awaitChannel'] },
   },
-  queued: { search: { to: 'routing', effects: ['findRoutes'] }, timeUp: ignored('failed') },
+  queued: { search: { to: 'routing', effects: ['findRoutes'] }, giveUp: ignored('failed') },
   sending: { ...failures, htlcOffered: ignored('waiting'), htlcFulfilled: ignored('succeeded') },
   failing: {
     htlcOffered: ignored('failing'),
