@@ -26,7 +26,7 @@ export function readCall(item: Item, frameBytes: number): Pick<MethodCall, 'name
   const { bodyLimitBytes: limitBytes = BODY_LIMIT_BYTES } = (contract[name] as MethodSpec).http;
   if (frameBytes > limitBytes && bytesOf(json) > limitBytes) {
     const message = `expected an input of at most ${limitBytes} bytes for ${name}, got more`;
-    throw new ApiError('tooLarge', 'request_too_large', message, { details: { limitBytes } });
+    throw new ApiError('tooLarge', 'request_too_large', message, { details: { maxBytes: limitBytes } });
   }
   return { name, json };
 }
