@@ -45,13 +45,18 @@ export function fillHistory(dataDir: string, history: History): void {
     const bought = new Purchases(database);
     write(payments, (number, timeMs) => {
       const payment = succeededPayment(number, timeMs);
-      paymentStore.save(payment, []);
+      paymentStore.save(payment, undefined);
       if (number >= purchases) return;
       bought.begin(livePayment(payment), PURCHASE);
       bought.save(payment);
     });
     const invoiceStore = new InvoiceStore(database);
-    write(invoices, (number, timeMs) => invoiceStore.save(paidInvoice(timeMs), [paidPart(number)]));
+    write(invoices, (number, timeMs) => {
+      const invoice = paidInvoice(timeMs);
+      invoiceStore.save(invoice, undefined);
+      // The store notes the invoice's channel when a part has ended.
+      invoiceStore.save(invoice, [paidPart(number)]);
+    });
     const circuitStore = new CircuitStore(database);
     write(forwards, (number, timeMs) => circuitStore.save(settledForward(number, timeMs)));
   } finally {

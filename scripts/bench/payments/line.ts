@@ -5,7 +5,7 @@ import { joinOutcomes, KEPT_MSAT, MAX_HOP_FEE_MSAT, SMALL, type Load, type Outco
 import { joinUsages, meter, usageOf, type Usage } from './usage.ts';
 
 /** The JIT has compiled a payment's path after about this many. */
-const WARM_UP_PAYMENTS = 3_000;
+const WARM_UP_PAYMENTS = 5_000;
 /** A slow machine warms up with fewer payments, so that a run still takes only minutes. */
 const WARM_UP_SECONDS = 20;
 /** Nodes that are warm need little time for another kind of load. */
