@@ -92,7 +92,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
    * `InvoiceError`.
    */
   createInvoice({ label, ...request }: InvoiceRequest & Label): Promise<InvoiceRecord> {
-    return this.#actors.command(() => {
+    return this.#actors.begin(() => {
       if (label !== undefined) this.labels.checkFree(label);
       const made = this.#actors.invoices.create(request);
       if (label !== undefined) this.labels.set('invoice', made.paymentHash, label);
@@ -246,7 +246,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
 
   /** Begins the payment in a turn, and resolves with its payment hash once that is on disk. */
   #begin(plan: () => PaymentPlan, tokenId: number | undefined, label?: string): Promise<Uint8Array> {
-    return this.#actors.command(() => {
+    return this.#actors.begin(() => {
       const planned = plan();
       try {
         this.#actors.payments.pay({ tokenId, ...planned });

@@ -1,5 +1,6 @@
 import type { HtlcNotice } from '../../machines/channel/effects.ts';
 import type { NodeSigner } from '../keys/signer-api.ts';
+import type { Dispatcher } from '../runtime/dispatcher.ts';
 import type { PaymentsEvent, Turn, TurnParticipant } from '../runtime/turn.ts';
 import type { Database } from '../storage/database.ts';
 import { TipStore } from '../tips/tip-store.ts';
@@ -30,7 +31,7 @@ export interface PaymentActorsOptions
    * Runs `work` in a turn. Resolves with its result once the turn is on disk. Rejects with what `work` threw, or if the
    * turn is discarded.
    */
-  readonly inTurn: <T>(work: (turn: Turn) => T) => Promise<T>;
+  readonly inTurn: Dispatcher['inTurn'];
   /** Takes a notice once its turn is on disk. It must not throw. */
   readonly publish: (notice: PaymentsNotice) => void;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
@@ -134,6 +135,11 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   /** Runs a request of the API in a turn. Resolves and rejects as `inTurn` does. */
   command<T>(work: () => T): Promise<T> {
     return this.#options.inTurn((turn) => this.#within(turn, work));
+  }
+
+  /** Runs a request for a new payment or invoice like a command. In a burst of these, all else goes first. */
+  begin<T>(work: () => T): Promise<T> {
+    return this.#options.inTurn((turn) => this.#within(turn, work), { mayWait: true });
   }
 
   /** Returns the time and the block height at which a payment is planned now. */

@@ -3,7 +3,7 @@ import type { Database } from '../storage/database.ts';
 import type { ChannelTurnEvent, PaymentsEvent, Turn, TurnEvent, TurnParticipant } from './turn.ts';
 
 export interface DispatcherOptions {
-  readonly database: Pick<Database, 'transaction'>;
+  readonly database: Pick<Database, 'reading' | 'transaction'>;
   /** Calls `run` soon, but never at once: events that arrive in between share the turn and its one write to disk. */
   readonly schedule: (run: () => void) => void;
 }
@@ -38,15 +38,22 @@ interface Work {
    */
   readonly discarded?: (error: unknown) => void;
   readonly isRetry?: boolean;
+  readonly mayWait?: boolean;
 }
 
 /** This limit bounds how long a commit is delayed while peers keep sending. */
 const MAX_EVENTS_PER_TURN = 256;
+/**
+ * A turn takes at most so many requests that may wait, such as new payments. If it took a whole burst, payer and payee
+ * would work on it one after the other, and each would be idle half of the time.
+ */
+const MAX_REQUESTS_PER_TURN = 16;
 
 /**
  * The dispatcher is the node's only queue of events. In each turn it gives external events to their actors in the order
- * of arrival, and lets everything that follows happen synchronously. It writes all of it in one database transaction,
- * and only then lets anything leave. So a crash can never make the node forget what it has promised to a peer.
+ * of arrival (but see `inTurn`), and lets everything that follows happen synchronously. It writes all of it in one
+ * database transaction, and only then lets anything leave. So a crash can never make the node forget what it has
+ * promised to a peer.
  *
  * If an actor throws or the write fails, the whole turn is discarded, and its actors come back from disk. A channel
  * whose actor threw is frozen. The other events of that turn, such as a peer's message or the end of its connection,
@@ -85,8 +92,10 @@ export class Dispatcher {
    * Runs `work` in a turn, and resolves with its result once the turn is on disk. Rejects with `TurnDiscardedError` if
    * the turn is discarded, or with the `RunnelError` that `work` threw. In the second case the turn continues, so
    * `work` must throw before it changes anything.
+   *
+   * Requests that `mayWait` keep their order among themselves. In a burst of them, other events go first.
    */
-  inTurn<T>(work: (turn: Turn) => T): Promise<T> {
+  inTurn<T>(work: (turn: Turn) => T, { mayWait = false } = {}): Promise<T> {
     return new Promise((resolve, reject) => {
       const run = (turn: Turn): void => {
         let result: T;
@@ -99,7 +108,7 @@ export class Dispatcher {
         }
         turn.afterCommit(() => resolve(result));
       };
-      this.#enqueue({ run, discarded: (error) => reject(new TurnDiscardedError(error)) });
+      this.#enqueue({ run, mayWait, discarded: (error) => reject(new TurnDiscardedError(error)) });
     });
   }
 
@@ -123,13 +132,28 @@ export class Dispatcher {
   #drain(handlers: TurnHandlers): void {
     this.#scheduled = false;
     while (this.#queue.length > 0 && !this.#stopped) {
-      if (this.#runTurn(handlers, this.#queue.splice(0, this.#queue[0]?.isRetry === true ? 1 : MAX_EVENTS_PER_TURN)))
-        continue;
-      // The next turn may be discarded too, again and again if the disk is full, so other tasks of the process run
-      // first.
+      const works = this.#takeTurn();
+      const isBusy = this.#queue.length > 0 && works[0]?.isRetry !== true;
+      if (this.#options.database.reading(() => this.#runTurn(handlers, works)) && !isBusy) continue;
+      // Other tasks of the process run first: the turn's messages have to leave. After a discarded turn the next one
+      // may be discarded too, again and again if the disk is full.
       this.#scheduleDrain();
       return;
     }
+  }
+
+  /** Takes the events of the next turn off the queue. */
+  #takeTurn(): Work[] {
+    if (this.#queue[0]?.isRetry === true) return this.#queue.splice(0, 1);
+    const taken: Work[] = [];
+    const passed: Work[] = [];
+    let requests = 0;
+    for (const work of this.#queue) {
+      if (taken.length === MAX_EVENTS_PER_TURN) break;
+      (work.mayWait === true && ++requests > MAX_REQUESTS_PER_TURN ? passed : taken).push(work);
+    }
+    this.#queue = passed.concat(this.#queue.slice(taken.length + passed.length));
+    return taken;
   }
 
   #scheduleDrain(): void {

@@ -18,6 +18,11 @@ const DURABLE = 'PRAGMA synchronous = FULL; PRAGMA fullfsync = ON';
  * keeps other writers out.
  */
 const BUSY_TIMEOUT_MS = 2_000;
+/**
+ * The log is moved into the file when it has so many pages, four times SQLite's default. A page that many turns change
+ * is moved only once.
+ */
+const CHECKPOINT_PAGES = 4_000;
 
 /**
  * Opens the database at this absolute path. Creates the file if it is missing, and checks it otherwise. Throws
@@ -140,5 +145,5 @@ function check(path: string): void {
 function configure(native: Libsql.Database, readonly: boolean): void {
   native.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF`);
   if (readonly) native.exec('PRAGMA query_only = ON');
-  else native.exec(`PRAGMA journal_mode = WAL; ${DURABLE}`);
+  else native.exec(`PRAGMA journal_mode = WAL; ${DURABLE}; PRAGMA wal_autocheckpoint = ${CHECKPOINT_PAGES}`);
 }

@@ -45,6 +45,11 @@ export interface Database {
    */
   transaction<T>(work: () => T): T;
   /**
+   * Runs `work` (synchronous), whose reads share one lock on the file. A read by itself takes and releases that lock,
+   * which costs several times as much as finding a row. Writes and transactions in `work` are what they are elsewhere.
+   */
+  reading<T>(work: () => T): T;
+  /**
    * Runs those of a component's migrations that the database has not seen. New ones may only be added at the end of the
    * list.
    */
@@ -100,7 +105,8 @@ class SqliteDatabase implements Database {
   readonly #native: Libsql.Database;
   readonly #readonly: boolean;
   readonly #statements = new Map<string, CachedStatement>();
-  #state: 'idle' | 'transaction' | 'failed' | 'closed' = 'idle';
+  #state: 'idle' | 'reading' | 'transaction' | 'failed' | 'closed' = 'idle';
+  #sharesReads = false;
 
   constructor(native: Libsql.Database, path: string, readonly: boolean) {
     this.#native = native;
@@ -113,19 +119,34 @@ class SqliteDatabase implements Database {
   }
 
   get<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row | undefined {
+    this.#beginReading();
     return this.#guarded('reading', () => this.#statement(sql).get(parameters)) as Row | undefined;
   }
 
   all<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row[] {
+    this.#beginReading();
     return this.#guarded('reading', () => this.#statement(sql).all(parameters)) as Row[];
   }
 
   run(sql: string, ...parameters: readonly SqlParameter[]): { readonly changes: number } {
+    this.#endReading();
     return this.#guarded('writing', () => this.#statement(sql).run(parameters));
+  }
+
+  reading<T>(work: () => T): T {
+    const outer = this.#sharesReads;
+    this.#sharesReads = true;
+    try {
+      return work();
+    } finally {
+      this.#sharesReads = outer;
+      this.#endReading();
+    }
   }
 
   transaction<T>(work: () => T): T {
     if (this.inTransaction) throw new StorageError('storage_misuse', 'transactions do not nest', { path: this.path });
+    this.#endReading();
     this.#guarded('writing', () => this.#native.exec('BEGIN IMMEDIATE'));
     this.#state = 'transaction';
     try {
@@ -151,7 +172,7 @@ class SqliteDatabase implements Database {
 
   close(): void {
     if (this.#state === 'closed') return;
-    if (this.inTransaction) this.#rollback();
+    this.#rollback();
     this.#state = 'closed';
     this.#statements.clear();
     try {
@@ -162,6 +183,16 @@ class SqliteDatabase implements Database {
       // The disk is full or read-only. Everything committed is in the log.
     }
     this.#native.close();
+  }
+
+  #beginReading(): void {
+    if (!this.#sharesReads || this.#state !== 'idle') return;
+    this.#guarded('reading', () => this.#native.exec('BEGIN'));
+    this.#state = 'reading';
+  }
+
+  #endReading(): void {
+    if (this.#state === 'reading') this.#rollback();
   }
 
   /** Rolls back, unless SQLite has already done so by itself after a failed write. */

@@ -87,7 +87,7 @@ export function createPayments(
       announceUnusable: (channel) => announcements.disable(channel),
       isChainOld: () => isChainOld?.() ?? false,
     }),
-    inTurn: (work) => dispatcher.inTurn(work),
+    inTurn: (work, urgency) => dispatcher.inTurn(work, urgency),
     publish(notice) {
       if (notice.type === 'loss') alarms.raise('money_lost', notice.key, { message: lossMessage(notice) });
       if (notice.type === 'lossAverted') alarms.clear('money_lost', notice.key);

@@ -95,6 +95,7 @@ export class MeshProcess {
       },
       get: (sql, ...parameters) => database.get(sql, ...parameters),
       all: (sql, ...parameters) => database.all(sql, ...parameters),
+      reading: (work) => database.reading(work),
       run: (sql, ...parameters) => {
         if (!database.inTransaction) this.#mustPass();
         return database.run(sql, ...parameters);

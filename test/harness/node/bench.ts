@@ -88,7 +88,7 @@ export class Bench {
     const streams = { blockConnected: () => {}, revertTo: () => {} };
     this.feed = new ChainFeed({ database, wallet: this.wallet, channels: this.channels, streams });
     this.dispatcher = new Dispatcher({
-      database: { transaction: (work) => this.#transaction(work) },
+      database: { reading: (work) => work(), transaction: (work) => this.#transaction(work) },
       schedule: (run) => void (this.#scheduled = run),
     });
     this.dispatcher.start({
@@ -211,9 +211,10 @@ export class Bench {
     return channel;
   }
 
-  /** Rows of a table. */
+  /** Counts the rows of a table, or the entries in the rows of the journal. */
   count(table: 'channels' | 'journal' | 'htlcs'): number {
-    return this.database.get<{ count: number }>(`SELECT count(*) AS count FROM ${table}`)?.count ?? 0;
+    const count = table === 'journal' ? 'sum(entries)' : 'count(*)';
+    return this.database.get<{ count: number }>(`SELECT ${count} AS count FROM ${table}`)?.count ?? 0;
   }
 
   #faultySigner(signer: Signer): Signer {

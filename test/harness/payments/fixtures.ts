@@ -101,7 +101,7 @@ export class FakeNode {
       onUnexpected: (unexpected) => void this.unexpected.push(unexpected),
     });
     this.dispatcher = new Dispatcher({
-      database: { transaction: (work) => this.#transaction(work) },
+      database: { reading: (work) => work(), transaction: (work) => this.#transaction(work) },
       schedule: (run) =>
         this.net.later(() => {
           if (this.isUp && this.life === life) run();

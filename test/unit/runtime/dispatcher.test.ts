@@ -178,3 +178,16 @@ describe('a turn', () => {
     expect(rows()).toEqual([]);
   });
 });
+
+it('takes a burst of requests in several turns and in order, and lets other events pass', () => {
+  const { dispatcher, log, rows, turn } = setUp();
+  const ids = Array.from({ length: 100 }, (_, id) => id);
+  for (const id of ids) void dispatcher.inTurn((now) => now.dispatch(event(id)), { mayWait: true });
+  dispatcher.submit(event(-1));
+  turn();
+  expect(log).toContain('release -1');
+  expect(log).not.toContain('handle 50');
+  for (let more = 0; more < ids.length; more++) turn();
+  expect(rows()).toEqual([-1, ...ids]);
+  expect(log.filter((line) => /^release \d/.test(line))).toEqual(ids.map((id) => `release ${id}`));
+});
