@@ -86,6 +86,11 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     return known.filter(({ direction, id }) => standing?.get(direction, id) === undefined);
   }
 
+  /** See `ChannelOutbox.linkEnded`. Call the returned function in the turn that tells the peer's channels. */
+  linkEnded(nodeId: NodeId): () => void {
+    return this.#outbox.linkEnded(nodeId);
+  }
+
   get hasFrozen(): boolean {
     return this.#frozen.size > 0;
   }

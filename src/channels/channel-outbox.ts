@@ -46,6 +46,8 @@ export class ChannelOutbox {
   readonly world: ChannelWorld;
   /** The messages to each peer, which leave together at the end of the turn. */
   #sends = new Map<NodeId, Uint8Array[]>();
+  /** The link to each of these peers has ended, and their channels have not heard of it yet. */
+  readonly #linkEnds = new Map<NodeId, symbol>();
 
   constructor(world: ChannelWorld) {
     this.world = world;
@@ -106,6 +108,19 @@ export class ChannelOutbox {
     }
   }
 
+  /**
+   * Drops all messages to a peer until the returned function is called. Events of the link that has ended may still
+   * wait for their turn when the next link is up, and the answers to them must not leave over that one. It begins with
+   * `channel_reestablish`, which repeats what was lost (BOLT 2, "Message Retransmission").
+   */
+  linkEnded(nodeId: NodeId): () => void {
+    const end = Symbol();
+    this.#linkEnds.set(nodeId, end);
+    return () => {
+      if (this.#linkEnds.get(nodeId) === end) this.#linkEnds.delete(nodeId);
+    };
+  }
+
   /** Has the queued messages leave after the commit. */
   endTurn(turn: Turn): void {
     const { world } = this;
@@ -120,6 +135,7 @@ export class ChannelOutbox {
   }
 
   #queue(nodeId: NodeId, message: Uint8Array): void {
+    if (this.#linkEnds.has(nodeId)) return;
     const queued = this.#sends.get(nodeId);
     if (queued === undefined) this.#sends.set(nodeId, [message]);
     else queued.push(message);

@@ -45,12 +45,17 @@ export class PeerRouter implements PeerHandlers {
   }
 
   onPeerUp(nodeId: NodeId): void {
-    this.#tellChannels(nodeId, 'connected');
+    this.#options.dispatcher.run((turn) => this.#tellChannels(nodeId, 'connected', turn));
     this.#options.onPeer(nodeId, true);
   }
 
   onPeerDown(nodeId: NodeId): void {
-    this.#tellChannels(nodeId, 'disconnected');
+    const { channels, dispatcher } = this.#options;
+    const sendAgain = channels.linkEnded(nodeId);
+    dispatcher.run((turn) => {
+      sendAgain();
+      this.#tellChannels(nodeId, 'disconnected', turn);
+    });
     this.#options.onPeer(nodeId, false);
   }
 
@@ -132,11 +137,8 @@ export class PeerRouter implements PeerHandlers {
     turn.afterCommit(() => this.#options.send(nodeId, [refusal]));
   }
 
-  #tellChannels(nodeId: NodeId, type: 'connected' | 'disconnected'): void {
-    const { channels, dispatcher } = this.#options;
-    dispatcher.run((turn) => {
-      for (const { index } of channels.ofPeer(nodeId))
-        turn.dispatch({ to: 'channel', channelIndex: index, event: { type } });
-    });
+  #tellChannels(nodeId: NodeId, type: 'connected' | 'disconnected', turn: Turn): void {
+    for (const { index } of this.#options.channels.ofPeer(nodeId))
+      turn.dispatch({ to: 'channel', channelIndex: index, event: { type } });
   }
 }

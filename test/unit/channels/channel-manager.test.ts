@@ -32,7 +32,7 @@ function expectReplay({ store }: Bench, index: number): void {
   expect(states(replayed.snapshot.htlcs)).toBe(states(row.htlcs));
 }
 
-const tables = ['channels', 'htlcs', 'journal', 'channel_indexes'];
+const tables = ['channels', 'htlcs', 'htlc_onions', 'journal', 'channel_indexes'];
 /** All that is on disk of channels, as a hash. */
 function onDisk({ database }: Bench): string {
   const rows = tables.map((table) => database.all(`SELECT * FROM ${table}`));
@@ -139,6 +139,29 @@ describe('a turn', () => {
     const sent = bench.left.slice(before.left).map((each) => (typeof each === 'string' ? each : each.message.type));
     const answer = ['revoke_and_ack', 'commitment_signed'];
     expect(sent).toEqual([...answer, ...answer]);
+  });
+
+  it.each([
+    ['in the same turn', 0],
+    ['turns later', 600],
+  ])('sends no answer for an old link over the next one, whose beginning it sees %s', (_, otherEvents) => {
+    const bench = benchWith('alice');
+    const alice = new Remote(bench);
+    alice.reachNormal();
+    const before = bench.left.length;
+    alice.offer(1);
+    alice.send({ type: 'turnEnded' });
+    for (const message of alice.outbox.splice(0)) bench.queue('alice', message);
+    // Both sides dial after a restart, so links come and go within moments.
+    for (let link = 0; link < 2; link++) {
+      for (let event = 0; event < otherEvents; event++) bench.dispatcher.run(() => {});
+      bench.router.onPeerDown(idOf('alice'));
+      bench.router.onPeerUp(idOf('alice'));
+    }
+    bench.turn();
+    expect(bench.left.slice(before)).toMatchObject([
+      { message: { type: 'channel_reestablish', nextCommitmentNumber: 2 } },
+    ]);
   });
 
   it('that changes nothing writes nothing', () => {
