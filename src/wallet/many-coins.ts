@@ -57,7 +57,8 @@ export function selectMerge(
   if (coins.length >= 2 && changeSat >= CHANGE_DUST_SAT)
     return { coins, changeSat, feeSat: sumOf(coins) - changeSat, numLeft: wanted.length - coins.length };
   const below = belowSat === undefined ? '' : ` below ${belowSat} sat`;
-  const beside = reserveSat === 0n ? '' : `, beside the ${reserveSat} sat that the wallet keeps for fees`;
+  const beside =
+    reserveSat === 0n ? '' : `, beside the coins that hold the ${reserveSat} sat which the wallet keeps for fees`;
   throw new WalletError(
     'nothing_to_merge',
     `nothing to merge: expected at least two confirmed coins${below} that are worth the fee at ${feeratePerKw} sat/kw${beside}`,
