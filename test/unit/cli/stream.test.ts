@@ -8,6 +8,7 @@ import { listen } from '../../harness/pay/listening-seller.ts';
 import { walletApi } from '../../harness/pay/wallet-api.ts';
 
 const CHANNEL = `${'ab'.repeat(32)}:0`;
+const REST = `the rest comes back with its closing transaction; if that is not worth its fee, all comes back from block ${exampleOutput('closestream').expiryHeight} on\n`;
 const NODE = `02${'ab'.repeat(32)}`;
 
 let wallet: FakeWallet;
@@ -84,7 +85,7 @@ describe('a stream channel to a node', () => {
 
   it('is closed by that node, which says what it takes', async () => {
     const { stdout } = await runnel('stream', 'close', 'efef');
-    expect(stdout).toBe(`${NODE} closes the channel, and takes 1.500 sat of it\n`);
+    expect(stdout).toBe(`${NODE} closes the channel, and takes 1.500 sat of it\n${REST}`);
     expect(closed).toEqual(['efef']);
   });
 
@@ -105,7 +106,7 @@ describe('runnel stream close', () => {
     await runnel('stream', 'open', url, '20000');
     for (let count = 0; count < 3; count++) await runnel('fetch', url, '--max-sat', '1');
     const { status, stdout, stderr } = await runnel('stream', 'close', 'abab');
-    expect([status, stdout, stderr]).toEqual([0, `${url} closes the channel, and takes 0.750 sat of it\n`, '']);
+    expect([status, stdout, stderr]).toEqual([0, `${url} closes the channel, and takes 0.750 sat of it\n${REST}`, '']);
     expect(payee.sums.signedMsat).toBe(750n);
   });
 
