@@ -20,9 +20,12 @@ async function serve(listener: RequestListener = (_, response) => response.end()
 describe("the client's requests", () => {
   it('share a connection, which does not keep the process alive', async () => {
     const { sockets, ask } = await serve();
+    // Other test files share this process, and may have left sockets.
+    const holding = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length;
+    const before = holding();
     for (const method of ['GET', 'POST', 'DELETE']) await ask(method);
     expect(sockets).toHaveLength(1);
-    expect(process.getActiveResourcesInfo()).not.toContain('TCPSocketWrap');
+    expect(holding()).toBeLessThanOrEqual(before);
   });
 
   it('take a token with the line break of its file', async () => {

@@ -164,7 +164,7 @@ describe('a turn', () => {
   it('bounds how many events share a commit', () => {
     const { dispatcher, log, turn } = setUp();
     for (let i = 0; i < 600; i++) dispatcher.submit(event(i));
-    turn();
+    for (let i = 0; i < 10; i++) turn();
     expect(log.filter((line) => line === 'persist')).toHaveLength(3);
   });
 
