@@ -28,7 +28,10 @@ export function fundingScript(fundingPubkeyA: Uint8Array, fundingPubkeyB: Uint8A
  * Returns the `to_local` script of BOLT 3, which the output of an HTLC transaction has as well. The owner can spend the
  * output after `toSelfDelay` blocks, the other node at once with the revocation key.
  */
-export function toLocalScript(keys: CommitmentKeys, toSelfDelay: number): Uint8Array {
+export function toLocalScript(
+  keys: Pick<CommitmentKeys, 'revocationPubkey' | 'localDelayedPubkey'>,
+  toSelfDelay: number,
+): Uint8Array {
   return script.compile([
     opcodes.OP_IF,
     keys.revocationPubkey,

@@ -1,0 +1,202 @@
+/**
+ * In lnd's watchtower protocol the client sends only signatures, and the tower builds the justice transaction anew. So
+ * both must compute the same transaction as lnd does, to the satoshi (lnd's `watchtower/wtclient/backup_task.go` and
+ * `watchtower/lookout/justice_descriptor.go`).
+ */
+import { opcodes, script, Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays/equals';
+import { hash160 } from '../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
+import { RunnelError } from '../../protocols/errors.ts';
+import { lowerSignatures } from '../../protocols/gossip/low-s.ts';
+import { hexOf } from '../../protocols/hex.ts';
+import { sumOf, type Sat, type Txid } from '../../protocols/units.ts';
+import type { JusticeKit } from '../../protocols/watchtower/lnd-blob.ts';
+import { BLOB_TYPES, type BlobType } from '../../protocols/watchtower/lnd-messages.ts';
+import { feeOfWeight } from '../commitment/fees.ts';
+import { p2wpkh, p2wsh, toLocalScript, toRemoteAnchorsScript } from '../commitment/scripts.ts';
+import { witnessSighash } from '../commitment/transaction-hash.ts';
+import { outputWeight } from '../onchain/claim-transaction.ts';
+import type { Outpoint } from '../onchain/claim.ts';
+import { inputSighashes } from '../onchain/input-sighashes.ts';
+
+/** A session fixes these terms for all of its justice transactions. */
+export interface JusticePolicy {
+  readonly blobType: BlobType;
+  readonly feeratePerKw: number;
+}
+
+/** A client needs these facts of the `to_local` output of a revoked commitment. */
+export interface RevokedToLocal extends Outpoint {
+  readonly amountSat: Sat;
+  readonly witnessScript: Uint8Array;
+}
+
+/**
+ * A justice transaction cannot be made, for one of these reasons:
+ *
+ * - `justice_bad_payout_script`: lnd does not pay to such a script
+ * - `justice_dust`: the fee leaves less than the dust limit
+ * - `justice_output_missing`: the commitment has no output for the kit's keys
+ * - `justice_bad_signature`: the client signed another transaction, or none
+ */
+export class JusticeError extends RunnelError {
+  declare readonly code:
+    | 'justice_bad_payout_script'
+    | 'justice_dust'
+    | 'justice_output_missing'
+    | 'justice_bad_signature';
+}
+
+/** Every transaction has a version, a lock time and two counts, and the segwit marker and flag. */
+const FRAME_WEIGHT = 4 * (4 + 4 + 1 + 1) + 2;
+/** An input has an outpoint, an empty script and a sequence. */
+const INPUT_WEIGHT = 4 * (32 + 4 + 1 + 4);
+
+/** lnd estimates witnesses at these sizes, whatever the delay. It keeps an old mistake of one byte for legacy blobs. */
+const WITNESS_WEIGHTS = {
+  [BLOB_TYPES.legacy]: { toLocal: 156, toRemote: 109 },
+  [BLOB_TYPES.anchors]: { toLocal: 157, toRemote: 113 },
+} as const;
+
+/** lnd's tower knows a payout script only by its length: 22 bytes for P2WPKH, 34 for P2WSH and P2TR. */
+const DUST_LIMITS_SAT = new Map<number, Sat>([
+  [22, 294n],
+  [34, 330n],
+]);
+
+/** An input takes an output of the commitment that has `outputScript`. */
+interface Spend {
+  readonly name: 'to_local' | 'to_remote';
+  readonly outputScript: Uint8Array;
+  /** BIP 143 has the signature cover this script. */
+  readonly scriptCode: Uint8Array;
+  readonly sequence: number;
+  readonly pubkey: Uint8Array;
+  readonly signature: Uint8Array;
+  readonly witnessAfterSignature: readonly Uint8Array[];
+}
+
+/** Returns the fee of a justice transaction, which follows from lnd's estimate of its weight. */
+export function justiceFee(policy: JusticePolicy, payoutScript: Uint8Array, withToRemote = false): Sat {
+  const { toLocal, toRemote } = WITNESS_WEIGHTS[policy.blobType];
+  const inputs = INPUT_WEIGHT + toLocal + (withToRemote ? INPUT_WEIGHT + toRemote : 0);
+  return feeOfWeight(policy.feeratePerKw, FRAME_WEIGHT + inputs + outputWeight(payoutScript));
+}
+
+/**
+ * Returns what a justice transaction pays out of inputs of `totalSat`, or undefined if that is dust. Throws
+ * `JusticeError` for a payout script that lnd's tower refuses.
+ */
+export function justicePayout(
+  policy: JusticePolicy,
+  totalSat: Sat,
+  payoutScript: Uint8Array,
+  withToRemote = false,
+): Sat | undefined {
+  const dustLimitSat = DUST_LIMITS_SAT.get(payoutScript.length);
+  if (dustLimitSat === undefined) throw badPayoutScript(payoutScript);
+  const payoutSat = totalSat - justiceFee(policy, payoutScript, withToRemote);
+  return payoutSat < dustLimitSat ? undefined : payoutSat;
+}
+
+/**
+ * Returns the unsigned justice transaction that takes `to_local` alone, and the hash that the client signs with the
+ * revocation key. Throws `JusticeError`.
+ */
+export function justiceToSign(
+  policy: JusticePolicy,
+  toLocal: RevokedToLocal,
+  payoutScript: Uint8Array,
+): { readonly transaction: Transaction; readonly sighash: Uint8Array } {
+  if (!/^(0014.{40}|0020.{64}|5120.{64})$/.test(hexOf(payoutScript))) throw badPayoutScript(payoutScript);
+  const transaction = unsignedJustice(policy, toLocal.txid, [{ sequence: 0, ...toLocal }], payoutScript);
+  return { transaction, sighash: witnessSighash(transaction, toLocal.witnessScript, toLocal.amountSat, SIGHASH_ALL) };
+}
+
+/**
+ * Returns the complete justice transaction for a revoked commitment. The kit comes from a stranger, so its signatures
+ * are checked. Throws `JusticeError`.
+ */
+export function completeJustice(policy: JusticePolicy, kit: JusticeKit, breach: Transaction): Transaction {
+  const spends = [toLocalSpend(kit), ...(kit.toRemote ? [toRemoteSpend(policy.blobType, kit.toRemote)] : [])];
+  // The inputs share their txid, so the order of BIP 69 is that of the outputs that they spend.
+  const inputs = spends.map((spend) => locate(spend, breach)).sort((a, b) => a.outputIndex - b.outputIndex);
+  const transaction = unsignedJustice(policy, breach.getHash(), inputs, kit.payoutScript);
+  const sighashes = inputSighashes(transaction);
+  for (const [index, input] of inputs.entries()) {
+    // lnd's tower takes a signature with a high `s` too, which nodes would not relay as it is.
+    const signature = Uint8Array.from(input.signature);
+    lowerSignatures(signature);
+    if (!secp256k1.verify(signature, sighashes(index, input.scriptCode, input.amountSat), input.pubkey)) {
+      throw new JusticeError(
+        'justice_bad_signature',
+        `the kit's signature for ${input.name} does not fit the justice transaction at ${policy.feeratePerKw} sat/kw`,
+      );
+    }
+    transaction.setWitness(index, [toWitnessSignature(signature, SIGHASH_ALL), ...input.witnessAfterSignature]);
+  }
+  return transaction;
+}
+
+function unsignedJustice(
+  policy: JusticePolicy,
+  breachTxid: Txid,
+  inputs: readonly { readonly outputIndex: number; readonly amountSat: Sat; readonly sequence: number }[],
+  payoutScript: Uint8Array,
+): Transaction {
+  const totalSat = sumOf(inputs.map(({ amountSat }) => amountSat));
+  const payoutSat = justicePayout(policy, totalSat, payoutScript, inputs.length > 1);
+  if (payoutSat === undefined) {
+    throw new JusticeError(
+      'justice_dust',
+      `the fee at ${policy.feeratePerKw} sat/kw leaves only dust of ${totalSat} sat`,
+    );
+  }
+  const transaction = new Transaction();
+  transaction.version = 2;
+  for (const { outputIndex, sequence } of inputs) transaction.addInput(breachTxid, outputIndex, sequence);
+  transaction.addOutput(payoutScript, payoutSat);
+  return transaction;
+}
+
+function toLocalSpend(kit: JusticeKit): Spend {
+  const witnessScript = toLocalScript(kit, kit.toSelfDelay);
+  return {
+    name: 'to_local',
+    outputScript: p2wsh(witnessScript),
+    scriptCode: witnessScript,
+    sequence: 0,
+    pubkey: kit.revocationPubkey,
+    signature: kit.toLocalSignature,
+    witnessAfterSignature: [Uint8Array.of(1), witnessScript],
+  };
+}
+
+function toRemoteSpend(blobType: BlobType, { pubkey, signature }: NonNullable<JusticeKit['toRemote']>): Spend {
+  const signed = { name: 'to_remote', pubkey, signature } as const;
+  if (blobType === BLOB_TYPES.anchors) {
+    const scriptCode = toRemoteAnchorsScript(pubkey);
+    return { outputScript: p2wsh(scriptCode), scriptCode, sequence: 1, witnessAfterSignature: [scriptCode], ...signed };
+  }
+  const { OP_DUP, OP_HASH160, OP_EQUALVERIFY, OP_CHECKSIG } = opcodes;
+  const scriptCode = script.compile([OP_DUP, OP_HASH160, hash160(pubkey), OP_EQUALVERIFY, OP_CHECKSIG]);
+  return { outputScript: p2wpkh(pubkey), scriptCode, sequence: 0, witnessAfterSignature: [pubkey], ...signed };
+}
+
+function locate(spend: Spend, breach: Transaction): Spend & { readonly outputIndex: number; readonly amountSat: Sat } {
+  const outputIndex = breach.outs.findIndex((output) => equals(output.script, spend.outputScript));
+  const output = breach.outs[outputIndex];
+  if (output === undefined) {
+    throw new JusticeError('justice_output_missing', `the commitment has no ${spend.name} output for the kit's keys`);
+  }
+  return { outputIndex, amountSat: output.value, ...spend };
+}
+
+function badPayoutScript(payoutScript: Uint8Array): JusticeError {
+  return new JusticeError(
+    'justice_bad_payout_script',
+    `expected a P2WPKH, P2WSH or P2TR payout script, got ${hexOf(payoutScript)}`,
+  );
+}
