@@ -14,7 +14,11 @@ export const streamPayerMachine = setup({
     events: {} as StreamPayerEvent,
     input: {} as ActorContext<StreamPayerData, StreamPayerEffect>,
   },
+  guards: {
+    isAnnounced: ({ context: { data } }) => data.isAnnounced === true,
+  },
   actions: {
+    noteAnnouncement: always(() => ({ data: { isAnnounced: true } })),
     noteClosing: step('closed', (_data, { height: spentHeight, returned }) => ({ data: { spentHeight, returned } })),
     noteRefund: step('refunded', (_data, { height: spentHeight }) => ({ data: { spentHeight, returned: undefined } })),
     forgetSpend: always(() => ({ data: { spentHeight: undefined, returned: undefined } })),
@@ -33,27 +37,40 @@ export const streamPayerMachine = setup({
     },
     funding: {
       description: 'The funding transaction waits for a block.',
-      on: { published: {}, refused: { target: 'abandoned' }, confirmed: { target: 'open' } },
+      on: {
+        published: {},
+        refused: { target: 'abandoned' },
+        announced: { actions: 'noteAnnouncement' },
+        confirmed: [{ guard: 'isAnnounced', target: 'closing' }, { target: 'open' }],
+      },
     },
     open: {
       description: 'The payer can pay by signing totals. Only the payee can close before the expiry.',
       on: {
         unconfirmed: { target: 'funding' },
         closed: { target: 'closing', actions: 'noteClosing' },
+        announced: { target: 'closing', actions: 'noteAnnouncement' },
         expired: { target: 'refunding' },
       },
     },
     closing: {
-      description: 'A block has the payee’s closing transaction. This node sweeps the output that pays it back.',
+      description:
+        'The payee closes, and this node sweeps the output that pays it back. If a closing is not worth its fee, the channel expires.',
       on: {
-        unspent: { target: 'open', actions: 'forgetSpend' },
+        unconfirmed: { target: 'funding' },
+        closed: { target: 'closing', actions: 'noteClosing' },
+        unspent: [
+          { guard: 'isAnnounced', target: 'closing', actions: 'forgetSpend' },
+          { target: 'open', actions: 'forgetSpend' },
+        ],
+        expired: { target: 'refunding' },
         buried: { target: 'returned' },
       },
     },
     refunding: {
       description: 'The channel has expired, and this node takes all of it back. The payee can still be faster.',
       on: {
-        unexpired: { target: 'open' },
+        unexpired: [{ guard: 'isAnnounced', target: 'closing' }, { target: 'open' }],
         unconfirmed: { target: 'funding' },
         closed: { target: 'closing', actions: 'noteClosing' },
         refunded: { target: 'refunding', actions: 'noteRefund' },

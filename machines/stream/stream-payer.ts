@@ -15,6 +15,8 @@ export interface StreamPayerData {
   readonly spentHeight: number | undefined;
   /** Undefined unless the payee has closed. */
   readonly returned: ReturnedOutput | undefined;
+  /** True once the payee has said that it closes. No reorg takes that back. */
+  readonly isAnnounced?: true;
 }
 
 export type StreamPayerEvent =
@@ -29,6 +31,8 @@ export type StreamPayerEvent =
   | { readonly type: 'expired' }
   /** A reorg has taken the chain back below the expiry. */
   | { readonly type: 'unexpired' }
+  /** The payee says that it closes, and takes no more payments. */
+  | { readonly type: 'announced' }
   /** A block has the payee's closing transaction. */
   | { readonly type: 'closed'; readonly height: number; readonly returned: ReturnedOutput }
   /** A block has the refund of this node. */

@@ -3,7 +3,7 @@ import { sumOf, toMsat, type Msat, type Sat } from '../../protocols/units.ts';
 import type { PayeeStream, PayerStream, Stream } from './stream.ts';
 
 /**
- * Returns what was paid. What servers get, programs sign: the payer's node learns of it only when the payee closes.
+ * Returns what was paid. What servers get, programs sign: the payer's node learns of it only when the server closes.
  */
 export function paidMsat(stream: Stream): Msat {
   if (stream.role === 'payee') return stream.voucher.totalMsat;

@@ -1,4 +1,5 @@
 import { stepStreamPayer, type StreamPayerEvent } from '../../machines/stream/stream-payer.ts';
+import type { Msat } from '../../protocols/units.ts';
 import type { StreamNews } from './block-news.ts';
 import type { Steps } from './steps.ts';
 import type { PayerStream } from './stream.ts';
@@ -9,6 +10,16 @@ export function stepPayer(stream: PayerStream, event: StreamPayerEvent, { onUnex
   for (const effect of effects) onUnexpected(stream, effect.event);
   return { ...stream, state, data };
 }
+
+/** Notes that the payee closes with this total. It makes no transaction if that is not worth its fee. */
+export function payerAnnounced(stream: PayerStream, signedMsat: Msat, steps: Steps): PayerStream {
+  const isPaying = stream.state === 'open' || stream.state === 'funding';
+  return isPaying ? stepPayer({ ...stream, signedMsat }, { type: 'announced' }, steps) : stream;
+}
+
+/** Tells whether the channel holds its money, and only the payee can take it yet. */
+export const isLocked = ({ state, spend }: PayerStream): boolean =>
+  state === 'open' || (state === 'closing' && spend === undefined);
 
 /** Takes a channel through a block. A block that it has seen before changes nothing. */
 export function payerConnected(before: PayerStream, height: number, news: StreamNews, steps: Steps): PayerStream {
@@ -47,8 +58,8 @@ export function payerReverted(before: PayerStream, height: number, steps: Steps)
 
 /** Lets a channel expire, or end once no reorg can take its money away any more. */
 function afterBlock(stream: PayerStream, height: number, steps: Steps): PayerStream {
-  const { state, data, terms, sweptHeight } = stream;
-  if (state === 'open' && height >= terms.expiryHeight) return stepPayer(stream, { type: 'expired' }, steps);
+  const { data, terms, sweptHeight } = stream;
+  if (isLocked(stream) && height >= terms.expiryHeight) return stepPayer(stream, { type: 'expired' }, steps);
   // What the payee has paid back is in the wallet only once it is swept. Perhaps nothing came back.
   const isClosed = data.returned !== undefined && data.returned.amountSat > 0n;
   const takenHeight = isClosed ? sweptHeight : data.spentHeight;

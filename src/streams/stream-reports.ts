@@ -1,8 +1,10 @@
-import type { Voucher } from '../../machines/stream/terms.ts';
+import { spendableMsat, type Voucher } from '../../machines/stream/terms.ts';
+import type { Msat } from '../../protocols/units.ts';
 import type { Dispatcher } from '../runtime/dispatcher.ts';
 import { StreamError } from './errors.ts';
 import { closedIfDue, stepPayee } from './payee-steps.ts';
-import type { PayeeStream } from './stream.ts';
+import { payerAnnounced } from './payer-steps.ts';
+import type { PayeeStream, PayerStream } from './stream.ts';
 import type { Streams } from './streams.ts';
 import { isSigned } from './vouchers.ts';
 
@@ -26,7 +28,7 @@ export interface StreamReportsOptions {
 /** Other work of the process waits while so many signatures are checked, some ten milliseconds. */
 const CHECKS_AT_ONCE = 64;
 
-/** Takes what paywalls report of the payments to this node. */
+/** Takes what paywalls report of the payments to this node, and what programs report of the servers that it pays. */
 export class StreamReports {
   readonly #options: StreamReportsOptions;
 
@@ -61,6 +63,20 @@ export class StreamReports {
       const stream = streams.payeeOf(channel);
       if (stream === undefined) throw new StreamError('stream_unknown', `the stream channel ${channel} has ended`);
       return this.#close(stream);
+    });
+  }
+
+  /** Notes that a server closes a channel that pays it, with this total. Rejects with `StreamError`. */
+  serverCloses({ channelIndex, terms }: PayerStream, totalMsat: Msat): Promise<PayerStream> {
+    const { streams, dispatcher } = this.#options;
+    return dispatcher.inTurn(() => {
+      const stream = streams.get(channelIndex);
+      if (stream?.role !== 'payer') throw new StreamError('stream_unknown', 'the stream channel has ended');
+      if (totalMsat > spendableMsat(terms))
+        throw new StreamError('stream_terms', `expected at most ${spendableMsat(terms)} msat, got ${totalMsat}`);
+      const closing = payerAnnounced(stream, totalMsat, streams.steps);
+      streams.put(closing);
+      return closing;
     });
   }
 

@@ -28,7 +28,7 @@ export interface PayerStream extends CommonStream {
   readonly data: StreamPayerData;
   /** The address of the server that is paid, or the id of the node. */
   readonly payee: string;
-  /** The total that this node has signed, if it pays a node. Programs sign what servers get. */
+  /** The total that this node has signed for a node. Programs sign what servers get: that is known once they close. */
   readonly signedMsat?: Msat;
   /** Undefined if the channel comes from a backup. */
   readonly funding: { readonly transaction: Uint8Array; readonly feeSat: Sat } | undefined;

@@ -166,7 +166,14 @@ export const streamsMethods = {
       '`runnel stream close` says so.',
     http: { method: 'POST', path: '/v1/streams/{channel}/close' },
     needs: 'all',
-    input: z.strictObject({ channel: streamRef }),
+    input: z.strictObject({
+      channel: streamRef,
+      agreedMsat: msat.optional().meta({
+        description:
+          'Only for a channel that pays a server: the total with which the server has agreed to close. The node lists ' +
+          'the channel as closing, and gives it to no more programs',
+      }),
+    }),
     output: stream,
     example: {
       input: { channel: FUNDING_TXID.slice(0, 8) },

@@ -1,7 +1,7 @@
 /** `runnel stream open` and `runnel stream close`: a stream channel is opened and closed together with the payee. */
 import { Argument } from 'commander';
 import { z } from 'zod';
-import { toSatFloor } from '../../../protocols/units.ts';
+import { toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../amounts.ts';
 import type { Client, Output } from '../../api/client.ts';
 import { readAmountMsat } from '../../input/amounts.ts';
@@ -87,9 +87,7 @@ export const streamCloseVerb: LocalVerb = {
       return print(await client.closestream({ channel }), asJson, surroundings.out);
     }
     const isNode = NODE_ID.test(found.peer ?? '');
-    const spentMsat = isNode
-      ? (await client.closestream({ channel })).paidMsat
-      : (await askServer(client, found)).spentMsat;
+    const spentMsat = isNode ? (await client.closestream({ channel })).paidMsat : await askServer(client, found);
     if (asJson) surroundings.out(`${json({ channel: found.channel, spentMsat: String(spentMsat) })}\n`);
     else if (spentMsat > 0n)
       surroundings.out(
@@ -106,15 +104,17 @@ const isNodeName = (place: string): boolean => !/[.:/]/.test(place) && !/^localh
 
 const NODE_ID = /^0[23][0-9a-f]{64}$/;
 
-/** Asks the server to close a channel by which this node pays it. */
-async function askServer(client: Client, { channel, expiryHeight, peer }: Stream) {
+/** Asks the server to close a channel by which this node pays it, and tells the node. Resolves with what it takes. */
+async function askServer(client: Client, { channel, expiryHeight, peer }: Stream): Promise<Msat> {
   const [{ closeChannel }, { PayError }] = await Promise.all([
     import('../../pay/stream/close-channel.ts'),
     import('../../pay/errors.ts'),
   ]);
   const { purse } = await client.streampurse({ channel });
   try {
-    return await closeChannel(purse, { fetch, timeoutMs: TIMEOUT_MS });
+    const { spentMsat } = await closeChannel(purse, { fetch, timeoutMs: TIMEOUT_MS });
+    await client.closestream({ channel, agreedMsat: spentMsat });
+    return spentMsat;
   } catch (error) {
     if (!(error instanceof PayError)) throw error;
     const hint = `${error.hint}; in any case the node takes back what ${peer} has not taken from block ${expiryHeight} on`;

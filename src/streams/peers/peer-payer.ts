@@ -12,6 +12,7 @@ import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import { outpointKey } from '../../sweep/sweep.ts';
 import { StreamError } from '../errors.ts';
 import { paidMsat } from '../money.ts';
+import { isLocked, payerAnnounced } from '../payer-steps.ts';
 import type { StreamFunder } from '../stream-funder.ts';
 import type { PayerStream } from '../stream.ts';
 import type { Streams } from '../streams.ts';
@@ -67,7 +68,8 @@ export class PeerPayer {
   async pay({ channelIndex }: PayerStream, amountMsat: Msat, text: Uint8Array | undefined): Promise<PayerStream> {
     const { streams, dispatcher } = this.#options;
     const { stream, channel } = await dispatcher.inTurn(() => {
-      const before = this.#openStream(channelIndex);
+      const before = this.#lockedStream(channelIndex);
+      if (before.state !== 'open') throw paysNoMore(before);
       this.#requireUp(before.payee);
       const itsChannel = this.#channel(before);
       itsChannel.requireOpen();
@@ -86,10 +88,10 @@ export class PeerPayer {
 
   /** Asks the peer to close a channel. Resolves with the channel when it does. Rejects as `pay` does. */
   async close({ channelIndex }: PayerStream): Promise<PayerStream> {
-    const stream = this.#openStream(channelIndex);
+    const stream = this.#lockedStream(channelIndex);
     this.#requireUp(stream.payee);
     await this.#channel(stream).close(paidMsat(stream));
-    return this.#openStream(channelIndex);
+    return this.#lockedStream(channelIndex);
   }
 
   /** An answer of an earlier connection may have come after its end, so all channels are offered anew. */
@@ -103,7 +105,7 @@ export class PeerPayer {
     const { streams, link } = this.#options;
     if (!link.isUp(nodeId)) return;
     for (const stream of streams.all())
-      if (stream.role === 'payer' && stream.state === 'open' && stream.payee === nodeId)
+      if (stream.role === 'payer' && isLocked(stream) && stream.payee === nodeId)
         this.#channel(stream).offer(paidMsat(stream));
   }
 
@@ -162,9 +164,9 @@ export class PeerPayer {
       const isMissed = isHigher && totalMsat > paidMsat(stream);
       // The peer takes no more, so payments that it has not taken were not made.
       const isUntaken = isLast && totalMsat < paidMsat(stream);
-      if (!isMissed && !isUntaken) return paidMsat(stream);
-      streams.put({ ...stream, signedMsat: totalMsat });
-      return totalMsat;
+      const agreed = isMissed || isUntaken ? { ...stream, signedMsat: totalMsat } : stream;
+      streams.put(isLast ? payerAnnounced(agreed, paidMsat(agreed), streams.steps) : agreed);
+      return agreed === stream ? paidMsat(stream) : totalMsat;
     });
     channel.answered(status, totalMsat, signedMsat);
   }
@@ -184,14 +186,14 @@ export class PeerPayer {
     if (!this.#options.link.isUp(nodeId)) throw notConnected(nodeId);
   }
 
-  #openStream(channelIndex: number): PayerStream {
+  #lockedStream(channelIndex: number): PayerStream {
     const stream = this.#options.streams.get(channelIndex);
     if (stream?.role !== 'payer') throw new StreamError('stream_unknown', 'the stream channel has ended');
-    if (stream.state === 'open') return stream;
+    if (isLocked(stream)) return stream;
     const isEarly = stream.state === 'preparing' || stream.state === 'funding';
     throw isEarly
       ? new StreamError('stream_waiting', 'no block has the funding of the stream channel yet')
-      : new StreamError('stream_closing', `the stream channel is ${stream.state}, and pays for nothing more`);
+      : paysNoMore(stream);
   }
 
   #channelWith(nodeId: NodeId, outpoint: PayerStream['terms']['outpoint']): PaidChannel | undefined {
@@ -210,6 +212,9 @@ export class PeerPayer {
     return channel;
   }
 }
+
+const paysNoMore = ({ state }: PayerStream): StreamError =>
+  new StreamError('stream_closing', `the stream channel is ${state}, and pays for nothing more`);
 
 const notConnected = (nodeId: NodeId): PeerError =>
   new PeerError('peer_not_connected', `${nodeId} is not connected, so it cannot be paid now`);

@@ -37,8 +37,8 @@ beforeEach(async () => {
       ],
     }),
     streampurse: async () => ({ purse: makePurse({ payee: url }) }),
-    closestream: async ({ channel }) => {
-      closed.push(channel);
+    closestream: async ({ channel, agreedMsat }) => {
+      closed.push(agreedMsat === undefined ? channel : `${channel} at ${agreedMsat} msat`);
       return { ...example, state: 'closing', paidMsat };
     },
     openstream: async ({ nodeId, capacitySat }) => ({ ...example, role: 'payer', peer: nodeId, capacitySat }),
@@ -108,6 +108,7 @@ describe('runnel stream close', () => {
     const { status, stdout, stderr } = await runnel('stream', 'close', 'abab');
     expect([status, stdout, stderr]).toEqual([0, `${url} closes the channel, and takes 0.750 sat of it\n${REST}`, '']);
     expect(payee.sums.signedMsat).toBe(750n);
+    expect(closed).toEqual([`${CHANNEL} at 750 msat`]);
   });
 
   it('closes none by chance', async () => {

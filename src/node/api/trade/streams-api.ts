@@ -34,7 +34,7 @@ export interface StreamsApiParts extends StreamViewParts, StreamRows {
   readonly peerPayer: Pick<PeerPayer, 'close'>;
   readonly streamFunder: Pick<StreamFunder, 'fund'>;
   readonly streamAccepter: Pick<StreamAccepter, 'accept'>;
-  readonly streamReports: Pick<StreamReports, 'take' | 'close'>;
+  readonly streamReports: Pick<StreamReports, 'take' | 'close' | 'serverCloses'>;
   readonly options: Pick<NodeOptions, 'chainName' | 'signer'>;
 }
 
@@ -74,11 +74,12 @@ export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> 
         confirmations,
       };
     },
-    closestream: async ({ channel }) => {
+    closestream: async ({ channel, agreedMsat }) => {
       const stream = findStream(node, ['payee', 'payer'], channel);
       if (stream.role === 'payee')
         return streamView(node, await node.streamReports.close(outpointKey(stream.terms.outpoint)));
       if (isNodeId(stream.payee)) return streamView(node, await node.peerPayer.close(stream));
+      if (agreedMsat !== undefined) return streamView(node, await node.streamReports.serverCloses(stream, agreedMsat));
       throw new ApiError('refused', 'stream_of_server', `only ${stream.payee} can close the stream channel`, {
         hint: '`runnel stream close` asks it to',
       });
@@ -133,6 +134,7 @@ const isFor = (stream: Stream, payee: string, tokenId: number | undefined): stre
   stream.role === 'payer' &&
   !isNodeId(stream.payee) &&
   leftMsat(stream) > 0n &&
+  stream.data.isAnnounced !== true &&
   stream.tokenId === tokenId &&
   originOf(stream.payee) === originOf(payee);
 

@@ -52,6 +52,21 @@ describe('the chart of a stream channel’s payer', () => {
     expect(data).toEqual({ spentHeight: 2_200, returned: undefined });
   });
 
+  it('is closing from the payee’s word on, whatever reorgs do', () => {
+    const closed = { type: 'closed', height: 120, returned } as const;
+    const { states } = payer(
+      'confirmed',
+      'announced',
+      closed,
+      'unspent',
+      'expired',
+      'unexpired',
+      'unconfirmed',
+      'confirmed',
+    );
+    expect(states.slice(2)).toEqual(['closing', 'closing', 'closing', 'refunding', 'closing', 'funding', 'closing']);
+  });
+
   it('goes back with each reorg', () => {
     const { states, data } = payer(
       'confirmed',

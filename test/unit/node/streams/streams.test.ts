@@ -3,6 +3,22 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { BLOCKS, CAPACITY_SAT, StreamPair } from '../../../harness/streams/stream-pair.ts';
 
 describe('a stream channel', () => {
+  it('is closing once its server has agreed, is given to no program, and expires if the server makes no closing', async () => {
+    const pair = await StreamPair.create('agreed');
+    const { mesh, payer } = pair;
+    const purse = await pair.open(100_000n);
+    const close = (agreedMsat: bigint) => pair.ask(payer, 'closestream', { channel: purse.channel, agreedMsat });
+    await expect(close(50_000_000n)).rejects.toMatchObject({ code: 'stream_terms' });
+    expect(await pair.ask(payer, 'findstream', { payee: purse.payee })).toHaveProperty('stream');
+    expect(await close(100_000n)).toMatchObject({ state: 'closing', paidMsat: 100_000n, leftMsat: 0n });
+    expect(await pair.ask(payer, 'findstream', { payee: purse.payee })).toEqual({});
+    await mesh.mine(BLOCKS - 1);
+    await mesh.runFor(1_000);
+    await mesh.mine(4);
+    expect(await pair.shown(payer, purse)).toMatchObject({ state: 'refunded', returnedSat: CAPACITY_SAT });
+    expect(pair.missingSat).toBe(0n);
+  });
+
   it('comes back whole after its expiry if the payee takes nothing', async () => {
     const pair = await StreamPair.create('refunded');
     const purse = await pair.fund();

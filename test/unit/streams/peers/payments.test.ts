@@ -80,6 +80,26 @@ describe('a stream channel between two nodes', () => {
     expect(pair.missingSat).toBe(0n);
   });
 
+  it.each(['payer', 'payee'] as const)('is closing if the %s asks and no closing is worth its fee', async (side) => {
+    const pair = await PeerPair.create('little');
+    const { mesh, payer, payee } = pair;
+    const { expiryHeight, channel } = await pair.open();
+    await pair.pay(100_000n);
+    await pair.ask(pair[side], 'closestream', { channel });
+    await mesh.runFor(1_000);
+    const closing = { state: 'closing', paidMsat: 100_000n, leftMsat: 0n };
+    expect(await pair.shown(payer)).toMatchObject(closing);
+    await mesh.mine(2);
+    await pair.restart(payer);
+    expect(await pair.shown(payee)).toMatchObject({ state: 'closing', postponed: true });
+    expect(await pair.ask(payer, 'closestream', { channel })).toMatchObject(closing);
+    await mesh.mine(expiryHeight - payer.node.height);
+    await mesh.runFor(1_000);
+    await mesh.mine(4);
+    expect(await pair.shown(payer)).toMatchObject({ state: 'refunded', paidMsat: 0n, returnedSat: CAPACITY_SAT });
+    expect(pair.missingSat).toBe(0n);
+  });
+
   it('says what is wrong where it cannot pay', async () => {
     const pair = await PeerPair.create('errors');
     const { mesh, payer, payee } = pair;
