@@ -1,5 +1,5 @@
 import { spendableMsat, type Voucher } from '../../machines/stream/terms.ts';
-import type { Msat } from '../../protocols/units.ts';
+import { maxOf, minOf, type Msat } from '../../protocols/units.ts';
 import type { Dispatcher } from '../runtime/dispatcher.ts';
 import { StreamError } from './errors.ts';
 import { closedIfDue, stepPayee } from './payee-steps.ts';
@@ -13,6 +13,8 @@ export interface StreamReport {
   /** The outpoint, as people write it. */
   readonly channel: string;
   readonly voucher: Voucher;
+  /** What the paywall has served for. A paywall that gets an old folder back learns it again from the node. */
+  readonly spentMsat?: Msat | undefined;
   /** Whether the payer asks for the end of the channel. The total is then what it has spent. */
   readonly close: boolean;
 }
@@ -84,10 +86,18 @@ export class StreamReports {
     const { streams, blockHeight } = this.#options;
     const stream = streams.payeeOf(report.channel);
     if (stream === undefined || !isNews(stream, report)) return;
-    const { voucher, close } = report;
+    const { close } = report;
+    // A paywall with an old folder may agree to close with less than it has served for.
+    const isLower = report.voucher.totalMsat < (close ? (stream.spentMsat ?? 0n) : stream.voucher.totalMsat);
+    const voucher = isLower ? stream.voucher : report.voucher;
     const hasPaid = voucher.totalMsat > stream.voucher.totalMsat;
     const height = blockHeight();
-    const paid = { ...stream, voucher, ...(hasPaid && { paidAtHeight: height }) };
+    const paid = {
+      ...stream,
+      voucher,
+      spentMsat: spentAfter(stream, report),
+      ...(hasPaid && { paidAtHeight: height }),
+    };
     if (close) this.#close({ ...paid, isAgreed: true });
     else streams.put(closedIfDue(paid, height, streams.steps));
   }
@@ -105,8 +115,13 @@ export class StreamReports {
  * Whether a report changes anything. Only payer and paywall together can lower a total, when the payer has signed for
  * more than it then spent. That total stands.
  */
-function isNews({ voucher, isAgreed, state }: PayeeStream, report: StreamReport): boolean {
+function isNews(stream: PayeeStream, report: StreamReport): boolean {
+  const { voucher, spentMsat = 0n, isAgreed, state } = stream;
   if (isAgreed || state === 'lost') return false;
   if (report.close && (state === 'open' || state === 'funding')) return true;
-  return report.voucher.totalMsat > voucher.totalMsat;
+  return report.voucher.totalMsat > voucher.totalMsat || spentAfter(stream, report) > spentMsat;
 }
+
+/** What was spent only grows, and never above the total that the report proves. */
+const spentAfter = ({ spentMsat = 0n }: PayeeStream, report: StreamReport): Msat =>
+  maxOf(spentMsat, minOf(report.spentMsat ?? 0n, report.voucher.totalMsat));

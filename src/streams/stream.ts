@@ -47,6 +47,8 @@ export interface PayeeStream extends CommonStream {
   readonly shop: string;
   /** The highest total that the payer has signed, as far as the paywall has reported it. */
   readonly voucher: Voucher;
+  /** What the paywall has served for, as far as it has reported. The payer may have signed for more. */
+  readonly spentMsat?: Msat;
   /** The chain's height when the total last grew. */
   readonly paidAtHeight: number;
   /** Whether the funding was ever deep enough for the channel to pay. */

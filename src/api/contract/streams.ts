@@ -83,6 +83,14 @@ export const stream = z
   })
   .meta({ id: 'Stream' });
 
+/** A paywall with an old copy of its folder learns from these fields what it has forgotten. */
+const paywallStream = stream.extend({
+  spentMsat: msat.optional().meta({ description: 'The most that the paywall has reported as spent' }),
+  signature: signature
+    .optional()
+    .meta({ description: "The payer's signature over `paidMsat`, if the caller has shown one over a lower total" }),
+});
+
 const exampleStream = {
   channel: OUTPOINT,
   role: 'payer' as const,
@@ -269,7 +277,7 @@ export const streamsMethods = {
             'however soon it expires',
         }),
     }),
-    output: stream,
+    output: paywallStream,
     example: {
       input: {
         channel: OUTPOINT,
@@ -294,10 +302,18 @@ export const streamsMethods = {
     needs: ['invoice'],
     input: z.strictObject({
       streams: z
-        .array(z.strictObject({ channel: outpoint, totalMsat, signature, close: z.boolean().optional() }))
+        .array(
+          z.strictObject({
+            channel: outpoint,
+            totalMsat,
+            signature,
+            spentMsat: msat.optional().meta({ description: 'What the paywall has served for, at most the total' }),
+            close: z.boolean().optional(),
+          }),
+        )
         .max(1_000),
     }),
-    output: z.object({ streams: z.array(stream) }),
+    output: z.object({ streams: z.array(paywallStream) }),
     example: {
       input: { streams: [{ channel: OUTPOINT, totalMsat: '1250000', signature: '11'.repeat(64) }] },
       output: { streams: [{ ...exampleStream, role: 'payee', peer: 'radio' }] },

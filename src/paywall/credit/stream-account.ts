@@ -1,6 +1,6 @@
 import { spendableMsat, type StreamTerms, type Voucher } from '../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
-import { toSatCeil, type DisplayTxid, type Msat } from '../../../protocols/units.ts';
+import { minOf, toSatCeil, type DisplayTxid, type Msat } from '../../../protocols/units.ts';
 import type { Database } from '../../storage/database.ts';
 import type { VoucherChecker } from '../streams/voucher-checker.ts';
 import { Account } from './account.ts';
@@ -101,6 +101,12 @@ export class StreamAccount extends Account {
 
   override reserve(amountMsat: Msat): boolean {
     return amountMsat <= this.freeMsat && super.reserve(amountMsat);
+  }
+
+  /** Counts this much as spent in all, as far as it is signed. Nothing may be reserved. */
+  recall(spentMsat: Msat): void {
+    const forgottenMsat = minOf(spentMsat, this.authorizedMsat) - this.spentMsat;
+    if (super.reserve(forgottenMsat)) this.settle(forgottenMsat, forgottenMsat);
   }
 
   /** Ends the channel with a total that covers what was spent. All higher ones are forgotten. */

@@ -69,6 +69,17 @@ export class StreamAccounts {
     account.state = state;
   }
 
+  /**
+   * Catches up with what the node says was spent, which is more after the folder was replaced by an old copy. `voucher`
+   * is the node's, if that is higher. Such a paywall asks the node before it serves, so nothing is reserved then.
+   */
+  recall(account: StreamAccount, spentMsat: Msat, voucher: Voucher | undefined): void {
+    if (spentMsat <= account.spentMsat || account.hasReserved) return;
+    if (voucher !== undefined) account.accept(voucher);
+    account.recall(spentMsat);
+    account.write(this.#database, 0n);
+  }
+
   /** Ends a channel as its payer wishes. What is signed must be what is spent, and nothing may be reserved. */
   close(account: StreamAccount, voucher: Voucher): void {
     account.close(voucher);

@@ -56,13 +56,13 @@ export class StreamHolders {
     { payload, challengeId }: StreamCredential,
   ): StreamHolder | Promise<void> {
     const { reporter } = this.#options;
+    if (reporter.mustAsk(account)) return reporter.refresh(account);
     if (payload.action === 'close') {
       return new StreamHolder({ account, challengeId, hasPaid: false, closing: voucher }, this.#options);
     }
-    if (reporter.mustAsk(account)) return reporter.refresh(account);
     this.#expectOpen(account);
     const hasPaid = account.accept(voucher);
-    if (hasPaid) reporter.note(account);
+    reporter.note(account);
     return new StreamHolder({ account, challengeId, hasPaid }, this.#options);
   }
 

@@ -62,7 +62,7 @@ export class StreamOpener {
   }
 
   async #take(record: StreamRecord, offer: StreamOffer): Promise<void> {
-    const { accounts, seller, reporter, name, clock } = this.#options;
+    const { accounts, seller, reporter, name } = this.#options;
     if (!this.#rate.take('all')) throw unconfirmed(offer);
     const stream = await offerStream(seller, name, record, record.voucher, false);
     if (stream instanceof ApiError) {
@@ -70,15 +70,14 @@ export class StreamOpener {
       if (stream.code === UNFUNDED) throw unconfirmed(offer);
       throw new Refusal('verification-failed', `This server does not take the channel: ${stream.message}`);
     }
-    const state = stream && stateOf(stream);
-    if (state === ENDED) throw unknownChannel();
     // While the node is away, nobody knows.
-    if (state === undefined || state === 'unconfirmed') throw unconfirmed(offer);
+    if (stream === undefined) throw unconfirmed(offer);
+    const state = stateOf(stream);
+    if (state === ENDED) throw unknownChannel();
+    if (state === 'unconfirmed') throw unconfirmed(offer);
     // The node takes a channel with other terms only once, so these are the right ones.
     if (accounts.find(record.channel) !== undefined) return;
-    const account = accounts.add({ ...record, state });
-    account.heardMs = clock.now();
-    reporter.note(account);
+    reporter.opened(accounts.add({ ...record, state }), stream);
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Voucher } from '../../../machines/stream/terms.ts';
-import { hexOf } from '../../../protocols/hex.ts';
+import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { Seller } from '../admission/seller.ts';
@@ -37,13 +37,22 @@ export class StreamReporter {
   /** True if the node did not answer the last report. */
   #isAway = false;
   #isStopping = false;
+  /** True once the node has shown that it keeps what was spent. An older one would refuse a report that says it. */
+  #keepsSpent = false;
 
   constructor(options: StreamReporterOptions) {
     this.#options = options;
     this.#reportAll();
   }
 
-  /** To be called when a channel has a new total. */
+  /** Takes the node's word on a channel that is new here. The node knows more of it if this folder is an old copy. */
+  opened(account: StreamAccount, stream: NodeStream): void {
+    this.#recall(account, stream);
+    account.heardMs = this.#options.clock.now();
+    this.note(account);
+  }
+
+  /** To be called when a channel pays for a request. */
   note(account: StreamAccount): void {
     this.#due.add(account);
     this.#wait();
@@ -118,7 +127,7 @@ export class StreamReporter {
     const { seller, shop } = this.#options;
     const reports = [...this.#due].slice(0, MAX_STREAMS).map((account) => ({ account, voucher: account.due }));
     const answer = await seller.ask('does not take what stream channels have paid', (client, signal) =>
-      client.reportstreams({ streams: reports.map(reportOf) }, signal),
+      client.reportstreams({ streams: reports.map((report) => reportOf(report, this.#keepsSpent)) }, signal),
     );
     if (answer === undefined) return false;
     const streams = new Map(answer.streams.map((stream) => [stream.channel, stream]));
@@ -130,7 +139,8 @@ export class StreamReporter {
       this.#hear(account, stream, voucher);
       // A channel that pays for an answer that flows may close meanwhile. And a payer's wish to close is repeated until
       // the node follows it.
-      const isDone = !account.isInUse && account.due === voucher && account.state !== 'asked';
+      const isDone =
+        !account.isInUse && account.due === voucher && account.state !== 'asked' && !lacksSpent(stream, account);
       if (!isDone && !this.#isStopping) this.#due.add(account);
     }
     return true;
@@ -146,6 +156,7 @@ export class StreamReporter {
       return accounts.note(account, 'closing');
     }
     account.closingTxid = stream.closingTxid;
+    this.#recall(account, stream);
     const state = stateOf(stream);
     if (state === 'open' && stream.paidMsat < totalMsat) {
       seller.report(`does not believe what ${account.channel} has paid`, 'it may be a bug: please report it');
@@ -153,11 +164,25 @@ export class StreamReporter {
     } else if (state === ENDED) accounts.forget(account);
     else if (account.state !== 'asked' || state === 'closing') accounts.note(account, state);
   }
+
+  #recall(account: StreamAccount, { spentMsat, paidMsat, signature }: NodeStream): void {
+    if (spentMsat === undefined) return;
+    this.#keepsSpent = true;
+    const voucher = signature === undefined ? undefined : { totalMsat: paidMsat, signature: bytesOf(signature) };
+    this.#options.accounts.recall(account, spentMsat, voucher);
+  }
 }
 
-const reportOf = ({ account, voucher }: { readonly account: StreamAccount; readonly voucher: Voucher }) => ({
+const lacksSpent = (stream: NodeStream | ApiError, { state, spentMsat }: StreamAccount): boolean =>
+  state === 'open' && !(stream instanceof ApiError) && (stream.spentMsat ?? spentMsat) < spentMsat;
+
+const reportOf = (
+  { account, voucher }: { readonly account: StreamAccount; readonly voucher: Voucher },
+  withSpent: boolean,
+) => ({
   channel: account.channel,
   totalMsat: voucher.totalMsat,
   signature: hexOf(voucher.signature),
+  ...(withSpent && { spentMsat: account.spentMsat }),
   ...(account.state === 'asked' && { close: true }),
 });

@@ -1,11 +1,13 @@
 import { refundDescriptor } from '../../../../machines/stream/descriptor.ts';
+import type { Voucher } from '../../../../machines/stream/terms.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { NodeEvent } from '../../../api/events.ts';
 import type { StreamSigner } from '../../../keys/signer-api.ts';
 import { claimsOf } from '../../../streams/claims.ts';
 import { leftMsat, paidMsat } from '../../../streams/money.ts';
-import type { Stream } from '../../../streams/stream.ts';
+import type { PayeeStream, Stream } from '../../../streams/stream.ts';
+import { isSigned } from '../../../streams/vouchers.ts';
 import { outpointKey } from '../../../sweep/sweep.ts';
 import type { Sweeper } from '../../../sweep/sweeper.ts';
 
@@ -31,6 +33,20 @@ export function streamView({ height, sweeper }: StreamViewParts, stream: Stream)
     ...(closingTxid !== undefined && { closingTxid }),
     ...(spend !== undefined && { returnedSat: spend.returnedSat }),
   };
+}
+
+/**
+ * Adds what a paywall may have forgotten. Whoever has a signature can spend what is left of its total, so only a caller
+ * that has `shown` an earlier one gets it.
+ */
+export function paywallView(
+  parts: StreamViewParts,
+  stream: PayeeStream,
+  shown: Voucher | undefined,
+): Output<'acceptstream'> {
+  const { terms, voucher, spentMsat = 0n } = stream;
+  const isBehind = shown !== undefined && shown.totalMsat < voucher.totalMsat && isSigned(terms, shown);
+  return { spentMsat, ...(isBehind && { signature: hexOf(voucher.signature) }), ...streamView(parts, stream) };
 }
 
 /** Returns what another wallet needs for the refund of a channel whose coins are still there. */

@@ -15,7 +15,7 @@ import type { Streams } from '../../../streams/streams.ts';
 import { outpointKey } from '../../../sweep/sweep.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { findStream, type StreamRows } from './find-stream.ts';
-import { refundView, streamView, type StreamViewParts } from './stream-views.ts';
+import { paywallView, refundView, streamView, type StreamViewParts } from './stream-views.ts';
 
 type StreamMethods =
   | 'streams'
@@ -86,22 +86,28 @@ export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> 
     },
     acceptstream: async ({ channel, payerKey, refundKey, payeeSalt, totalMsat, signature, shop, served, ...terms }) => {
       const keys = { payerKey: bytesOf(payerKey), refundKey: bytesOf(refundKey) };
+      const voucher = { totalMsat, signature: bytesOf(signature) };
       const accepted = await node.streamAccepter.accept({
         terms: { outpoint: outpointOf(channel), ...terms, ...keys },
         payeeSalt: bytesOf(payeeSalt),
-        voucher: { totalMsat, signature: bytesOf(signature) },
+        voucher,
         shop,
         ...(served === true && { isServed: true }),
       });
-      return streamView(node, accepted);
+      return paywallView(node, accepted, voucher);
     },
     reportstreams: async ({ streams }) => {
-      const reports = streams.map(({ channel, totalMsat, signature, close = false }) => ({
+      const reports = streams.map(({ channel, totalMsat, signature, spentMsat, close = false }) => ({
         channel,
         voucher: { totalMsat, signature: bytesOf(signature) },
+        spentMsat,
         close,
       }));
-      return { streams: (await node.streamReports.take(reports)).map((stream) => streamView(node, stream)) };
+      const shown = new Map(reports.map(({ channel, voucher }) => [channel, voucher]));
+      const taken = await node.streamReports.take(reports);
+      return {
+        streams: taken.map((stream) => paywallView(node, stream, shown.get(outpointKey(stream.terms.outpoint)))),
+      };
     },
     fundstream: async ({ payeeKey, payeeSalt, feeratePerKw, ...request }, caller) => {
       const funded = await node.streamFunder.fund({

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { BLOCKS, CAPACITY_SAT, StreamPair } from '../../../harness/streams/stream-pair.ts';
+import { BLOCKS, CAPACITY_SAT, signatureOf, StreamPair } from '../../../harness/streams/stream-pair.ts';
 
 describe('a stream channel', () => {
   it('is closing once its server has agreed, is given to no program, and expires if the server makes no closing', async () => {
@@ -17,6 +17,26 @@ describe('a stream channel', () => {
     await mesh.mine(4);
     expect(await pair.shown(payer, purse)).toMatchObject({ state: 'refunded', returnedSat: CAPACITY_SAT });
     expect(pair.missingSat).toBe(0n);
+  });
+
+  it('tells a paywall with an old folder what was spent, and is not closed for less', async () => {
+    const pair = await StreamPair.create('spent');
+    const purse = await pair.open(1_000n);
+    const { channel } = purse;
+    const report = async (totalMsat: bigint, more: object) => {
+      const streams = [{ channel, totalMsat, signature: signatureOf(purse, totalMsat), ...more }];
+      return (await pair.ask(pair.payee, 'reportstreams', { streams })).streams[0];
+    };
+    expect(await report(9_000n, { spentMsat: 7_000n })).toMatchObject({ spentMsat: 7_000n });
+    expect(await report(9_000n, { spentMsat: 8_000n })).not.toHaveProperty('signature');
+    pair.payee.crash();
+    pair.payee.start();
+    await pair.mesh.runFor(1_000);
+    const known = { paidMsat: 9_000n, spentMsat: 8_000n, signature: signatureOf(purse, 9_000n) };
+    expect(await report(2_000n, { spentMsat: 50_000n })).toMatchObject(known);
+    expect(await pair.offer(purse, 1_000n)).toMatchObject(known);
+    expect(await report(2_000n, { signature: '11'.repeat(64) })).not.toHaveProperty('signature');
+    expect(await report(2_000n, { spentMsat: 2_000n, close: true })).toMatchObject({ state: 'closing', ...known });
   });
 
   it('comes back whole after its expiry if the payee takes nothing', async () => {

@@ -57,7 +57,7 @@ describe('a stream channel', () => {
     const { signature } = payer.sign(2_000n);
     await expect
       .poll(() => reportsOf(payer).at(-1), { timeout: 10_000 })
-      .toEqual({ channel: payer.channel, totalMsat: 2_000n, signature: hexOf(signature) });
+      .toEqual({ channel: payer.channel, totalMsat: 2_000n, spentMsat: 2_000n, signature: hexOf(signature) });
     shop.streams.set(payer.channel, { state: 'closing', reason: 'expiring' });
     let totalMsat = 2_000n;
     await expect.poll(async () => (await ask(payer.pay((totalMsat += PRICE)))).status, { timeout: 10_000 }).toBe(402);
