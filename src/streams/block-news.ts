@@ -20,8 +20,8 @@ export interface StreamSpend {
 export interface StreamNews {
   isFunded?: boolean;
   spend?: StreamSpend;
-  /** Whether the payer has taken what the payee's closing transaction paid back. */
-  isSwept?: boolean;
+  /** The transaction by which the payer has taken what the payee's closing transaction paid back. */
+  sweepTxid?: Txid;
 }
 
 /** Finds what the transactions of a block, in their order, mean for these channels. */
@@ -42,7 +42,7 @@ export function newsOf(streams: Iterable<Stream>, transactions: readonly Transac
       const key = keyOf({ txid: hash, outputIndex });
       for (const stream of channels.get(key) ?? []) note(stream, { spend: spendOf(stream, transaction, index) });
       const payer = returns.get(key);
-      if (payer !== undefined) note(payer, { isSwept: true });
+      if (payer !== undefined) note(payer, { sweepTxid: transaction.getHash() });
     }
     const txid = transaction.getHash();
     for (const outputIndex of transaction.outs.keys()) {

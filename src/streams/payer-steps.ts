@@ -35,7 +35,8 @@ export function payerConnected(before: PayerStream, height: number, news: Stream
     const returned = { outpoint: { txid, outputIndex }, amountSat: returnedSat };
     step(isRefund ? { type: 'refunded', height } : { type: 'closed', height, returned });
   }
-  if (news.isSwept === true) stream = { ...stream, sweptHeight: stream.sweptHeight ?? height };
+  const { sweepTxid } = news;
+  if (sweepTxid !== undefined) stream = { ...stream, sweepTxid, sweptHeight: stream.sweptHeight ?? height };
   return afterBlock(stream, height, steps);
 }
 
@@ -43,7 +44,7 @@ export function payerConnected(before: PayerStream, height: number, news: Stream
 export function payerReverted(before: PayerStream, height: number, steps: Steps): PayerStream {
   let stream = before;
   const step = (event: StreamPayerEvent): void => void (stream = stepPayer(stream, event, steps));
-  if ((stream.sweptHeight ?? 0) > height) stream = { ...stream, sweptHeight: undefined };
+  if ((stream.sweptHeight ?? 0) > height) stream = { ...stream, sweptHeight: undefined, sweepTxid: undefined };
   if ((stream.data.spentHeight ?? 0) > height) {
     stream = { ...stream, spend: undefined };
     step({ type: 'unspent' });

@@ -1,6 +1,7 @@
 import type { Outpoint } from '../../machines/onchain/claim.ts';
+import { hexOf, txidOf } from '../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
-import type { Msat } from '../../protocols/units.ts';
+import type { DisplayTxid, Msat } from '../../protocols/units.ts';
 import type { Database } from '../storage/database.ts';
 import { outpointKey } from '../sweep/sweep.ts';
 import { chargeOf } from './money.ts';
@@ -49,6 +50,16 @@ export class StreamStore {
   /** Returns the channels that have ended, latest first. */
   ended(limit: number): Stream[] {
     return this.#read('SELECT row FROM streams WHERE ended = 1 ORDER BY channel_index DESC LIMIT ?', limit);
+  }
+
+  /** Returns the channels that have ended, and whose funding, spend or sweep is among these transactions. */
+  endedWith(txids: readonly DisplayTxid[]): Stream[] {
+    return this.#read(
+      `WITH wanted AS (SELECT value FROM json_each(?))
+       SELECT row FROM streams WHERE ended = 1 AND (row ->> '$.terms.outpoint.txid."$x"' IN wanted
+         OR row ->> '$.spend.txid."$x"' IN wanted OR row ->> '$.sweepTxid."$x"' IN wanted)`,
+      JSON.stringify(txids.map((txid) => hexOf(txidOf(txid)))),
+    );
   }
 
   /** Returns the channels whose outpoint begins with these characters. Those that have ended come last. */

@@ -36,6 +36,8 @@ export interface PayerStream extends CommonStream {
   readonly tokenId: number | undefined;
   /** The height of the block in which this node took what the payee's closing transaction has paid back. */
   readonly sweptHeight: number | undefined;
+  /** The transaction that took it. Rows of earlier versions lack this. */
+  readonly sweepTxid?: Txid | undefined;
 }
 
 /** A stream channel over which this node is paid. */

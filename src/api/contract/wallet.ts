@@ -73,6 +73,10 @@ const transaction = z
     channels: z
       .array(z.object({ channelId, shortChannelId: shortChannelId.optional() }))
       .meta({ description: 'Channels of this node that the transaction opened or closed, or collected money from' }),
+    streams: z
+      .array(outpoint)
+      .optional()
+      .meta({ description: 'The same for stream channels. Absent if there are none' }),
     confirmations: count,
     blockHeight: blockHeight.optional(),
     ...withIso({

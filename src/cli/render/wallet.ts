@@ -50,7 +50,10 @@ export function renderTransactions({ transactions, total }: Output<'transactions
     transaction.inSat === 0n ? undefined : transaction.inSat,
     transaction.outSat === 0n ? undefined : transaction.outSat,
     transaction.feeSat,
-    transaction.channels.map(({ channelId, shortChannelId }) => shortChannelId ?? channelId.slice(0, 16)).join(' '),
+    [
+      ...transaction.channels.map(({ channelId, shortChannelId }) => shortChannelId ?? channelId.slice(0, 16)),
+      ...(transaction.streams ?? []).map((channel) => `stream ${channel.slice(0, 16)}`),
+    ].join(' '),
     transaction.txid,
     transaction.label,
   ]);

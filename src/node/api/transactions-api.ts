@@ -1,4 +1,4 @@
-import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { Sat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Chain } from '../../chain/chain.ts';
@@ -17,13 +17,20 @@ import { sweepFees } from './closing/sweep-fees.ts';
 import type { NodeNames } from './reads.ts';
 import { findChannel } from './refs/find-channel.ts';
 import { findWalletTransaction } from './refs/find-transaction.ts';
+import {
+  streamTransactions,
+  type StreamTransaction,
+  type StreamTransactionParts,
+} from './trade/stream-transactions.ts';
 
 type WalletTransaction = Output<'transactions'>['transactions'][number];
 
-export interface TransactionsApiParts extends TransactionParts, NodeNames {
-  readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'tipHeight'>;
-  readonly options: { readonly chain: Pick<Chain, 'blockTime'>; readonly clock: Clock };
-}
+export type TransactionsApiParts = TransactionParts &
+  StreamTransactionParts &
+  NodeNames & {
+    readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'tipHeight'>;
+    readonly options: { readonly chain: Pick<Chain, 'blockTime'>; readonly clock: Clock };
+  };
 
 const DEFAULT_LIMIT = 100;
 /** The time of a block, which the history can do without, is waited for this long. */
@@ -50,10 +57,13 @@ export function transactionsApi(node: TransactionsApiParts): Pick<NodeApi, 'tran
         channels.flatMap(({ outputs }) => outputs),
         nets,
       );
+      const streams = streamTransactions(node, [...nets.keys()]);
       const tip = node.wallet.tipHeight() ?? 0;
       return {
         total,
-        transactions: movements.map((movement) => transactionView(movement, channels, fees.get(movement.txid), tip)),
+        transactions: movements.map((movement) =>
+          transactionView(movement, channels, streams.get(movement.txid), fees.get(movement.txid), tip),
+        ),
         ...(next !== undefined && { next }),
       };
     },
@@ -92,12 +102,14 @@ async function readBlockTimes({ wallet, options }: TransactionsApiParts, areNeed
 function transactionView(
   { txid, blockHeight, blockTimeMs, receivedSat, spentSat, feeSat, label }: Movement,
   all: readonly ChannelTransactions[],
+  ofStreams: StreamTransaction | undefined,
   sweepFeeSat: Sat | undefined,
   tipHeight: number,
 ): WalletTransaction {
   const channels = all.filter(({ roles }) => roles.has(txid));
-  const kind = kindOf(txid, channels, { receivedSat, spentSat, feeSat });
-  const paidSat = kind === 'channelClose' ? channels[0]?.closingFeeSat : (feeSat ?? sweepFeeSat);
+  const role = channels[0]?.roles.get(txid);
+  const kind = role ?? ofStreams?.role ?? kindOf({ receivedSat, spentSat, feeSat });
+  const paidSat = role === 'channelClose' ? channels[0]?.closingFeeSat : (feeSat ?? sweepFeeSat);
   return {
     txid,
     kind,
@@ -105,6 +117,7 @@ function transactionView(
     outSat: spentSat > receivedSat ? spentSat - receivedSat : 0n,
     ...(paidSat !== undefined && { feeSat: paidSat }),
     channels: channels.map(({ channel }) => channel),
+    ...(ofStreams && { streams: ofStreams.streams }),
     confirmations: blockHeight === undefined ? 0 : tipHeight - blockHeight + 1,
     ...(blockHeight !== undefined && { blockHeight }),
     ...(blockTimeMs !== undefined && { time: blockTimeMs / 1_000 }),
@@ -112,14 +125,11 @@ function transactionView(
   };
 }
 
-function kindOf(
-  txid: DisplayTxid,
-  channels: readonly ChannelTransactions[],
-  { receivedSat, spentSat, feeSat }: Pick<Movement, 'receivedSat' | 'spentSat' | 'feeSat'>,
-): WalletTransaction['kind'] {
-  const [channel] = channels;
-  const role = channel?.roles.get(txid);
-  if (role !== undefined) return role;
+function kindOf({
+  receivedSat,
+  spentSat,
+  feeSat,
+}: Pick<Movement, 'receivedSat' | 'spentSat' | 'feeSat'>): WalletTransaction['kind'] {
   // The wallet paid itself: the transaction raised the fee of another one, or joined coins.
   if (feeSat !== undefined && spentSat - receivedSat === feeSat) return 'fee';
   return spentSat > 0n ? 'withdrawal' : 'deposit';

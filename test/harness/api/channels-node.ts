@@ -26,6 +26,7 @@ interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
   readonly sweeper: ChannelsApiParts['sweeper'];
   readonly alarms: Alarms;
   readonly streams: { readonly all: () => [] };
+  readonly streamStore: { readonly endedWith: () => [] };
 }
 
 function nodeOf(bench: Bench): ChannelsNode {
@@ -61,6 +62,7 @@ function nodeOf(bench: Bench): ChannelsNode {
     sweeper: { status: () => undefined, isPostponed: () => false, raiseFee: async () => undefined },
     alarms: new Alarms({ logger: silentLog }),
     streams: { all: () => [] },
+    streamStore: { endedWith: () => [] },
     get height() {
       return bench.blockHeight;
     },

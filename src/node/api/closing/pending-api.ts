@@ -11,9 +11,9 @@ import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import { alarmAdvice } from '../../../alarms/alarm-advice.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { lifecycleOf, type LiveChannel } from '../../../channels/live-channel.ts';
-import type { Streams } from '../../../streams/streams.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import type { EndingParts, NodeNames, OwnChannels, RaisedAlarms } from '../reads.ts';
+import { streamTransactions, type StreamTransactionParts } from '../trade/stream-transactions.ts';
 import { streamView } from '../trade/stream-views.ts';
 import type { Here, PendingSubject } from './closing-view.ts';
 import { pendingView, totalsOf, type PendingView } from './pending-channel-view.ts';
@@ -34,9 +34,7 @@ const JOURNAL_SEARCH = 500;
 const CLOSING: ReadonlySet<string> = new Set(['shuttingDown', 'negotiatingClose', 'failed', 'fallenBehind', 'closing']);
 
 /** The API's view of everything that waits for the chain. */
-export function pendingApi(
-  node: EndingParts & RaisedAlarms & { readonly streams: Pick<Streams, 'all'> },
-): Pick<NodeApi, 'pending'> {
+export function pendingApi(node: EndingParts & RaisedAlarms & StreamTransactionParts): Pick<NodeApi, 'pending'> {
   return {
     pending: async () => {
       const all = [...node.channels.all()];
@@ -63,8 +61,12 @@ export function pendingApi(
 }
 
 /** The wallet's transactions that wait for a block, without those that a pending channel shows. */
-function otherTransactions(node: EndingParts, channels: Pending['channels']): Pending['transactions'] {
+function otherTransactions(
+  node: EndingParts & StreamTransactionParts,
+  channels: Pending['channels'],
+): Pending['transactions'] {
   const shown = new Set([
+    ...streamTransactions(node, []).keys(),
     ...[...node.channels.all()].flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : [])),
     ...channels.flatMap(({ closing, outputs }) => [
       closing?.txid,

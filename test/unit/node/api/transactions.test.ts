@@ -20,6 +20,8 @@ function deposited(blockTime: (height: number) => Promise<number>) {
     wallet,
     channels: { all: () => [] },
     channelStore: { indexes: () => [] },
+    streams: { all: () => [] },
+    streamStore: { endedWith: () => [] },
     options: {
       clock,
       chain: {

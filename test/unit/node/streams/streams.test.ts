@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { renderTransactions } from '../../../../src/cli/render/wallet.ts';
+import type { MeshNode } from '../../../harness/mesh/node.ts';
 import { BLOCKS, CAPACITY_SAT, signatureOf, StreamPair } from '../../../harness/streams/stream-pair.ts';
 
 describe('a stream channel', () => {
@@ -39,6 +41,29 @@ describe('a stream channel', () => {
     expect(await report(2_000n, { spentMsat: 2_000n, close: true })).toMatchObject({ state: 'closing', ...known });
   });
 
+  it('has its transactions named in the histories of both wallets', async () => {
+    const pair = await StreamPair.create('history');
+    const { mesh, payer, payee } = pair;
+    const kindsAt = async (node: MeshNode) =>
+      (await pair.ask(node, 'transactions', {})).transactions.flatMap(({ kind, streams }) =>
+        streams === undefined ? [] : [`${kind} ${streams.join()}`],
+      );
+    const purse = await pair.fund();
+    const [opened, closed, swept] = ['channelOpen', 'channelClose', 'sweep'].map((kind) => `${kind} ${purse.channel}`);
+    expect(await kindsAt(payer)).toEqual([opened]);
+    expect(await pair.ask(payer, 'pending', {})).toMatchObject({ transactions: [], streams: [{ state: 'funding' }] });
+    await mesh.mine(1);
+    await pair.offer(purse, 0n);
+    await pair.report(purse, 12_000_000n, true);
+    await mesh.runFor(1_000);
+    await pair.finish(purse, ['returned', 'settled']);
+    expect(await kindsAt(payer)).toEqual([swept, opened]);
+    expect(await kindsAt(payee)).toEqual([closed]);
+    expect(renderTransactions(await pair.ask(payer, 'transactions', {}))).toMatch(
+      new RegExp(`channel opened .* stream ${purse.channel.slice(0, 16)} `),
+    );
+  });
+
   it('comes back whole after its expiry if the payee takes nothing', async () => {
     const pair = await StreamPair.create('refunded');
     const purse = await pair.fund();
@@ -55,6 +80,8 @@ describe('a stream channel', () => {
     await pair.mesh.runFor(1_000);
     await pair.mesh.mine(4);
     expect(await pair.shown(pair.payer, purse)).toMatchObject({ state: 'refunded', returnedSat: CAPACITY_SAT });
+    const [refund] = (await pair.ask(pair.payer, 'transactions', {})).transactions;
+    expect(refund).toMatchObject({ kind: 'channelClose', streams: [purse.channel] });
     expect(pair.missingSat).toBe(0n);
     expect(pair.mesh.problems).toEqual([]);
   });
