@@ -33,6 +33,7 @@ import { paidTool, type ToolExtra, type ToolHandler, type ToolPriceOf, type Tool
 import { checkOptions, type PaywallOptions } from './options.ts';
 import type { PriceOf } from './prices.ts';
 import { Streams } from './streams/streams.ts';
+import { VoucherChecker } from './streams/voucher-checker.ts';
 
 export { PaywallError, type PaywallErrorCode } from './errors.ts';
 export type { FastifyHandler } from './http/fastify.ts';
@@ -88,7 +89,6 @@ export function paywall(options: PaywallOptions): Paywall {
   const folder = openPaywallFolder(terms.folder, randomBytes);
   const { database, rootKey, source } = folder;
   const sales = new Sales(database, clock);
-  const ledger = new Ledger({ database, sync: () => folder.sync(), sales });
   const client = createClient({ url, token, ...(fingerprint !== undefined && { fingerprint }) });
   const seller = new Seller({ client, url, onProblem });
   void seller.check();
@@ -96,6 +96,8 @@ export function paywall(options: PaywallOptions): Paywall {
     onProblem(
       error instanceof PaywallError ? error : new PaywallError('paywall_disk', String(error), { cause: error }),
     );
+  const checker = new VoucherChecker(onDiskProblem);
+  const ledger = new Ledger({ database, sync: () => folder.sync(), sales, coming: () => checker.nextVerdict });
   const reporter = new SalesReporter({ sales, seller, shop: name, source, clock, onProblem: onDiskProblem });
   const refunds = new Refunds({
     seller,
@@ -111,6 +113,7 @@ export function paywall(options: PaywallOptions): Paywall {
     rootKey,
     name,
     clock,
+    checker,
     takesNew: terms.streams,
     onProblem: onDiskProblem,
   });
@@ -135,7 +138,7 @@ export function paywall(options: PaywallOptions): Paywall {
     tool: (name, price, handler) => paidTool(gate, name, price, handler),
     async close() {
       refunds.stop();
-      await streams.checker.stop();
+      await checker.stop();
       await ledger.idle();
       await reporter.stop();
       await streams.stop();

@@ -11,6 +11,8 @@ export interface GroupCommitOptions<T extends Entry> {
   readonly write: (entries: readonly T[]) => void;
   /** Resolves when all that was written before the call is on the disk. */
   readonly sync: () => Promise<void>;
+  /** Returns a promise if more entries are about to come. It resolves just before they do. */
+  readonly coming?: (() => Promise<unknown> | undefined) | undefined;
 }
 
 /**
@@ -47,11 +49,12 @@ export class GroupCommit<T extends Entry> {
 
   async #run(): Promise<void> {
     // Requests that arrived together end in the same turn of the event loop, and share the first write.
-    await new Promise<void>((resolve) => {
-      this.#stopGathering = resolve;
-      setImmediate(resolve);
-    });
+    await this.#gather((stop) => setImmediate(stop));
     while (this.#waiting.length > 0) {
+      // A commit costs the processor as much as several requests, so a small group waits once for those that are near.
+      const coming = this.#waiting.length < ENOUGH ? this.#options.coming?.() : undefined;
+      if (coming !== undefined)
+        await this.#gather((stop) => Promise.allSettled([coming]).then(() => setImmediate(stop)));
       const entries = this.#waiting;
       this.#waiting = [];
       try {
@@ -64,5 +67,13 @@ export class GroupCommit<T extends Entry> {
       for (const entry of entries) entry.written();
     }
     this.#running = undefined;
+  }
+
+  /** Resolves when `stop` is called, or when enough entries wait. */
+  #gather(begin: (stop: () => void) => void): Promise<void> {
+    return new Promise((resolve) => {
+      this.#stopGathering = resolve;
+      begin(resolve);
+    });
   }
 }

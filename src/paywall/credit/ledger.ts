@@ -8,7 +8,7 @@ import type { Database } from '../../storage/database.ts';
 import { AccountCache } from './account-cache.ts';
 import type { Account } from './account.ts';
 import { CreditAccount, type CreditTerms } from './credit-account.ts';
-import { GroupCommit, type Entry } from './group-commit.ts';
+import { GroupCommit, type Entry, type GroupCommitOptions } from './group-commit.ts';
 import type { Sales, Sold } from './sales.ts';
 
 /** One Lightning payment into a credit. The ids are in hex. */
@@ -51,6 +51,7 @@ export interface LedgerOptions {
   /** Resolves when all that was written before the call is on the disk. */
   readonly sync: () => Promise<void>;
   readonly sales: Sales;
+  readonly coming?: GroupCommitOptions<Entry>['coming'];
 }
 
 /**
@@ -63,10 +64,10 @@ export class Ledger {
   readonly #accounts = new AccountCache<CreditAccount>();
   readonly #commits: GroupCommit<Writing>;
 
-  constructor({ database, sync, sales }: LedgerOptions) {
+  constructor({ database, sync, sales, coming }: LedgerOptions) {
     this.#database = database;
     this.#sales = sales;
-    this.#commits = new GroupCommit({ write: (entries) => this.#write(entries), sync });
+    this.#commits = new GroupCommit({ write: (entries) => this.#write(entries), sync, coming });
   }
 
   /** Returns a credit by its id, or undefined if nothing was ever paid into it. */

@@ -3,22 +3,22 @@
 /** Returns what an answer already has under a name in lower case. */
 type Own = (name: string) => number | string | readonly string[] | null | undefined;
 
+const EXPOSED = 'WWW-Authenticate, Payment-Receipt';
+
 /**
  * Lets pages of other sites read an answer, as far as the app has not decided that by itself. They need no permission of
- * their own: who has paid gets the answer, and browsers send no cookies along.
+ * their own: who has paid gets the answer, and browsers send no cookies along. Adds to `headers`, and returns them.
  */
-export function corsHeaders(own: Own): Record<string, string> {
-  const origin = own('access-control-allow-origin');
+export function corsHeaders(own: Own, headers: Record<string, string> = {}): Record<string, string> {
   const exposed = own('access-control-expose-headers');
-  return {
-    ...(origin ? {} : { 'access-control-allow-origin': '*' }),
-    'access-control-expose-headers': `${exposed ? `${String(exposed)}, ` : ''}WWW-Authenticate, Payment-Receipt`,
-  };
+  if (!own('access-control-allow-origin')) headers['access-control-allow-origin'] = '*';
+  headers['access-control-expose-headers'] = exposed ? `${String(exposed)}, ${EXPOSED}` : EXPOSED;
+  return headers;
 }
 
 /** Returns the headers of an answer that was paid for. */
 export function paidHeaders(receipt: string, own: Own): Record<string, string> {
-  return { 'payment-receipt': receipt, 'cache-control': privately(own('cache-control')), ...corsHeaders(own) };
+  return corsHeaders(own, { 'payment-receipt': receipt, 'cache-control': privately(own('cache-control')) });
 }
 
 /** Answers with a receipt must not be kept by shared caches (draft-httpauth-payment-00, "Caching"). */

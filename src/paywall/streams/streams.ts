@@ -7,19 +7,20 @@ import { NodeTerms } from './node-terms.ts';
 import { StreamHolders } from './stream-holders.ts';
 import { StreamOpener } from './stream-opener.ts';
 import { StreamReporter } from './stream-reporter.ts';
-import { VoucherChecker } from './voucher-checker.ts';
+import type { VoucherChecker } from './voucher-checker.ts';
 
 export interface StreamsOptions {
   readonly database: Database;
   readonly ledger: Ledger;
   readonly seller: Seller;
+  readonly checker: VoucherChecker;
   readonly rootKey: Uint8Array;
   /** The name of the shop. */
   readonly name: string;
   /** False if clients may open no new channels. Those that the shop has go on. */
   readonly takesNew: boolean;
   readonly clock: Clock;
-  /** Hears why the disk refuses, or a thread broke down. */
+  /** Hears why the disk refuses. */
   readonly onProblem: (error: unknown) => void;
 }
 
@@ -29,7 +30,6 @@ export class Streams {
   /** What clients are offered. Undefined if they may open no channels. */
   readonly offer: NodeTerms | undefined;
   readonly #terms: NodeTerms;
-  readonly checker: VoucherChecker;
   readonly #reporter: StreamReporter;
 
   constructor(options: StreamsOptions) {
@@ -38,8 +38,7 @@ export class Streams {
     const terms = new NodeTerms(seller, clock);
     const reporter = new StreamReporter({ ...options, accounts, shop: name });
     const opener = takesNew ? new StreamOpener({ ...options, accounts, reporter, terms }) : undefined;
-    this.checker = new VoucherChecker(options.onProblem);
-    this.holders = new StreamHolders({ ...options, accounts, reporter, terms, opener, checker: this.checker });
+    this.holders = new StreamHolders({ ...options, accounts, reporter, terms, opener });
     this.offer = takesNew ? terms : undefined;
     this.#terms = terms;
     this.#reporter = reporter;

@@ -3,7 +3,7 @@ import type { SignatureClaim } from '../../../protocols/gossip/gossip-message.ts
 import { SignaturePool } from '../../signatures/signature-pool.ts';
 import { PaywallError } from '../errors.ts';
 
-/** So many signatures of one turn of the event loop are checked in place: a thread would answer them later. */
+/** While no thread is at work, so many signatures of a turn of the event loop are checked in place, which is sooner. */
 const IN_PLACE = 4;
 const EARLY_QUESTIONS = 16;
 
@@ -31,14 +31,19 @@ export class VoucherChecker {
 
   isValid(claim: SignatureClaim): boolean | Promise<boolean> {
     if (this.#checksInTurn++ === 0) setImmediate(() => (this.#checksInTurn = 0));
-    if (this.#pool === undefined || this.#checksInTurn <= IN_PLACE)
-      return secp256k1.verify(claim.signature, claim.hash, claim.key);
+    const isQuiet = this.#checksInTurn <= IN_PLACE && this.#underWay.size === 0;
+    if (this.#pool === undefined || isQuiet) return secp256k1.verify(claim.signature, claim.hash, claim.key);
     const verdict: Promise<boolean> = this.#pool.areValid([claim]).then((isValid) => {
       this.#underWay.delete(verdict);
       return isValid;
     });
     this.#underWay.add(verdict);
     return verdict;
+  }
+
+  /** Resolves when the threads answer next. Undefined if they have nothing to do. */
+  get nextVerdict(): Promise<unknown> | undefined {
+    return this.#underWay.values().next().value;
   }
 
   /** Ends the threads once they have answered, so that no request fails for it. Later checks are made in place. */
