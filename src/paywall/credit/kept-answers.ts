@@ -37,18 +37,28 @@ interface AnswerRow {
   readonly body: Uint8Array | null;
 }
 
+/** A request's name is the id of its credit and its key. */
+const NAMES = "SELECT lower(hex(credit_id)) || ' ' || key AS name FROM answers";
+interface Named {
+  readonly name: string;
+}
+
 /** Remembers requests that were paid for by the key that the client gave them, and small answers with them. */
 export class KeptAnswers {
   readonly #database: Database;
   readonly #clock: Pick<Clock, 'now'>;
+  /** Has the names of all requests on disk. Nearly every key is new, and a search of the file takes long to say so. */
+  readonly #names: Set<string>;
   #added = 0;
 
   constructor(database: Database, clock: Pick<Clock, 'now'>) {
     this.#database = database;
     this.#clock = clock;
+    this.#names = new Set(database.all<Named>(NAMES).map(({ name }) => name));
   }
 
   find({ creditId, key, requestHash }: RequestKey): PaidBefore | undefined {
+    if (!this.#names.has(`${creditId} ${key}`)) return undefined;
     const row = this.#database.get<AnswerRow>(
       `SELECT request_hash, spent_msat, repeats, head, body FROM answers
        WHERE credit_id = ? AND key = ? AND paid_ms > ?`,
@@ -82,12 +92,13 @@ export class KeptAnswers {
       isKept ? JSON.stringify({ status: answer.status, headers: answer.headers }) : null,
       isKept ? body : null,
     );
+    this.#names.add(`${creditId} ${key}`);
     if (this.#added++ % PRUNE_EVERY > 0) return;
-    this.#database.run(
-      'DELETE FROM answers WHERE number <= (SELECT max(number) FROM answers) - ? OR paid_ms <= ?',
-      MAX_ANSWERS,
-      now - KEPT_MS,
-    );
+    const old = 'WHERE number <= (SELECT max(number) FROM answers) - ? OR paid_ms <= ?';
+    const limits = [MAX_ANSWERS, now - KEPT_MS];
+    const pruned = this.#database.all<Named>(`${NAMES} ${old}`, ...limits);
+    this.#database.run(`DELETE FROM answers ${old}`, ...limits);
+    for (const { name } of pruned) this.#names.delete(name);
   }
 
   /** Notes that a request has cost more by now. Must be called in the transaction of its debit. */
