@@ -3,7 +3,7 @@ import { equalBytes } from '@noble/ciphers/utils.js';
 // The full zod would add 400 kB to a page that pays.
 import * as z from 'zod/mini';
 import { hmacSha256 } from '../crypto/hash.ts';
-import { fromBase64, toBase64Url } from './base64.ts';
+import { fromBase64, textToBase64Url, toBase64Url } from './base64.ts';
 import { canonicalJson } from './canonical-json.ts';
 import type { Challenge } from './challenges.ts';
 import { Http402Error, type Http402ErrorCode } from './errors.ts';
@@ -87,13 +87,15 @@ const receiptSchema = z.object({
 
 /** Writes JSON in its canonical form (RFC 8785) in base64url. */
 export function encodeJson(value: unknown): string {
-  return toBase64Url(new TextEncoder().encode(canonicalJson(value)));
+  return textToBase64Url(canonicalJson(value));
 }
+
+const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 export function decodeJson(text: string): unknown {
   const bytes = fromBase64(text);
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+    return JSON.parse(utf8.decode(bytes));
   } catch (error) {
     throw new Http402Error('encoding_malformed', 'expected JSON in the base64 text', { cause: error });
   }
@@ -155,6 +157,12 @@ export function paymentChallengesOf(challenges: readonly Challenge[]): readonly 
 /** Writes a credential for an `Authorization` header: section 5.2. */
 export function formatPaymentCredential({ challenge, payload, source }: PaymentCredential): string {
   return `Payment ${encodeJson({ challenge, payload, source })}`;
+}
+
+/** Returns a function that writes credentials as `formatPaymentCredential` does, for a challenge that is used often. */
+export function credentialWriter(challenge: PaymentChallenge): (payload: PaymentCredential['payload']) => string {
+  const head = `{"challenge":${canonicalJson(challenge)},"payload":`;
+  return (payload) => `Payment ${textToBase64Url(`${head}${canonicalJson(payload)}}`)}`;
 }
 
 /**

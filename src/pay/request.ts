@@ -25,28 +25,38 @@ export async function repeatable(
   maxBodyBytes: number,
 ): Promise<RepeatableRequest> {
   const { body = null, ...rest } = init ?? {};
-  // The platform checks the request, and knows where a relative address in a page leads.
-  const { method, url } = new Request(input instanceof Request ? input.url : input, {
-    ...rest,
-    method: rest.method ?? (input instanceof Request ? input.method : 'GET'),
-  });
+  const { method, url } = checked(input, rest);
   // `localhost:8080/quote` is an address too, of the scheme `localhost`.
-  if (!/^https?:/.test(url)) throw new TypeError(`expected an address with http:// or https://; got ${url}`);
+  if (!/^https?:/.test(url.href)) throw new TypeError(`expected an address with http:// or https://; got ${url.href}`);
   const headers = new Headers(rest.headers ?? (input instanceof Request ? input.headers : undefined));
-  const request = { method, url: new URL(url), headers, key: headers.get('idempotency-key') ?? crypto.randomUUID() };
+  const key = headers.get('idempotency-key') ?? crypto.randomUUID();
   if (!(input instanceof Request)) {
     const kept = body === null ? {} : { body: await keep(body, maxBodyBytes) };
-    return { ...request, signal: rest.signal ?? undefined, init: { ...rest, ...kept } };
+    return { method, url, headers, key, signal: rest.signal ?? undefined, init: { ...rest, ...kept } };
   }
   const fields = Object.fromEntries(FIELDS.map((name) => [name, Reflect.get(input, name) as unknown]));
   // Firefox has no `body` in a request.
   const source = body ?? (input.body === undefined ? await input.arrayBuffer() : input.body);
   const kept = source === null ? null : await keep(source, maxBodyBytes);
   return {
-    ...request,
+    method,
+    url,
+    headers,
+    key,
     signal: rest.signal ?? input.signal,
     init: { ...fields, ...rest, ...(kept !== null && hasBody(method) && { body: kept }) },
   };
+}
+
+/** Has the platform check a request. It also knows where a relative address in a page leads. */
+function checked(input: string | URL | Request, init: RequestInit): Pick<RepeatableRequest, 'method' | 'url'> {
+  const address = input instanceof Request ? input.url : String(input);
+  const asked = init.method ?? (input instanceof Request ? input.method : 'GET');
+  // A `Request` is slow to make in Node.js, and finds no fault in a bare GET of a whole address.
+  if (asked === 'GET' && Object.keys(init).length === 0 && /^https?:\/\/[^@]*$/.test(address) && URL.canParse(address))
+    return { method: asked, url: new URL(address) };
+  const { method, url } = new Request(address, { ...init, method: asked });
+  return { method, url: new URL(url) };
 }
 
 /** Returns what `fetch` takes to send the request, with more headers. */

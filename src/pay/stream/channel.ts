@@ -1,6 +1,6 @@
 import { spendableMsat } from '../../../machines/stream/terms.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
-import { formatPaymentCredential, type PaymentChallenge } from '../../../protocols/http402/payment-scheme.ts';
+import { credentialWriter, type PaymentChallenge } from '../../../protocols/http402/payment-scheme.ts';
 import type { StreamPayload } from '../../../protocols/http402/stream-method.ts';
 import type { PurseContent } from '../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../protocols/units.ts';
@@ -23,8 +23,8 @@ export class Channel {
   readonly prices = new Map<string, Price>();
   readonly #content: PurseContent;
   readonly #signer: VoucherSigner;
-  /** The server's latest challenge, which each payment sends back. */
-  #challenge: PaymentChallenge | undefined;
+  /** Writes credentials for the server's latest challenge, which each payment sends back. */
+  #write: ((payload: StreamPayload) => string) | undefined;
   /** True once the server has taken the channel in this program. Until then each payment carries its terms. */
   #isOpen = false;
   /** Why the channel pays nothing now. */
@@ -47,7 +47,7 @@ export class Channel {
 
   /** Notes how the server wants to be paid for a route. */
   note(route: string, challenge: PaymentChallenge, price: Price): void {
-    this.#challenge = challenge;
+    this.#write = credentialWriter(challenge);
     this.prices.set(route, price);
   }
 
@@ -136,7 +136,7 @@ export class Channel {
   }
 
   #credential(payload: StreamPayload): string {
-    if (this.#challenge === undefined) throw new Error('the server must say first how it wants to be paid');
-    return formatPaymentCredential({ challenge: this.#challenge, payload });
+    if (this.#write === undefined) throw new Error('the server must say first how it wants to be paid');
+    return this.#write(payload);
   }
 }
