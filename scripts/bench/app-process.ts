@@ -4,6 +4,17 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { FastifyInstance } from 'fastify';
+
+/** Runs in the app's process: tells the parent the address, and on each message how long the processor has worked. */
+export async function serveParent(app: FastifyInstance): Promise<void> {
+  process.send?.(await app.listen({ port: 0, host: '127.0.0.1' }));
+  process.on('message', () => {
+    const { user, system } = process.cpuUsage();
+    process.send?.(user + system);
+  });
+  process.once('disconnect', () => process.exit());
+}
 
 /** The app that is measured, in a process of its own. What it sells is on the disk of the temporary folder. */
 export class AppProcess {
@@ -17,9 +28,10 @@ export class AppProcess {
     this.url = url;
   }
 
-  static async start(): Promise<AppProcess> {
+  /** `program` is a file of this folder. Its arguments are a folder for its paywall, and then `args`. */
+  static async start(program = 'paywall-app', args: readonly string[] = []): Promise<AppProcess> {
     const folder = mkdtempSync(join(tmpdir(), 'runnel-bench-'));
-    const child = fork(fileURLToPath(new URL('./paywall-app.js', import.meta.url)), [join(folder, 'paywall')]);
+    const child = fork(fileURLToPath(new URL(`./${program}.js`, import.meta.url)), [join(folder, 'paywall'), ...args]);
     const ended = once(child, 'exit').then(() => {
       throw new Error('the app ended');
     });

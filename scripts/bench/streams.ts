@@ -1,21 +1,35 @@
 /**
  * Compares requests that are paid through stream channels with the same requests for free, in alternating order. Each
  * has a new signature, made before the round begins, which the app verifies and writes to the disk before it answers.
- * Then come Runnel's payments by HTLC, and the vouchers of another library.
+ * The first handler does nothing, and others work for a stated time. Then come Runnel's payments by HTLC, and the vouchers
+ * of another library.
  */
 import { AppProcess } from './app-process.ts';
 import { countArgument } from './arguments.ts';
 import { percentile } from './figures.ts';
+import { WORK_MICROS } from './handler-work.ts';
 import { htlcsASecond } from './htlc-speed.ts';
 import { load, type Round } from './paywall-load.ts';
 import { openStream } from './stream-payer.ts';
 import { mppxVoucher, runnelVoucher, speedOf } from './voucher-speed.ts';
 
-const SECONDS = 3;
+const SECONDS = 2;
 /** More than an app can take in a round. */
 const VOUCHERS = 36_000;
 /** Connections share channels, since an app takes only some new ones at once. */
 const CHANNELS = 16;
+
+interface Row {
+  readonly connections: number;
+  /** The handler works for so long, with and without payment. */
+  readonly workMicros: number;
+}
+
+const ROWS: readonly Row[] = [
+  ...[256, 64, 1].map((connections) => ({ connections, workMicros: 0 })),
+  ...WORK_MICROS.map((workMicros) => ({ connections: 64, workMicros })),
+];
+const rounds = countArgument(process.argv[2], 5, 'a number of rounds');
 
 interface Measured extends Round {
   /** Processor time of the app for a request, in microseconds. */
@@ -25,26 +39,35 @@ interface Measured extends Round {
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 const median = (values: readonly number[]): number => percentile(values, 50);
 
-async function compare(app: AppProcess, connections: number, rounds: number): Promise<void> {
+/** A payer signs before a round begins, and keeps what is left for the next one. */
+interface Payer {
+  readonly sign: () => string;
+  /** The next one is the last. */
+  signed: string[];
+}
+
+async function compare(app: AppProcess, all: readonly Payer[], { connections, workMicros }: Row): Promise<void> {
   const results: Record<'free' | 'paid', Measured[]> = { free: [], paid: [] };
-  const paid = new URL('/sat', app.url);
-  const payers = await Promise.all(Array.from({ length: Math.min(connections, CHANNELS) }, () => openStream(paid)));
-  const each = Math.ceil(VOUCHERS / Math.max(payers.length, 8));
+  const handler = workMicros === 0 ? '' : `/${workMicros}`;
+  const payers = all.slice(0, connections);
+  const each = Math.ceil(VOUCHERS / Math.max(payers.length, 4));
   for (let round = -1; round < rounds; round++) {
+    for (const payer of payers)
+      payer.signed = [...Array.from({ length: each - payer.signed.length }, payer.sign).reverse(), ...payer.signed];
     for (const kind of round % 2 === 0 ? (['free', 'paid'] as const) : (['paid', 'free'] as const)) {
-      const signed = kind === 'paid' ? payers.map((next) => Array.from({ length: each }, next).reverse()) : [];
       const before = await app.cpuMicros();
-      const measured = await load(kind === 'paid' ? paid : new URL('/free', app.url), {
+      const measured = await load(new URL(`${kind === 'paid' ? '/sat' : '/free'}${handler}`, app.url), {
         connections,
         seconds: SECONDS,
-        authorize: (connection) => (kind === 'paid' ? signed[connection % payers.length]?.pop() : 'none'),
+        authorize: (connection) => (kind === 'paid' ? payers[connection % payers.length]?.signed.pop() : 'none'),
       });
       const cpuMicros = ((await app.cpuMicros()) - before) / measured.requests;
       // The first round warms up.
       if (round >= 0) results[kind].push({ ...measured, cpuMicros });
     }
   }
-  say(`\n${connections} connections, ${rounds} rounds of ${SECONDS} s each, medians:`);
+  const work = workMicros === 0 ? 'an empty handler' : `a handler that works for ${workMicros / 1_000} ms`;
+  say(`\n${work}, ${connections} connections, ${rounds} rounds of ${SECONDS} s each, medians:`);
   for (const kind of ['free', 'paid'] as const) {
     const of = (key: keyof Measured): number => median(results[kind].map((round) => round[key]));
     say(
@@ -56,10 +79,11 @@ async function compare(app: AppProcess, connections: number, rounds: number): Pr
   say(`paid to free: ${(100 * median(ratios)).toFixed(0)} %`);
 }
 
-const rounds = countArgument(process.argv[2], 8, 'a number of rounds');
 const app = await AppProcess.start();
 try {
-  for (const connections of [256, 64, 1]) await compare(app, connections, rounds);
+  const signers = await Promise.all(Array.from({ length: CHANNELS }, () => openStream(new URL('/sat', app.url))));
+  const payers = signers.map((sign): Payer => ({ sign, signed: [] }));
+  for (const row of ROWS) await compare(app, payers, row);
 } finally {
   await app.stop();
 }

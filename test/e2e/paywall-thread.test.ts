@@ -2,13 +2,8 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { formatPaymentCredential, parsePaymentCredential } from '../../protocols/http402/payment-scheme.ts';
-import type { AppProcess } from '../../scripts/bench/app-process.ts';
 import { openStream } from '../../scripts/bench/stream-payer.ts';
-
-/** Threads are started from compiled files, as in an app. */
-const compiled = (await import(new URL('../../dist/scripts/bench/app-process.js', import.meta.url).href)) as {
-  AppProcess: typeof AppProcess;
-};
+import { startApp } from '../harness/paywall/compiled-app.ts';
 
 function forge(authorization: string): string {
   const credential = parsePaymentCredential(authorization)!;
@@ -16,7 +11,7 @@ function forge(authorization: string): string {
 }
 
 it('serves exactly the signed requests of a burst, which a thread checks', async () => {
-  const app = await compiled.AppProcess.start();
+  const app = await startApp('paywall-app');
   onTestFinished(() => app.stop());
   const url = new URL('/sat', app.url);
   const sign = await openStream(url);

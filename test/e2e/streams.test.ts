@@ -1,23 +1,20 @@
 /** Many payers pay one app through stream channels while nodes are killed: all is accounted for to the millisatoshi. */
-import { mkdtempSync, rmSync } from 'node:fs';
 import { Agent } from 'node:http';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Block, type Transaction } from 'bitcoinjs-lib';
-import Fastify, { type FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parsePurse } from '../../protocols/stream/purse.ts';
 import { sumOf, toSatCeil } from '../../protocols/units.ts';
+import type { AppProcess } from '../../scripts/bench/app-process.ts';
 import { waitForChain } from '../../src/cluster/funding.ts';
 import type { NodeProcess } from '../../src/cluster/node-process.ts';
 import { freePorts } from '../../src/cluster/ports.ts';
 import { waitUntil } from '../../src/cluster/wait.ts';
 import { fundingFor } from '../../src/pay/stream/funding.ts';
 import { streamOfferOf } from '../../src/pay/stream/stream-offer.ts';
-import { paywall, type Paywall } from '../../src/paywall/paywall.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
+import { startApp } from '../harness/paywall/compiled-app.ts';
 import { buyAtRate, fetchingBuyer, leanBuyer, type Customer } from '../harness/streams/load.ts';
 
 const TIMEOUT_MS = 600_000;
@@ -33,42 +30,33 @@ const PRICE_MSAT = 60_000_000n / BigInt(REQUESTS) + 1n;
 const PAID_MSAT = PRICE_MSAT * BigInt(REQUESTS);
 
 const agent = new Agent({ keepAlive: true });
-let served = 0;
 let cluster: TestCluster;
 let alice: NodeProcess;
 let bob: NodeProcess;
-let folder: string;
-let pay: Paywall;
-let app: FastifyInstance;
+let app: AppProcess;
 let url: string;
 
 beforeAll(async () => {
   cluster = await startTestCluster(2, [{ opener: 0, accepter: 1, capacitySat: 1_000_000n }], [], await freePorts(2));
   [alice, bob] = cluster.nodes as [NodeProcess, NodeProcess];
-  folder = mkdtempSync(join(tmpdir(), 'runnel-streams-'));
   const { token } = await bob.client.createtoken({ can: ['invoice', 'refund'] });
-  pay = paywall({ node: bob.api.url, token, folder, onProblem: () => {} });
-  app = Fastify({ forceCloseConnections: true });
-  app.get(
-    '/quote',
-    pay.fastify({ msat: PRICE_MSAT }, async () => ({ number: ++served })),
-  );
-  url = `${await app.listen({ port: 0, host: '127.0.0.1' })}/quote`;
+  app = await startApp('quote-app', [bob.api.url, token, String(PRICE_MSAT)]);
+  url = `${app.url}/quote`;
   await mine(1, (await alice.client.newaddress()).address);
   await mine(100);
 }, TIMEOUT_MS);
 afterAll(async () => {
   agent.destroy();
-  await app?.close();
-  await pay?.close();
+  await app?.stop();
   await cluster?.stop();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 async function mine(blocks: number, address?: string): Promise<void> {
   await cluster.chain.mine(blocks, address);
   await waitForChain(cluster);
 }
+
+const served = async (): Promise<number> => Number(await (await fetch(`${app.url}/served`)).text());
 
 async function openChannels(): Promise<Customer[]> {
   const customers: Customer[] = [];
@@ -122,19 +110,23 @@ it.each([
     const customers = await openChannels();
     const channels = customers.map(({ purse }) => parsePurse(purse).channel);
     const buyers = customers.map(buyerOf);
-    served = 0;
+    const servedBefore = await served();
     // The app has its node look at each new channel, so that node must run for the first payments.
     const firstMsat = await Promise.all(buyers.map((buy) => buy()));
+    const [appMicros, usage] = [await app.cpuMicros(), process.cpuUsage()];
     const startMs = performance.now();
     const load = Promise.all(buyers.map((buy) => buyAtRate(buy, REQUESTS - 1, PER_SECOND)));
     const [costsMsat, endMs] = await Promise.all([load, load.then(() => performance.now()), killNodes()]);
     const seconds = (endMs - startMs) / 1_000;
-    const count = served - PAYERS;
+    const count = PAYERS * (REQUESTS - 1);
+    const { user, system } = process.cpuUsage(usage);
+    const [payers, seller] = [user + system, (await app.cpuMicros()) - appMicros].map((all) => Math.round(all / count));
     process.stdout.write(
-      `${name}: ${count} payments in ${seconds.toFixed(1)} s, ${Math.round(count / seconds)} a second\n`,
+      `${name}: ${count} payments in ${seconds.toFixed(1)} s, ${Math.round(count / seconds)} a second; ` +
+        `processor time of each: ${payers} µs in the payers, ${seller} µs in the app\n`,
     );
     expect(new Set([firstMsat, ...costsMsat].flat())).toEqual(new Set([PRICE_MSAT]));
-    expect(served).toBe(PAYERS * REQUESTS);
+    expect((await served()) - servedBefore).toBe(PAYERS * REQUESTS);
 
     const totalsMsat = async () => (await shown(bob, channels)).map(({ paidMsat }) => paidMsat);
     await expect.poll(totalsMsat, { timeout: TIMEOUT_MS / 10 }).toEqual(channels.map(() => PAID_MSAT));

@@ -39,8 +39,8 @@ export function fetchingBuyer({ url, purse }: Customer): Buy {
 }
 
 /**
- * Signs each payment too, but sends all after the first by `node:http`. The payers share the processor with the app,
- * and `fetch` would take most of it.
+ * Signs each payment too, but sends all after the first by `node:http`. That shows the app's rate where `fetch`
+ * would take most of the processor.
  */
 export function leanBuyer(customer: Customer): Buy {
   const { url, challenge, priceMsat, agent } = customer;
