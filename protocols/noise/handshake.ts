@@ -58,7 +58,7 @@ interface State {
  * bytes that must never be used twice.
  */
 export function initiate(own: StaticKey, remotePublicKey: Uint8Array, ephemeralSecret: Uint8Array): Initiated {
-  const ephemeral = ephemeralKey(ephemeralSecret);
+  const ephemeral = keyOfSecret(ephemeralSecret);
   const mixed = mixHash(initialState(remotePublicKey), ephemeral.publicKey);
   const one = sealEmpty(mixKey(mixed, ephemeral.ecdh(remotePublicKey)));
   return {
@@ -82,7 +82,7 @@ export function initiate(own: StaticKey, remotePublicKey: Uint8Array, ephemeralS
  * @throws NoiseError if the bytes are not a valid act one, or were meant for another node
  */
 export function answer(own: StaticKey, ephemeralSecret: Uint8Array, actOne: Uint8Array): Answered {
-  const ephemeral = ephemeralKey(ephemeralSecret);
+  const ephemeral = keyOfSecret(ephemeralSecret);
   const [remoteEphemeral, tag] = readKeyAndTag('act1', actOne);
   const one = openEmpty(
     'act1',
@@ -173,6 +173,6 @@ function checkPoint(name: 'act1' | 'act2' | 'act3', key: Uint8Array): void {
 
 const act = (key: Uint8Array, tag: Uint8Array): Uint8Array => concat([Uint8Array.of(VERSION), key, tag]);
 
-function ephemeralKey(secret: Uint8Array): StaticKey {
+export function keyOfSecret(secret: Uint8Array): StaticKey {
   return { publicKey: secp256k1.publicKey(secret), ecdh: (publicKey) => secp256k1.ecdh(publicKey, secret) };
 }

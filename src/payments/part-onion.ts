@@ -1,6 +1,6 @@
 import type { Route } from '../../machines/payment/route.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
-import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import { randomSecretKey } from '../../protocols/crypto/secret-key.ts';
 import { bytesOf } from '../../protocols/hex.ts';
 import { encodePayload } from '../../protocols/onion/payload.ts';
 import { createOnion } from '../../protocols/onion/sphinx.ts';
@@ -23,20 +23,9 @@ export function makePartOnion(
     payload: encodePayload(payload),
   }));
   const { packet, sharedSecrets } = createOnion({
-    sessionKey: sessionKey(randomBytes),
+    sessionKey: randomSecretKey(randomBytes),
     hops,
     associatedData: paymentHash,
   });
   return { packet, sharedSecrets, onionHash: sha256(packet) };
-}
-
-/**
- * BOLT 4, "Packet Construction": returns a random secret key. Of 2^128 random values of 32 bytes, about one is not a
- * valid key.
- */
-function sessionKey(randomBytes: RandomBytes): Uint8Array {
-  for (;;) {
-    const bytes = randomBytes(32);
-    if (secp256k1.isSecretKey(bytes)) return bytes;
-  }
 }

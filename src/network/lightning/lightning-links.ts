@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { createServer, type Server, type Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { fromHostPort, toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
@@ -10,12 +10,12 @@ import { deadline } from '../deadline.ts';
 import { messageOf, NetworkError } from '../errors.ts';
 import { hostOf, InboundRate } from '../inbound-rate.ts';
 import type { NetworkLimits } from '../limits.ts';
-import { listenError } from '../listen-error.ts';
 import type { NetworkHandlers } from '../network.ts';
 import { PeerLink, type LinkEndCode } from '../peer-link.ts';
 import { makeRoom, type Guest } from '../places.ts';
 import { accept, dial, type SecureSocket } from './secure-socket.ts';
 import { Strangers } from './strangers.ts';
+import { addressOf, listenAt } from './tcp-server.ts';
 
 export interface LightningLinksOptions {
   readonly nodeId: NodeId;
@@ -61,29 +61,18 @@ export class LightningLinks {
   /** @throws NetworkError `listen_failed` */
   async listen(addresses: readonly NodeAddress[]): Promise<void> {
     for (const address of addresses) {
-      const server = createServer(
-        { allowHalfOpen: true, pauseOnConnect: true },
-        (socket) => void this.#onSocket(socket),
-      );
-      this.#servers.push(server);
       try {
-        await listening(server, address);
+        this.#servers.push(await listenAt(address, (socket) => void this.#onSocket(socket)));
       } catch (error) {
         await this.stop();
-        throw listenError([toHostPort(address)], error);
+        throw error;
       }
     }
   }
 
   /** Returns the addresses listened on, with the actual port instead of port 0. */
   listenAddresses(): readonly string[] {
-    return this.#servers.flatMap((server) => {
-      const address = server.address();
-      if (address === null || typeof address === 'string') return [];
-      return [
-        toHostPort({ type: address.family === 'IPv6' ? 'ipv6' : 'ipv4', host: address.address, port: address.port }),
-      ];
-    });
+    return this.#servers.flatMap((server) => addressOf(server) ?? []).map(toHostPort);
   }
 
   isLinked(nodeId: NodeId): boolean {
@@ -240,16 +229,4 @@ function publicKeyOf(nodeId: NodeId): Uint8Array {
     `expected a node id (the 66 lower-case hex digits of a point of the curve), got "${nodeId}": a digit may be wrong`,
     { nodeId },
   );
-}
-
-function listening(server: Server, { host, port }: NodeAddress): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ host, port }, () => {
-      server.off('error', reject);
-      // Without a listener, an error would end the process.
-      server.on('error', () => {});
-      resolve();
-    });
-  });
 }

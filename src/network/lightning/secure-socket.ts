@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
-import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { randomSecretKey } from '../../../protocols/crypto/secret-key.ts';
 import { toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { NoiseError } from '../../../protocols/noise/errors.ts';
@@ -11,6 +12,7 @@ import {
   ACT_TWO_BYTES,
   answer,
   initiate,
+  type Answered,
   type StaticKey,
 } from '../../../protocols/noise/handshake.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -73,26 +75,52 @@ export async function dial(
  * Makes a peer that dialled us prove who it is.
  * @throws NoiseError, or the reason why the connection was lost. The socket is closed then.
  */
-export async function accept(socket: Socket, { key, signal }: HandshakeOptions): Promise<SecureSocket> {
+export const accept = (socket: Socket, { key, signal }: HandshakeOptions): Promise<SecureSocket> =>
+  acceptWithAny(socket, [key], signal);
+
+/**
+ * Does the same for a server with several keys, and says which of them the peer has dialled. Act one does not name the
+ * key, so they are tried in their order.
+ */
+export async function acceptWithAny<Key extends StaticKey>(
+  socket: Socket,
+  keys: readonly Key[],
+  signal: AbortSignal,
+): Promise<SecureSocket & { readonly key: Key }> {
   socket.setNoDelay(true);
   try {
-    const { actTwo, readActThree } = answer(key, newSecret(), await read(socket, ACT_ONE_BYTES, signal));
+    const { key, actTwo, readActThree } = await answerWithAny(keys, await read(socket, ACT_ONE_BYTES, signal), signal);
     socket.write(actTwo);
     const { remotePublicKey, session } = readActThree(await read(socket, ACT_THREE_BYTES, signal));
-    return { nodeId: hexOf(remotePublicKey), pipe: new SocketPipe(socket), codec: new SessionCodec(session) };
+    return { key, nodeId: hexOf(remotePublicKey), pipe: new SocketPipe(socket), codec: new SessionCodec(session) };
   } catch (error) {
     socket.destroy();
     throw error;
   }
 }
 
-/** BOLT 8, "Handshake State": `generateKey` returns 32 bytes that are a valid secret key. */
-function newSecret(): Uint8Array {
-  for (;;) {
-    const secret = new Uint8Array(randomBytes(32));
-    if (secp256k1.isSecretKey(secret)) return secret;
+async function answerWithAny<Key extends StaticKey>(
+  keys: readonly Key[],
+  actOne: Uint8Array,
+  signal: AbortSignal,
+): Promise<Answered & { readonly key: Key }> {
+  const secret = newSecret();
+  let fault = new NoiseError('act1_bad_tag', 'act1: this server has no key');
+  for (const [index, key] of keys.entries()) {
+    // A stranger's act one fits no key, and must not hold up the process while all are tried.
+    if (index > 0) await nextTurn(undefined, { signal });
+    try {
+      return { key, ...answer(key, secret, actOne) };
+    } catch (error) {
+      if (!(error instanceof NoiseError) || error.code !== 'act1_bad_tag') throw error;
+      fault = error;
+    }
   }
+  throw fault;
 }
+
+/** BOLT 8, "Handshake State": `generateKey` returns 32 bytes that are a valid secret key. */
+const newSecret = (): Uint8Array => randomSecretKey((size) => new Uint8Array(randomBytes(size)));
 
 async function openSocket({ host, port }: NodeAddress, signal: AbortSignal): Promise<Socket> {
   const socket = connectTcp({ host, port, allowHalfOpen: true, noDelay: true, signal });
