@@ -1,6 +1,9 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Sat, Txid } from '../../protocols/units.ts';
 
+/** This sequence allows to replace the transaction by one that pays more (BIP 125). */
+export const REPLACEABLE = 0xfffffffd;
+
 export interface Outpoint {
   /** 32 bytes in internal order. */
   readonly txid: Txid;

@@ -6,11 +6,9 @@ import { GRACE_BLOCKS } from '../channel/deadlines.ts';
 import { localCommitment } from '../channel/requests.ts';
 import { buildCommitment, type BuiltCommitment } from '../commitment/commitment-transaction.ts';
 import { deriveRevocationPublicKey } from '../commitment/keys.ts';
-import type { Claim, ClaimWitness, CommitmentBump } from './claim.ts';
+import { REPLACEABLE, type Claim, type ClaimWitness, type CommitmentBump } from './claim.ts';
 import type { OutputRow } from './output.ts';
 
-/** This sequence allows to replace the transaction by one that pays more (BIP 125). */
-const REPLACEABLE = 0xfffffffd;
 /**
  * A transaction may take this many blocks to confirm (BOLT 2, "`cltv_expiry_delta` Selection"). An HTLC that we offered
  * should be ours so soon after its expiry, before the one upstream expires.

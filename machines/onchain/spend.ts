@@ -16,11 +16,10 @@ export function spenderOf({ kind, htlc }: OutputRow, owner: Side, witness: Witne
       return 'us';
     case 'to_local':
     case 'second_stage':
-      // The witness is `<sig> <>` after the delay and `<sig> 1` with the revocation key.
-      return isFalse(witness[1]) ? 'us' : 'peer';
+      return usesRevocationKey(witness) ? 'peer' : 'us';
     case 'revoked_to_local':
     case 'revoked_second_stage':
-      return isFalse(witness[1]) ? 'peer' : 'us';
+      return usesRevocationKey(witness) ? 'us' : 'peer';
     case 'anchor':
       return isEmpty(witness[0]) ? 'peer' : 'us';
     case 'revoked_htlc':
@@ -35,6 +34,9 @@ export function spenderOf({ kind, htlc }: OutputRow, owner: Side, witness: Witne
       throw new RangeError(`HTLC ${htlc?.id} has no output to be spent`);
   }
 }
+
+/** The witness of a `to_local` script is `<sig> <>` after the delay, and `<sig> 1` with the revocation key. */
+export const usesRevocationKey = (witness: Witness): boolean => !isFalse(witness[1]);
 
 /** Returns the preimage of the HTLC, if the witness shows it. */
 export function preimageIn({ htlc }: OutputRow, witness: Witness): Uint8Array | undefined {

@@ -21,6 +21,13 @@ export function isUrgent(deadline: number | undefined, height: number): boolean 
   return (blocksLeft({ deadline, height }) ?? Infinity) <= URGENT_BLOCKS;
 }
 
+/**
+ * Whether only the revocation key can spend these outputs for some time yet. A rival transaction in the mempool is then
+ * a penalty too, of the node or of one of its towers, and to outbid it would only give the money to miners.
+ */
+export const hasOnlyAllies = (claims: readonly ChannelClaim[], height: number): boolean =>
+  claims.every(({ claim }) => claim.witness.kind === 'revoked_delayed' && !isUrgent(claim.deadline, height));
+
 /** What decides about groups besides the claims themselves. */
 export interface Situation {
   readonly height: number;

@@ -30,9 +30,10 @@ export function roundOf({ height, claims, bumps }: SweepRequest, estimates: FeeE
 }
 
 /** Notes whether the payer of a stream channel could soon take back all that the channel has earned. */
-function judged({ channelIndex, claim }: ChannelClaim, height: number): ChannelClaim {
+function judged(each: ChannelClaim, height: number): ChannelClaim {
+  const { claim } = each;
   const isLastChance = claim.witness.kind === 'stream_closing' && isUrgent(claim.deadline, height);
-  return { channelIndex, claim: isLastChance ? { ...claim, isLastChance } : claim };
+  return isLastChance ? { ...each, claim: { ...claim, isLastChance } } : each;
 }
 
 export function jobOf(claims: readonly ChannelClaim[], { parents }: Round): Job {

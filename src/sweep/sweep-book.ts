@@ -13,12 +13,12 @@ const ENDED_BLOCKS = 6;
 export class SweepBook {
   readonly #database: Database;
   readonly #store: SweepStore;
-  readonly #wallet: SweepWallet;
+  readonly #wallet: SweepWallet | undefined;
   readonly #sweeps = new Map<string, Sweep>();
   /** The active transaction that takes each output. */
   readonly #takers = new Map<string, Sweep>();
 
-  constructor(database: Database, wallet: SweepWallet) {
+  constructor(database: Database, wallet: SweepWallet | undefined) {
     this.#database = database;
     this.#store = new SweepStore(database);
     this.#wallet = wallet;
@@ -52,7 +52,7 @@ export class SweepBook {
       const { transaction, feeSat, feeratePerKw } = build();
       const txid = transaction.getId();
       const made: Sweep = { ...details, txid, transaction, feeSat, feeratePerKw, endedHeight: undefined };
-      this.#wallet.recordTransaction(made.transaction);
+      this.#wallet?.recordTransaction(made.transaction);
       this.#store.add(made);
       return made;
     });
@@ -101,17 +101,17 @@ export class SweepBook {
   #setEnded(sweep: Sweep, endedHeight: number | undefined): void {
     this.#database.transaction(() => {
       this.#store.setEnded(sweep.txid, endedHeight);
-      if (endedHeight === undefined) this.#wallet.recordTransaction(sweep.transaction);
+      if (endedHeight === undefined) this.#wallet?.recordTransaction(sweep.transaction);
       // A reorg may have removed its claims, instead of a block taking them. Then this transaction can never be in a
       // block.
-      else this.#wallet.abandonTransaction(sweep.txid);
+      else this.#wallet?.abandonTransaction(sweep.txid);
     });
     this.#forget(sweep);
     this.#remember({ ...sweep, endedHeight });
   }
 
   #erase({ txid }: Sweep): void {
-    this.#wallet.abandonTransaction(txid);
+    this.#wallet?.abandonTransaction(txid);
     this.#store.remove(txid);
   }
 

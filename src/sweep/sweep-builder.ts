@@ -8,14 +8,14 @@ import {
   claimWitness,
   pairedOutputs,
 } from '../../machines/onchain/claim-transaction.ts';
-import { remainderSat, type Claim, type ClaimWitness } from '../../machines/onchain/claim.ts';
+import { remainderSat } from '../../machines/onchain/claim.ts';
 import { inputSighashes } from '../../machines/onchain/input-sighashes.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../protocols/feerate.ts';
 import { displayTxid } from '../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../protocols/units.ts';
-import type { OutputSigner, Signer } from '../keys/signer-api.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
 import type { Outpoint } from '../wallet/records.ts';
+import type { ClaimSigner } from './claim-signer.ts';
 import { BudgetExceededError } from './errors.ts';
 import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
 import { type Job, parentGapSat } from './job.ts';
@@ -25,9 +25,6 @@ import { type Sweep } from './sweep.ts';
 /** The weight that rounding may add, since nodes count whole virtual bytes. */
 const ROUNDING_WEIGHT = 3;
 
-/** The number of channels whose keys are cached. */
-const MAX_KEYS = 100;
-
 /** A signed transaction and the job that it does. */
 export interface BuiltSweep {
   readonly transaction: Transaction;
@@ -35,19 +32,23 @@ export interface BuiltSweep {
 }
 
 export interface SweepBuilderOptions {
-  readonly wallet: SweepWallet;
-  readonly signer: Signer;
+  /** A tower has no wallet. Each of its claims pays its own fee, and names its payout script. */
+  readonly wallet: SweepWallet | undefined;
+  readonly sign: ClaimSigner;
 }
 
 /** Builds and signs the transactions of jobs, within the database transaction that also records them. */
 export class SweepBuilder {
-  readonly #wallet: SweepWallet;
-  readonly #signer: Signer;
-  readonly #keys = new Map<number, OutputSigner>();
+  readonly #options: SweepBuilderOptions;
 
-  constructor({ wallet, signer }: SweepBuilderOptions) {
-    this.#wallet = wallet;
-    this.#signer = signer;
+  constructor(options: SweepBuilderOptions) {
+    this.#options = options;
+  }
+
+  get #wallet(): SweepWallet {
+    const { wallet } = this.#options;
+    if (wallet === undefined) throw new TypeError('expected claims that need no wallet');
+    return wallet;
   }
 
   /**
@@ -63,41 +64,17 @@ export class SweepBuilder {
     const sighashes = inputSighashes(built.transaction);
     for (const [index, { channelIndex, claim }] of job.claims.entries()) {
       const sighash = claimSighash(built.transaction, index, claim, sighashes);
-      const signature = this.#sign(channelIndex, claim, sighash);
+      const signature = this.#options.sign(channelIndex, claim, sighash);
       built.transaction.setWitness(index, claimWitness(claim, signature));
     }
     if (job.isFunded) this.#wallet.signInputs(built.transaction);
     return built;
   }
 
-  #sign(channelIndex: number, claim: Claim, sighash: Uint8Array): Uint8Array {
-    const { streams } = this.#signer;
-    const { witness } = claim;
-    switch (witness.kind) {
-      case 'stream_closing':
-        return streams.signClosing(sighash, witness.payeeSalt);
-      case 'stream_refund':
-      case 'stream_return':
-        return streams.signRefund(sighash, channelIndex);
-      default:
-        return signOutput(this.#keysOf(channelIndex), witness, sighash);
-    }
-  }
-
-  /** Caches a channel's keys, since deriving them takes longer than signing. */
-  #keysOf(channelIndex: number): OutputSigner {
-    const known = this.#keys.get(channelIndex);
-    if (known !== undefined) return known;
-    if (this.#keys.size >= MAX_KEYS) this.#keys.clear();
-    const keys = this.#signer.channel(channelIndex);
-    this.#keys.set(channelIndex, keys);
-    return keys;
-  }
-
   /** Builds a transaction whose claims pay its fee. */
   #paying(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const claims = job.claims.map(({ claim }) => claim);
-    const script = this.#wallet.payoutScript();
+    const script = job.claims[0]?.payoutScript ?? this.#wallet.payoutScript();
     const paired = pairedOutputs(claims);
     const weight = claimTransactionWeight(claims, [...paired.map((output) => output.script), script]);
     const leastSat = replaced === undefined ? 0n : replacementFee(old(replaced), weight);
@@ -138,27 +115,6 @@ export class SweepBuilder {
       extraFeeSat,
       keep: replaced === undefined ? [] : coinsOf(replaced),
     });
-  }
-}
-
-type ChannelWitness = Exclude<ClaimWitness, { readonly kind: `stream_${string}` }>;
-
-function signOutput(signer: OutputSigner, witness: ChannelWitness, sighash: Uint8Array): Uint8Array {
-  switch (witness.kind) {
-    case 'delayed':
-      return signer.signDelayedOutput(sighash, witness.perCommitmentPoint);
-    case 'to_remote':
-      return signer.signToRemote(sighash);
-    case 'anchor':
-      return signer.signAnchor(sighash);
-    case 'htlc_timeout':
-    case 'htlc_success':
-      return signer.signRemoteCommitmentHtlc(sighash, witness.perCommitmentPoint);
-    case 'htlc_transaction':
-      return signer.signLocalHtlcTransaction(sighash, witness.commitmentNumber, witness.lowestUnrevoked);
-    case 'revoked_delayed':
-    case 'revoked_htlc':
-      return signer.signRevokedOutput(sighash, witness.perCommitmentSecret);
   }
 }
 

@@ -15,7 +15,7 @@ import {
   replacementFee,
   wantedFeerate,
 } from './fee-policy.ts';
-import { byHaste, groupClaims, isUrgent, mayStayTogether, type Situation } from './grouping.ts';
+import { byHaste, groupClaims, hasOnlyAllies, isUrgent, mayStayTogether, type Situation } from './grouping.ts';
 import { anchorJob, budgetFeerates, claimJob, effectiveFeerate, type Job, worthSat } from './job.ts';
 import { byHasteOfJobs, jobOf, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
@@ -103,6 +103,16 @@ export class SweepPlanner {
     return this.#urgent.has(txid);
   }
 
+  /** Returns the chain's refusal of the transaction of this name, unless it only lost against another penalty. */
+  rejectionOf(name: string): Rejection | undefined {
+    const rejection = this.#options.rejectionOf(name);
+    const round = this.#round;
+    const sweep = this.#options.book.takerOf(name);
+    if (rejection?.isOutbid !== true || round === undefined || sweep === undefined) return rejection;
+    const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
+    return hasOnlyAllies(claims, round.height) ? undefined : rejection;
+  }
+
   /** Runs a round without a pause in between. When it returns, each transaction that it made is on disk. */
   plan(request: SweepRequest, estimates: FeeEstimates): void {
     const round = (this.#round = roundOf(request, estimates));
@@ -181,8 +191,8 @@ export class SweepPlanner {
 
   /** Replaces a transaction if its fee or its group is no longer right, or drops it if the chain refuses it. */
   #improve(sweep: Sweep, round: Round): void {
-    const { book, rejectionOf } = this.#options;
-    const rejection = rejectionOf(sweep.claimed[0]?.key ?? '');
+    const { book } = this.#options;
+    const rejection = this.rejectionOf(sweep.claimed[0]?.key ?? '');
     if (rejection?.kind === 'other' && round.height - rejection.sinceHeight >= STUCK_BLOCKS) {
       if (sweep.claimed.length > 1) for (const { key } of sweep.claimed) this.#apart.add(key);
       book.drop(sweep);

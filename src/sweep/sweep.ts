@@ -7,6 +7,11 @@ import type { DisplayTxid, Sat } from '../../protocols/units.ts';
 export interface ChannelClaim {
   readonly channelIndex: number;
   readonly claim: Claim;
+  /**
+   * The claim is paid to this script instead of the wallet's usual one. Only penalties have one, which share no
+   * transaction with the claims of other channels.
+   */
+  readonly payoutScript?: Uint8Array;
 }
 
 export interface ChannelBump {

@@ -3,25 +3,21 @@ import type { DisplayTxid, Sat } from '../../protocols/units.ts';
 import type { Alarms } from '../alarms/alarms.ts';
 import { RoundAlarms } from '../alarms/round-alarms.ts';
 import type { Chain } from '../chain/chain.ts';
-import type { Signer } from '../keys/signer-api.ts';
 import type { Logger } from '../logging.ts';
 import type { Database } from '../storage/database.ts';
 import { Broadcaster, type Offer } from './broadcaster.ts';
 import { FeeSource } from './fee-source.ts';
 import { isUrgent } from './grouping.ts';
 import { SweepBook } from './sweep-book.ts';
-import { SweepBuilder } from './sweep-builder.ts';
+import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
 import { type RaisedFee, type RaiseEstimate, SweepPlanner } from './sweep-planner.ts';
-import type { SweepWallet } from './sweep-wallet.ts';
 import { type ChannelBump, outpointKey, type SweepRequest } from './sweep.ts';
 
 export type { ChannelBump, ChannelClaim, SweepRequest } from './sweep.ts';
 
-export interface SweeperOptions {
+export interface SweeperOptions extends SweepBuilderOptions {
   readonly database: Database;
   readonly chain: Pick<Chain, 'broadcast' | 'submitPackage' | 'feeratePerKw'>;
-  readonly wallet: SweepWallet;
-  readonly signer: Signer;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
 }
@@ -75,7 +71,7 @@ export class Sweeper {
   #running: Promise<void> | undefined;
   #isStopped = false;
 
-  constructor({ database, chain, wallet, signer, alarms, logger }: SweeperOptions) {
+  constructor({ database, chain, wallet, sign, alarms, logger }: SweeperOptions) {
     this.#logger = logger;
     this.#fees = new FeeSource(chain, logger);
     this.#book = new SweepBook(database, wallet);
@@ -83,7 +79,7 @@ export class Sweeper {
     this.#alarms = new RoundAlarms(alarms);
     this.#planner = new SweepPlanner({
       book: this.#book,
-      builder: new SweepBuilder({ wallet, signer }),
+      builder: new SweepBuilder({ wallet, sign }),
       rejectionOf: (name) => this.#broadcaster.rejectionOf(name),
       alarms: this.#alarms,
       logger,
@@ -221,7 +217,7 @@ export class Sweeper {
   }
 
   #alarm(name: string, channelIndex: number, height: number, isUrgent: boolean): void {
-    const rejection = this.#broadcaster.rejectionOf(name);
+    const rejection = this.#planner.rejectionOf(name);
     if (rejection === undefined) return;
     const blocks = height - rejection.sinceHeight;
     if (blocks < (isUrgent ? URGENT_PATIENCE_BLOCKS : PATIENCE_BLOCKS)) return;

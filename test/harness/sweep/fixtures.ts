@@ -18,6 +18,7 @@ import { RpcChain } from '../../../src/chain/rpc-chain.ts';
 import { createSigner } from '../../../src/keys/signer.ts';
 import type { Logger } from '../../../src/logging.ts';
 import { type Database, openDatabase } from '../../../src/storage/database.ts';
+import { claimSignerOf } from '../../../src/sweep/claim-signer.ts';
 import { type ChannelBump, type ChannelClaim, Sweeper } from '../../../src/sweep/sweeper.ts';
 import { Wallet } from '../../../src/wallet/wallet.ts';
 import { spend, TestChain } from '../chain/fixtures.ts';
@@ -119,7 +120,14 @@ export class SweepRig {
       },
     };
     const { database, wallet, alarms } = this;
-    return new Sweeper({ database, chain: backend, wallet, signer: ourSigner, alarms, logger: this.#logger });
+    return new Sweeper({
+      database,
+      chain: backend,
+      wallet,
+      sign: claimSignerOf(ourSigner),
+      alarms,
+      logger: this.#logger,
+    });
   }
 
   /** As after a crash: what was in memory is gone, what is in the database stays. */
