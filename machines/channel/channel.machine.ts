@@ -65,6 +65,7 @@ export const channelMachine = channelSetup.createMachine({
         // An HTLC at its deadline takes its channel to the chain, whether or not the peer is connected (BOLT 2,
         // "`cltv_expiry_delta` Selection").
         blockConnected: { guard: 'isPastDeadline', actions: 'failPastDeadline' },
+        outdated: { actions: 'tellOutdated' },
         forceClose: { actions: 'failOnRequest' },
       },
       states: {

@@ -28,6 +28,8 @@ export type ExternalChannelEvent =
   | OpenCommand
   /** This is the first event of a channel whose data came from a backup. Its state is lost. */
   | { readonly type: 'recover' }
+  /** A tower of the node's owner knows a later state of the channel than the disk does. */
+  | { readonly type: 'outdated' }
   | {
       readonly type: 'fundingReady';
       readonly transaction: Uint8Array;

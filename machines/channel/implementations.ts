@@ -174,6 +174,10 @@ export const channelSetup = setup({
       const reason = 'this node has lost state: the peer holds a revocation that we do not remember having given';
       return { type: 'fallBehind', failure: { code: 'fallen_behind', reason, by: 'local' } };
     }),
+    tellOutdated: tell(() => {
+      const reason = 'this node has lost state: its tower knows a later one';
+      return { type: 'fallBehind', failure: { code: 'fallen_behind', reason, by: 'local' } };
+    }),
     warnOfViolation: always((context, event) => {
       const violation = violationIn(context, event);
       return violation?.answer === 'warning' ? ending.warn(context, violation) : {};

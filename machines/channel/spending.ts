@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
-import { readCommitmentNumber } from '../commitment/commitment-number.ts';
+import { readCommitmentNumber, type PaymentBasepoints } from '../commitment/commitment-number.ts';
 import { buildCommitment, type BuiltCommitment } from '../commitment/commitment-transaction.ts';
 import { lookupSecret, secretIndex } from '../commitment/secrets.ts';
 import {
@@ -157,7 +157,7 @@ function asSignedFirst(
 const secretOf = ({ remoteSecrets }: NegotiatedChannel, commitmentNumber: number): Uint8Array | undefined =>
   lookupSecret(remoteSecrets, secretIndex(commitmentNumber));
 
-function basepointsOf({ isOpener, local, remote }: NegotiatedChannel) {
+export function basepointsOf({ isOpener, local, remote }: NegotiatedChannel): PaymentBasepoints {
   return {
     openerPaymentBasepoint: (isOpener ? local : remote).paymentBasepoint,
     accepterPaymentBasepoint: (isOpener ? remote : local).paymentBasepoint,

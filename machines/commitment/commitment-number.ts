@@ -27,7 +27,7 @@ export function obscureCommitmentNumber(
   commitmentNumber: number,
 ): { locktime: number; sequence: number } {
   expectCommitmentNumber(commitmentNumber);
-  const factor = obscuringFactor(basepoints);
+  const factor = halvesOf(obscuringFactor(basepoints));
   return {
     locktime: LOCKTIME_MARK * HALF + (factor.lower ^ (commitmentNumber % HALF)),
     sequence: SEQUENCE_MARK * HALF + (factor.upper ^ Math.floor(commitmentNumber / HALF)),
@@ -38,12 +38,16 @@ export function obscureCommitmentNumber(
  * Reads the number off a commitment transaction of the channel. Returns undefined for a transaction without the marks
  * of one.
  */
-export function readCommitmentNumber(basepoints: PaymentBasepoints, transaction: Transaction): number | undefined {
+export const readCommitmentNumber = (basepoints: PaymentBasepoints, transaction: Transaction): number | undefined =>
+  revealCommitmentNumber(obscuringFactor(basepoints), transaction);
+
+/** Does the same for a tower, which knows the channel's obscuring factor and not its basepoints. */
+export function revealCommitmentNumber(obscuring: number, transaction: Transaction): number | undefined {
   const { locktime } = transaction;
   const [input] = transaction.ins;
   if (input === undefined || transaction.ins.length !== 1) return undefined;
   if (locktime >>> 24 !== LOCKTIME_MARK || input.sequence >>> 24 !== SEQUENCE_MARK) return undefined;
-  const factor = obscuringFactor(basepoints);
+  const factor = halvesOf(obscuring);
   return (factor.upper ^ (input.sequence % HALF)) * HALF + (factor.lower ^ (locktime % HALF));
 }
 
@@ -57,8 +61,11 @@ export function expectCommitmentNumber(commitmentNumber: number): void {
   );
 }
 
-function obscuringFactor({ openerPaymentBasepoint, accepterPaymentBasepoint }: PaymentBasepoints) {
+/** Returns the 48 bits by which a channel's commitments hide their numbers. */
+export function obscuringFactor({ openerPaymentBasepoint, accepterPaymentBasepoint }: PaymentBasepoints): number {
   const hash = sha256(concat([openerPaymentBasepoint, accepterPaymentBasepoint]));
   const view = new DataView(hash.buffer, hash.byteOffset);
-  return { upper: view.getUint32(25) % HALF, lower: view.getUint32(28) % HALF };
+  return (view.getUint32(25) % HALF) * HALF + (view.getUint32(28) % HALF);
 }
+
+const halvesOf = (value: number) => ({ upper: Math.floor(value / HALF), lower: value % HALF });

@@ -30,6 +30,15 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'keep the node and bitcoind running: the node raises the fee; `runnel streams` shows the channel, and `runnel bumpfee <txid>` pays more at once',
   stream_lost:
     'keep the node running, or start it at least once a day: it closes stream channels a day before they expire',
+  tower_away:
+    'check that the tower runs and can be reached, and keep this node online until `runnel towers` shows that it covers again',
+  tower_behind: "check the tower's bitcoind and disk, and keep this node online until `runnel towers` shows no problem",
+  tower_refused:
+    'get a new address with `runnel tower invite` at the tower, then `runnel tower remove` the old one and `runnel tower add` the new one',
+  tower_check_failed:
+    'keep this node online, mend the tower, and repeat `runnel tower check`; `runnel tower remove` and `runnel tower add` give it everything afresh',
+  breach_found:
+    'keep the tower and its bitcoind running, and start the cheated node: only it can take the rest; `runnel tower guests` shows the penalty',
   channel_frozen: 'restart the node, and report what the log says about the fault',
   chain_away: 'check that bitcoind runs, and that chain.rpc_url and its login are right: deadlines do not wait',
   chain_old:

@@ -18,6 +18,11 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `money_lost`: a payment was paid twice, or forwarded without being paid for, or is at risk of it;
  * - `stream_late`: a stream channel that pays this node expires soon, and no block has its closing transaction;
  * - `stream_lost`: the payer of a stream channel took back what this node had earned;
+ * - `tower_away`: a tower of this node has not been reached for some minutes;
+ * - `tower_behind`: a tower is reached, but has lacked states or blocks for some minutes;
+ * - `tower_refused`: a tower refuses this node;
+ * - `tower_check_failed`: a tower has failed to show that it would punish a cheater;
+ * - `breach_found`: this tower has seen a peer of a node that it watches for broadcast a revoked commitment;
  * - `channel_frozen`: a fault in this node has frozen a channel until the next start;
  * - `chain_away`: the chain backend does not answer, so the node cannot see deadlines pass;
  * - `chain_old`: the chain backend answers, but has had no new block for longer than is plausible.
@@ -38,6 +43,11 @@ export type AlarmCode =
   | 'money_lost'
   | 'stream_late'
   | 'stream_lost'
+  | 'tower_away'
+  | 'tower_behind'
+  | 'tower_refused'
+  | 'tower_check_failed'
+  | 'breach_found'
   | 'channel_frozen'
   | 'chain_away'
   | 'chain_old';

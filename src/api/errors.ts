@@ -82,6 +82,14 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
     hint: 'try again after the next block; `runnel overview` says what is wrong',
   },
   { code: /^(token_expired|token_revoked)$/, kind: 'unauthorized', hint: 'ask the owner of the node for a new token' },
+  { code: /^tower_unknown$/, kind: 'notFound', hint: '`runnel towers` shows the towers of this node' },
+  { code: /^invitation_unknown$/, kind: 'notFound', hint: '`runnel tower guests` shows all invitations' },
+  { code: /^(tower_exists|invitation_exists)$/, kind: 'conflict' },
+  {
+    code: /^tower_unreachable$/,
+    kind: 'unavailable',
+    hint: 'check that the tower runs, and that the address is the whole line of `runnel tower invite`',
+  },
   { code: /^token_unknown$/, kind: 'notFound', hint: '`runnel token list` shows all tokens' },
   { code: /^token_name_taken$/, kind: 'conflict', hint: 'choose another name, or revoke the old token first' },
   {

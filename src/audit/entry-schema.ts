@@ -79,6 +79,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   setFeerate: event('setFeerate', { feeratePerKw: count }),
   close: event('close', { scriptpubkey: script.optional(), feeratePerKw: count, isChosen: z.boolean().optional() }),
   closingFeerate: event('closingFeerate', { feeratePerKw: count }),
+  outdated: event('outdated', {}),
   forceClose: event('forceClose', {}),
   turnEnded: event('turnEnded', {}),
 };

@@ -10,6 +10,7 @@ import { announcedAddresses } from '../gossip/announced-addresses.ts';
 import { joinNetworks } from '../network/joined-network.ts';
 import { createLibp2pNetwork } from '../network/libp2p-network.ts';
 import { LightningNetwork } from '../network/lightning/lightning-network.ts';
+import { TcpTowerTransport } from '../network/towers/tcp-transport.ts';
 import { nodeApi } from '../node/api/node-api.ts';
 import { createNode, type Node } from '../node/node.ts';
 import { systemClock } from '../runtime/clock.ts';
@@ -84,6 +85,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       chainName: config.network,
       chainHash,
       network,
+      towerTransport: new TcpTowerTransport(systemClock),
       clock: systemClock,
       signatures: new SignaturePool({
         onProblem: (error) => logger.warn({ err: error }, 'a thread that checks signatures failed'),

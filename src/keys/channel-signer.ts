@@ -103,6 +103,10 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
     return secp256k1.sign(hash, this.#secrets.funding);
   }
 
+  revocationBasepointSecret(): Uint8Array {
+    return Uint8Array.from(this.#secrets.revocation);
+  }
+
   #refuseRevoked(commitmentNumber: number, lowestUnrevoked: number): void {
     // BOLT 5, "Revoked Transaction Close Handling": if we broadcast a revoked commitment, the peer takes all of it.
     if (commitmentNumber >= lowestUnrevoked) return;

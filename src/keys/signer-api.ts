@@ -40,7 +40,7 @@ export interface NodeSigner {
   ecdh(publicKey: Uint8Array): Uint8Array;
   /**
    * Returns the node's secret key, 32 bytes. It must leave the signer, since libp2p's noise handshake signs with the key
-   * itself. Only the payers' keys of stream channels leave it too.
+   * itself. Only the payers' keys of stream channels and the revocation keys for towers leave it too.
    */
   libp2pPrivateKey(): Uint8Array;
 }
@@ -139,6 +139,11 @@ export interface OutputSigner {
    * peer revealed.
    */
   signRevokedOutput(sighash: Uint8Array, perCommitmentSecret: Uint8Array): Uint8Array;
+  /**
+   * Returns the secret of the revocation basepoint, for a tower of the node's owner. It derives by a hardened step and
+   * opens nothing but outputs of the peer's commitments, and those only together with a secret of the peer.
+   */
+  revocationBasepointSecret(): Uint8Array;
   /** Signs for our anchor on either commitment, with the funding key. */
   signAnchor(sighash: Uint8Array): Uint8Array;
 }

@@ -62,6 +62,7 @@ function channelChanged(
   accepter.changed(channel);
   endings.changed(channel);
   backups.changed(channel);
+  parts.towers.changed(channel);
   balanceFees.consider(channel);
   if (lifecycleOf(before) === 'opening' && channel.lifecycle === 'confirming') closingScript.used();
   if (channel.lifecycle !== 'opening' && channel.lifecycle !== 'abandoned') {

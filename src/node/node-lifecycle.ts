@@ -50,6 +50,10 @@ export class NodeLifecycle {
     const { network, clock, recovery } = options;
     const { signal } = this.#stopping;
     await backups.start(recovery ?? {});
+    signal.throwIfAborted();
+    // A tower may show that the disk is an old copy. No block and no peer must make a channel broadcast before that.
+    await this.#parts.towers.start();
+    signal.throwIfAborted();
     feed.isCatchingUp = true;
     await follower.start(blockHandlers(this.#parts));
     feed.isCatchingUp = false;
@@ -83,7 +87,7 @@ export class NodeLifecycle {
     parts.balanceFees.stop();
     parts.payments.stop();
     parts.dispatcher.stop();
-    await parts.sweeper.stop();
+    await Promise.all([parts.towers.stop(), parts.sweeper.stop()]);
     await parts.options.network.stop();
     parts.gossip.stop();
     parts.liquidityStore.stop();

@@ -9,6 +9,7 @@ import type { AnnouncerTimes } from '../gossip/announcer-times.ts';
 import type { Signer } from '../keys/signer-api.ts';
 import type { Logger } from '../logging.ts';
 import type { Network } from '../network/network.ts';
+import type { TowerTransport } from '../network/towers/transport.ts';
 import type { Weights } from '../routing/weights.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import type { SignatureChecker } from '../signatures/signature-checker.ts';
@@ -33,6 +34,7 @@ export interface NodeOptions {
   readonly chainName: string;
   readonly chainHash: Uint8Array;
   readonly network: Network;
+  readonly towerTransport: TowerTransport;
   readonly clock: Clock;
   /** Checks the signatures of gossip. A daemon uses threads for it. */
   readonly signatures: SignatureChecker;

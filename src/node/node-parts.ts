@@ -1,4 +1,5 @@
 import type { NodeId } from '../../protocols/units.ts';
+import type { Towers } from '../cover/towers.ts';
 import type { PaymentHub } from '../payments/hub.ts';
 import type { Dispatcher } from '../runtime/dispatcher.ts';
 import type { TokenStore } from '../tokens/token-store.ts';
@@ -17,4 +18,5 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly tokens: TokenStore;
   readonly payments: PaymentHub;
   readonly sales: Sales;
+  readonly towers: Towers;
 }

@@ -3,6 +3,7 @@ import { Dispatcher } from '../runtime/dispatcher.ts';
 import { TokenStore } from '../tokens/token-store.ts';
 import { Sales } from '../trade/sales.ts';
 import { createChain } from './chain/create-chain.ts';
+import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
 import { createNetwork } from './network/create-network.ts';
@@ -45,6 +46,7 @@ export function createNode(options: NodeOptions): Node {
     tokens,
     payments,
     sales,
+    towers: createTowers(options, { dispatcher, ...channels, ...chain }),
     ...streams,
     ...peerStreams,
   };

@@ -18,6 +18,9 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   tip: async () => (await import('../../machines/tip/tip.machine.ts')).tipMachine,
   'stream-payer': async () => (await import('../../machines/stream/stream-payer.machine.ts')).streamPayerMachine,
   'stream-payee': async () => (await import('../../machines/stream/stream-payee.machine.ts')).streamPayeeMachine,
+  'tower-link': async () => (await import('../../machines/tower/tower-link.machine.ts')).towerLinkMachine,
+  'watched-channel': async () =>
+    (await import('../../machines/tower/watched-channel.machine.ts')).watchedChannelMachine,
   'balance-output': async () => (await outputCharts()).balanceChart,
   'htlc-output': async () => (await outputCharts()).htlcChart,
   'revoked-output': async () => (await outputCharts()).penaltyChart,

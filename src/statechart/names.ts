@@ -11,6 +11,8 @@ export const chartTitles = {
   tip: 'Tip',
   'stream-payer': 'Stream channel of its payer',
   'stream-payee': 'Stream channel of its payee',
+  'tower-link': 'Link to an own tower',
+  'watched-channel': 'Channel that a tower watches',
   'balance-output': 'Output that pays a balance',
   'htlc-output': 'Output of an HTLC',
   'revoked-output': 'Output of a revoked commitment',

@@ -67,6 +67,10 @@ export function atomically<T>(database: Database, work: () => T): T {
   return database.inTransaction ? work() : database.transaction(work);
 }
 
+/** Returns the rowid that the last INSERT gave its row. */
+export const lastRowId = (database: Pick<Database, 'get'>): number =>
+  database.get<{ id: number }>('SELECT last_insert_rowid() AS id')?.id ?? 0;
+
 /** Thrown out of a transaction to roll it back, with what its work returned. */
 class Rehearsed<T> extends Error {
   readonly result: T;

@@ -126,9 +126,13 @@ export class Wallet implements SweepWallet {
     atomically(this.#database, () => this.#store.setTip(height, hash));
   }
 
+  owns(script: Uint8Array): boolean {
+    return this.#addresses.pathOf(script) !== undefined;
+  }
+
   /** Whether an output of the transaction pays to this wallet. */
   isPaidBy({ outs }: Transaction): boolean {
-    return outs.some(({ script }) => this.#addresses.pathOf(script) !== undefined);
+    return outs.some(({ script }) => this.owns(script));
   }
 
   /** Whether the wallet counts on the outputs of an unconfirmed transaction. */
@@ -232,7 +236,7 @@ export class Wallet implements SweepWallet {
     const transaction = close ?? this.unconfirmedTransactions().find((each) => each.getId() === txid);
     const paidSat = (isOurs: boolean): Sat =>
       (transaction?.outs ?? [])
-        .filter(({ script }) => (this.#addresses.pathOf(script) !== undefined) === isOurs)
+        .filter(({ script }) => this.owns(script) === isOurs)
         .reduce((sum, { value }) => sum + value, 0n);
     const toOthersSat = paidSat(false);
     return close === undefined && toOthersSat > 0n ? toOthersSat : paidSat(true);

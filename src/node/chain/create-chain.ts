@@ -5,6 +5,7 @@ import type { Chain } from '../../chain/chain.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import type { Streams } from '../../streams/streams.ts';
+import { claimSignerOf } from '../../sweep/claim-signer.ts';
 import { Sweeper } from '../../sweep/sweeper.ts';
 import { Wallet } from '../../wallet/wallet.ts';
 import { alarmEvent } from '../channels/channel-events.ts';
@@ -16,6 +17,7 @@ import { ChainFeed } from './chain-feed.ts';
 import { ChainFollower } from './chain-follower.ts';
 import { Endings } from './endings.ts';
 import { Funding } from './funding.ts';
+import { penaltyScript } from './penalty-script.ts';
 
 /**
  * The parts of a node that work with its chain: they follow blocks, hold coins, and get transactions into blocks in
@@ -69,7 +71,7 @@ export function createChain(
   });
   const feed = new ChainFeed({ database, wallet, channels, streams });
   const follower = new ChainFollower({ chain, startChain, clock, dispatcher, feed });
-  const sweeper = new Sweeper({ database, chain, wallet, signer, alarms, logger });
+  const sweeper = new Sweeper({ database, chain, wallet, sign: claimSignerOf(signer), alarms, logger });
   return {
     startChain,
     alarms,
@@ -89,6 +91,7 @@ export function createChain(
     endings: new Endings({
       channels,
       streamClaims: () => streams.claims(),
+      penaltyScript: (channel) => penaltyScript(wallet, channel),
       sweeper,
       alarms,
       logger,

@@ -1,4 +1,5 @@
 import { channelIdOf } from '../../../machines/channel/context.ts';
+import type { Claim } from '../../../machines/onchain/claim.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { AlarmCode, Alarms } from '../../alarms/alarms.ts';
@@ -6,6 +7,7 @@ import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Logger } from '../../logging.ts';
 import type { ChannelClaim, SweepRequest } from '../../sweep/sweeper.ts';
+import { isPenalty } from '../../sweep/worth.ts';
 
 /** Blocks that a funding may be missing after a reorg before an alarm is raised. Most reorgs are over by then. */
 const PATIENCE_BLOCKS = 6;
@@ -14,6 +16,8 @@ export interface EndingsOptions {
   readonly channels: ChannelManager;
   /** Returns what stream channels may claim. */
   readonly streamClaims: () => readonly ChannelClaim[];
+  /** Returns the script to which a channel's penalties pay. */
+  readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
   readonly sweeper: { update(request: SweepRequest): Promise<void> };
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
@@ -101,7 +105,7 @@ export class Endings {
       height: this.#options.blockHeight(),
       claims: [
         ...ending.flatMap((channel) =>
-          this.#tried(channel, ({ claims }) => claims).map((claim) => ({ channelIndex: channel.index, claim })),
+          this.#tried(channel, ({ claims }) => claims.map((claim) => this.#channelClaim(channel, claim))),
         ),
         ...this.#options.streamClaims(),
       ],
@@ -112,6 +116,11 @@ export class Endings {
         })),
       ),
     };
+  }
+
+  #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {
+    const payout = isPenalty(claim) && { payoutScript: this.#options.penaltyScript(channel) };
+    return { channelIndex: channel.index, claim, ...payout };
   }
 
   /**

@@ -31,6 +31,7 @@ interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
 
 function nodeOf(bench: Bench): ChannelsNode {
   return {
+    towers: { compare: () => Promise.resolve() },
     nodeId: bench.nodeId,
     options: {
       chain: { feeratePerKw: async () => 1_000, floorFeeratePerKw: async () => 253 },

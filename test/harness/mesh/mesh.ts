@@ -7,8 +7,10 @@ import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 import type { StreamMargins } from '../../../src/streams/margins.ts';
 import { addressToScript, bitcoinNetwork } from '../../../src/wallet/address.ts';
 import { Seeded } from '../seeded.ts';
+import { TowerHub } from '../towers/memory-transport.ts';
 import { MeshChain, START_MS } from './chain.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
+import type { MeshProgram } from './program.ts';
 
 export interface MeshOptions {
   /** The same seed and the same calls give the same journals. */
@@ -46,6 +48,9 @@ export class Mesh {
   readonly hub: MemoryHub;
   readonly chain: MeshChain;
   readonly nodes: readonly MeshNode[];
+  /** The towers beside the mesh. */
+  readonly watchers: MeshProgram<unknown>[] = [];
+  readonly world: MeshWorld;
   /** What must not happen and did. */
   readonly problems: string[] = [];
   readonly #trace: { readonly atMs: number; readonly line: () => string }[] = [];
@@ -63,16 +68,17 @@ export class Mesh {
     const links = this.random.fork('links');
     this.hub = createMemoryHub({ clock: this.clock, random: () => links.next(), minDelayMs, maxDelayMs });
     this.chain = new MeshChain(this.clock);
-    const world: MeshWorld = {
+    this.world = {
       clock: this.clock,
       hub: this.hub,
       chain: this.chain,
+      towers: new TowerHub(this.clock),
       policyOf,
       streamMargins,
       trace: (line) => this.trace(line),
       problem: (what) => void this.problems.push(`${this.#moment(this.clock.now())} ${what}`),
     };
-    this.nodes = nodes.map((name) => new MeshNode(name, world, this.random.fork(name)));
+    this.nodes = nodes.map((name) => new MeshNode(name, this.world, this.random.fork(name)));
   }
 
   /** A mesh whose nodes run and have coins. */
@@ -127,10 +133,12 @@ export class Mesh {
     return promise;
   }
 
-  /** Every node that runs has worked through the chain. */
+  /** Every node and tower that runs has worked through the chain. */
   async everybodySees(): Promise<void> {
     await this.until('all see the tip', () =>
-      this.nodes.every((node) => !node.isUp || node.isChainAway || node.node.feed.tip?.hash === this.chain.tipHash),
+      [...this.nodes, ...this.watchers].every(
+        (each) => !each.isUp || each.isChainAway || each.tipHash === this.chain.tipHash,
+      ),
     );
   }
 

@@ -121,7 +121,7 @@ export class MeshProcess {
     return {
       call: (method, params) => {
         const isEffect = method === 'sendrawtransaction' || method === 'submitpackage';
-        if (isEffect && !this.#passes()) return never;
+        if (isEffect && !this.passes()) return never;
         return this.#promise(rpc.call(method, params));
       },
     };
@@ -133,15 +133,15 @@ export class MeshProcess {
       start: (handlers) => this.#promise(network.start(this.#handlers(handlers))),
       stop: () => network.stop(),
       listenAddresses: () => network.listenAddresses(),
-      connect: (nodeId, address) => (this.#passes() ? this.#promise(network.connect(nodeId, address)) : never),
-      disconnect: (nodeId, reason) => (this.#passes() ? this.#promise(network.disconnect(nodeId, reason)) : never),
+      connect: (nodeId, address) => (this.passes() ? this.#promise(network.connect(nodeId, address)) : never),
+      disconnect: (nodeId, reason) => (this.passes() ? this.#promise(network.disconnect(nodeId, reason)) : never),
       send: (nodeId, messages) => {
-        if (this.#passes()) network.send(nodeId, messages);
+        if (this.passes()) network.send(nodeId, messages);
       },
       startGossip: (nodeId, sinceSeconds) => network.startGossip(nodeId, sinceSeconds),
-      publishGossip: (message) => (this.#passes() ? this.#promise(network.publishGossip(message)) : never),
+      publishGossip: (message) => (this.passes() ? this.#promise(network.publishGossip(message)) : never),
       tellGossip: (news) => {
-        if (this.#passes()) network.tellGossip(news);
+        if (this.passes()) network.tellGossip(news);
       },
       distrustGossip: (nodeId) => network.distrustGossip(nodeId),
       mayAlterUpdates: (nodeId) => network.mayAlterUpdates(nodeId),
@@ -171,11 +171,11 @@ export class MeshProcess {
   }
 
   #mustPass(): void {
-    if (!this.#passes()) throw new ProcessEnded();
+    if (!this.passes()) throw new ProcessEnded();
   }
 
   /** False if the process has ended, or ends right here. */
-  #passes(): boolean {
+  passes(): boolean {
     if (!this.#alive) return false;
     this.#boundaries += 1;
     if (this.#boundaries < this.#lastBoundary) return true;

@@ -6,6 +6,7 @@ import type { ChainRpc } from '../../../src/chain/chain.ts';
 import { embeddedRpc } from '../../../src/chain/embedded/in-process.ts';
 import { ChainUnavailableError } from '../../../src/chain/errors.ts';
 import { RpcChain } from '../../../src/chain/rpc-chain.ts';
+import { TcpTowerTransport } from '../../../src/network/towers/tcp-transport.ts';
 import { initFeatures } from '../../../src/node/network/features.ts';
 import { createNode, type Node } from '../../../src/node/node.ts';
 import type { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
@@ -56,6 +57,7 @@ export class LoneNode {
       chainName: 'regtest',
       chainHash: REGTEST_CHAIN_HASH,
       network: this.network,
+      towerTransport: new TcpTowerTransport(this.clock),
       clock: this.clock,
       signatures: inlineSignatures,
       randomBytes: (size) => crypto.getRandomValues(new Uint8Array(size)),

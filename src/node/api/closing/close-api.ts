@@ -4,6 +4,7 @@ import type { DisplayTxid } from '../../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { LiveChannel } from '../../../channels/live-channel.ts';
+import type { Towers } from '../../../cover/towers.ts';
 import type { Dispatcher } from '../../../runtime/dispatcher.ts';
 import { addressToScript, bitcoinNetwork } from '../../../wallet/address.ts';
 import { checkFeerate } from '../../../wallet/spender.ts';
@@ -21,6 +22,7 @@ type CloseOptions = Omit<Parameters<NodeApi['close']>[0], 'channel'>;
 export interface CloseParts extends RaiseFeeParts {
   readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'chainName'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
+  readonly towers: Pick<Towers, 'compare'>;
 }
 
 /** The states in which our commitment can still end the channel. */
@@ -115,6 +117,11 @@ const askToClose = (
 
 /** Broadcasts our latest commitment: BOLT 5, "Failing a Channel". */
 async function forceClose(node: CloseParts, channel: LiveChannel): Promise<Output<'close'>> {
+  // Without the peer, only a tower can show that the disk is an old copy. The turn lets the channel hear of that.
+  if (channel.value.connection !== 'online') {
+    await node.towers.compare();
+    await node.dispatcher.inTurn(() => {});
+  }
   const { lifecycle } = channel;
   const own = ownCommitment(channel);
   if ((!FORCEABLE.has(lifecycle) && !canReplaceClose(node, channel)) || own === undefined)

@@ -121,6 +121,8 @@ function evidenceOf(
             : `at height ${event.height}: ${data.failure?.reason ?? 'a deadline passed'}`,
         sequence,
       };
+    case 'outdated':
+      return { text: 'a tower of this node knew a later state of the channel than the disk', sequence };
     case 'recover':
       return { text: 'the channel came back from a backup', sequence };
     default:

@@ -1,0 +1,32 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import type { Sat } from '../../protocols/units.ts';
+import { FORMAT } from '../channel/balances.ts';
+import type { NegotiatedChannel } from '../channel/data.ts';
+import { basepointsOf } from '../channel/spending.ts';
+import { obscureCommitmentNumber } from '../commitment/commitment-number.ts';
+import { deriveCommitmentKeys } from '../commitment/keys.ts';
+import { p2wsh, toLocalScript } from '../commitment/scripts.ts';
+import { lookupSecret, secretIndex } from '../commitment/secrets.ts';
+
+/** The made-up commitment pays the cheater this much, which is worth a penalty at any feerate. */
+export const DRILL_SAT: Sat = 1_000_000n;
+
+/**
+ * Makes up a commitment that the peer has revoked. It has the real number and the real `to_local` script, as its only
+ * output. Nobody signs it, so no block can hold it. Throws `RangeError` if that commitment is not revoked.
+ */
+export function madeUpCommitment(channel: NegotiatedChannel, commitmentNumber: number): Transaction {
+  const { funding, local, remote, remoteSecrets } = channel;
+  const secret = lookupSecret(remoteSecrets, secretIndex(commitmentNumber));
+  if (funding === undefined || secret === undefined)
+    throw new RangeError(`the peer has not revoked commitment ${commitmentNumber}`);
+  const keys = deriveCommitmentKeys(FORMAT, secp256k1.publicKey(secret), remote, local);
+  const { locktime, sequence } = obscureCommitmentNumber(basepointsOf(channel), commitmentNumber);
+  const transaction = new Transaction();
+  transaction.version = 2;
+  transaction.locktime = locktime;
+  transaction.addInput(funding.txid, funding.outputIndex, sequence);
+  transaction.addOutput(p2wsh(toLocalScript(keys, local.toSelfDelay)), DRILL_SAT);
+  return transaction;
+}

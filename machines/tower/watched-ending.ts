@@ -1,0 +1,137 @@
+/**
+ * A tower knows no balance and no HTLC of a channel, and needs none. A cheater gets money out of a revoked commitment
+ * only through outputs with that commitment's `to_local` script: its own, and those of its HTLC transactions (BOLT 3,
+ * "HTLC-Timeout and HTLC-Success Transactions"). So the tower notes what blocks say about the commitment's outputs, and
+ * takes each that has this script.
+ */
+import type { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import type { Sat, Txid } from '../../protocols/units.ts';
+import type { WatchTerms } from '../../protocols/watchtower/own-messages.ts';
+import { revealCommitmentNumber } from '../commitment/commitment-number.ts';
+import { ANCHOR_SAT } from '../commitment/fees.ts';
+import { derivePublicKey, deriveRevocationPublicKey } from '../commitment/keys.ts';
+import { p2wsh, toLocalScript } from '../commitment/scripts.ts';
+import { REPLACEABLE, type Claim, type Outpoint } from '../onchain/claim.ts';
+import { usesRevocationKey } from '../onchain/spend.ts';
+import { secretOf, type Revocations } from './revocations.ts';
+
+/** Finds the input of a block's transactions that spends an output. */
+export type SpendFinder = (
+  outpoint: Outpoint,
+) => { readonly transaction: Transaction; readonly inputIndex: number } | undefined;
+
+/** An output of the commitment, or of an HTLC transaction that spends one. */
+export interface WatchedOutput {
+  readonly outpoint: Outpoint;
+  readonly amountSat: Sat;
+  readonly script: Uint8Array;
+  readonly height: number;
+  readonly spend?: { readonly txid: Txid; readonly height: number; readonly isPenalty: boolean };
+}
+
+/** A block holds this transaction, which spends the funding output. */
+export interface WatchedEnding {
+  readonly txid: Txid;
+  readonly height: number;
+  /** Undefined for a mutual close. */
+  readonly commitmentNumber: number | undefined;
+  /**
+   * The peer's commitment of this number is revoked. The transaction may still be the node's own commitment of the same
+   * number: then no output has the script.
+   */
+  readonly revoked?: { readonly perCommitmentSecret: Uint8Array; readonly witnessScript: Uint8Array };
+  readonly outputs: readonly WatchedOutput[];
+}
+
+export function endingOf({ obscuringFactor }: WatchTerms, transaction: Transaction, height: number): WatchedEnding {
+  const commitmentNumber = revealCommitmentNumber(obscuringFactor, transaction);
+  const indexes = commitmentNumber === undefined ? [] : [...transaction.outs.keys()];
+  const outputs = indexes.flatMap((index) => outputAt(transaction, index, height) ?? []);
+  return { txid: transaction.getHash(), height, commitmentNumber, outputs };
+}
+
+/** Adds the commitment's secret and script, if the peer has revoked it. */
+export function withSecret(ending: WatchedEnding, terms: WatchTerms, revocations: Revocations): WatchedEnding {
+  if (ending.revoked !== undefined || ending.commitmentNumber === undefined) return ending;
+  const perCommitmentSecret = secretOf(revocations, ending.commitmentNumber);
+  if (perCommitmentSecret === undefined) return ending;
+  const point = secp256k1.publicKey(perCommitmentSecret);
+  const keys = {
+    revocationPubkey: deriveRevocationPublicKey(secp256k1.publicKey(terms.revocationBasepointSecret), point),
+    localDelayedPubkey: derivePublicKey(terms.delayedPaymentBasepoint, point),
+  };
+  return { ...ending, revoked: { perCommitmentSecret, witnessScript: toLocalScript(keys, terms.toSelfDelay) } };
+}
+
+/** Notes what a block spends. One block may hold an HTLC transaction and the spend of its output. */
+export function withBlock(ending: WatchedEnding, height: number, spendOf: SpendFinder): WatchedEnding {
+  const follow = (output: WatchedOutput): WatchedOutput[] => {
+    const found = output.spend === undefined ? spendOf(output.outpoint) : undefined;
+    if (found === undefined) return [output];
+    const { transaction, inputIndex } = found;
+    const isPenalty = usesRevocationKey(transaction.ins[inputIndex]?.witness ?? []);
+    const spent = { ...output, spend: { txid: transaction.getHash(), height, isPenalty } };
+    // An HTLC transaction has its output at the index of its input, since it is signed with SIGHASH_SINGLE.
+    const secondStage = isOfCommitment(output, ending) ? outputAt(transaction, inputIndex, height) : undefined;
+    return secondStage === undefined ? [spent] : [spent, ...follow(secondStage)];
+  };
+  return { ...ending, outputs: ending.outputs.flatMap(follow) };
+}
+
+/** Forgets what the blocks from this height on held. Returns undefined if they held the ending itself. */
+export function withoutBlock(ending: WatchedEnding, height: number): WatchedEnding | undefined {
+  if (ending.height >= height) return undefined;
+  const outputs = ending.outputs
+    .filter((output) => output.height < height)
+    .map(({ spend, ...output }) => (spend !== undefined && spend.height < height ? { ...output, spend } : output));
+  return { ...ending, outputs };
+}
+
+/** Returns the outputs that pay the cheater after its delay, spent or not. */
+export function cheatersOutputs({ revoked, outputs }: WatchedEnding): WatchedOutput[] {
+  if (revoked === undefined) return [];
+  const script = p2wsh(revoked.witnessScript);
+  return outputs.filter((output) => equals(output.script, script));
+}
+
+/** Returns what the revocation key can take now (BOLT 5, "Revoked Transaction Close Handling"). */
+export function penaltyClaims(ending: WatchedEnding, { toSelfDelay }: WatchTerms): Claim[] {
+  const { revoked } = ending;
+  if (revoked === undefined) return [];
+  return cheatersOutputs(ending)
+    .filter(({ spend }) => spend === undefined)
+    .map(({ outpoint, amountSat, height }) => ({
+      outpoint,
+      amountSat,
+      witnessScript: revoked.witnessScript,
+      sequence: REPLACEABLE,
+      lockTime: 0,
+      witness: { kind: 'revoked_delayed', perCommitmentSecret: revoked.perCommitmentSecret },
+      pairedOutput: undefined,
+      isContested: false,
+      deadline: height + toSelfDelay,
+    }));
+}
+
+/**
+ * Tells whether nothing can happen any more that concerns the tower, if no reorg reaches the block at `height`. Any
+ * unspent output of a revoked commitment may be an HTLC, which the cheater can still move.
+ */
+export function isSettledAt(ending: WatchedEnding, height: number): boolean {
+  if (ending.height > height) return false;
+  if (ending.revoked === undefined) return true;
+  const concerning = [...ending.outputs.filter((output) => isOfCommitment(output, ending)), ...cheatersOutputs(ending)];
+  return concerning.every(({ spend }) => spend !== undefined && spend.height <= height);
+}
+
+const isOfCommitment = ({ outpoint }: WatchedOutput, { txid }: WatchedEnding): boolean => equals(outpoint.txid, txid);
+
+/** Returns undefined for an output that can be neither an HTLC nor the cheater's: an anchor, or one that is no P2WSH. */
+function outputAt(transaction: Transaction, outputIndex: number, height: number): WatchedOutput | undefined {
+  const output = transaction.outs[outputIndex];
+  if (output?.script.length !== 34 || output.script[0] !== 0 || output.value === ANCHOR_SAT) return undefined;
+  const outpoint = { txid: transaction.getHash(), outputIndex };
+  return { outpoint, amountSat: output.value, script: Uint8Array.from(output.script), height };
+}

@@ -1,0 +1,13 @@
+import { toHostPort, type NodeAddress } from '../gossip/node-address.ts';
+import { hexOf } from '../hex.ts';
+
+/** lnd's towers listen at this port by default, and so do Runnel's. */
+export const TOWER_PORT = 9911;
+
+/** A tower is reached by this address. At a tower of Runnel the key is also the invitation. */
+export interface TowerAddress extends NodeAddress {
+  readonly publicKey: Uint8Array;
+}
+
+/** Writes `key@host:port`, as lnd does. */
+export const towerAddressText = (address: TowerAddress): string => `${hexOf(address.publicKey)}@${toHostPort(address)}`;

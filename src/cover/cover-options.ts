@@ -1,0 +1,38 @@
+import type { Alarms } from '../alarms/alarms.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import type { Signer } from '../keys/signer-api.ts';
+import type { Logger } from '../logging.ts';
+import type { TowerTransport } from '../network/towers/transport.ts';
+import type { Clock, RandomBytes } from '../runtime/clock.ts';
+import type { Dispatcher } from '../runtime/dispatcher.ts';
+import type { Database } from '../storage/database.ts';
+import type { Wallet } from '../wallet/wallet.ts';
+import type { TowerRecord, TowerStore } from './tower-store.ts';
+
+/** The links to a node's towers need these parts of the node. */
+export interface CoverOptions {
+  readonly database: Database;
+  readonly transport: TowerTransport;
+  readonly signer: Pick<Signer, 'node' | 'channel'>;
+  readonly alias: string;
+  readonly chainHash: Uint8Array;
+  readonly clock: Clock;
+  readonly randomBytes: RandomBytes;
+  readonly logger: Logger;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  /** Between two turns the channels are as they are on disk. */
+  readonly channels: Pick<ChannelManager, 'all' | 'get' | 'known'>;
+  readonly dispatcher: Pick<Dispatcher, 'submit'>;
+  readonly wallet: Pick<Wallet, 'owns'>;
+  /** Returns the script of the wallet to which the node and all its towers pay the penalties of a channel. */
+  readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
+  readonly blockHeight: () => number;
+}
+
+export interface LinkOptions extends CoverOptions {
+  readonly tower: TowerRecord;
+  readonly store: Pick<TowerStore, 'lastCheck' | 'saveCheck'>;
+  /** Called when the link's status or last check may have changed. */
+  readonly onStatus: () => void;
+}

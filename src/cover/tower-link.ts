@@ -1,0 +1,30 @@
+import type { LiveChannel } from '../channels/live-channel.ts';
+import type { TowerCheck } from './tower-store.ts';
+
+export interface LinkStatus {
+  /** `connecting` lasts only until the first attempt has an outcome. */
+  readonly state: 'connecting' | 'covering' | 'away' | 'refused';
+  /** Says why the tower is away or refuses, in words that follow its name and a colon. */
+  readonly problem: string | undefined;
+  /** The tower last confirmed that it has everything at this time. Undefined if it has not since the node's start. */
+  readonly coveredAtMs: number | undefined;
+  /** Says what a tower that is reached lacks: states or blocks. Undefined if it is only a moment behind. */
+  readonly lag: string | undefined;
+}
+
+/** Keeps one tower supplied with what it needs to punish the node's peers, by the protocol that the tower speaks. */
+export interface TowerLink {
+  readonly status: LinkStatus;
+  /** Whether the tower could punish every commitment that the peer has revoked, but for those of the last moment. */
+  covers(channel: LiveChannel): boolean;
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void;
+  /** Connects now if there is no connection. Resolves when the tower has taken this node, or the attempt has failed. */
+  reach(): Promise<void>;
+  /** Checks the tower now. A check that reached the tower is stored too. Never rejects. */
+  check(): Promise<TowerCheck>;
+  /** Sends what is left if the tower is reached, and hangs up. */
+  stop(): Promise<void>;
+  /** Asks the tower to delete all that it has of this node, and hangs up. Returns false if the tower was not reached. */
+  leave(): Promise<boolean>;
+}

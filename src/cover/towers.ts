@@ -1,0 +1,143 @@
+import { equals } from 'uint8arrays';
+import { toHostPort } from '../../protocols/gossip/node-address.ts';
+import { hexOf } from '../../protocols/hex.ts';
+import { towerAddressText } from '../../protocols/watchtower/tower-address.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import type { CoverOptions } from './cover-options.ts';
+import { CoverError } from './errors.ts';
+import { OwnLink } from './own/own-link.ts';
+import { TowerAlarms } from './tower-alarms.ts';
+import type { LinkStatus, TowerLink } from './tower-link.ts';
+import { TowerStore, type TowerCheck, type TowerRecord } from './tower-store.ts';
+
+export const MAX_TOWERS = 16;
+
+/** A tower of this node, as it stands now. */
+export interface TowerStanding extends TowerRecord, LinkStatus {
+  readonly awaySinceMs: number | undefined;
+  readonly lastCheck: TowerCheck | undefined;
+  readonly covers: (channel: LiveChannel) => boolean;
+}
+
+interface Linked {
+  readonly tower: TowerRecord;
+  readonly link: TowerLink;
+  readonly alarms: TowerAlarms;
+}
+
+/** Holds the towers that watch for this node while it is away. No channel ever waits for one of them. */
+export class Towers {
+  readonly #options: CoverOptions;
+  readonly #store: TowerStore;
+  readonly #linked = new Map<number, Linked>();
+
+  constructor(options: CoverOptions) {
+    this.#options = options;
+    this.#store = new TowerStore(options.database);
+  }
+
+  /** Connects to all towers, and resolves like `compare`. */
+  start(): Promise<void> {
+    for (const tower of this.#store.all()) this.#link(tower);
+    return this.compare();
+  }
+
+  /**
+   * Resolves when each tower of the owner has said whether the disk is an old copy, or could not be reached. A channel
+   * of which one knows more gets `outdated` before any event that is queued after this.
+   */
+  async compare(): Promise<void> {
+    await Promise.all([...this.#linked.values()].flatMap(({ tower, link }) => (tower.isOwn ? link.reach() : [])));
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void {
+    for (const { link } of this.#linked.values()) link.changed(channel);
+  }
+
+  list(): TowerStanding[] {
+    return [...this.#linked.values()].map((linked) => this.#standingOf(linked));
+  }
+
+  /** Finds a tower by its name, its address, or its key. Throws `CoverError` `tower_unknown`. */
+  find(text: string): TowerStanding {
+    const wanted = text.toLowerCase();
+    const found = this.list().find(({ name, address }) =>
+      [name, towerAddressText(address), hexOf(address.publicKey)].some((each) => each.toLowerCase() === wanted),
+    );
+    if (found === undefined) throw new CoverError('tower_unknown', `this node has no tower "${text}"`);
+    return found;
+  }
+
+  /**
+   * Adds a tower, which is kept only if it takes this node now. Throws `CoverError` `tower_exists`, `too_many_towers`,
+   * `tower_unreachable` and `tower_refused`.
+   */
+  async add(wanted: Omit<TowerRecord, 'id' | 'name'> & { readonly name?: string | undefined }): Promise<TowerStanding> {
+    const { address, isOwn, name = toHostPort(address) } = wanted;
+    const towers = this.#store.all();
+    const same = towers.find((tower) => equals(tower.address.publicKey, address.publicKey));
+    if (same !== undefined) throw new CoverError('tower_exists', `this node has that tower already, as "${same.name}"`);
+    if (towers.some((tower) => tower.name.toLowerCase() === name.toLowerCase()))
+      throw new CoverError('tower_exists', `a tower is called "${name}" already: choose another name with --name`);
+    if (towers.length >= MAX_TOWERS)
+      throw new CoverError('too_many_towers', `a node has at most ${MAX_TOWERS} towers: remove one first`);
+    const linked = this.#link(this.#store.add({ name, address, isOwn }));
+    await linked.link.reach();
+    const { state, problem } = linked.link.status;
+    if (state === 'covering') return this.#standingOf(linked);
+    await linked.link.stop();
+    this.#forget(linked);
+    if (state === 'refused') throw new CoverError('tower_refused', `the tower refuses this node: ${problem}`);
+    throw new CoverError('tower_unreachable', `the tower is not reached: ${problem ?? 'the node is stopping'}`);
+  }
+
+  /** Returns whether the tower was reached, and told to delete what it has of this node. */
+  async remove(id: number): Promise<boolean> {
+    const linked = this.#get(id);
+    const isTold = await linked.link.leave();
+    this.#forget(linked);
+    return isTold;
+  }
+
+  check(id: number): Promise<TowerCheck> {
+    return this.#get(id).link.check();
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.#linked.values()].map(({ link }) => link.stop()));
+  }
+
+  #get(id: number): Linked {
+    const linked = this.#linked.get(id);
+    if (linked === undefined) throw new CoverError('tower_unknown', 'the tower has just been removed');
+    return linked;
+  }
+
+  #link(tower: TowerRecord): Linked {
+    const alarms = new TowerAlarms(tower, this.#options.alarms, this.#options.clock);
+    const onStatus = (): void => {
+      const link = this.#linked.get(tower.id)?.link;
+      if (link !== undefined) alarms.update(link.status, this.#store.lastCheck(tower.id));
+    };
+    const linked = { tower, alarms, link: new OwnLink({ ...this.#options, tower, store: this.#store, onStatus }) };
+    this.#linked.set(tower.id, linked);
+    return linked;
+  }
+
+  #forget({ tower, alarms }: Linked): void {
+    this.#linked.delete(tower.id);
+    this.#store.remove(tower.id);
+    alarms.clear();
+  }
+
+  #standingOf({ tower, link, alarms }: Linked): TowerStanding {
+    return {
+      ...tower,
+      ...link.status,
+      awaySinceMs: alarms.awaySinceMs,
+      lastCheck: this.#store.lastCheck(tower.id),
+      covers: (channel) => link.covers(channel),
+    };
+  }
+}

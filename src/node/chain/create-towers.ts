@@ -1,0 +1,32 @@
+import { Towers } from '../../cover/towers.ts';
+import type { Dispatcher } from '../../runtime/dispatcher.ts';
+import type { ChannelParts } from '../channels/create-channels.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { ChainParts } from './create-chain.ts';
+import { penaltyScript } from './penalty-script.ts';
+
+type Earlier = { readonly dispatcher: Dispatcher } & Pick<ChannelParts, 'channels'> &
+  Pick<ChainParts, 'alarms' | 'wallet' | 'feed'>;
+
+/** Makes the links to the towers that watch for this node. */
+export function createTowers(
+  { database, towerTransport, signer, profile, chainHash, clock, randomBytes, logger }: NodeOptions,
+  { dispatcher, channels, alarms, wallet, feed }: Earlier,
+): Towers {
+  return new Towers({
+    database,
+    transport: towerTransport,
+    signer,
+    alias: profile.alias,
+    chainHash,
+    clock,
+    randomBytes,
+    logger,
+    alarms,
+    channels,
+    dispatcher,
+    wallet,
+    penaltyScript: (channel) => penaltyScript(wallet, channel),
+    blockHeight: () => feed.height,
+  });
+}

@@ -1,0 +1,35 @@
+import type { NodeAddress } from '../../protocols/gossip/node-address.ts';
+import type { Alarms } from '../alarms/alarms.ts';
+import type { Chain } from '../chain/chain.ts';
+import type { Logger } from '../logging.ts';
+import type { TowerTransport } from '../network/towers/transport.ts';
+import type { Clock, RandomBytes } from '../runtime/clock.ts';
+import type { Database } from '../storage/database.ts';
+import type { TowerFollower } from './tower-follower.ts';
+import type { WriteQueue } from './write-queue.ts';
+
+/** A tower needs these things from outside. It shares nothing else with a node in the same process. */
+export interface TowerOptions {
+  /** The tower's own database, never that of a node. */
+  readonly database: Database;
+  readonly chain: Chain;
+  readonly chainHash: Uint8Array;
+  readonly transport: TowerTransport;
+  readonly listen: NodeAddress;
+  readonly clock: Clock;
+  readonly randomBytes: RandomBytes;
+  readonly logger: Logger;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  /** A penalty is followed until it has this many confirmations. */
+  readonly irrevocableDepth: number;
+  /** Calls back soon, but never at once. */
+  readonly schedule: (run: () => void) => void;
+  /** Called when the tower cannot go on, for example because its store fails. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** Each door gets the tower's options, and the parts that doors share. */
+export interface DoorOptions extends TowerOptions {
+  readonly writes: WriteQueue;
+  readonly follower: Pick<TowerFollower, 'tip' | 'isCurrent'>;
+}

@@ -1,0 +1,59 @@
+import type { Database } from '../storage/database.ts';
+import { TowerError } from './errors.ts';
+
+interface Write {
+  /** Returns what settles the write's promise once the transaction is on disk. */
+  readonly run: () => () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export interface WriteQueueOptions {
+  readonly database: Pick<Database, 'transaction'>;
+  /** Calls back soon, but never at once. */
+  readonly schedule: (run: () => void) => void;
+  /** Called when a transaction fails. A tower cannot go on without its disk. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** Gives the writes of all clients that come at the same time one transaction, which costs little more than one. */
+export class WriteQueue {
+  readonly #options: WriteQueueOptions;
+  #waiting: Write[] = [];
+
+  constructor(options: WriteQueueOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Runs `work` in the next transaction, in the order of the calls, and resolves with its result once that is on disk.
+   * A `TowerError` of `work` rejects this call alone, and what `work` wrote before it stays.
+   */
+  write<T>(work: () => T): Promise<T> {
+    if (this.#waiting.length === 0) this.#options.schedule(() => this.flush());
+    return new Promise((resolve, reject) => {
+      const run = (): (() => void) => {
+        try {
+          const result = work();
+          return () => resolve(result);
+        } catch (error) {
+          if (!(error instanceof TowerError)) throw error;
+          return () => reject(error);
+        }
+      };
+      this.#waiting.push({ run, reject });
+    });
+  }
+
+  /** Writes all that waits, now. */
+  flush(): void {
+    const writes = this.#waiting;
+    if (writes.length === 0) return;
+    this.#waiting = [];
+    try {
+      for (const settle of this.#options.database.transaction(() => writes.map(({ run }) => run()))) settle();
+    } catch (error) {
+      for (const { reject } of writes) reject(error);
+      this.#options.onFatal(error);
+    }
+  }
+}

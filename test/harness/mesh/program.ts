@@ -1,0 +1,219 @@
+import { Transaction } from 'bitcoinjs-lib';
+import type { ChainRpc } from '../../../src/chain/chain.ts';
+import { ChainUnavailableError } from '../../../src/chain/errors.ts';
+import { RpcChain } from '../../../src/chain/rpc-chain.ts';
+import type { Logger } from '../../../src/logging.ts';
+import type { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
+import type { Seeded } from '../seeded.ts';
+import type { TowerHub } from '../towers/memory-transport.ts';
+import type { MeshChain } from './chain.ts';
+import { MeshProcess } from './process.ts';
+
+/** All programs of a mesh share these. */
+export interface ProgramWorld {
+  readonly clock: VirtualClock;
+  readonly chain: MeshChain;
+  readonly towers: TowerHub;
+  /** Notes what happens, for whoever must find out why a seed fails. */
+  readonly trace: (line: () => string) => void;
+  /** What must not happen between honest nodes whose disks work. */
+  readonly problem: (what: string) => void;
+}
+
+/** A program has been made for a process, and has not started yet. */
+export interface Launched<Running> {
+  readonly running: Running;
+  start(): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** How often programs look for blocks: each look costs more than anything else that happens in quiet times. */
+const POLL_INTERVAL_MS = 2_000;
+/** A busy program takes its turns late: what comes meanwhile shares one. */
+const MAX_TURN_DELAY_MS = 3;
+
+/** A node or a tower of a mesh through all its lives: what outlives a process, and the process that runs now. */
+export abstract class MeshProgram<Running> {
+  readonly name: string;
+  /** The ids of the transactions that it has given to the chain. */
+  readonly broadcasts = new Set<string>();
+  /** Its chain backend does not answer. */
+  isChainAway = false;
+  protected readonly world: ProgramWorld;
+  readonly #random: Seeded;
+  #lives = 0;
+  #crashes = 0;
+  #failedCommits = 0;
+  #life: { readonly process: MeshProcess; readonly launched: Launched<Running> } | undefined;
+
+  constructor(name: string, world: ProgramWorld, random: Seeded) {
+    this.name = name;
+    this.world = world;
+    this.#random = random;
+  }
+
+  get isUp(): boolean {
+    return this.#life?.process.isAlive === true;
+  }
+
+  /** The last block that it has processed. */
+  abstract get tipHash(): string | undefined;
+
+  /** How often its process was ended, and how often a commit was made to fail. */
+  get mishaps(): { readonly crashes: number; readonly failedCommits: number } {
+    return { crashes: this.#crashes, failedCommits: this.#failedCommits };
+  }
+
+  /** What its present process has come to: see `MeshProcess.progress`. */
+  get progress(): { readonly boundaries: number; readonly commits: number } {
+    return this.#life?.process.progress ?? { boundaries: 0, commits: 0 };
+  }
+
+  /** Begins a process, which may end while it starts. */
+  start(): void {
+    if (this.isUp) return;
+    const { trace, problem, towers } = this.world;
+    const process: MeshProcess = new MeshProcess({
+      ended: () => {
+        this.#crashes += 1;
+        trace(() => `${this.name} ends`);
+        this.ended();
+        towers.crash(process);
+      },
+      commitFailed: () => {
+        this.#failedCommits += 1;
+        trace(() => `a commit of ${this.name} fails`);
+      },
+    });
+    const life = (this.#lives += 1);
+    trace(() => `${this.name} starts its process ${life}`);
+    process.run(() => {
+      const launched = this.launch(process);
+      this.#life = { process, launched };
+      launched.start().catch((error: unknown) => {
+        if (process.isAlive) problem(`${this.name} did not start: ${String(error)}`);
+      });
+    });
+  }
+
+  /** Does something with the program that it may not survive. */
+  act(action: (running: Running) => void): void {
+    const { running } = this;
+    this.#life?.process.run(() => action(running));
+  }
+
+  /** `kill -9`. */
+  crash(): void {
+    this.#life?.process.end();
+  }
+
+  /**
+   * The process is to end at the `boundaries`-th effect from now on: before a commit, between two messages, before a
+   * broadcast…
+   */
+  crashAfter(boundaries: number): void {
+    this.#life?.process.endAfter(boundaries);
+  }
+
+  /**
+   * The `count`-th commit from now on is to fail: for want of space, with which no node goes on, or for a fault in what
+   * was written.
+   */
+  failCommit(count: number, failure: 'storage_full' | 'storage_constraint'): void {
+    this.#life?.process.failCommit(count, failure);
+  }
+
+  /** Takes back what `crashAfter` and `failCommit` said, unless it has come true. */
+  spare(): void {
+    if (this.#life === undefined) return;
+    const { process } = this.#life;
+    process.endAfter(Infinity);
+    if (!process.hasFailedCommit) process.failCommit(Infinity, 'storage_full');
+  }
+
+  /** An orderly end. */
+  async stop(): Promise<void> {
+    if (this.#life === undefined || !this.isUp) return;
+    const { launched, process } = this.#life;
+    this.world.trace(() => `${this.name} stops`);
+    await launched.stop().catch((error: unknown) => {
+      // It may be killed while it stops.
+      if (process.isAlive) throw error;
+    });
+    process.end();
+  }
+
+  protected get running(): Running {
+    if (this.#life === undefined || !this.isUp) throw new Error(`${this.name} is down`);
+    return this.#life.launched.running;
+  }
+
+  protected abstract launch(process: MeshProcess): Launched<Running>;
+
+  /** Called when a process ends. */
+  protected ended(): void {}
+
+  /** Returns the options that nodes and towers have in common, for the process that begins. */
+  protected surroundings(process: MeshProcess) {
+    const clock = process.clock(this.world.clock);
+    const turns = this.#random.fork(`turns ${this.#lives}`);
+    const random = this.#random.fork(`secrets ${this.#lives}`);
+    return {
+      clock,
+      randomBytes: (size: number) => random.bytes(size),
+      logger: this.#logger(process),
+      schedule: (run: () => void) => void clock.setTimer(turns.between(0, MAX_TURN_DELAY_MS), run),
+      onFatal: (error: unknown) => {
+        if (process.isAlive && !process.hasFailedCommit)
+          this.world.problem(`${this.name} cannot go on: ${String(error)}`);
+        process.end();
+      },
+    };
+  }
+
+  protected chainOf(process: MeshProcess, onAvailability: (reason: Error | undefined) => void = () => {}): RpcChain {
+    const { chain, clock } = this.world;
+    const rpc = process.rpc(this.#noted(chain.rpc));
+    return new RpcChain({ rpc, clock: process.clock(clock), pollIntervalMs: POLL_INTERVAL_MS, onAvailability });
+  }
+
+  #noted(rpc: ChainRpc): ChainRpc {
+    return {
+      call: async (method, parameters) => {
+        if (this.isChainAway) throw new ChainUnavailableError('the chain was made to be away');
+        const raw = method === 'sendrawtransaction' || method === 'submitpackage' ? [parameters].flat(2) : [];
+        for (const hex of raw) if (typeof hex === 'string') this.broadcasts.add(Transaction.fromHex(hex).getId());
+        return rpc.call(method, parameters);
+      },
+    };
+  }
+
+  #logger(process: MeshProcess): Logger {
+    const { trace, problem } = this.world;
+    const note =
+      (level: string) =>
+      (fields: unknown, message?: string): void => {
+        if (!process.isAlive) return;
+        const text = (): string => `${this.name} ${level}: ${message ?? ''} ${describe(fields)}`;
+        trace(text);
+        if (level === 'error' && !process.hasFailedCommit) problem(text());
+      };
+    const silent = (): void => {};
+    return {
+      trace: silent,
+      debug: note('debug'),
+      info: note('info'),
+      warn: note('warn'),
+      error: note('error'),
+    } as unknown as Logger;
+  }
+}
+
+function describe(fields: unknown): string {
+  if (typeof fields !== 'object' || fields === null) return String(fields);
+  const { err, ...rest } = fields as { err?: unknown };
+  const error =
+    err instanceof Error ? `${err.stack}${err.cause instanceof Error ? `\n  because ${err.cause.stack}` : ''}` : '';
+  const plain = (_key: string, value: unknown): unknown => (typeof value === 'bigint' ? String(value) : value);
+  return `${JSON.stringify(rest, plain)} ${error}`;
+}

@@ -1,0 +1,73 @@
+import type { TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
+import { Alarms } from '../../../src/alarms/alarms.ts';
+import { loadInterpreter } from '../../../src/cover/own/drill.ts';
+import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import { Tower } from '../../../src/tower/tower.ts';
+import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
+import type { Mesh } from '../mesh/mesh.ts';
+import type { MeshNode } from '../mesh/node.ts';
+import type { MeshProcess } from '../mesh/process.ts';
+import { MeshProgram } from '../mesh/program.ts';
+
+// Virtual time would race ahead while the first drill waits for this module.
+await loadInterpreter();
+
+/** A tower beside a mesh, through all its lives. */
+export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly alarms: Alarms }> {
+  database: Database = openDatabase({ path: ':memory:' });
+  readonly #mesh: Mesh;
+  readonly #irrevocableDepth: number;
+
+  private constructor(mesh: Mesh, name: string, irrevocableDepth: number) {
+    super(name, mesh.world, mesh.random.fork(name));
+    this.#mesh = mesh;
+    this.#irrevocableDepth = irrevocableDepth;
+  }
+
+  /** A tower that runs. The mesh waits for it to see each block, as it does for its nodes. */
+  static async create(mesh: Mesh, name: string, irrevocableDepth = 3): Promise<MeshTower> {
+    const tower = new MeshTower(mesh, name, irrevocableDepth);
+    mesh.watchers.push(tower);
+    tower.start();
+    await mesh.runFor(100);
+    return tower;
+  }
+
+  get tower(): Tower {
+    return this.running.tower;
+  }
+
+  get alarms(): string[] {
+    return this.running.alarms.list().map(({ code }) => code);
+  }
+
+  get tipHash(): string | undefined {
+    return this.tower.tip?.hash;
+  }
+
+  /** Invites nodes of the owner, unless that has been done. */
+  get ownAddress(): TowerAddress {
+    const { invitations, address } = this.tower;
+    return { ...address, publicKey: (invitations.find('own') ?? invitations.add('own', true)).publicKey };
+  }
+
+  async watchFor({ node }: MeshNode): Promise<void> {
+    await this.#mesh.outcome(node.towers.add({ address: this.ownAddress, isOwn: true, name: this.name }));
+  }
+
+  protected launch(process: MeshProcess) {
+    const surroundings = this.surroundings(process);
+    const alarms = new Alarms(surroundings);
+    const tower = new Tower({
+      ...surroundings,
+      database: process.database(this.database),
+      chain: this.chainOf(process),
+      chainHash: REGTEST_CHAIN_HASH,
+      transport: this.world.towers.transport(process),
+      listen: { type: 'dns', host: this.name, port: 9911 },
+      alarms,
+      irrevocableDepth: this.#irrevocableDepth,
+    });
+    return { running: { tower, alarms }, start: () => tower.start(), stop: () => tower.stop() };
+  }
+}
