@@ -12,7 +12,7 @@ import { ChainProcess } from '../../src/cluster/chain-process.ts';
 import { NodeProcess } from '../../src/cluster/node-process.ts';
 import { freePorts } from '../../src/cluster/ports.ts';
 import { ProcessGroup } from '../../src/cluster/process.ts';
-import { DATABASE_FILE } from '../../src/daemon/start-node.ts';
+import { DATABASE_FILE } from '../../src/daemon/data-files.ts';
 import { defaultGossipLimits } from '../../src/gossip/limits.ts';
 import { GossipStore } from '../../src/gossip/store.ts';
 import { ChannelGraph } from '../../src/routing/graph/channel-graph.ts';

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { DATABASE_FILE } from '../../src/daemon/start-node.ts';
+import { DATABASE_FILE } from '../../src/daemon/data-files.ts';
 import { openDatabase } from '../../src/storage/database.ts';
 import { percentile, table } from './figures.ts';
 import { fundingPlace } from './funded-chain.ts';

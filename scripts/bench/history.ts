@@ -1,6 +1,6 @@
 /** Gives a node a long past in seconds. It writes through the stores, so it knows nothing of their tables. */
 import { join } from 'node:path';
-import { DATABASE_FILE } from '../../src/daemon/start-node.ts';
+import { DATABASE_FILE } from '../../src/daemon/data-files.ts';
 import { CircuitStore } from '../../src/payments/circuit-store.ts';
 import { InvoiceStore } from '../../src/payments/invoice-store.ts';
 import { livePayment } from '../../src/payments/live-payment.ts';

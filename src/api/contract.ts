@@ -29,6 +29,8 @@ import { salesMethods } from './contract/sales.ts';
 import { streamsMethods } from './contract/streams.ts';
 import { tipsMethods } from './contract/tips.ts';
 import { tokensMethods } from './contract/tokens.ts';
+import { towerMethods } from './contract/tower.ts';
+import { towersMethods } from './contract/towers.ts';
 import { walletMethods } from './contract/wallet.ts';
 
 /** The methods in the order in which the OpenAPI description lists them. */
@@ -44,6 +46,8 @@ export const contract = {
   ...auditMethods,
   ...pendingMethods,
   ...backupMethods,
+  ...towersMethods,
+  ...towerMethods,
   ...invoicesMethods,
   ...paymentsMethods,
   ...holdInvoicesMethods,
@@ -83,6 +87,9 @@ export type Api = {
   [Name in MethodName]: (input: Input<Name>, caller?: Token) => Promise<Output<Name>>;
 };
 
+/** The part of the API that a daemon's tower implements. */
+export type TowerApi = Pick<Api, keyof typeof towerMethods>;
+
 /**
  * The part of the API that the node implements. Its input is valid by the contract's schema. A function rejects with a
  * `RunnelError`, or with an `ApiError` (src/api/errors.ts) if the HTTP status or the hint matters. Any other error is a
@@ -92,6 +99,6 @@ export type Api = {
  * flight. The server holds the request until a `payment` or `probe` event reports the end. The daemon around the node
  * answers `stop` and `debuglevel`, and completes `getinfo`.
  */
-export type NodeApi = Omit<Api, 'stop' | 'debuglevel' | 'getinfo'> & {
+export type NodeApi = Omit<Api, 'stop' | 'debuglevel' | 'getinfo' | keyof TowerApi> & {
   getinfo(input: Input<'getinfo'>, caller?: Token): Promise<Omit<Output<'getinfo'>, 'version' | 'apiPort' | 'remote'>>;
 };

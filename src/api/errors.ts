@@ -88,7 +88,7 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
   {
     code: /^tower_unreachable$/,
     kind: 'unavailable',
-    hint: 'check that the tower runs, and that the address is the whole line of `runnel tower invite`',
+    hint: 'check that the tower runs, that its port is open, and that the address is the one that it printed',
   },
   { code: /^token_unknown$/, kind: 'notFound', hint: '`runnel token list` shows all tokens' },
   { code: /^token_name_taken$/, kind: 'conflict', hint: 'choose another name, or revoke the old token first' },

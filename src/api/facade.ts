@@ -1,7 +1,7 @@
 /** Describes what the daemon uses of a node: the daemon starts one and serves its API, events and metrics. */
 import type { Config } from '../config/config.ts';
 import type { Logger } from '../logging.ts';
-import type { NodeApi } from './contract.ts';
+import type { NodeApi, TowerApi } from './contract.ts';
 import type { NodeEvents } from './events.ts';
 import type { LimitedTokens } from './guard.ts';
 
@@ -12,7 +12,7 @@ export interface MetricsText {
 }
 
 export interface RunningNode {
-  readonly api: NodeApi;
+  readonly api: NodeApi & TowerApi;
   readonly events: NodeEvents;
   readonly tokens: LimitedTokens;
   /** Returns metrics of the node and its process for Prometheus. */
@@ -44,7 +44,7 @@ export interface RecoveryFiles {
 }
 
 /**
- * The type of the function in `src/daemon/start-node.ts`. It resolves once the node answers its API. It rejects with a
+ * The type of the functions in `src/daemon/start-node.ts` and `start-tower.ts`. It resolves once the node answers its API. It rejects with a
  * `RunnelError` whose message tells the user what is wrong (a locked or damaged data folder, a wrong passphrase,
  * another chain). It does not wait for a bitcoind that is away, starting or catching up: see `RunningNode.up`. If
  * `signal` is aborted, the start ends and rejects with the signal's reason.

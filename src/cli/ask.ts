@@ -14,3 +14,5 @@ export function ask(
     });
   });
 }
+
+export const isYes = (answer: string): boolean => /^y(es)?$/i.test(answer.trim());

@@ -1,6 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 /** Runs a node as a process of its own, from its flags to its exit status. */
 import { CommanderError } from 'commander';
+import type { StartNode } from '../api/facade.ts';
 import { ConfigError, loadConfig, type Config } from '../config/config.ts';
 import { SystemdNotices } from '../daemon/systemd-notices.ts';
 import { isReadByJournal, withSeverity } from '../journal-prefix.ts';
@@ -39,10 +40,7 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
     const { dataDir, flags, recovery } = readFlags();
     const { config, warnings } = loadConfig({ dataDir, flags, environment: process.env });
     // These modules are loaded only when flags and configuration are right, so that help and errors come at once.
-    const [{ runDaemon }, { startNode }] = await Promise.all([
-      import('./daemon.ts'),
-      import('../daemon/start-node.ts'),
-    ]);
+    const [{ runDaemon }, startNode] = await Promise.all([import('./daemon.ts'), starterFor(config)]);
     const logger = createLogger(config.log);
     for (const warning of warnings) logger.warn(warning);
     const signal = endSignal({
@@ -61,6 +59,12 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
     return isWrongSetting(error) ? exitStatus.config : exitStatus.failed;
   }
 }
+
+/** A daemon that is only a tower loads nothing of a node, which keeps it small. */
+const starterFor = async ({ tower }: Config): Promise<StartNode> =>
+  tower.only
+    ? (await import('../daemon/start-tower.ts')).startTower
+    : (await import('../daemon/start-node.ts')).startNode;
 
 /** Tells whether another start must fail in the same way, until the owner changes a setting. */
 function isWrongSetting(error: unknown): boolean {

@@ -1,6 +1,7 @@
 /** Guards against fees out of proportion, as a mistyped feerate gives them. */
 import type { Client, Input } from '../api/client.ts';
 import { ApiError } from '../api/errors.ts';
+import { isYes } from './ask.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Surroundings } from './main.ts';
 import { feeShare } from './render/wallet.ts';
@@ -58,6 +59,6 @@ export async function checkFee(call: VerbCall, client: Client, ask: Surroundings
   const fee = `${feeSat} sat${share === undefined ? '' : `, ${share} of ${amountSat} sat`}`;
   if (ask === undefined) return `Warning: the fee is ${fee}.\n`;
   const answer = await ask(`The fee is ${fee}. Pay it? [y/N] `);
-  if (/^y(es)?$/i.test(answer.trim())) return undefined;
+  if (isYes(answer)) return undefined;
   throw new NotDoneError(exitStatus.failed, 'fee_refused', 'nothing was sent', 'name a lower feerate with --feerate');
 }

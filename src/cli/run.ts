@@ -12,7 +12,9 @@ import { createProgress, followChannel, followInvoice, followPayment, showing, t
 import type { Surroundings } from './main.ts';
 import { renderEvidence } from './render/payments.ts';
 import { render } from './render/render.ts';
+import { invitationAdvice } from './render/tower.ts';
 import { harmless, json } from './text.ts';
+import { confirmOwnTower } from './tower-consent.ts';
 import { UsageError, type VerbCall, type Waiting } from './verbs.ts';
 
 interface Settings {
@@ -35,7 +37,8 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     settings.surroundings.out(`${text}${evidence}\n`);
   };
 
-  const feeWarning = await checkFee(call, client, settings.json ? undefined : settings.surroundings.ask);
+  const ask = settings.json ? undefined : settings.surroundings.ask;
+  const warning = (await checkFee(call, client, ask)) ?? (await confirmOwnTower(call, ask));
   if (call.name === 'probe') {
     const probe = await showing(progress, 'probing …', () => client.probe(call.input as Input<'probe'>));
     print('probe', probe);
@@ -88,8 +91,11 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       else settings.surroundings.err(`written to ${harmless(call.out)}\n`);
     } else print(call.name, output);
     if (call.name === 'verifymessage') checkSignature(output as Output<'verifymessage'>);
+    if (call.name === 'checktowers') checkTowers(output as Output<'checktowers'>);
+    if (call.name === 'towerinvite' && !settings.json)
+      settings.surroundings.err(invitationAdvice(output as Output<'towerinvite'>));
   }
-  if (feeWarning !== undefined) settings.surroundings.err(feeWarning);
+  if (warning !== undefined) settings.surroundings.err(warning);
 }
 
 /** Adds the evidence to the message of an error that has some. */
@@ -181,6 +187,13 @@ function checkSignature({ valid }: Output<'verifymessage'>): void {
   const hint =
     'to check a node that this one does not know, name it: `runnel verifymessage <text> <signature> <node id>`';
   throw new NotDoneError(exitStatus.failed, 'signature_not_valid', message, hint);
+}
+
+/** Throws if a tower has failed its check, so that a script can rely on the exit status. */
+function checkTowers({ checks }: Output<'checktowers'>): void {
+  if (checks.every(({ passed }) => passed)) return;
+  const message = 'a tower has not shown that it would punish a cheater';
+  throw new NotDoneError(exitStatus.failed, 'tower_check_failed', message, 'keep this node online until it passes');
 }
 
 /** A channel may pass through these states before it reaches the one that the user waits for. */

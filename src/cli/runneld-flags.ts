@@ -15,7 +15,7 @@ Configuration:
   data folder. Flags win over variables, variables over the file, the file over the defaults.
 
   In the file, --api-port is api_port, and --chain-rpc-url is rpc_url in the table [chain]. Flags and variables take a
-  list with commas between its items.
+  list with commas between its items. --tower is enabled = true in the table [tower], or RUNNEL_TOWER=true.
 
   Secrets have no flag. The passphrase of the seed comes from RUNNEL_PASSPHRASE or --passphrase-file. The password of
   bitcoind's RPC comes from RUNNEL_CHAIN_RPC_PASSWORD or from rpc_password in the file.
@@ -72,7 +72,7 @@ export function createDaemonCommand(): Command {
     if (key.flag === undefined) continue;
     program.addOption(
       new Option(
-        `${key.flag} <${placeholder(key)}>`,
+        key.type === 'switch' ? key.flag : `${key.flag} <${placeholder(key)}>`,
         `${key.help}${showDefault(key.default)} [${key.environment}]`,
       ).helpGroup(`${key.topic}:`),
     );
@@ -100,7 +100,7 @@ export function flagsOf(program: Command): Flags {
     ...(rescanFrom !== undefined && { rescanFrom: Number(rescanFrom) }),
   };
   const flags = Object.fromEntries(
-    Object.entries(given).map(([attribute, value]) => [names.get(attribute) ?? attribute, value]),
+    Object.entries(given).map(([attribute, value]) => [names.get(attribute) ?? attribute, String(value)]),
   );
   return { dataDir: dataDirectory(datadir, process.env), flags, recovery };
 }
@@ -115,6 +115,7 @@ function placeholder({ name, type }: ConfigKey): string {
 }
 
 function showDefault(value: unknown): string {
+  if (value === false) return '';
   const shown = Array.isArray(value) ? value.join(',') : String(value ?? '');
   return shown === '' ? '' : ` (default: ${shown})`;
 }

@@ -27,6 +27,10 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ['Routes and fees', ['route', 'probe', 'probes', 'graph', 'forwards']],
   ['Signed messages', ['signmessage', 'verifymessage']],
   ['Backups', ['backup export', 'backup verify']],
+  [
+    'Watchtowers',
+    ['towers', 'tower add', 'tower check', 'tower remove', 'tower invite', 'tower guests', 'tower uninvite'],
+  ],
   ['Access', ['token create', 'token list', 'token show', 'token revoke']],
   ['Journals and audits', ['journal', 'moment', 'audit export', 'audit verify', 'audit compare']],
   ['Statecharts', ['statechart']],

@@ -47,6 +47,7 @@ const groupSummaries: Readonly<Record<string, string>> = {
   demo: 'Try what Runnel is for, with play money',
   stream: 'Open and close stream channels, through which a payment is one signature',
   token: 'Make, list and revoke tokens with limits, for shops, apps and Prometheus',
+  tower: 'Use watchtowers that punish cheaters while this node is away, or be one (`runneld --tower`)',
 };
 
 /** A command and its name: one word, or its group's word and its own. */
@@ -66,7 +67,7 @@ export interface VerbCall {
   readonly waiting: Waiting | undefined;
   /** The user wants to see the evidence for a failure. */
   readonly why?: boolean;
-  /** The user agrees to any fee beforehand. */
+  /** The user has answered any question with yes beforehand. */
   readonly isConfirmed: boolean;
 }
 
@@ -156,6 +157,7 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
   });
 
   if (payingVerbs.has(name)) command.option('--yes', 'Do not ask about a fee above a tenth of the amount');
+  if (name === 'addtower') command.option('--yes', 'Do not ask whether the tower is really yours');
   if (canPrintCsv(name)) command.option('--csv', 'Print all entries as CSV, for spreadsheets and bookkeeping');
   if (explainingVerbs.has(name)) command.option('--why', 'If it failed, show what was reported and what was ruled out');
   if (spec.cli.writesFile !== undefined) command.option('--out <file>', 'Write to this file instead of printing');

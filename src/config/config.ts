@@ -45,6 +45,11 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const usualRpcPort = { regtest: 18_443, signet: 38_332, testnet4: 48_332, test: 18_332, main: 8_332 };
 
+const SWITCH_WORDS: ReadonlyMap<string, boolean> = new Map([
+  ...['true', 'yes', 'on', '1'].map((word) => [word, true] as const),
+  ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
+]);
+
 interface Entry {
   readonly value: unknown;
   readonly source: string;
@@ -167,6 +172,7 @@ function fromEnvironment(key: ConfigKey, environment: Environment): Entry | unde
 function fromText(key: ConfigKey, text: string): unknown {
   if (key.type === 'file' && text !== '') return userPath(text);
   if (key.type === 'list') return text === '' ? [] : text.split(',').map((part) => part.trim());
+  if (key.type === 'switch') return SWITCH_WORDS.get(text.trim().toLowerCase()) ?? text;
   if (key.type === 'number' && /^-?[0-9]{1,15}$/.test(text)) return Number(text);
   return text;
 }

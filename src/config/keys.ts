@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { DEFAULT_UPDATE_RATE } from '../../machines/forwarding/balance-fee.ts';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
+import { TOWER_PORT } from '../../protocols/watchtower/tower-address.ts';
 import { logLevel } from '../api/contract/node.ts';
 import { isMultiaddr, MAX_SAT, nodeId } from '../api/fields.ts';
 import { defaultJournalLimits } from '../channels/journal.ts';
@@ -73,6 +74,8 @@ const origin = z.string().transform((text, context) => {
 });
 
 const file = z.string().min(1, { error: 'expected a path' });
+
+const toggle = z.boolean({ error: 'expected true or false' }).default(false);
 
 export const networks = ['regtest', 'signet', 'testnet4', 'test', 'main'] as const;
 
@@ -253,6 +256,18 @@ export const configSchema = z.strictObject({
         .describe('Confirmations that a stream channel needs before it pays this node (default: 3, on regtest 1)'),
     })
     .describe('Terms of stream channels'),
+  tower: z
+    .strictObject({
+      enabled: toggle.describe('Run a watchtower beside the node'),
+      only: toggle.describe('Run a watchtower and no node: no seed, no wallet, no channels'),
+      listen: hostPort.default(`0.0.0.0:${TOWER_PORT}`).describe('Address at which the tower listens, as host:port'),
+      announce: hostPort
+        .optional()
+        .describe(
+          "Address to put into invitations, as host:port (default: this machine's own, with the port listened on)",
+        ),
+    })
+    .describe('Watchtowers'),
   journal: z
     .strictObject({
       checkpointEntries: integer(10, 1_000_000)
@@ -276,7 +291,7 @@ export interface ConfigKey {
   readonly environment: string;
   /** The flag on the command line. Secrets have none. */
   readonly flag: string | undefined;
-  readonly type: 'text' | 'number' | 'list' | 'file';
+  readonly type: 'text' | 'number' | 'list' | 'file' | 'switch';
   readonly help: string;
   /** The heading above the key in the help. */
   readonly topic: string;
@@ -293,7 +308,8 @@ function keyOf(path: readonly string[], schema: z.ZodType, topic = 'The node, th
     if (inner instanceof z.ZodDefault) defaultValue = inner.def.defaultValue;
     inner = inner.def.innerType;
   }
-  const all = path.flatMap(words);
+  // The switch of a whole table is named as the table: `--tower`.
+  const all = path.filter((part) => part !== 'enabled').flatMap(words);
   return {
     path,
     name: path.map((part) => words(part).join('_')).join('.'),
@@ -308,6 +324,7 @@ function keyOf(path: readonly string[], schema: z.ZodType, topic = 'The node, th
 
 function typeOf(schema: unknown): ConfigKey['type'] {
   if (schema === file) return 'file';
+  if (schema instanceof z.ZodBoolean) return 'switch';
   return schema instanceof z.ZodArray ? 'list' : schema instanceof z.ZodNumber ? 'number' : 'text';
 }
 

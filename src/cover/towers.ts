@@ -77,7 +77,11 @@ export class Towers {
     const { address, isOwn, name = toHostPort(address) } = wanted;
     const towers = this.#store.all();
     const same = towers.find((tower) => equals(tower.address.publicKey, address.publicKey));
-    if (same !== undefined) throw new CoverError('tower_exists', `this node has that tower already, as "${same.name}"`);
+    if (same !== undefined)
+      throw new CoverError(
+        'tower_exists',
+        `this node has that tower already, as "${same.name}": to change its host or port, remove it first`,
+      );
     if (towers.some((tower) => tower.name.toLowerCase() === name.toLowerCase()))
       throw new CoverError('tower_exists', `a tower is called "${name}" already: choose another name with --name`);
     if (towers.length >= MAX_TOWERS)

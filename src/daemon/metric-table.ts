@@ -8,19 +8,7 @@ import type { PaymentHub } from '../payments/hub.ts';
 import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import { streamTotals } from '../streams/money.ts';
 import type { Sales } from '../trade/sales.ts';
-
-type Value = bigint | number;
-
-/** One metric, and how its values are read. */
-export interface Metric {
-  readonly name: `runnel_${string}`;
-  readonly help: string;
-  /** A counter only grows, except after a fresh start. Its name ends in `_total`. */
-  readonly type: 'gauge' | 'counter';
-  /** The label that tells the values apart. Without it there is one value. */
-  readonly label?: string;
-  readonly read: (facts: Facts) => Value | Readonly<Record<string, Value>>;
-}
+import { countEach, type Metric } from './metrics.ts';
 
 type Facts = ReturnType<typeof factsOf>;
 
@@ -52,14 +40,7 @@ export function factsOf(node: Measurable) {
   };
 }
 
-/** Counts each name, also those that were not found: an alert needs a value even where it is 0. */
-function countEach(names: readonly string[], found: readonly string[]): Record<string, number> {
-  const counts = Object.fromEntries(names.map((name) => [name, 0]));
-  for (const name of found) counts[name] = (counts[name] ?? 0) + 1;
-  return counts;
-}
-
-export const metrics: readonly Metric[] = [
+export const metrics: readonly Metric<Facts>[] = [
   {
     name: 'runnel_block_height',
     help: 'Height of the last block that the node has processed',
@@ -283,6 +264,12 @@ export const metrics: readonly Metric[] = [
     help: 'Requests that were paid from these payments',
     type: 'counter',
     read: ({ bought }) => bought.requests,
+  },
+  {
+    name: 'runnel_uncovered_channels',
+    help: 'Channels with revoked commitments that no working tower is known to watch',
+    type: 'gauge',
+    read: ({ overview }) => overview.cover?.uncovered.numChannels ?? 0,
   },
   {
     name: 'runnel_alarms',

@@ -1,32 +1,37 @@
-/** Gives Prometheus the numbers of a node. */
-import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
+/** Gives Prometheus the numbers of a daemon. */
+import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
 import type { MetricsText } from '../api/facade.ts';
-import { factsOf, metrics, type Measurable, type Metric } from './metric-table.ts';
+
+type Value = bigint | number;
+
+/** One metric, and how its values are read. */
+export interface Metric<Facts> {
+  readonly name: `runnel_${string}`;
+  readonly help: string;
+  /** A counter only grows, except after a fresh start. Its name ends in `_total`. */
+  readonly type: 'gauge' | 'counter';
+  /** The label that tells the values apart. Without it there is one value. */
+  readonly label?: string;
+  readonly read: (facts: Facts) => Value | Readonly<Record<string, Value>>;
+}
 
 type Labels = Readonly<Record<string, string>>;
 
 /**
- * The metrics of one node and its process. Amounts become floats: above 2^53 msat, some 90,000 BTC, the last digits are
+ * The metrics of a table, and those of the process. Amounts become floats: above 2^53 msat, some 90,000 BTC, the last digits are
  * lost.
  */
-export class NodeMetrics {
-  readonly #registry = new Registry();
-  readonly #turns: Histogram;
+export class Metrics<Facts> {
+  readonly registry = new Registry();
   readonly #own: readonly {
-    readonly metric: Metric;
+    readonly metric: Metric<Facts>;
     readonly set: (labels: Labels, value: number) => void;
     readonly reset: () => void;
   }[];
 
-  constructor() {
-    const registers = [this.#registry];
-    collectDefaultMetrics({ register: this.#registry });
-    this.#turns = new Histogram({
-      name: 'runnel_turn_duration_seconds',
-      help: 'Time that the node spent on turns and their writes to disk; turns without a pause between them count as one',
-      buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],
-      registers,
-    });
+  constructor(metrics: readonly Metric<Facts>[]) {
+    const registers = [this.registry];
+    collectDefaultMetrics({ register: this.registry });
     this.#own = metrics.map((metric) => {
       const { name, help, type, label } = metric;
       const settings = { name, help, registers, labelNames: label === undefined ? [] : [label] };
@@ -40,19 +45,8 @@ export class NodeMetrics {
     });
   }
 
-  /** Runs turns and measures their time. */
-  timed(run: () => void): void {
-    const end = this.#turns.startTimer();
-    try {
-      run();
-    } finally {
-      end();
-    }
-  }
-
   /** The present values in Prometheus' format. */
-  async scrape(node: Measurable): Promise<MetricsText> {
-    const facts = factsOf(node);
+  async scrape(facts: Facts): Promise<MetricsText> {
     for (const { metric, set, reset } of this.#own) {
       const values = metric.read(facts);
       const { label } = metric;
@@ -60,6 +54,13 @@ export class NodeMetrics {
       if (label === undefined || typeof values !== 'object') set({}, Number(values));
       else for (const [name, value] of Object.entries(values)) set({ [label]: name }, Number(value));
     }
-    return { contentType: this.#registry.contentType, text: await this.#registry.metrics() };
+    return { contentType: this.registry.contentType, text: await this.registry.metrics() };
   }
+}
+
+/** Counts each name, also those that were not found: an alert needs a value even where it is 0. */
+export function countEach(names: readonly string[], found: readonly string[]): Record<string, number> {
+  const counts = Object.fromEntries(names.map((name) => [name, 0]));
+  for (const name of found) counts[name] = (counts[name] ?? 0) + 1;
+  return counts;
 }

@@ -78,7 +78,7 @@ export class NodeLife {
   }
 
   /** The API, which refuses calls that the node cannot serve in its present phase. */
-  guard(api: NodeApi): NodeApi {
+  guard<Guarded extends NodeApi>(api: Guarded): Guarded {
     return new Proxy(api, {
       get: (target, name: MethodName, receiver) => {
         if (this.#phase === 'stopping') return this.#refuseStopping;

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
 import { bytesOf, hexOf } from '../../protocols/hex.ts';
@@ -20,14 +21,15 @@ import { openDatabase } from '../storage/database.ts';
 import { lockDataFolder } from '../storage/lock.ts';
 import { connectChain } from './chain-connection.ts';
 import { logCrypto } from './crypto-notice.ts';
+import { DATABASE_FILE, TOWER_DATABASE_FILE } from './data-files.ts';
 import { eventLog } from './event-log.ts';
 import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
-import { NodeMetrics } from './metrics.ts';
 import { NodeLife } from './node-life.ts';
+import { NodeMetrics } from './node-metrics.ts';
+import { openTower } from './open-tower.ts';
 import { startProgress } from './start-progress.ts';
-
-export const DATABASE_FILE = 'runnel.db';
+import { noTowerApi } from './tower-api.ts';
 
 /** Starts a node on a data folder, with a real chain and real networks: see `StartNode`. */
 export const startNode: StartNode = async (config, logger, signal, files = {}) => {
@@ -124,7 +126,20 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       onFatal: fail,
     }));
     await started.load();
-    const life = new NodeLife(started, connection, {
+    const beside = config.tower.enabled
+      ? openTower(config, { chain: connection.chain, logger, alarms: started.alarms, onFatal: fail })
+      : undefined;
+    release.push(() => beside?.close());
+    if (beside === undefined && existsSync(join(config.dataDir, TOWER_DATABASE_FILE)))
+      logger.warn('this folder holds a tower, which watches for nobody now: start with --tower to run it');
+    const both = {
+      async join() {
+        await beside?.start();
+        await started.join();
+      },
+      stop: async () => void (await Promise.all([started.stop(), beside?.tower.stop()])),
+    };
+    const life = new NodeLife(both, connection, {
       progress: () => startProgress(connection, started),
       release: releaseAll,
     });
@@ -133,7 +148,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       logger.info('the node waits for its chain, and its API answers already: see `runnel overview`');
     }
     return {
-      api: life.guard(nodeApi(started)),
+      api: life.guard({ ...nodeApi(started), ...(beside?.api ?? noTowerApi) }),
       events,
       tokens: started.tokens,
       metrics: () => metrics.scrape(started),

@@ -6,6 +6,7 @@ import { channelState, connectionState } from './channel-state.ts';
 import { ALICE, BOB, CHANNEL, SCID } from './examples.ts';
 import { alarm } from './pending-types.ts';
 import { exampleAlarm } from './pending.ts';
+import { cover, exampleCover } from './towers.ts';
 import { onchainBalance } from './wallet.ts';
 
 const liquidity = z
@@ -67,6 +68,7 @@ const overview = z
         earnedMsat: msat.meta({ description: 'What they have earned, not yet in the wallet' }),
       })
       .optional(),
+    cover: cover.optional(),
     onchain: onchainBalance,
     alarms: z.array(alarm),
     liquidity: z.array(liquidity).meta({ description: 'Balances of each channel that is not closed' }),
@@ -101,6 +103,7 @@ export const overviewMethods = {
         invoices: { paid: 2, open: 1 },
         pending: { openingMsat: '0', closingMsat: '0', offeredHtlcsMsat: '0', receivedHtlcsMsat: '0', limboSat: '0' },
         streams: { numPaying: 1, lockedSat: '20000', numPaid: 0, earnedMsat: '0' },
+        cover: exampleCover,
         onchain: {
           confirmedSat: '4899390',
           unconfirmedSat: '0',

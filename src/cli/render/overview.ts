@@ -17,6 +17,7 @@ export function renderOverview(overview: Overview): string {
       network: `${overview.network}, height ${overview.blockHeight}`,
       peers: overview.numPeers,
       channels: channels.frozen === 0 ? counts : `${counts}; ${channels.frozen} of them frozen`,
+      towers: overview.cover?.text,
     }),
     section(
       'liquidity (sat)',

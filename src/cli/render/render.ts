@@ -25,6 +25,8 @@ import { renderProbeOutcome, renderProbes } from './probes.ts';
 import { renderStreamPayment, renderStreams } from './streams.ts';
 import { renderTips } from './tips.ts';
 import { renderRevoked, renderTokens } from './tokens.ts';
+import { renderGuests, renderInvitation, renderUninvited } from './tower.ts';
+import { renderAdded, renderChecks, renderRemoved, renderTowers } from './towers.ts';
 import { renderPurchases, renderSales } from './trade.ts';
 import {
   renderBalance,
@@ -126,6 +128,13 @@ const renderers: Renderers = {
   pending: renderPending,
   exportbackup: ({ backup }) => backup.trimEnd(),
   verifybackup: renderBackup,
+  towers: renderTowers,
+  addtower: renderAdded,
+  checktowers: renderChecks,
+  removetower: renderRemoved,
+  towerinvite: renderInvitation,
+  towerguests: renderGuests,
+  toweruninvite: renderUninvited,
   invoice: renderInvoice,
   invoices: renderInvoices,
   holdinvoice: renderInvoice,

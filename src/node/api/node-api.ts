@@ -20,6 +20,7 @@ import { routesApi } from './payments/routes-api.ts';
 import { tipsApi } from './payments/tips-api.ts';
 import { peersApi } from './peers-api.ts';
 import { tokensApi } from './tokens-api.ts';
+import { towersApi } from './towers-api.ts';
 import { peerStreamsApi } from './trade/peer-streams-api.ts';
 import { purchasesApi } from './trade/purchases-api.ts';
 import { salesApi } from './trade/sales-api.ts';
@@ -42,6 +43,7 @@ export function nodeApi(node: Node): NodeApi {
     ...auditApi(node),
     ...pendingApi(node),
     ...backupApi(node),
+    ...towersApi(node),
     ...graphApi(node),
     ...messagesApi(node),
     ...paymentsApi(node),

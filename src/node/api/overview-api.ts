@@ -11,6 +11,7 @@ import { channelBalances, type ChannelMoney } from './channels/channel-balances.
 import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';
 import { shownLive } from './channels/shown-channel.ts';
 import { alarmsOf, hereOf, isClosing } from './closing/pending-api.ts';
+import { coverOf, type CoverParts } from './cover-view.ts';
 import type { OwnChannels, RaisedAlarms } from './reads.ts';
 
 type Overview = Output<'overview'>;
@@ -22,6 +23,7 @@ export interface OverviewApiParts extends ChannelMoney, RaisedAlarms {
   readonly nodeId: NodeId;
   readonly channels: OwnChannels['channels'];
   readonly streams: Pick<Streams, 'all'>;
+  readonly towers: CoverParts['towers'];
   readonly peers: Pick<PeerManager, 'list'>;
   readonly payments: Pick<
     PaymentHub,
@@ -73,6 +75,7 @@ export function overviewOf(node: OverviewApiParts): Overview {
     invoices: countBy(['paid', 'open'], (status) => payments.listInvoices({ status, limit: 0 }).total),
     pending: { ...waiting, limboSat: sumOf(summaries.map(({ limboSat = 0n }) => limboSat)) },
     streams: streamTotals(node.streams.all()),
+    cover: coverOf(node),
     onchain: onchainBalance(node),
     alarms: alarmsOf(node),
     liquidity: summaries.map(liquidityOf),

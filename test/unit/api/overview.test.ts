@@ -4,7 +4,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { alarmAdvice } from '../../../src/alarms/alarm-advice.ts';
 import { contract, type NodeApi, type Output } from '../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../src/api/events.ts';
-import { NodeMetrics } from '../../../src/daemon/metrics.ts';
+import { NodeMetrics } from '../../../src/daemon/node-metrics.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
 import { ask, start, stop } from '../../harness/api/http.ts';
 import { Mesh } from '../../harness/mesh/mesh.ts';

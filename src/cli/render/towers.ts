@@ -1,0 +1,60 @@
+/** Renders the towers of a node for people. */
+import { ago } from '../../ago.ts';
+import type { Output } from '../../api/client.ts';
+import { localTime } from '../../local-time.ts';
+import { harmless, list, section } from '../text.ts';
+
+type Tower = Output<'towers'>['towers'][number];
+
+const channels = (count: number): string => `${count} channel${count === 1 ? '' : 's'}`;
+
+export const renderTowers = ({ towers, cover }: Output<'towers'>): string =>
+  [harmless(cover.text), ...towers.map(renderTower)].join('\n\n');
+
+function renderTower({
+  name,
+  address,
+  own,
+  state,
+  problem,
+  coveredAtMs,
+  awaySinceMs,
+  uncovered,
+  lastCheck,
+}: Tower): string {
+  return section(
+    `${name} (${own ? 'your own' : "somebody else's"})`,
+    list({
+      state: awaySinceMs === undefined ? state : `${state}, since ${localTime(awaySinceMs)}`,
+      problem,
+      'had everything': coveredAtMs === undefined ? undefined : ago(Date.now() - coveredAtMs),
+      'may lack':
+        uncovered.numChannels === 0
+          ? undefined
+          : `states of ${channels(uncovered.numChannels)} with ${uncovered.balanceSat} sat of ours`,
+      'last check':
+        lastCheck === undefined ? 'none yet' : `${lastCheck.failure ?? 'passed'}, ${localTime(lastCheck.atMs)}`,
+      address,
+    }),
+  );
+}
+
+export const renderAdded = ({ name, warning }: Output<'addtower'>): string =>
+  harmless(`The tower ${name} watches for this node. \`runnel tower check\` has it prove that.`) +
+  (warning === undefined ? '' : `\nWarning: ${warning}.`);
+
+export const renderChecks = ({ checks }: Output<'checktowers'>): string =>
+  checks.map((check) => harmless(`${check.name}: ${outcomeOf(check)}`)).join('\n');
+
+function outcomeOf({ failure, numChannels }: Output<'checktowers'>['checks'][number]): string {
+  if (failure !== undefined) return `FAILED: ${failure}`;
+  if (numChannels === 0) return 'reached; there is nothing to check before a peer has revoked a commitment';
+  return `passed: it signed a valid penalty for a made-up commitment of ${numChannels === 1 ? 'the channel' : `each of ${numChannels} channels`}`;
+}
+
+export function renderRemoved({ name, own, told }: Output<'removetower'>): string {
+  const removed = `The tower ${harmless(name)} is removed`;
+  if (told) return `${removed}, and was told to delete what it has of this node.`;
+  const kept = own ? 'the revocation keys of the channels that are open now' : 'what it has of this node';
+  return `${removed}. It was not reached, so it keeps ${kept}.`;
+}

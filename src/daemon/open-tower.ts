@@ -1,0 +1,78 @@
+import { join } from 'node:path';
+import { defaultPolicy } from '../../machines/channel/policy.ts';
+import { fromHostPort } from '../../protocols/gossip/node-address.ts';
+import { bytesOf } from '../../protocols/hex.ts';
+import type { Alarms } from '../alarms/alarms.ts';
+import type { TowerApi } from '../api/contract.ts';
+import { ApiError } from '../api/errors.ts';
+import { CHAIN_HASHES } from '../chain/chain-hashes.ts';
+import type { Chain } from '../chain/chain.ts';
+import { ConfigError, type Config } from '../config/config.ts';
+import type { Logger } from '../logging.ts';
+import { NetworkError } from '../network/errors.ts';
+import { TcpTowerTransport } from '../network/towers/tcp-transport.ts';
+import { systemClock } from '../runtime/clock.ts';
+import { pooledRandomBytes } from '../runtime/random.ts';
+import { openDatabase } from '../storage/database.ts';
+import { Tower } from '../tower/tower.ts';
+import { TOWER_DATABASE_FILE } from './data-files.ts';
+import { towerApi } from './tower-api.ts';
+
+export interface TowerSurroundings {
+  readonly chain: Chain;
+  readonly logger: Logger;
+  readonly alarms: Alarms;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** The tower of a daemon, on the data folder and on a real port. */
+export interface DaemonTower {
+  readonly tower: Tower;
+  readonly api: TowerApi;
+  /** The chain must be ready. */
+  start(): Promise<void>;
+  /** Closes the database. The tower must have stopped, or not have started. */
+  close(): void;
+}
+
+/** Opens the tower of a data folder, whose lock the caller holds. */
+export function openTower(config: Config, { chain, logger, alarms, onFatal }: TowerSurroundings): DaemonTower {
+  const listen = fromHostPort(config.tower.listen);
+  if (listen === undefined) throw new ConfigError([`tower.listen: expected host:port, got ${config.tower.listen}`]);
+  const database = openDatabase({ path: join(config.dataDir, TOWER_DATABASE_FILE) });
+  const log = logger.child({ component: 'tower' });
+  try {
+    const tower = new Tower({
+      database,
+      chain,
+      chainHash: bytesOf(CHAIN_HASHES[config.network]),
+      transport: new TcpTowerTransport(systemClock),
+      listen,
+      clock: systemClock,
+      randomBytes: pooledRandomBytes(),
+      logger: log,
+      alarms,
+      irrevocableDepth: defaultPolicy.irrevocableDepth,
+      schedule: (run) => void setImmediate(run),
+      onFatal,
+    });
+    return {
+      tower,
+      api: towerApi({ tower, alarms, announce: config.tower.announce }),
+      async start() {
+        await tower.start().catch(withAdvice);
+        log.info({ port: tower.address.port }, 'the tower watches the chain; `runnel tower invite` makes an address');
+      },
+      close: () => database.close(),
+    };
+  } catch (error) {
+    database.close();
+    throw error;
+  }
+}
+
+function withAdvice(error: unknown): never {
+  if (!(error instanceof NetworkError) || error.code !== 'listen_failed') throw error;
+  const hint = 'choose another port for the tower with --tower-listen, such as 0.0.0.0:9912';
+  throw new ApiError('unavailable', error.code, error.message, { hint });
+}

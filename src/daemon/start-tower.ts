@@ -1,0 +1,78 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { Alarms } from '../alarms/alarms.ts';
+import { ChainAlarms } from '../alarms/chain-alarms.ts';
+import { methodNames, type NodeApi } from '../api/contract.ts';
+import { ApiError } from '../api/errors.ts';
+import { EventHub } from '../api/events.ts';
+import type { StartNode } from '../api/facade.ts';
+import { noLimitedTokens } from '../api/guard.ts';
+import { ConfigError } from '../config/config.ts';
+import { lockDataFolder } from '../storage/lock.ts';
+import { connectChain } from './chain-connection.ts';
+import { DATABASE_FILE } from './data-files.ts';
+import { Metrics } from './metrics.ts';
+import { NodeLife } from './node-life.ts';
+import { openTower, type DaemonTower } from './open-tower.ts';
+import { towerMetrics } from './tower-metrics.ts';
+
+const refuse = (): Promise<never> =>
+  Promise.reject(
+    new ApiError('refused', 'tower_only', 'this daemon is only a tower: it has no channels and no wallet', {
+      hint: '`runnel tower guests` shows it; --datadir chooses another daemon',
+    }),
+  );
+
+/** Starts a tower without a node: it has no seed, no wallet and no peers. See `StartNode`. */
+export const startTower: StartNode = async (config, logger, signal, files = {}) => {
+  if (Object.keys(files).length > 0)
+    throw new ConfigError(['--tower-only: a tower has no wallet and no channels to restore']);
+  if (existsSync(join(config.dataDir, DATABASE_FILE))) {
+    throw new ConfigError([
+      `--tower-only: ${config.dataDir} holds a node, which would not run; use --tower for both, or another --datadir`,
+    ]);
+  }
+  const events = new EventHub((error) => logger.error({ err: error }, 'an event listener failed'));
+  const alarms = new Alarms({
+    logger,
+    onChange: ({ code, message }, raised) =>
+      events.publish({ type: 'alarm', timeMs: Date.now(), code, message, raised }),
+  });
+  const chainAlarms = new ChainAlarms(alarms);
+  const connection = connectChain(config, logger, () => chainAlarms);
+  const { promise: failed, reject: fail } = Promise.withResolvers<never>();
+  // A caller need not wait for `failed`. Without this handler its rejection would end the process.
+  failed.catch(() => {});
+  const lock = lockDataFolder(config.dataDir);
+  let opened: DaemonTower | undefined;
+  const release = (): void => {
+    connection.close();
+    opened?.close();
+    lock.release();
+  };
+  try {
+    opened = openTower(config, { chain: connection.chain, logger, alarms, onFatal: fail });
+  } catch (error) {
+    release();
+    throw error;
+  }
+  const { tower, api, start } = opened;
+  const life = new NodeLife({ join: start, stop: () => tower.stop() }, connection, {
+    progress: async () => `waits for bitcoind${connection.lack === undefined ? '' : `: ${connection.lack}`}`,
+    release,
+  });
+  life.up.catch(fail);
+  if (!(await life.canBeAsked(signal))) logger.info('the tower waits for its chain: see `runnel tower guests`');
+  const nodeApi = Object.fromEntries(methodNames.map((name) => [name, refuse])) as unknown as NodeApi;
+  const metrics = new Metrics(towerMetrics);
+  return {
+    api: life.guard({ ...nodeApi, ...api }),
+    events,
+    tokens: noLimitedTokens,
+    metrics: () => metrics.scrape({ tower, alarms }),
+    up: life.up,
+    startup: () => life.startup(),
+    failed,
+    stop: () => life.stop(),
+  };
+};
