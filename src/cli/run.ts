@@ -38,7 +38,8 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
   };
 
   const ask = settings.json ? undefined : settings.surroundings.ask;
-  const warning = (await checkFee(call, client, ask)) ?? (await confirmOwnTower(call, ask));
+  const feeWarning = await checkFee(call, client, ask);
+  await confirmOwnTower(call, ask);
   if (call.name === 'probe') {
     const probe = await showing(progress, 'probing …', () => client.probe(call.input as Input<'probe'>));
     print('probe', probe);
@@ -92,10 +93,10 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     } else print(call.name, output);
     if (call.name === 'verifymessage') checkSignature(output as Output<'verifymessage'>);
     if (call.name === 'checktowers') checkTowers(output as Output<'checktowers'>);
-    if (call.name === 'towerinvite' && !settings.json)
+    if (call.name === 'towerinvite' && !settings.json && settings.surroundings.terminal !== undefined)
       settings.surroundings.err(invitationAdvice(output as Output<'towerinvite'>));
   }
-  if (warning !== undefined) settings.surroundings.err(warning);
+  if (feeWarning !== undefined) settings.surroundings.err(feeWarning);
 }
 
 /** Adds the evidence to the message of an error that has some. */

@@ -39,9 +39,16 @@ function renderTower({
   );
 }
 
-export const renderAdded = ({ name, warning }: Output<'addtower'>): string =>
-  harmless(`The tower ${name} watches for this node. \`runnel tower check\` has it prove that.`) +
-  (warning === undefined ? '' : `\nWarning: ${warning}.`);
+export const OWN_TOWER_MEANS =
+  'An own tower gets the revocation key of each channel, now and in future. Whoever controls the tower can take\n' +
+  'the money of a channel together with its peer. Only closing the channel takes a key back.';
+
+export const renderAdded = ({ name, own, warning }: Output<'addtower'>): string =>
+  [
+    `The tower ${harmless(name)} watches for this node. \`runnel tower check\` has it prove that.`,
+    ...(own ? [OWN_TOWER_MEANS] : []),
+    ...(warning === undefined ? [] : [`Warning: ${warning}.`]),
+  ].join('\n');
 
 export const renderChecks = ({ checks }: Output<'checktowers'>): string =>
   checks.map((check) => harmless(`${check.name}: ${outcomeOf(check)}`)).join('\n');
