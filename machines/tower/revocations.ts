@@ -1,6 +1,6 @@
 import { concat, equals } from 'uint8arrays';
 import { CommitmentError } from '../commitment/errors.ts';
-import { lookupSecret, secretIndex, secretStoreOf, type SecretStore } from '../commitment/secrets.ts';
+import { deriveSecret, lookupSecret, secretIndex, secretStoreOf, type SecretStore } from '../commitment/secrets.ts';
 
 const SECRET_BYTES = 32;
 
@@ -49,8 +49,12 @@ export function addRevocations(
     return secret;
   });
   if (unused.length > 0) throw invalid(`too many secrets came for ${count} revocations`);
-  const derives = before.every(({ index, secret }) => equals(lookupSecret(after, index) ?? new Uint8Array(), secret));
-  if (!derives) throw invalid('the new secrets do not derive the known ones');
+  for (const [position, { index, secret }] of after.entries()) {
+    if (index > secretIndex(known.count)) continue;
+    const below = before.filter((old) => old.index - (old.index % 2 ** position) === index);
+    if (!below.every((old) => equals(deriveSecret(secret, position, old.index), old.secret)))
+      throw invalid('the new secrets do not derive the known ones');
+  }
   return { count, secrets: concat(after.map(({ secret }) => secret)) };
 }
 
