@@ -233,7 +233,7 @@ export class OwnLink implements TowerLink {
   }
 
   async #runDrill(): Promise<TowerCheck> {
-    const { clock, store, tower } = this.#options;
+    const { clock, store, tower, logger } = this.#options;
     const attempt = this.#attempt;
     const channels = this.#toDrill();
     let failure: string | undefined;
@@ -244,7 +244,11 @@ export class OwnLink implements TowerLink {
       this.#performEffects();
       return { ...check, failure: 'the connection was lost during the check' };
     }
-    store.saveCheck(tower.id, check);
+    try {
+      store.saveCheck(tower.id, check);
+    } catch (error) {
+      logger.warn({ err: error, failure }, `the check of the tower ${tower.name} could not be written`);
+    }
     this.#planDrill(check);
     this.#send({ type: 'drillEnded' });
     return check;
