@@ -7,14 +7,18 @@ import { completeHtlcTransaction, htlcSighash } from '../../machines/commitment/
 import { claimSighash, claimTransaction, claimWitness } from '../../machines/onchain/claim-transaction.ts';
 import type { Claim } from '../../machines/onchain/claim.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
+import type { OwnMessage } from '../../protocols/watchtower/own-messages.ts';
 import { STANDARD_FLAGS } from '../../src/chain/embedded/script/flags.ts';
 import { verifyScript } from '../../src/chain/embedded/script/verify.ts';
+import { TowerKnowledge } from '../../src/cover/own/tower-knowledge.ts';
 import { signedCommitment } from '../../src/runtime/channel-wire.ts';
+import { PAYOUT } from '../../src/sweep/worth.ts';
 import { signerOf } from '../harness/channel/pair.ts';
-import { effort } from '../harness/effort.ts';
+import { effort, sampled } from '../harness/effort.ts';
 import { Bench, benchWith } from '../harness/node/bench.ts';
 import { preimage, Remote } from '../harness/node/remote.ts';
 import { Seeded } from '../harness/seeded.ts';
+import { BareTower } from '../harness/towers/bare-tower.ts';
 
 /** How many commitments the cheater revokes (`RUNNEL_REVOKED` for more). */
 const STATES = effort('RUNNEL_REVOKED', { quick: 400, thorough: 2_000 });
@@ -71,23 +75,50 @@ function verdict(claim: Claim): string | undefined {
   return verifyScript(scriptOf(claim), STANDARD_FLAGS, { transaction: script, index: 0, amountSat: claim.amountSat });
 }
 
-const scripts = new Map<string, Uint8Array>();
+const outputs = new Map<string, Transaction['outs'][number]>();
 const keyOf = (txid: Uint8Array, index: number): string => `${Buffer.from(txid).toString('hex')}:${index}`;
-const scriptOf = ({ outpoint }: Claim): Uint8Array => scripts.get(keyOf(outpoint.txid, outpoint.outputIndex))!;
+const scriptOf = ({ outpoint }: Claim): Uint8Array => outputs.get(keyOf(outpoint.txid, outpoint.outputIndex))!.script;
 
 function remember(transaction: Transaction): void {
-  for (const [index, { script }] of transaction.outs.entries())
-    scripts.set(keyOf(transaction.getHash(), index), script);
+  for (const [index, output] of transaction.outs.entries()) outputs.set(keyOf(transaction.getHash(), index), output);
+}
+
+/** Runs each input of a tower's penalties through the script interpreter, and returns what they take. */
+function takenSat(penalties: readonly Transaction[]): bigint {
+  let totalSat = 0n;
+  for (const transaction of penalties) {
+    expect(transaction.outs.map(({ script }) => Uint8Array.from(script))).toEqual([PAYOUT]);
+    for (const [index, input] of transaction.ins.entries()) {
+      const { script, value: amountSat } = outputs.get(keyOf(input.hash, input.index))!;
+      expect(verifyScript(script, STANDARD_FLAGS, { transaction, index, amountSat })).toBeUndefined();
+      totalSat += amountSat;
+    }
+  }
+  return totalSat;
+}
+
+interface Lived {
+  readonly bench: Bench;
+  readonly revoked: readonly Revoked[];
+  /** bob has sent these to a tower of his own, in batches of any length. */
+  readonly toTower: readonly OwnMessage[];
 }
 
 /** A channel between bob, whose node is the bench, and alice, that has gone through so many states. */
-function live(states: number): { readonly bench: Bench; readonly revoked: readonly Revoked[] } {
+function live(states: number): Lived {
   const bench = benchWith('alice');
   const alice = new Remote(bench, { fundingSatoshis: 10_000_000n });
   alice.reachNormal({ pushMsat: 5_000_000_000n });
   const random = new Seeded('every revoked state');
   const history: Revoked[] = [commitmentOf(alice)];
   const bob = bench.channelOf('alice');
+  const knowledge = new TowerKnowledge({
+    channels: bench.channels,
+    signer: signerOf('bob'),
+    penaltyScript: () => PAYOUT,
+  });
+  const batches = random.fork('batches');
+  const toTower: OwnMessage[] = [];
   let seed = 0;
   while (history.length <= states) {
     const at = bench.left.length;
@@ -122,8 +153,12 @@ function live(states: number): { readonly bench: Bench; readonly revoked: readon
     alice.settle(at);
     bench.left.length = 0;
     if (alice.data.localCommitmentNumber > before) history.push(commitmentOf(alice));
+    if (history.length <= states && !batches.chance(10)) continue;
+    const batch = knowledge.batch();
+    toTower.push(...batch.messages);
+    batch.confirm();
   }
-  return { bench, revoked: history.slice(0, -1) };
+  return { bench, revoked: history.slice(0, -1), toTower };
 }
 
 /** A payment hash of a preimage of its own. */
@@ -136,7 +171,7 @@ function newHash(seed: number): Uint8Array {
 }
 
 describe(`a channel of ${STATES} revoked states`, () => {
-  let channel: ReturnType<typeof live>;
+  let channel: Lived;
   beforeAll(() => {
     channel = live(STATES);
   }, 300_000);
@@ -179,5 +214,30 @@ describe(`a channel of ${STATES} revoked states`, () => {
       bench.unblock();
     }
     expect(stages).toBeGreaterThan(revoked.length / 10);
+  }, 300_000);
+
+  it('and a tower alone takes her balance, and all that she moves out of HTLCs', async () => {
+    const tower = await BareTower.start();
+    await (await tower.greeted(signerOf('bob').node.nodeId)).say(...channel.toTower);
+    let stages = 0;
+    const chosen = sampled(channel.revoked);
+    for (const state of chosen) {
+      const { transaction, request } = state;
+      const built = buildCommitment(request.parameters, request.commitmentNumber, request.keys, request.spec);
+      const toLocalSat = built.outputs.find(({ kind }) => kind === 'to_local')!.amountSat;
+      const made = secondStages(state);
+      for (const each of [transaction, ...made]) remember(each);
+      const first = await tower.block([transaction]);
+      expect(takenSat(first), `commitment ${request.commitmentNumber}`).toBe(toLocalSat);
+      // An output that is worth less than its fee is left.
+      const worthSat = made.map(({ outs }) => outs[0]!.value).filter((value) => value > 500n);
+      const secondSat = takenSat(await tower.block([...first, ...made]));
+      expect(secondSat).toBeGreaterThanOrEqual(worthSat.reduce((total, value) => total + value, 0n));
+      stages += made.length;
+      await tower.unblock();
+      await tower.unblock();
+    }
+    expect(stages).toBeGreaterThan(chosen.length);
+    expect(tower.fatal).toEqual([]);
   }, 300_000);
 });

@@ -15,41 +15,51 @@ const PUSHED_MSAT = 400_000_000n;
  * should be.
  */
 export async function playPair(end: EndingCase): Promise<string[]> {
-  const mesh = await Mesh.create({
-    seed: nameOf(end),
-    nodes: ['opener', 'accepter'],
-    policyOf: (name) => ({ toSelfDelay: delayOf(end, name as Who) }),
-  });
+  const mesh = await meshFor(end);
   return telling(mesh, async () => {
-    const nodes = { opener: mesh.named('opener'), accepter: mesh.named('accepter') };
-    await openBetween(mesh, nodes.opener, nodes.accepter, CAPACITY_SAT, PUSHED_MSAT);
-    const payer = end.offeredBy ?? 'opener';
-    const htlcMsat = htlcMsatOf(end);
-    const htlc = new Htlc(mesh, nodes[payer], nodes[other(payer)], htlcMsat);
-    if (end.fate !== 'none' && end.fate !== 'being added') {
-      await htlc.stand();
-      await settled(mesh, nodes.opener, nodes.accepter);
-    }
-    const channel = new ChannelEnding({
-      mesh,
-      end,
-      nodes,
-      capacitySat: CAPACITY_SAT,
-      pushedMsat: PUSHED_MSAT,
-      htlcMsat,
-      htlc,
-    });
+    const { channel, htlc } = await openFor(mesh, end);
     await channel.prepare();
     await channel.toTheChain();
     await mine(mesh);
     channel.expectSeen();
-    mesh.heal(nodes.opener, nodes.accepter);
+    mesh.heal(channel.nodes.opener, channel.nodes.accepter);
     if (end.fate === 'fulfilled after') await htlc.learn();
     if (end.reorg) await channel.orphan();
     if (end.fate === 'taken by the cheater') await channel.cheatAgain();
     await mineUntil(mesh, 'the channel is closed', () => channel.isOver, end.reorg ? channel.unburier() : undefined);
     return faultsOf(mesh, channel, htlc);
   });
+}
+
+export function meshFor(end: EndingCase): Promise<Mesh> {
+  return Mesh.create({
+    seed: nameOf(end),
+    nodes: ['opener', 'accepter'],
+    policyOf: (name) => ({ toSelfDelay: delayOf(end, name as Who) }),
+  });
+}
+
+/** Opens the channel of a case, and lets its HTLC stand. */
+export async function openFor(mesh: Mesh, end: EndingCase): Promise<{ channel: ChannelEnding; htlc: Htlc }> {
+  const nodes = { opener: mesh.named('opener'), accepter: mesh.named('accepter') };
+  await openBetween(mesh, nodes.opener, nodes.accepter, CAPACITY_SAT, PUSHED_MSAT);
+  const payer = end.offeredBy ?? 'opener';
+  const htlcMsat = htlcMsatOf(end);
+  const htlc = new Htlc(mesh, nodes[payer], nodes[other(payer)], htlcMsat);
+  if (end.fate !== 'none' && end.fate !== 'being added') {
+    await htlc.stand();
+    await settled(mesh, nodes.opener, nodes.accepter);
+  }
+  const channel = new ChannelEnding({
+    mesh,
+    end,
+    nodes,
+    capacitySat: CAPACITY_SAT,
+    pushedMsat: PUSHED_MSAT,
+    htlcMsat,
+    htlc,
+  });
+  return { channel, htlc };
 }
 
 /** A failure comes with what happened before it. */

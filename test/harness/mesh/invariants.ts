@@ -50,7 +50,7 @@ export function faultsOf(mesh: Mesh): string[] {
  * The journals of all channels, as an auditor would get them: each holds by itself, as a whole and from its last
  * checkpoint, and tells of the row on disk; both ends of a channel agree on every commitment.
  */
-export function journalFaults(mesh: Mesh, isChosen: () => boolean = () => true): string[] {
+export function journalFaults(mesh: Pick<Mesh, 'nodes'>, isChosen: () => boolean = () => true): string[] {
   const byChannel = new Map<string, ChannelEnd[]>();
   for (const end of mesh.nodes.flatMap(endsOf)) {
     const { channelId, temporaryChannelId } = end.snapshot.data;

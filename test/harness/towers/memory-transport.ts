@@ -41,7 +41,7 @@ class End implements TowerConnection {
   send(messages: readonly Uint8Array[]): void {
     if (!this.#isOpen || messages.length === 0 || !this.process.passes()) return;
     this.#hub.sent.push(...messages);
-    for (const message of messages) this.#tell((handlers) => handlers.onMessage(message));
+    for (const message of messages) this.#tell((handlers) => handlers.onMessage(this.#hub.alter(message)));
   }
 
   close(): Promise<void> {
@@ -84,6 +84,8 @@ export class TowerHub {
   readonly silent = new Set<string>();
   /** Every message that has left a process. */
   readonly sent: Uint8Array[] = [];
+  /** Changes each message on its way. */
+  alter = (message: Uint8Array): Uint8Array => message;
   readonly #servers = new Map<string, Server>();
 
   constructor(clock: Clock) {

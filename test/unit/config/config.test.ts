@@ -3,6 +3,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { SAFE_CLTV_EXPIRY_DELTA } from '../../../machines/forwarding/rules.ts';
+import { parseFlags } from '../../../src/cli/runneld-flags.ts';
 import { CONFIG_FILE, ConfigError, loadConfig } from '../../../src/config/config.ts';
 import { dataDirectory } from '../../../src/config/data-directory.ts';
 import { configKeys } from '../../../src/config/keys.ts';
@@ -29,6 +30,18 @@ function problems(sources: Omit<Parameters<typeof loadConfig>[0], 'dataDir'> = {
 }
 
 describe('the configuration', () => {
+  it('switches the tower on by flag, variable or file, and names a word that is no yes or no', () => {
+    const isOn = (sources = {}): boolean => loadConfig({ dataDir, ...sources }).config.tower.enabled;
+    expect(isOn()).toBe(false);
+    expect(isOn(parseFlags(['--datadir', dataDir, '--tower']))).toBe(true);
+    expect(isOn({ environment: { RUNNEL_TOWER: ' Yes' } })).toBe(true);
+    toml('[tower]\nenabled = true');
+    expect([isOn(), isOn({ environment: { RUNNEL_TOWER: '0' } })]).toEqual([true, false]);
+    expect(problems({ environment: { RUNNEL_TOWER_ONLY: 'maybe' } })).toEqual([
+      'tower.only (from RUNNEL_TOWER_ONLY): expected true or false, got "maybe"',
+    ]);
+  });
+
   it('refuses a file of more than 1 MiB', () => {
     toml('#'.repeat(1_048_577));
     expect(problems()).toEqual([expect.stringContaining('expected at most 1048576 bytes')]);

@@ -1,0 +1,52 @@
+/** Two daemons, each a node and the other's tower, by the commands that people type. */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { NodeProcess } from '../../src/cluster/node-process.ts';
+import { repo, startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
+
+const TIMEOUT_MS = 300_000;
+
+let cluster: TestCluster;
+beforeAll(async () => {
+  const edges = [{ opener: 0, accepter: 1, capacitySat: 1_000_000n }];
+  cluster = await startTestCluster(2, edges, ['--tower', '--tower-listen', '127.0.0.1:0']);
+}, TIMEOUT_MS);
+afterAll(() => cluster?.stop());
+
+const execute = (program: string, { options }: NodeProcess, args: readonly string[]) =>
+  promisify(execFile)(process.execPath, [
+    join(repo, `dist/src/cli/${program}.js`),
+    '--datadir',
+    options.dataDir,
+    ...args,
+  ]);
+
+const runnel = async (node: NodeProcess, ...args: readonly string[]): Promise<string> =>
+  (await execute('runnel', node, args)).stdout;
+
+it(
+  'invites, adds, checks and shows a tower beside a node, and says when it is gone',
+  async () => {
+    const [alice, bob] = cluster.nodes as [NodeProcess, NodeProcess];
+    const address = await runnel(bob, 'tower', 'invite', '--own');
+    expect(await runnel(alice, 'tower', 'add', address, '--own', '--name', 'attic')).toContain('is on this machine');
+    await alice.client.keysend({ nodeId: bob.id, amountMsat: 5_000n });
+    expect(await runnel(alice, 'tower', 'check')).toContain('attic: passed: it signed a valid penalty');
+    expect(await runnel(alice, 'overview')).toMatch(/Covered while you are away by attic, .* ago; checked /);
+
+    await bob.kill();
+    await expect(runnel(alice, 'tower', 'check')).rejects.toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('attic: FAILED: nothing answers at 127.0.0.1:'),
+    });
+    await expect(execute('runneld', bob, ['--tower-only'])).rejects.toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('holds a node, which would not run; use --tower for both'),
+    });
+    await bob.restart();
+    expect(await runnel(bob, 'tower', 'guests')).toMatch(/alice +[0-9a-f]{12} +own +1 .*is away/);
+  },
+  TIMEOUT_MS,
+);

@@ -1,0 +1,276 @@
+import { describe, expect, it } from 'vitest';
+import { hexOf } from '../../protocols/hex.ts';
+import { decodeOwnMessage, watchTerms, type WatchTerms } from '../../protocols/watchtower/own-messages.ts';
+import { decode, encode } from '../../protocols/wire/codec.ts';
+import type { NodeApi } from '../../src/api/contract.ts';
+import { nodeApi } from '../../src/node/api/node-api.ts';
+import { walletSat } from '../harness/endings/books.ts';
+import { channelOf, isClosed, mineUntil, openBetween, quiet } from '../harness/endings/endings.ts';
+import { journalFaults } from '../harness/mesh/invariants.ts';
+import { COIN_SAT, COINS_PER_NODE } from '../harness/mesh/mesh.ts';
+import { Guarded } from '../harness/towers/guarded.ts';
+
+const MINUTE_MS = 60_000;
+const alarmsOf = ({ bob }: Guarded): string[] => bob.node.alarms.list().map(({ code }) => code);
+
+function ask<Name extends keyof NodeApi>({ mesh, bob }: Guarded, name: Name, input: Parameters<NodeApi[Name]>[0]) {
+  const method = nodeApi(bob.node)[name] as (input: unknown) => ReturnType<NodeApi[Name]>;
+  return mesh.outcome(method(input) as Promise<Awaited<ReturnType<NodeApi[Name]>>>);
+}
+
+function changeTerms({ attic: { database } }: Guarded, change: Partial<WatchTerms>): void {
+  const { terms } = database.get<{ terms: Uint8Array }>('SELECT terms FROM watched_channels')!;
+  database.run(
+    'UPDATE watched_channels SET terms = ?',
+    encode(watchTerms, { ...decode(watchTerms, terms), ...change }),
+  );
+}
+
+describe('the link to an own tower', () => {
+  it('covers the states from before the tower was added, and says so in the overview', async () => {
+    const guarded = await Guarded.open('added late');
+    const kept = await guarded.keepAndPay();
+    expect((await ask(guarded, 'overview', {})).cover).toMatchObject({
+      covered: false,
+      uncovered: { numChannels: 1, balanceSat: 300_000n },
+      text: expect.stringContaining('No tower watches'),
+    });
+    await guarded.attic.watchFor(guarded.bob);
+    await guarded.mesh.runFor(100);
+    expect((await ask(guarded, 'overview', {})).cover?.text).toBe(
+      'Covered while you are away by attic, 0.1 s ago; checked today',
+    );
+    guarded.bob.crash();
+    await guarded.cheat(kept);
+    expect(guarded.attic.tower.own.breaches()).toMatchObject([{ state: 'punishing' }]);
+  });
+
+  it('sends the backlog of a long absence as one message, and payments do not wait meanwhile', async () => {
+    const guarded = await Guarded.watched('backlog');
+    const { mesh, attic } = guarded;
+    await guarded.pay(1_000n);
+    attic.crash();
+    for (let payments = 0; payments < 20; payments++) await guarded.pay(1_000n);
+    await mesh.runFor(4 * MINUTE_MS);
+    expect(alarmsOf(guarded)).toEqual([]);
+    await mesh.runFor(2 * MINUTE_MS);
+    expect(alarmsOf(guarded)).toEqual(['tower_away']);
+    expect(await ask(guarded, 'towers', {})).toMatchObject({
+      towers: [{ state: 'away', uncovered: { numChannels: 1, balanceSat: 100_021n } }],
+      cover: {
+        covered: false,
+        text: expect.stringMatching(/^Since .* no tower is known to watch 1 channel with 100021 sat/),
+      },
+    });
+    const { sent } = mesh.world.towers;
+    sent.length = 0;
+    attic.start();
+    await mesh.until('the alarm is over', () => alarmsOf(guarded).length === 0);
+    expect(sent.map((bytes) => decodeOwnMessage(bytes).type)).toEqual(['hello', 'standing', 'cover', 'covered']);
+    expect(decodeOwnMessage(sent[2]!)).toMatchObject({
+      channels: [{ revocations: guarded.channel.data.remoteRevocations }],
+    });
+  });
+
+  it('notices a connection that has died without a word', async () => {
+    const guarded = await Guarded.watched('silence');
+    guarded.mesh.world.towers.silent.add('attic:9911');
+    await guarded.mesh.runFor(45_000);
+    expect(guarded.bob.node.towers.list()).toMatchObject([
+      { state: 'away', problem: 'it has not answered within 10 s' },
+    ]);
+  });
+
+  it('gives everything again to a tower that has lost its channels', async () => {
+    const guarded = await Guarded.watched('lost rows');
+    const kept = await guarded.keepAndPay();
+    guarded.attic.database.run('DELETE FROM watched_channels');
+    await guarded.pay(1_000n);
+    expect(alarmsOf(guarded)).toEqual(['tower_refused']);
+    await guarded.mesh.until('the alarm is over', () => alarmsOf(guarded).length === 0);
+    guarded.bob.crash();
+    await guarded.cheat(kept);
+    expect(guarded.attic.tower.own.breaches()).toMatchObject([{ state: 'punishing' }]);
+  });
+
+  it('raises an alarm if the tower stays behind the chain', async () => {
+    const guarded = await Guarded.watched('behind');
+    guarded.attic.isChainAway = true;
+    await guarded.mesh.mine(3);
+    await guarded.mesh.runFor(6 * MINUTE_MS);
+    expect(alarmsOf(guarded)).toEqual(['tower_behind']);
+    expect((await ask(guarded, 'overview', {})).cover?.covered).toBe(false);
+    guarded.attic.isChainAway = false;
+    await guarded.mesh.until('the alarm is over', () => alarmsOf(guarded).length === 0);
+  });
+
+  it('is not kept if the tower does not answer, and leaves nothing at a tower that is removed', async () => {
+    const guarded = await Guarded.open('add and remove');
+    const { attic, mesh, bob } = guarded;
+    await guarded.pay();
+    const address = `${hexOf(attic.ownAddress.publicKey)}@attic`;
+    await expect(ask(guarded, 'addtower', { address: `${address}:1`, own: true })).rejects.toThrow(
+      'nothing answers at attic:1',
+    );
+    expect(bob.node.towers.list()).toEqual([]);
+    await ask(guarded, 'addtower', { address, own: true });
+    await expect(ask(guarded, 'addtower', { address, own: true })).rejects.toThrow('has that tower already');
+    expect(attic.tower.own.nodes()).toMatchObject([{ channels: 1 }]);
+    expect(await ask(guarded, 'removetower', { tower: ' "ATTIC:9911"' })).toMatchObject({ told: true });
+    await quiet(mesh);
+    expect(attic.tower.own.nodes()).toMatchObject([{ channels: 0, isConnected: false }]);
+    expect(mesh.problems).toEqual([]);
+  });
+});
+
+describe('the drill', () => {
+  it('runs by itself once there is a revoked commitment, and again after a day, also over restarts', async () => {
+    const guarded = await Guarded.watched('daily');
+    const { mesh, bob, mallory, attic } = guarded;
+    const lastCheck = () => bob.node.towers.list()[0]?.lastCheck;
+    expect((await ask(guarded, 'checktowers', {})).checks).toMatchObject([{ passed: true, numChannels: 0 }]);
+    expect(lastCheck()).toBeUndefined();
+    await guarded.pay();
+    const first = lastCheck()!;
+    expect(first).toMatchObject({ channels: 1, failure: undefined });
+    for (const program of [bob, mallory, attic]) program.crash();
+    await mesh.runFor(24 * 60 * MINUTE_MS - 5 * MINUTE_MS);
+    for (const program of [attic, bob]) program.start();
+    await mesh.runFor(4 * MINUTE_MS);
+    expect(lastCheck()).toEqual(first);
+    await mesh.runFor(2 * MINUTE_MS);
+    expect(lastCheck()!.atMs).toBeGreaterThan(first.atMs);
+    expect(attic.broadcasts.size).toBe(0);
+    expect(mesh.problems).toEqual([]);
+  });
+
+  it.each<[string, (guarded: Guarded) => void, string]>([
+    [
+      'has damaged secrets',
+      ({ attic }) => attic.database.run('UPDATE watched_channels SET secrets = randomblob(length(secrets))'),
+      'does not recognize',
+    ],
+    [
+      'has another key',
+      (guarded) => changeTerms(guarded, { revocationBasepointSecret: new Uint8Array(32).fill(7) }),
+      'does not recognize',
+    ],
+    [
+      'would pay somebody else',
+      (guarded) => changeTerms(guarded, { payoutScript: Uint8Array.of(0, 20, ...new Uint8Array(20)) }),
+      "does not pay to this node's wallet",
+    ],
+    ['has lost its bitcoind', ({ attic }) => void (attic.isChainAway = true), 'the chain was made to be away'],
+  ])('fails, with an alarm that outlives a restart, for a tower that %s', async (_name, damage, failure) => {
+    const guarded = await Guarded.watched('damage');
+    const { mesh, bob } = guarded;
+    await guarded.pay();
+    damage(guarded);
+    const { checks } = await ask(guarded, 'checktowers', { tower: 'attic' });
+    expect(checks).toMatchObject([{ passed: false, failure: expect.stringContaining(failure) }]);
+    bob.crash();
+    bob.start();
+    await mesh.runFor(1_000);
+    expect(alarmsOf(guarded)).toEqual(['tower_check_failed']);
+    expect((await ask(guarded, 'overview', {})).cover?.covered).toBe(false);
+  });
+
+  it('fails for a penalty whose signature is wrong', async () => {
+    const guarded = await Guarded.watched('signature');
+    await guarded.pay();
+    guarded.mesh.world.towers.alter = (bytes) => {
+      const message = decodeOwnMessage(bytes);
+      if (message.type !== 'drilled') return bytes;
+      // The lock time is signed, and the last field of the transaction.
+      return bytes.with(bytes.length - 6, 1);
+    };
+    const { checks } = await ask(guarded, 'checktowers', {});
+    expect(checks).toMatchObject([{ passed: false, failure: expect.stringContaining('does not satisfy the script') }]);
+  });
+});
+
+describe('an old copy of the database, with the peer away', () => {
+  /** bob is down, with a copy from before the last payment. */
+  async function withOldCopy(seed: string, meanwhile = (guarded: Guarded) => guarded.pay()): Promise<Guarded> {
+    const guarded = await Guarded.watched(seed);
+    await guarded.pay();
+    const old = guarded.bob.copyDatabase();
+    await meanwhile(guarded);
+    guarded.mallory.crash();
+    guarded.bob.crash();
+    guarded.bob.database = old;
+    guarded.bob.backup = undefined;
+    return guarded;
+  }
+
+  const forceClose = (guarded: Guarded) =>
+    ask(guarded, 'close', { channel: hexOf(guarded.channel.data.channelId!), force: true });
+
+  it('is found out at the start: the node refuses to close by force, and gets its money when the peer is back', async () => {
+    const guarded = await withOldCopy('old copy');
+    const { mesh, bob, mallory } = guarded;
+    bob.start();
+    await mesh.runFor(1_000);
+    expect(guarded.channel.lifecycle).toBe('fallenBehind');
+    expect(alarmsOf(guarded)).toEqual(['state_lost']);
+    await expect(forceClose(guarded)).rejects.toMatchObject({ code: 'channel_fallen_behind' });
+    expect(bob.broadcasts.size).toBe(0);
+    expect(journalFaults({ nodes: [bob] })).toEqual([]);
+
+    mallory.start();
+    await mesh.until('mallory closes', () => mesh.chain.hasUnconfirmed);
+    await mineUntil(mesh, 'the channel is closed', () => isClosed(bob, mallory));
+    const [sweep] = mesh.chain.transactions.filter(({ transaction }) => bob.broadcasts.has(transaction.getId()));
+    expect(walletSat(bob) + mesh.chain.feeSat(sweep!.transaction)).toBe(COIN_SAT * BigInt(COINS_PER_NODE) + 500_000n);
+  });
+
+  it('broadcasts nothing for an HTLC whose deadline has passed in the old state', async () => {
+    const guarded = await Guarded.watched('old deadline');
+    const { mesh, bob, mallory } = guarded;
+    await mesh.outcome(mesh.keysend(bob, mallory, 20_000_000n));
+    await mesh.until('the HTLC is signed', () => guarded.channel.data.localCommitmentNumber > 0);
+    const old = bob.copyDatabase();
+    await mesh.runFor(2_000);
+    expect(channelOf(mallory, bob).htlcs.size).toBe(0);
+    mallory.crash();
+    bob.crash();
+    bob.database = old;
+    await mesh.mine(200);
+    bob.start();
+    await mesh.runFor(2 * MINUTE_MS);
+    await mesh.mine(1);
+    expect(guarded.channel.htlcs.size).toBe(1);
+    expect(guarded.channel.lifecycle).toBe('fallenBehind');
+    expect(bob.broadcasts.size).toBe(0);
+  });
+
+  it('is found out by `close --force` if the tower was away at the start', async () => {
+    const guarded = await withOldCopy('tower back');
+    const { mesh, bob, attic } = guarded;
+    attic.crash();
+    bob.start();
+    await mesh.runFor(65_000);
+    attic.start();
+    await mesh.runFor(100);
+    expect(guarded.channel.lifecycle).toBe('normal');
+    await expect(forceClose(guarded)).rejects.toMatchObject({ code: 'channel_fallen_behind' });
+    expect(bob.broadcasts.size).toBe(0);
+  });
+
+  it('is told that it lacks a channel, which the tower goes on watching', async () => {
+    const guarded = await withOldCopy('lacks a channel', async ({ mesh, mallory, bob }) => {
+      await openBetween(mesh, mallory, bob, 2_000_000n, 0n);
+      await mesh.outcome(mesh.keysend(mallory, bob, 1_500_000_000n));
+      await mesh.runFor(2_000);
+    });
+    guarded.bob.start();
+    await guarded.mesh.runFor(MINUTE_MS);
+    expect(guarded.bob.node.alarms.list()).toContainEqual(
+      expect.objectContaining({
+        code: 'state_lost',
+        message: expect.stringContaining("this node's database lacks (1,"),
+      }),
+    );
+    expect(guarded.attic.tower.own.nodes()).toMatchObject([{ channels: 2 }]);
+  });
+});
