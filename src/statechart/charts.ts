@@ -21,6 +21,8 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   'tower-link': async () => (await import('../../machines/tower/tower-link.machine.ts')).towerLinkMachine,
   'watched-channel': async () =>
     (await import('../../machines/tower/watched-channel.machine.ts')).watchedChannelMachine,
+  'guest-session': async () => (await import('../../machines/tower/guest-session.machine.ts')).guestSessionMachine,
+  'guest-match': async () => (await import('../../machines/tower/guest-match.machine.ts')).guestMatchMachine,
   'balance-output': async () => (await outputCharts()).balanceChart,
   'htlc-output': async () => (await outputCharts()).htlcChart,
   'revoked-output': async () => (await outputCharts()).penaltyChart,

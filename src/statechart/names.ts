@@ -13,6 +13,8 @@ export const chartTitles = {
   'stream-payee': 'Stream channel of its payee',
   'tower-link': 'Link to an own tower',
   'watched-channel': 'Channel that a tower watches',
+  'guest-session': 'Session of a guest at a tower',
+  'guest-match': 'Breach that a tower punishes for a guest',
   'balance-output': 'Output that pays a balance',
   'htlc-output': 'Output of an HTLC',
   'revoked-output': 'Output of a revoked commitment',

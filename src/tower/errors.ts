@@ -4,6 +4,7 @@ export type TowerErrorCode =
   | 'invitation_unknown'
   | 'invitation_exists'
   | 'too_many_invitations'
+  | 'tower_takes_no_payments'
   /** The tower refuses what a client has sent, and hangs up. The message is for the client's owner. */
   | 'client_refused';
 

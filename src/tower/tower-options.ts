@@ -5,6 +5,8 @@ import type { Logger } from '../logging.ts';
 import type { TowerTransport } from '../network/towers/transport.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import type { Database } from '../storage/database.ts';
+import type { Cashier } from './guests/cashier.ts';
+import type { Invitations } from './invitations.ts';
 import type { TowerFollower } from './tower-follower.ts';
 import type { WriteQueue } from './write-queue.ts';
 
@@ -20,6 +22,8 @@ export interface TowerOptions {
   readonly randomBytes: RandomBytes;
   readonly logger: Logger;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  /** Undefined for a tower without a node, which can ask no price. */
+  readonly cashier?: Cashier | undefined;
   /** A penalty is followed until it has this many confirmations. */
   readonly irrevocableDepth: number;
   /** Calls back soon, but never at once. */
@@ -30,6 +34,7 @@ export interface TowerOptions {
 
 /** Each door gets the tower's options, and the parts that doors share. */
 export interface DoorOptions extends TowerOptions {
+  readonly invitations: Invitations;
   readonly writes: WriteQueue;
   readonly follower: Pick<TowerFollower, 'tip' | 'isCurrent'>;
 }

@@ -3,6 +3,7 @@ import type { BlockRef } from '../chain/chain.ts';
 import type { ConnectionHandlers, TowerConnection, TowerListener } from '../network/towers/transport.ts';
 import type { Door } from './door.ts';
 import { TowerError } from './errors.ts';
+import { GuestDoor } from './guests/guest-door.ts';
 import { Invitations, type Invitation } from './invitations.ts';
 import { OwnDoor } from './own/own-door.ts';
 import { TowerFollower } from './tower-follower.ts';
@@ -13,6 +14,7 @@ import { WriteQueue } from './write-queue.ts';
 export class Tower {
   readonly invitations: Invitations;
   readonly own: OwnDoor;
+  readonly guests: GuestDoor;
   readonly #options: TowerOptions;
   readonly #writes: WriteQueue;
   readonly #follower: TowerFollower;
@@ -27,8 +29,10 @@ export class Tower {
     this.invitations = new Invitations(options);
     this.#writes = new WriteQueue(options);
     this.#follower = new TowerFollower(options);
-    this.own = new OwnDoor({ ...options, writes: this.#writes, follower: this.#follower });
-    this.#doors = [this.own];
+    const doorOptions = { ...options, invitations: this.invitations, writes: this.#writes, follower: this.#follower };
+    this.own = new OwnDoor(doorOptions);
+    this.guests = new GuestDoor(doorOptions);
+    this.#doors = [this.own, this.guests];
   }
 
   /** The tower listens here. Once it has started, the port is the actual one instead of port 0. */
@@ -78,7 +82,8 @@ export class Tower {
   }
 
   #serve(connection: TowerConnection, invitation: Invitation, clientKey: Uint8Array): ConnectionHandlers {
-    if (this.invitations.use(invitation)) return this.own.serve(connection, { invitation, clientKey });
+    const door = invitation.isOwn ? this.own : this.guests;
+    if (this.invitations.use(invitation)) return door.serve(connection, { invitation, clientKey });
     void connection.close();
     return { onMessage() {}, onEnd() {} };
   }

@@ -12,7 +12,7 @@ import type { Caller, Door } from '../door.ts';
 import type { Invitation } from '../invitations.ts';
 import type { DoorOptions } from '../tower-options.ts';
 import { MAX_OWN_NODES, OwnConnection, type OwnConnectionOptions } from './own-connection.ts';
-import { Penalties, type Breach } from './penalties.ts';
+import { Penalties, type OwnBreach } from './penalties.ts';
 import { WatchStore, type OwnNode } from './watch-store.ts';
 import { WatchedChannels } from './watched-channels.ts';
 
@@ -57,7 +57,7 @@ export class OwnDoor implements Door {
   }
 
   /** Returns the breaches that the tower still follows. */
-  breaches(): Breach[] {
+  breaches(): OwnBreach[] {
     return this.#penalties.breaches();
   }
 

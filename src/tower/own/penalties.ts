@@ -5,7 +5,6 @@ import { stepWatchedChannel } from '../../../machines/tower/watched-channel.mach
 import { cheatersOutputs, penaltyClaims } from '../../../machines/tower/watched-ending.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Alarms } from '../../alarms/alarms.ts';
 import { RoundAlarms } from '../../alarms/round-alarms.ts';
 import { estimateFor, type FeeEstimates } from '../../sweep/fee-policy.ts';
@@ -13,20 +12,13 @@ import { claimJob } from '../../sweep/job.ts';
 import { SweepBuilder } from '../../sweep/sweep-builder.ts';
 import { outpointKey, type ChannelClaim } from '../../sweep/sweep.ts';
 import { Sweeper } from '../../sweep/sweeper.ts';
+import { breachMessage, type Breach } from '../breach.ts';
 import { TowerError } from '../errors.ts';
 import type { DoorOptions } from '../tower-options.ts';
 import type { WatchedChannel, WatchStore } from './watch-store.ts';
 
-/** A peer has broadcast a commitment that it had revoked. */
-export interface Breach {
+export interface OwnBreach extends Breach {
   readonly ownNodeId: number;
-  readonly state: 'punishing' | 'punished' | 'missed';
-  readonly txid: DisplayTxid;
-  readonly height: number;
-  /** The peer would get this much of the outputs that have appeared so far. */
-  readonly amountSat: Sat;
-  /** These penalties are in a block, or are the tower's and wait for one. */
-  readonly penaltyTxids: readonly DisplayTxid[];
 }
 
 /** Gets the penalties for the owner's nodes into blocks. The sweeper sets and raises their fees, as it does for a node. */
@@ -51,14 +43,13 @@ export class Penalties {
     for (const channel of ended) {
       const breach = this.#breachOf(channel);
       if (breach === undefined) continue;
-      const message = `the peer broadcast a commitment that it had revoked: ${outcomes[breach.state]}`;
-      this.#alarms.raise('breach_found', channel.id, message);
+      this.#alarms.raise('breach_found', channel.id, breachMessage(breach.state));
     }
     this.#alarms.settle();
     void this.#sweeper.update({ height, claims: ended.flatMap(claimsOf), bumps: [] });
   }
 
-  breaches(): Breach[] {
+  breaches(): OwnBreach[] {
     return this.#store.ended().flatMap((channel) => this.#breachOf(channel) ?? []);
   }
 
@@ -96,7 +87,7 @@ export class Penalties {
     return secp256k1.sign(sighash, key);
   }
 
-  #breachOf({ ownNodeId, state, data: { ending } }: WatchedChannel): Breach | undefined {
+  #breachOf({ ownNodeId, state, data: { ending } }: WatchedChannel): OwnBreach | undefined {
     if (ending === undefined || (state !== 'punishing' && state !== 'punished' && state !== 'missed')) return undefined;
     const outputs = cheatersOutputs(ending);
     const txids = outputs.flatMap(({ outpoint, spend }) => {
@@ -126,12 +117,6 @@ export class Penalties {
     };
   }
 }
-
-const outcomes: Readonly<Record<Breach['state'], string>> = {
-  punishing: "the tower is taking the peer's money",
-  punished: "a penalty has taken the peer's money",
-  missed: 'the peer took its money before a block held the penalty',
-};
 
 function claimsOf({ id, state, data: { ending, terms } }: WatchedChannel): ChannelClaim[] {
   if (state !== 'punishing' || ending === undefined) return [];

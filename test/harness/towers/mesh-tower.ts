@@ -2,6 +2,9 @@ import type { TowerAddress } from '../../../protocols/watchtower/tower-address.t
 import { Alarms } from '../../../src/alarms/alarms.ts';
 import { loadInterpreter } from '../../../src/cover/own/drill.ts';
 import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Account } from '../../../src/tower/guests/accounts.ts';
+import type { GuestOffer } from '../../../src/tower/guests/guest-door.ts';
+import { nodeCashier } from '../../../src/tower/guests/node-cashier.ts';
 import { Tower } from '../../../src/tower/tower.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import type { Mesh } from '../mesh/mesh.ts';
@@ -15,6 +18,8 @@ await loadInterpreter();
 /** A tower beside a mesh, through all its lives. */
 export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly alarms: Alarms }> {
   database: Database = openDatabase({ path: ':memory:' });
+  /** From the tower's next start on, this node takes the payments of guests. */
+  beside: MeshNode | undefined;
   readonly #mesh: Mesh;
   readonly #irrevocableDepth: number;
 
@@ -51,6 +56,17 @@ export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly ala
     return { ...address, publicKey: (invitations.find('own') ?? invitations.add('own', true)).publicKey };
   }
 
+  /** Invites guests, and returns their address. */
+  async invite(name: string, offer: GuestOffer = { updates: 1_000_000, days: 365 }): Promise<TowerAddress> {
+    const { publicKey } = await this.#mesh.outcome(this.tower.guests.invite(name, offer));
+    return { ...this.tower.address, publicKey };
+  }
+
+  accountOf(name: string): Account {
+    const { guests } = this.tower;
+    return guests.account(guests.named(name));
+  }
+
   async watchFor({ node }: MeshNode): Promise<void> {
     await this.#mesh.outcome(node.towers.add({ address: this.ownAddress, isOwn: true, name: this.name }));
   }
@@ -66,6 +82,7 @@ export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly ala
       transport: this.world.towers.transport(process),
       listen: { type: 'dns', host: this.name, port: 9911 },
       alarms,
+      cashier: this.beside && nodeCashier(this.beside.node.payments),
       irrevocableDepth: this.#irrevocableDepth,
     });
     return { running: { tower, alarms }, start: () => tower.start(), stop: () => tower.stop() };
