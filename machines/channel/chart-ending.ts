@@ -10,6 +10,8 @@ export const failed = channelSetup.createStateConfig({
   on: {
     fail: {},
     fallBehind: {},
+    // The commitment may be revoked, and may have reached no miner yet. So it is neither repeated nor paid for.
+    outdated: { target: '#channel.lifecycle.fallenBehind', actions: 'noteOutdated' },
     restored: { actions: ['rebroadcastFunding', 'broadcastCommitment'] },
     // The channel is not forgotten at once. An opener that lost its state sends the same error, and if the funding
     // confirms, only our commitment brings its money back.

@@ -36,6 +36,8 @@ export function violationIn(context: ChannelContext, event: ChannelEvent): Chann
 
 export function failureOf(event: ChannelEvent): ChannelFailure {
   if (event.type === 'fail' || event.type === 'fallBehind') return event.failure;
+  if (event.type === 'outdated')
+    return { code: 'fallen_behind', reason: 'this node has lost state: its tower knows a later one', by: 'local' };
   if (event.type === 'error') return { code: 'peer_error', reason: printableText(event.data), by: 'remote' };
   if (event.type === 'fundingUnavailable') return { code: 'funding_unavailable', reason: event.reason, by: 'local' };
   if (event.type === 'answerOverdue')

@@ -174,10 +174,7 @@ export const channelSetup = setup({
       const reason = 'this node has lost state: the peer holds a revocation that we do not remember having given';
       return { type: 'fallBehind', failure: { code: 'fallen_behind', reason, by: 'local' } };
     }),
-    tellOutdated: tell(() => {
-      const reason = 'this node has lost state: its tower knows a later one';
-      return { type: 'fallBehind', failure: { code: 'fallen_behind', reason, by: 'local' } };
-    }),
+    tellOutdated: tell(({ event }) => ({ type: 'fallBehind', failure: failureOf(event) })),
     warnOfViolation: always((context, event) => {
       const violation = violationIn(context, event);
       return violation?.answer === 'warning' ? ending.warn(context, violation) : {};
@@ -299,6 +296,7 @@ export const channelSetup = setup({
     agreeOnFee: step('closing_signed', negotiating.agreeOnFee),
     repeatClosingSigned: always((context) => negotiating.repeatClosing(context, 'peer')),
     rebroadcastClosing: always((context) => negotiating.repeatClosing(context, 'chain')),
+    noteOutdated: always((_context, event) => ({ data: { failure: failureOf(event) } })),
     noteFailure: step(['fail', 'fallBehind'], (_context, event) => ({
       data: { failure: event.failure },
       effects: [{ type: 'channelFailed', failure: event.failure }],
