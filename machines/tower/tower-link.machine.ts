@@ -29,7 +29,7 @@ export type TowerLinkEvent =
   | { readonly type: 'covered'; readonly hasRevocation: boolean }
   | { readonly type: 'drillDue' }
   | { readonly type: 'drillEnded' }
-  /** The connection was lost during the drill, which says nothing about the tower. */
+  /** The connection was lost during the drill. It has failed, and is repeated on the next connection. */
   | { readonly type: 'drillBroken' }
   | { readonly type: 'stop' };
 

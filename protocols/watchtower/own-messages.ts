@@ -7,7 +7,10 @@ import { checked, encode, struct, u16Array, u16Bytes, type Codec } from '../wire
 import { WireError } from '../wire/errors.ts';
 import { messageSet, type MessageIn } from '../wire/message-set.ts';
 import { message } from '../wire/message.ts';
-import { bytes32, commitmentNumber, curvePoint, txid, u16, u32, u8 } from '../wire/types.ts';
+import { bytes32, commitmentNumber, curvePoint, point, txid, u16, u32, u8 } from '../wire/types.ts';
+
+/** A tower watches at most so many channels of all its owner's nodes, which take some 120 MB. */
+export const MAX_WATCHED_CHANNELS = 100_000;
 
 type ValueOf<C> = C extends Codec<infer T> ? T : never;
 
@@ -54,7 +57,8 @@ const channelCover = struct({
   secrets: u16Array(secretKey),
 });
 
-const channelStanding = struct({ funding, ...progress, isOpen: flag });
+/** A stranger may name any output as the funding of a channel with the node. The basepoint tells the two apart. */
+const channelStanding = struct({ funding, revocationBasepoint: point, ...progress, isOpen: flag });
 
 export type ChannelCover = ValueOf<typeof channelCover>;
 export type ChannelStanding = ValueOf<typeof channelStanding>;

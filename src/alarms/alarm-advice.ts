@@ -34,7 +34,7 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'check that the tower runs and can be reached, and keep this node online until `runnel towers` shows that it covers again',
   tower_behind: "check the tower's bitcoind and disk, and keep this node online until `runnel towers` shows no problem",
   tower_refused:
-    'get a new address with `runnel tower invite` at the tower, then `runnel tower remove` the old one and `runnel tower add` the new one',
+    '`runnel towers` shows the reason; `runnel tower remove` and `runnel tower add` begin afresh, and a guest may need a new invitation',
   tower_check_failed:
     'keep this node online, mend the tower, and repeat `runnel tower check`; `runnel tower remove` and `runnel tower add` give it everything afresh',
   breach_found:

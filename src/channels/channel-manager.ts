@@ -110,7 +110,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   /** Returns every channel on disk, ended or not. */
-  known(): Pick<ChannelData, 'channelIndex' | 'funding'>[] {
+  known(): ChannelData[] {
     const { store } = this.#options;
     return (['live', 'ended'] as const).flatMap((which) =>
       store.indexes(which).map((index) => mustLoad(store, index).data),

@@ -90,7 +90,8 @@ export class Towers {
     await linked.link.reach();
     const { state, problem } = linked.link.status;
     if (state === 'covering') return this.#standingOf(linked);
-    await linked.link.stop();
+    // A tower may refuse after it has taken the keys of some channels.
+    await (isOwn && state === 'refused' ? linked.link.leave() : linked.link.stop());
     this.#forget(linked);
     if (state === 'refused') throw new CoverError('tower_refused', `the tower refuses this node: ${problem}`);
     throw new CoverError('tower_unreachable', `the tower is not reached: ${problem ?? 'the node is stopping'}`);

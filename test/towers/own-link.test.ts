@@ -1,8 +1,11 @@
+import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import { decodeOwnMessage, watchTerms, type WatchTerms } from '../../protocols/watchtower/own-messages.ts';
 import { decode, encode } from '../../protocols/wire/codec.ts';
 import type { NodeApi } from '../../src/api/contract.ts';
+import type { LiveChannel } from '../../src/channels/live-channel.ts';
+import { TowerKnowledge } from '../../src/cover/own/tower-knowledge.ts';
 import { nodeApi } from '../../src/node/api/node-api.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { channelOf, isClosed, mineUntil, openBetween, quiet } from '../harness/endings/endings.ts';
@@ -93,6 +96,48 @@ describe('the link to an own tower', () => {
     expect(guarded.attic.tower.own.breaches()).toMatchObject([{ state: 'punishing' }]);
   });
 
+  it('can be removed and added afresh when the tower refuses every cover for a damaged row', async () => {
+    const guarded = await Guarded.watched('damaged row');
+    const { attic, bob } = guarded;
+    await guarded.pay();
+    attic.database.run('UPDATE watched_channels SET secrets = randomblob(length(secrets))');
+    await guarded.pay(1_000n);
+    expect(alarmsOf(guarded)).toEqual(['tower_refused']);
+    expect(await ask(guarded, 'removetower', { tower: 'attic' })).toMatchObject({ told: true });
+    await attic.watchFor(bob);
+    expect((await ask(guarded, 'checktowers', {})).checks).toMatchObject([{ passed: true, numChannels: 1 }]);
+  });
+
+  it("does not take a stranger's channel that names the same funding output for the real one", async () => {
+    const guarded = await Guarded.watched('twin');
+    const { attic, bob, mesh } = guarded;
+    await guarded.pay();
+    const real = guarded.channel;
+    const { channels } = bob.node;
+    const local = { ...real.data.local, revocationBasepoint: real.data.local.fundingPubkey };
+    const twin = { ...real.data, channelIndex: 99, local, remoteRevocations: 0, localCommitmentNumber: 0 };
+    const knowledge = new TowerKnowledge({
+      channels: {
+        all: () => [real, { data: twin } as LiveChannel].values(),
+        get: (index) => channels.get(index),
+        known: () => [],
+      },
+      signer: bob.node.options.signer,
+      penaltyScript: () => real.data.localShutdownScript,
+    });
+    mesh.world.towers.sent.length = 0;
+    await attic.stop();
+    attic.start();
+    await mesh.runFor(2_000);
+    const standing = mesh.world.towers.sent.map(decodeOwnMessage).find(({ type }) => type === 'standing');
+    expect(knowledge.compare(standing?.type === 'standing' ? standing.channels : [])).toEqual({
+      outdated: [],
+      unknown: [],
+    });
+    expect(knowledge.revocationsOf(real)).toBe(real.data.remoteRevocations);
+    expect(knowledge.batch().messages).toEqual([{ type: 'cover', channels: [], isLast: true }]);
+  });
+
   it('raises an alarm if the tower stays behind the chain', async () => {
     const guarded = await Guarded.watched('behind');
     guarded.attic.isChainAway = true;
@@ -150,11 +195,7 @@ describe('the drill', () => {
       ({ attic }) => attic.database.run('UPDATE watched_channels SET secrets = randomblob(length(secrets))'),
       'does not recognize',
     ],
-    [
-      'has another key',
-      (guarded) => changeTerms(guarded, { revocationBasepointSecret: new Uint8Array(32).fill(7) }),
-      'does not recognize',
-    ],
+    ['has another delay', (guarded) => changeTerms(guarded, { toSelfDelay: 7 }), 'does not recognize'],
     [
       'would pay somebody else',
       (guarded) => changeTerms(guarded, { payoutScript: Uint8Array.of(0, 20, ...new Uint8Array(20)) }),
@@ -173,6 +214,18 @@ describe('the drill', () => {
     await mesh.runFor(1_000);
     expect(alarmsOf(guarded)).toEqual(['tower_check_failed']);
     expect((await ask(guarded, 'overview', {})).cover?.covered).toBe(false);
+  });
+
+  it('fails if the connection ends during it, and passes on the next one', async () => {
+    const guarded = await Guarded.watched('broken');
+    const { towers } = guarded.mesh.world;
+    await guarded.pay();
+    towers.alter = (bytes) => (decodeOwnMessage(bytes).type === 'drill' ? bytes.subarray(0, 5) : bytes);
+    expect((await ask(guarded, 'checktowers', {})).checks).toMatchObject([{ passed: false }]);
+    expect(alarmsOf(guarded)).toContain('tower_check_failed');
+    towers.alter = (bytes) => bytes;
+    await guarded.mesh.runFor(MINUTE_MS);
+    expect(alarmsOf(guarded)).toEqual([]);
   });
 
   it('fails for a penalty whose signature is wrong', async () => {
@@ -255,6 +308,48 @@ describe('an old copy of the database, with the peer away', () => {
     expect(guarded.channel.lifecycle).toBe('normal');
     await expect(forceClose(guarded)).rejects.toMatchObject({ code: 'channel_fallen_behind' });
     expect(bob.broadcasts.size).toBe(0);
+  });
+
+  it('stops paying for a commitment that it has broadcast, when the tower comes back', async () => {
+    const guarded = await withOldCopy('too late');
+    const { mesh, bob, attic } = guarded;
+    attic.crash();
+    bob.start();
+    await mesh.runFor(1_000);
+    await forceClose(guarded);
+    expect(guarded.channel.lifecycle).toBe('failed');
+    attic.start();
+    await mesh.runFor(MINUTE_MS);
+    expect(guarded.channel).toMatchObject({ lifecycle: 'fallenBehind', bump: undefined });
+    expect(alarmsOf(guarded)).toEqual(['state_lost']);
+    expect(journalFaults({ nodes: [bob] })).toEqual([]);
+  });
+
+  it('from before the first payment leaves the later secrets at the tower, which alone can punish', async () => {
+    const guarded = await Guarded.watched('before all', 100);
+    const { mesh, bob, mallory, attic } = guarded;
+    const old = bob.copyDatabase();
+    await guarded.pay();
+    const kept = await guarded.keepAndPay();
+    mallory.crash();
+    bob.crash();
+    bob.database = old;
+    bob.start();
+    await mesh.runFor(1_000);
+    await guarded.cheat(kept);
+    const own = async (): Promise<void> => {
+      const waiting = (await mesh.chain.rpc.call('getrawmempool')) as string[];
+      const raw = waiting
+        .filter((txid) => bob.broadcasts.has(txid))
+        .map((txid) => mesh.chain.rpc.call('getrawtransaction', [txid]));
+      mesh.chain.mineOnly((await Promise.all(raw)).map((hex) => Transaction.fromHex(String(hex))));
+      await mesh.everybodySees();
+      await quiet(mesh);
+    };
+    for (let blocks = 0; blocks < 6; blocks++) await own();
+    expect(isClosed(bob, mallory)).toBe(true);
+    expect(await ask(guarded, 'removetower', { tower: 'attic' })).toMatchObject({ told: true });
+    expect(attic.tower.own.breaches()).toMatchObject([{ state: 'punishing' }]);
   });
 
   it('is told that it lacks a channel, which the tower goes on watching', async () => {

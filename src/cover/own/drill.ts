@@ -27,7 +27,7 @@ export function drillCommitment(
   { randomBytes }: DrillOptions,
 ): Transaction {
   const random = randomBytes(6).reduce((value, byte) => value * 256 + byte, 0);
-  return madeUpCommitment(negotiated(data), random % Math.min(revocations, data.remoteRevocations));
+  return madeUpCommitment(negotiated(data), random % revocations);
 }
 
 /** Returns why the tower's answer would not punish the commitment, or undefined if it would. */

@@ -1,4 +1,3 @@
-import { fromString } from 'uint8arrays';
 import { createActor, waitFor, type Actor, type SnapshotFrom } from 'xstate';
 import type { Funding } from '../../../machines/channel/data.ts';
 import {
@@ -25,11 +24,11 @@ import type { LinkOptions } from '../cover-options.ts';
 import type { LinkStatus, TowerLink } from '../tower-link.ts';
 import type { TowerCheck } from '../tower-store.ts';
 import { drillCommitment, drillFailure, LAG_BLOCKS } from './drill.ts';
+import { sayFarewell } from './farewell.ts';
+import { addStandings, helloOf, nodeKeyOf } from './greeting.ts';
 import { isWatchable, TowerKnowledge, type Batch } from './tower-knowledge.ts';
 
 const HOUR_MS = 3_600_000;
-/** No node has more channels. The limit bounds what a tower that has gone wrong can make this node keep. */
-const MAX_STANDINGS = 100_000;
 
 const NOT_OWN =
   'this address is an invitation for a guest: add it without --own, or get one by `runnel tower invite --own`';
@@ -69,7 +68,8 @@ export class OwnLink implements TowerLink {
   get status(): LinkStatus {
     const snapshot = this.#actor.getSnapshot();
     const { problem, isRefused } = snapshot.context;
-    const isCovering = snapshot.matches({ connection: 'covering' }) && problem === undefined;
+    const isCovering =
+      snapshot.matches({ connection: 'covering' }) && problem === undefined && this.#covered !== undefined;
     const state = isCovering ? 'covering' : problem === undefined ? 'connecting' : isRefused ? 'refused' : 'away';
     return { state, problem, coveredAtMs: this.#covered?.atMs, lag: isCovering ? this.#covered?.lag : undefined };
   }
@@ -107,11 +107,8 @@ export class OwnLink implements TowerLink {
   }
 
   async leave(): Promise<boolean> {
-    await this.reach();
-    const isReached = this.#is({ connection: 'covering' });
-    if (isReached) this.#say(this.#knowledge.farewell());
     await this.#end();
-    return isReached;
+    return sayFarewell(this.#options);
   }
 
   #is(state: Parameters<Snapshot['matches']>[0]): boolean {
@@ -130,7 +127,7 @@ export class OwnLink implements TowerLink {
   }
 
   #perform(effect: TowerLinkEffect): void {
-    const { clock, chainHash, alias } = this.#options;
+    const { clock } = this.#options;
     switch (effect.type) {
       case 'setTimer':
         this.#cancelTimer();
@@ -141,7 +138,7 @@ export class OwnLink implements TowerLink {
       case 'hangUp':
         return void this.#hangUp();
       case 'sendHello':
-        return this.#say([{ type: 'hello', chainHash, alias: fromString(alias) }]);
+        return this.#say([helloOf(this.#options)]);
       case 'sendCover':
         if (this.#attempt !== undefined) this.#say((this.#attempt.batch = this.#knowledge.batch()).messages);
         return;
@@ -151,16 +148,15 @@ export class OwnLink implements TowerLink {
   }
 
   #dial(): void {
-    const { transport, tower, signer } = this.#options;
+    const { transport, tower } = this.#options;
     const attempt: Attempt = (this.#attempt = { ending: new AbortController(), standings: [] });
     const send = (event: TowerLinkEvent): void => void (this.#attempt === attempt && this.#send(event));
-    const key = { publicKey: signer.node.nodeId, ecdh: (publicKey: Uint8Array) => signer.node.ecdh(publicKey) };
     const take: ConnectionTaker = (connection) => {
       attempt.connection = connection;
       if (this.#attempt !== attempt) void connection.close();
       return { onMessage: (bytes) => this.#take(attempt, bytes), onEnd: (problem) => send({ type: 'lost', problem }) };
     };
-    transport.dial(tower.address, key, attempt.ending.signal, take).then(
+    transport.dial(tower.address, nodeKeyOf(this.#options), attempt.ending.signal, take).then(
       () => send({ type: 'connected' }),
       (error: unknown) => send({ type: 'lost', problem: messageOf(error) }),
     );
@@ -197,10 +193,8 @@ export class OwnLink implements TowerLink {
     else this.#send({ type: 'lost', problem: `it sent ${message.type} out of turn` });
   }
 
-  #compare({ standings }: Attempt, { channels, isLast }: OwnMessageOf<'standing'>): void {
-    standings.push(...channels);
-    if (standings.length > MAX_STANDINGS) return this.#send({ type: 'lost', problem: 'it names too many channels' });
-    if (!isLast) return;
+  #compare({ standings }: Attempt, message: OwnMessageOf<'standing'>): void {
+    if (!addStandings(standings, message)) return;
     const { outdated, unknown } = this.#knowledge.compare(standings.splice(0));
     for (const { index: channelIndex } of outdated)
       this.#options.dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'outdated' } });
@@ -237,20 +231,18 @@ export class OwnLink implements TowerLink {
     const attempt = this.#attempt;
     const channels = this.#toDrill();
     let failure: string | undefined;
-    for (const channel of channels) failure ??= await this.#drillOne(attempt, channel);
+    for (const channel of channels) failure ??= await this.#drillOne(attempt, channel).catch(messageOf);
+    const isBroken = this.#attempt !== attempt;
+    if (isBroken) failure = 'the connection was lost during the check';
     const check = { atMs: clock.now(), channels: channels.length, failure };
-    if (this.#attempt !== attempt) {
-      this.#actor.send({ type: 'drillBroken' });
-      this.#performEffects();
-      return { ...check, failure: 'the connection was lost during the check' };
-    }
+    if (this.#is({ connection: 'stopped' })) return check;
     try {
       store.saveCheck(tower.id, check);
     } catch (error) {
       logger.warn({ err: error, failure }, `the check of the tower ${tower.name} could not be written`);
     }
     this.#planDrill(check);
-    this.#send({ type: 'drillEnded' });
+    this.#send({ type: isBroken ? 'drillBroken' : 'drillEnded' });
     return check;
   }
 

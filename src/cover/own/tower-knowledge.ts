@@ -3,6 +3,7 @@ import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
 import { basepointsOf } from '../../../machines/channel/spending.ts';
 import { obscuringFactor } from '../../../machines/commitment/commitment-number.ts';
 import { newSecrets } from '../../../machines/tower/revocations.ts';
+import { hexOf } from '../../../protocols/hex.ts';
 import {
   coverMessages,
   type ChannelCover,
@@ -40,6 +41,11 @@ export class TowerKnowledge {
   readonly #options: KnowledgeOptions;
   /** By the channel's index. A channel stays here after its end, until the tower has been told to forget it. */
   #known = new Map<number, Progress>();
+  /**
+   * The tower knows more of these channels than the disk. It is told nothing about them, least of all to forget them: it
+   * has the only secrets of their later states, and may still punish when the node takes the channel for closed.
+   */
+  #ahead = new Set<number>();
 
   constructor(options: KnowledgeOptions) {
     this.#options = options;
@@ -48,28 +54,30 @@ export class TowerKnowledge {
   /** Takes what the tower says at the start of a connection, in place of all that was known. */
   compare(standings: readonly ChannelStanding[]): Excess {
     const { channels } = this.#options;
-    const live = byFunding([...channels.all()].map(({ data }) => data));
-    const onDisk = standings.every(({ funding }) => live.has(outpointKey(funding)))
-      ? live
-      : byFunding(channels.known());
+    const live = byName([...channels.all()].map(({ data }) => data));
+    const onDisk = standings.every((standing) => live.has(nameOf(standing))) ? live : byName(channels.known());
     const outdated: LiveChannel[] = [];
     const unknown: Funding[] = [];
     this.#known = new Map();
+    this.#ahead = new Set();
     for (const standing of standings) {
-      const index = onDisk.get(outpointKey(standing.funding));
-      if (index === undefined) {
+      const data = onDisk.get(nameOf(standing));
+      if (data === undefined) {
         if (standing.isOpen) unknown.push(standing.funding);
-        continue;
+      } else if (isBeyond(standing, progressOf(data))) {
+        this.#ahead.add(data.channelIndex);
+        const channel = channels.get(data.channelIndex);
+        if (channel !== undefined) outdated.push(channel);
+      } else {
+        this.#known.set(data.channelIndex, standing);
       }
-      this.#known.set(index, standing);
-      const channel = channels.get(index);
-      if (channel !== undefined && isBeyond(standing, progressOf(channel.data))) outdated.push(channel);
     }
     return { outdated, unknown };
   }
 
   /** Whether the tower must be told something about this channel. */
   lacks({ index, data, isEnded }: LiveChannel): boolean {
+    if (this.#ahead.has(index)) return false;
     const known = this.#known.get(index);
     if (isEnded) return known !== undefined;
     if (known === undefined)
@@ -82,7 +90,7 @@ export class TowerKnowledge {
     return this.#ended().length > 0 || [...channels.all()].some((channel) => this.lacks(channel));
   }
 
-  /** Returns how many of the peer's commitments the tower can punish. */
+  /** Returns how many of the peer's commitments the tower can punish and the disk knows as revoked. */
   revocationsOf({ index }: LiveChannel): number {
     return this.#known.get(index)?.revocations ?? 0;
   }
@@ -110,13 +118,10 @@ export class TowerKnowledge {
     };
   }
 
-  /** Returns the messages by which the tower forgets all channels of this disk, also those of a batch on its way. */
+  /** Returns the messages by which the tower forgets all that the disk has too, and confirms that. */
   farewell(): OwnMessage[] {
-    const live = [...this.#options.channels.all()].flatMap(({ index, data }) =>
-      this.#known.has(index) ? [] : (data.funding ?? []),
-    );
-    const fundings = [...live, ...[...this.#known.values()].map(({ funding }) => funding)];
-    return fundings.map((funding) => ({ type: 'forget', funding }));
+    const forgets = [...this.#known.values()].map(({ funding }): OwnMessage => ({ type: 'forget', funding }));
+    return [...forgets, ...coverMessages([])];
   }
 
   #ended(): [number, Progress][] {
@@ -151,5 +156,8 @@ const progressOf = ({ remoteRevocations, localCommitmentNumber }: ChannelData): 
 const isBeyond = (one: Counts, other: Counts): boolean =>
   one.revocations > other.revocations || one.ownRevocations > other.ownRevocations;
 
-const byFunding = (channels: readonly Pick<ChannelData, 'channelIndex' | 'funding'>[]): Map<string, number> =>
-  new Map(channels.flatMap(({ funding, channelIndex }) => (funding ? [[outpointKey(funding), channelIndex]] : [])));
+const nameOf = ({ funding, revocationBasepoint }: Pick<ChannelStanding, 'funding' | 'revocationBasepoint'>): string =>
+  `${outpointKey(funding)} ${hexOf(revocationBasepoint)}`;
+
+const byName = (channels: readonly ChannelData[]): Map<string, ChannelData> =>
+  new Map(channels.flatMap((data) => (data.funding ? [[nameOf({ ...data.local, funding: data.funding }), data]] : [])));

@@ -5,6 +5,7 @@ import {
   decodeOwnMessage,
   encodeOwnMessage,
   isOwnMessage,
+  MAX_WATCHED_CHANNELS,
   standingMessages,
   type OwnMessage,
   type OwnMessageOf,
@@ -17,9 +18,8 @@ import type { DoorOptions } from '../tower-options.ts';
 import type { WatchStore } from './watch-store.ts';
 import type { WatchedChannels } from './watched-channels.ts';
 
-/** These limits are far above what an owner has. They bound what a leaked address can put on the tower's disk. */
-export const MAX_OWN_NODES = 10_000;
-export const MAX_CHANNELS_PER_NODE = 10_000;
+/** The limit is far above what an owner has. It bounds what a leaked address can put on the tower's disk. */
+const MAX_OWN_NODES = 10_000;
 /** A node's alias has at most 32 bytes (BOLT 7, "The `node_announcement` Message"). */
 const ALIAS_BYTES = 32;
 /** A connection that is silent for so long has died. */
@@ -66,11 +66,7 @@ export class OwnConnection implements ConnectionHandlers {
     try {
       await (this.#node === undefined ? this.#greet(bytes) : this.#take(this.#node.id, decodeOwnMessage(bytes)));
     } catch (error) {
-      if (!(error instanceof TowerError || error instanceof WireError)) throw error;
-      const { name } = this.caller.invitation;
-      this.#options.logger.warn({ invitation: name }, `the tower refuses a node: ${error.message}`);
-      this.#send({ type: 'refused', reason: fromString(error.message) });
-      this.close();
+      this.#refuse(error);
     }
   };
 
@@ -109,24 +105,20 @@ export class OwnConnection implements ConnectionHandlers {
   }
 
   async #take(ownNodeId: number, message: OwnMessage): Promise<void> {
-    const { store, channels, writes, follower, drill, onEndingChanged } = this.#options;
+    const { channels, writes, follower, drill, onEndingChanged } = this.#options;
     switch (message.type) {
       case 'watch':
-        return writes.write(() => {
-          if ((store.node(ownNodeId)?.channels ?? 0) >= MAX_CHANNELS_PER_NODE)
-            throw refusal(`it watches at most ${MAX_CHANNELS_PER_NODE} channels of a node`);
-          store.watch(ownNodeId, message.funding, message.terms);
-        });
       case 'forget':
-        await writes.write(() => {
-          const channel = store.find(ownNodeId, message.funding);
-          if (channel !== undefined) store.remove(channel.id);
-        });
-        return onEndingChanged();
+        // These have no answer, so the next message need not wait: a node's first batch shares few commits.
+        writes
+          .write(() => (message.type === 'watch' ? this.#watch(ownNodeId, message) : this.#forget(ownNodeId, message)))
+          .then(
+            (hasEnded) => hasEnded && onEndingChanged(),
+            (error: unknown) => (error instanceof TowerError ? this.#refuse(error) : this.close()),
+          );
+        return;
       case 'cover': {
-        const covers = message.channels;
-        const ended =
-          covers.length === 0 ? [] : await writes.write(() => covers.map((each) => channels.cover(ownNodeId, each)));
+        const ended = await writes.write(() => message.channels.map((each) => channels.cover(ownNodeId, each)));
         if (message.isLast) this.#send({ type: 'covered', height: follower.tip?.height ?? 0 });
         if (ended.includes(true)) onEndingChanged();
         return;
@@ -139,6 +131,32 @@ export class OwnConnection implements ConnectionHandlers {
       default:
         throw refusal(`it expected no ${message.type}`);
     }
+  }
+
+  #watch(ownNodeId: number, { funding, terms }: OwnMessageOf<'watch'>): void {
+    const { store } = this.#options;
+    if (store.channelCount >= MAX_WATCHED_CHANNELS)
+      throw refusal(`it watches ${MAX_WATCHED_CHANNELS} channels already`);
+    store.watch(ownNodeId, funding, terms);
+  }
+
+  /** Returns whether the channel had ended. */
+  #forget(ownNodeId: number, { funding }: OwnMessageOf<'forget'>): boolean {
+    const { store } = this.#options;
+    const channel = store.find(ownNodeId, funding);
+    if (channel !== undefined) store.remove(channel.id);
+    return channel?.data.ending !== undefined;
+  }
+
+  /** Throws an error again that is no fault of the node. */
+  #refuse(error: unknown): void {
+    if (!(error instanceof TowerError || error instanceof WireError)) throw error;
+    this.#options.logger.warn(
+      { invitation: this.caller.invitation.name },
+      `the tower refuses a node: ${error.message}`,
+    );
+    this.#send({ type: 'refused', reason: fromString(error.message) });
+    this.close();
   }
 
   #watchSilence(): void {

@@ -11,7 +11,7 @@ import { FeeSource } from '../../sweep/fee-source.ts';
 import type { Caller, Door } from '../door.ts';
 import type { Invitation } from '../invitations.ts';
 import type { DoorOptions } from '../tower-options.ts';
-import { MAX_OWN_NODES, OwnConnection, type OwnConnectionOptions } from './own-connection.ts';
+import { OwnConnection, type OwnConnectionOptions } from './own-connection.ts';
 import { Penalties, type OwnBreach } from './penalties.ts';
 import { WatchStore, type OwnNode } from './watch-store.ts';
 import { WatchedChannels } from './watched-channels.ts';
@@ -65,8 +65,7 @@ export class OwnDoor implements Door {
     const key = keyOf(caller.invitation.id, caller.clientKey);
     this.#connections.get(key)?.close();
     const served = new OwnConnection(connection, caller, this.#connectionOptions);
-    if (this.#connections.size < MAX_OWN_NODES) this.#connections.set(key, served);
-    else served.close();
+    this.#connections.set(key, served);
     return served;
   }
 

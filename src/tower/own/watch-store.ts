@@ -1,6 +1,7 @@
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import type { WatchedChannelData, WatchedChannelState } from '../../../machines/tower/watched-channel.machine.ts';
 import type { WatchedEnding } from '../../../machines/tower/watched-ending.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import { watchTerms, type ChannelStanding, type WatchTerms } from '../../../protocols/watchtower/own-messages.ts';
 import { decode, encode } from '../../../protocols/wire/codec.ts';
@@ -84,6 +85,8 @@ export class WatchStore {
 
   constructor(database: Database) {
     database.migrate('own nodes', migrations);
+    // SQLite would leave the keys of deleted rows in the file's free pages.
+    database.get('PRAGMA secure_delete = ON');
     this.#database = database;
   }
 
@@ -103,6 +106,10 @@ export class WatchStore {
     return this.#database.get<{ count: number }>('SELECT count(*) AS count FROM own_nodes')?.count ?? 0;
   }
 
+  get channelCount(): number {
+    return this.#database.get<{ count: number }>('SELECT count(*) AS count FROM watched_channels')?.count ?? 0;
+  }
+
   /** Returns the new node's number. */
   addNode(invitationId: number, nodeId: Uint8Array): number {
     const sql = `INSERT INTO own_nodes (invitation_id, node_id, alias, heard_at_ms) VALUES (?, ?, '', 0)`;
@@ -119,6 +126,7 @@ export class WatchStore {
       .all<ChannelRow>('SELECT * FROM watched_channels WHERE own_node_id = ?', ownNodeId)
       .map((row) => ({
         funding: fundingOf(row),
+        revocationBasepoint: secp256k1.publicKey(decode(watchTerms, row.terms).revocationBasepointSecret),
         revocations: row.revocations,
         ownRevocations: row.own_revocations,
         isOpen: row.ending === null,

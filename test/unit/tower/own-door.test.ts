@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
@@ -104,6 +104,19 @@ describe('what an own node leaves at a tower', () => {
     } finally {
       rmSync(folder, { recursive: true });
     }
+  });
+
+  it('is gone from the file once it is forgotten', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'runnel-tower-'));
+    const path = join(folder, 'tower.db');
+    const bare = await BareTower.start(openDatabase({ path }));
+    const client = await bare.greeted(NODE);
+    await client.say(watch(0), cover(0, 0, 7));
+    await client.say({ type: 'forget', funding: fundingOf(0) });
+    await bare.tower.stop();
+    bare.database.close();
+    expect(readFileSync(path).includes(Buffer.from(bytes(3)))).toBe(false);
+    rmSync(folder, { recursive: true });
   });
 
   it('is kept apart from that of another node, even for the same channel', async () => {
