@@ -29,7 +29,16 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ['Backups', ['backup export', 'backup verify']],
   [
     'Watchtowers',
-    ['towers', 'tower add', 'tower check', 'tower remove', 'tower invite', 'tower guests', 'tower uninvite'],
+    [
+      'towers',
+      'tower add',
+      'tower check',
+      'tower remove',
+      'tower invite',
+      'tower renew',
+      'tower guests',
+      'tower uninvite',
+    ],
   ],
   ['Access', ['token create', 'token list', 'token show', 'token revoke']],
   ['Journals and audits', ['journal', 'moment', 'audit export', 'audit verify', 'audit compare']],

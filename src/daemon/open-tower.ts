@@ -14,6 +14,7 @@ import { TcpTowerTransport } from '../network/towers/tcp-transport.ts';
 import { systemClock } from '../runtime/clock.ts';
 import { pooledRandomBytes } from '../runtime/random.ts';
 import { openDatabase } from '../storage/database.ts';
+import type { Cashier } from '../tower/guests/cashier.ts';
 import { Tower } from '../tower/tower.ts';
 import { TOWER_DATABASE_FILE } from './data-files.ts';
 import { towerApi } from './tower-api.ts';
@@ -22,6 +23,8 @@ export interface TowerSurroundings {
   readonly chain: Chain;
   readonly logger: Logger;
   readonly alarms: Alarms;
+  /** Undefined for a tower without a node. */
+  readonly cashier?: Cashier;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -36,7 +39,7 @@ export interface DaemonTower {
 }
 
 /** Opens the tower of a data folder, whose lock the caller holds. */
-export function openTower(config: Config, { chain, logger, alarms, onFatal }: TowerSurroundings): DaemonTower {
+export function openTower(config: Config, { chain, logger, alarms, cashier, onFatal }: TowerSurroundings): DaemonTower {
   const listen = fromHostPort(config.tower.listen);
   if (listen === undefined) throw new ConfigError([`tower.listen: expected host:port, got ${config.tower.listen}`]);
   const database = openDatabase({ path: join(config.dataDir, TOWER_DATABASE_FILE) });
@@ -52,6 +55,7 @@ export function openTower(config: Config, { chain, logger, alarms, onFatal }: To
       randomBytes: pooledRandomBytes(),
       logger: log,
       alarms,
+      cashier,
       irrevocableDepth: defaultPolicy.irrevocableDepth,
       schedule: (run) => void setImmediate(run),
       onFatal,

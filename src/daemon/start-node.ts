@@ -19,6 +19,7 @@ import { pooledRandomBytes } from '../runtime/random.ts';
 import { SignaturePool } from '../signatures/signature-pool.ts';
 import { openDatabase } from '../storage/database.ts';
 import { lockDataFolder } from '../storage/lock.ts';
+import { nodeCashier } from '../tower/guests/node-cashier.ts';
 import { connectChain } from './chain-connection.ts';
 import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, TOWER_DATABASE_FILE } from './data-files.ts';
@@ -127,7 +128,13 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     }));
     await started.load();
     const beside = config.tower.enabled
-      ? openTower(config, { chain: connection.chain, logger, alarms: started.alarms, onFatal: fail })
+      ? openTower(config, {
+          chain: connection.chain,
+          logger,
+          alarms: started.alarms,
+          cashier: nodeCashier(started.payments),
+          onFatal: fail,
+        })
       : undefined;
     release.push(() => beside?.close());
     if (beside === undefined && existsSync(join(config.dataDir, TOWER_DATABASE_FILE)))

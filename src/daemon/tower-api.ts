@@ -3,9 +3,12 @@ import { hexOf } from '../../protocols/hex.ts';
 import { alarmAdvice } from '../alarms/alarm-advice.ts';
 import type { Alarms } from '../alarms/alarms.ts';
 import type { Output, TowerApi } from '../api/contract.ts';
+import { DEFAULT_GUEST_DAYS, DEFAULT_GUEST_UPDATES } from '../api/contract/tower.ts';
 import { ApiError } from '../api/errors.ts';
 import { isThisMachine } from '../network/inbound-rate.ts';
 import { dialable } from '../node/api/dialable.ts';
+import type { Breach } from '../tower/breach.ts';
+import type { Account } from '../tower/guests/accounts.ts';
 import type { Invitation } from '../tower/invitations.ts';
 import type { Tower } from '../tower/tower.ts';
 
@@ -24,15 +27,44 @@ const refuse = (): Promise<never> =>
   );
 
 /** A daemon without a tower answers the tower's methods so. */
-export const noTowerApi: TowerApi = { towerinvite: refuse, towerguests: refuse, toweruninvite: refuse };
+export const noTowerApi: TowerApi = {
+  towerinvite: refuse,
+  towerrenew: refuse,
+  towerguests: refuse,
+  toweruninvite: refuse,
+};
 
 export function towerApi(parts: TowerApiParts): TowerApi {
   const { tower, alarms } = parts;
-  const { invitations } = tower;
+  const { invitations, guests } = tower;
   return {
-    async towerinvite({ own = false, name = own ? 'own' : guestName(tower) }) {
+    async towerinvite({ own = false, name = own ? 'own' : guestName(tower), updates, days, priceMsat }) {
+      if (!own) {
+        const offer = { updates: updates ?? DEFAULT_GUEST_UPDATES, days: days ?? DEFAULT_GUEST_DAYS, priceMsat };
+        return invitationView(parts, await guests.invite(name, offer));
+      }
+      if ((updates ?? days ?? priceMsat) !== undefined) {
+        throw new ApiError(
+          'invalid',
+          'invalid_request',
+          'an invitation for your own nodes has no quota, end or price',
+          {
+            hint: 'leave out --own for a guest, or else --updates, --days and --price',
+          },
+        );
+      }
       const known = invitations.find(name);
-      return invitationView(parts, own && known?.isOwn === true ? known : invitations.add(name, own));
+      return invitationView(parts, known?.isOwn === true ? known : invitations.add(name, true));
+    },
+
+    async towerrenew({ name, updates, days, priceMsat }) {
+      const invitation = guests.named(name);
+      const last = guests.account(invitation).allowances.at(-1);
+      const offer =
+        last !== undefined && (updates ?? days) === undefined
+          ? { updates: last.updates, days: last.days, priceMsat: priceMsat ?? last.bill?.priceMsat }
+          : { updates: updates ?? 0, days: days ?? 0, priceMsat };
+      return invitationView(parts, await guests.renew(invitation.name, offer));
     },
 
     async towerguests() {
@@ -51,19 +83,21 @@ export function towerApi(parts: TowerApiParts): TowerApi {
           heardAtMs,
           numChannels: channels,
         })),
-        breaches: tower.own.breaches().map(({ ownNodeId, height, penaltyTxids, ...breach }) => ({
-          ...breach,
-          victim: aliases.get(ownNodeId) ?? '',
-          blockHeight: height,
-          penaltyTxids: [...penaltyTxids],
-        })),
+        breaches: [
+          ...tower.own.breaches().map((breach) => breachView(breach, aliases.get(breach.ownNodeId))),
+          ...guests.breaches().map((breach) => breachView(breach, names.get(breach.invitationId))),
+        ],
         alarms: alarms
           .list()
           .map(({ code, message, sinceMs }) => ({ code, message, sinceMs, advice: alarmAdvice[code] })),
       };
     },
 
-    toweruninvite: async ({ name }) => ({ name: tower.withdraw(name).name }),
+    async toweruninvite({ name }) {
+      const invitation = invitations.find(name);
+      if (invitation !== undefined) await guests.cancelBills(invitation);
+      return { name: tower.withdraw(name).name };
+    },
   };
 }
 
@@ -71,13 +105,35 @@ function guestName({ invitations }: Tower): string {
   for (let number = 1; ; number++) if (invitations.find(`guest${number}`) === undefined) return `guest${number}`;
 }
 
-function invitationView(
-  parts: TowerApiParts,
-  { name, isOwn, publicKey, createdAtMs }: Invitation,
-): Output<'towerinvite'> {
+type InvitationView = Output<'towerinvite'>;
+
+function invitationView(parts: TowerApiParts, invitation: Invitation): InvitationView {
+  const { name, isOwn, publicKey, createdAtMs } = invitation;
   const [address = '', ...otherAddresses] = placesOf(parts).map((place) => `${hexOf(publicKey)}@${place}`);
-  return { name, own: isOwn, address, otherAddresses, createdAtMs };
+  const account = isOwn ? undefined : accountView(parts.tower.guests.account(invitation));
+  return { name, own: isOwn, address, otherAddresses, createdAtMs, account };
 }
+
+const accountView = ({ sessions, allowances, ...account }: Account): InvitationView['account'] => ({
+  ...account,
+  numSessions: sessions,
+  allowances: allowances.map(({ updates, days, bill }) => ({
+    updates,
+    days,
+    status: bill?.status ?? 'free',
+    priceMsat: bill?.priceMsat,
+    invoice: bill?.invoice,
+  })),
+});
+
+const breachView = ({ state, txid, height, amountSat, penaltyTxids }: Breach, victim = '') => ({
+  victim,
+  state,
+  txid,
+  blockHeight: height,
+  amountSat,
+  penaltyTxids: [...penaltyTxids],
+});
 
 /** Returns each `host:port` of the tower, first those that another machine can reach. */
 function placesOf({ tower, announce }: TowerApiParts): string[] {

@@ -85,7 +85,10 @@ export class Invitations {
   add(name: string, isOwn: boolean): Invitation {
     const { database, clock, randomBytes } = this.#options;
     if (this.find(name) !== undefined)
-      throw new TowerError('invitation_exists', `an invitation is called "${name}" already: choose another name`);
+      throw new TowerError(
+        'invitation_exists',
+        `an invitation is called "${name}" already: choose another name, or see \`runnel tower renew\``,
+      );
     if (this.#byUse.length >= MAX_INVITATIONS) {
       const message = `a tower has at most ${MAX_INVITATIONS} invitations: withdraw one, or let several nodes share one`;
       throw new TowerError('too_many_invitations', message, { limit: MAX_INVITATIONS });

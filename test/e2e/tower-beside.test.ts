@@ -50,3 +50,39 @@ it(
   },
   TIMEOUT_MS,
 );
+
+it(
+  'sells an invitation to a guest, renews it and withdraws it',
+  async () => {
+    const [alice, bob] = cluster.nodes as [NodeProcess, NodeProcess];
+    const guests = (): Promise<string> => runnel(bob, 'tower', 'guests');
+    const invited = await runnel(
+      bob,
+      'tower',
+      'invite',
+      'carol',
+      '--updates',
+      '5000',
+      '--days',
+      '30',
+      '--price',
+      '200',
+    );
+    const [, invoice = ''] = invited.trim().split('\n');
+    expect(await guests()).toMatch(/carol +0 +0 +0 +0 +never +200 sat not paid +waits for its payment/);
+    await expect
+      .poll(() => alice.client.channels(), { timeout: 60_000 })
+      .toMatchObject({ channels: [{ connection: 'online' }] });
+    expect(await alice.client.pay({ invoice })).toMatchObject({ status: 'succeeded', amountMsat: 200_000n });
+    expect(await guests()).toMatch(/carol +0 +0 +5000 +0 +never +200 sat paid +active until /);
+
+    const { account } = await bob.client.towerrenew({ name: 'carol' });
+    expect(account?.allowances[1]).toMatchObject({ updates: 5_000, days: 30, priceMsat: 200_000n, status: 'open' });
+    expect(await runnel(bob, 'tower', 'renew', 'carol', '--updates', '1')).toContain('carol has room for 5001 states');
+    await expect(bob.client.towerrenew({ name: 'own' })).rejects.toThrow('is for your own nodes');
+    await expect(bob.client.towerinvite({ own: true, days: 1 })).rejects.toThrow('has no quota, end or price');
+    await bob.client.toweruninvite({ name: 'carol' });
+    expect((await bob.client.invoices({ status: 'open' })).invoices).toEqual([]);
+  },
+  TIMEOUT_MS,
+);

@@ -1,11 +1,46 @@
 /** Methods of a daemon that is a watchtower. `towers.ts` has those by which a node uses one. */
 import { z } from 'zod';
-import { blockHeight, count, nodeId, sat, txid, unixMs } from '../fields.ts';
+import { blockHeight, count, integer, msat, nodeId, sat, txid, unixMs } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB } from './examples.ts';
 import { alarm } from './pending-types.ts';
 import { towerName } from './towers.ts';
+
+/** An invitation for guests has these terms unless its owner gives others. A million states take 370 MB of disk. */
+export const DEFAULT_GUEST_UPDATES = 1_000_000;
+export const DEFAULT_GUEST_DAYS = 365;
+
+const updates = integer(1, 100_000_000).optional();
+const days = integer(1, 3_650).optional();
+const priceMsat = msat
+  .optional()
+  .meta({ description: 'Price that the guest must pay first, by an invoice of this node; 0 is free' });
+const offerFlags = { updates: '--updates <n>', days: '--days <n>', priceMsat: '--price <sat>' };
+
+const allowance = z.object({
+  updates: count,
+  days: count,
+  status: z.enum(['free', 'paid', 'open', 'void']).meta({
+    description:
+      'It counts if `free` or `paid`. `open`: its invoice can be paid. `void`: that has expired or was canceled',
+  }),
+  priceMsat: msat.optional(),
+  invoice: z.string().optional(),
+});
+
+const account = z.object({
+  standing: z.enum(['unpaid', 'active', 'grace', 'lapsed']).meta({
+    description: 'Only `active` gets new sessions. In `grace` the days are over; once `lapsed`, the states are deleted',
+  }),
+  quotaUpdates: count.meta({ description: 'States that the sessions may hold together' }),
+  grantedUpdates: count.meta({ description: 'States that the sessions have room for; this counts against the quota' }),
+  storedUpdates: count.meta({ description: 'States that the tower holds' }),
+  numSessions: count,
+  ...withIso({ untilMs: unixMs.optional(), heardAtMs: unixMs.optional() }),
+  lapseHeight: blockHeight.optional().meta({ description: 'Block at which the grace ends' }),
+  allowances: z.array(allowance).meta({ description: 'The invitation itself and its renewals, oldest first' }),
+});
 
 const invitation = z
   .object({
@@ -14,6 +49,7 @@ const invitation = z
     address: z.string().meta({ description: 'Whoever has this address can use the tower: keep it from others' }),
     otherAddresses: z.array(z.string()).meta({ description: "The same at the machine's other IP addresses" }),
     ...withIso({ createdAtMs: unixMs }),
+    account: account.optional().meta({ description: 'What the guests may use and have used; absent for own nodes' }),
   })
   .meta({ id: 'TowerInvitation' });
 
@@ -45,12 +81,32 @@ const exampleInvitation = {
   createdAtMs: 1_795_000_000_000,
 } satisfies z.input<typeof invitation>;
 
+const exampleGuestInvitation = {
+  ...exampleInvitation,
+  name: 'carol',
+  own: false,
+  account: {
+    standing: 'active',
+    quotaUpdates: 1_000_000,
+    grantedUpdates: 2_048,
+    storedUpdates: 310,
+    numSessions: 2,
+    untilMs: 1_829_128_000_000,
+    heardAtMs: 1_795_000_060_000,
+    allowances: [
+      { updates: 1_000_000, days: 365, status: 'free' },
+      { updates: 0, days: 30, status: 'free' },
+    ],
+  },
+} satisfies z.input<typeof invitation>;
+
 export const towerMethods = {
   towerinvite: method({
     summary: 'Make an address at which a node can use this tower',
     description:
       'With `--own` the address is for your own nodes, any number of them. Asking again for the same name shows the ' +
-      'same address.',
+      'same address. Without `--own` it is for a guest, which may be a Runnel node or an lnd. With a price, the second ' +
+      'line is the invoice, and the days count from its payment.',
     http: { method: 'POST', path: '/v1/tower/invitations' },
     needs: 'all',
     input: z.strictObject({
@@ -61,10 +117,32 @@ export const towerMethods = {
         .boolean()
         .optional()
         .meta({ description: 'It is for your own nodes, which hand over their revocation keys' }),
+      updates: updates.meta({
+        description: `Channel states that the guest may store (default: ${DEFAULT_GUEST_UPDATES})`,
+      }),
+      days: days.meta({ description: `Days for which the guest is served (default: ${DEFAULT_GUEST_DAYS})` }),
+      priceMsat,
     }),
     output: invitation,
-    cli: { args: ['name'], verb: 'tower invite', example: 'runnel tower invite --own' },
+    cli: { args: ['name'], verb: 'tower invite', flags: offerFlags, example: 'runnel tower invite --own' },
     example: { input: { own: true }, output: exampleInvitation },
+  }),
+  towerrenew: method({
+    summary: "Give a guest's invitation more states or days, at the same address",
+    description:
+      'Without `--updates` and `--days` it adds as much as the last time, at the same price unless another is given. ' +
+      'With a price it counts once its invoice is paid.',
+    http: { method: 'POST', path: '/v1/tower/invitations/{name}/renewals' },
+    needs: 'all',
+    input: z.strictObject({
+      name: towerName.meta({ description: 'Name of the invitation' }),
+      updates: updates.meta({ description: 'Channel states to add to the quota' }),
+      days: days.meta({ description: 'Days to add to those that are left' }),
+      priceMsat,
+    }),
+    output: invitation,
+    cli: { args: ['name'], verb: 'tower renew', flags: offerFlags, example: 'runnel tower renew carol --days 30' },
+    example: { input: { name: 'carol', days: 30 }, output: exampleGuestInvitation },
   }),
   towerguests: method({
     summary: 'Show who uses this tower, and the cheaters that it punishes',
@@ -85,7 +163,7 @@ export const towerMethods = {
       output: {
         listen: '0.0.0.0:9911',
         blockHeight: 109,
-        invitations: [exampleInvitation],
+        invitations: [exampleInvitation, exampleGuestInvitation],
         ownNodes: [
           {
             nodeId: ALICE,

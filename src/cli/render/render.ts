@@ -25,7 +25,7 @@ import { renderProbeOutcome, renderProbes } from './probes.ts';
 import { renderStreamPayment, renderStreams } from './streams.ts';
 import { renderTips } from './tips.ts';
 import { renderRevoked, renderTokens } from './tokens.ts';
-import { renderGuests, renderInvitation, renderUninvited } from './tower.ts';
+import { renderGuests, renderInvitation, renderRenewal, renderUninvited } from './tower.ts';
 import { renderAdded, renderChecks, renderRemoved, renderTowers } from './towers.ts';
 import { renderPurchases, renderSales } from './trade.ts';
 import {
@@ -133,6 +133,7 @@ const renderers: Renderers = {
   checktowers: renderChecks,
   removetower: renderRemoved,
   towerinvite: renderInvitation,
+  towerrenew: renderRenewal,
   towerguests: renderGuests,
   toweruninvite: renderUninvited,
   invoice: renderInvoice,

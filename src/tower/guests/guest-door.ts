@@ -73,9 +73,11 @@ export class GuestDoor implements Door {
   named(name: string): Invitation {
     const invitation = this.#options.invitations.find(name);
     if (invitation?.isOwn === false) return invitation;
-    const why =
-      invitation === undefined ? '`runnel tower guests` lists them' : 'that one is for your own nodes, without limits';
-    throw new TowerError('invitation_unknown', `no invitation for guests is called "${name}": ${why}`);
+    const message =
+      invitation === undefined
+        ? `no invitation is called "${name}"`
+        : `the invitation "${name}" is for your own nodes, and has no quota or end`;
+    throw new TowerError('invitation_unknown', message);
   }
 
   account({ id }: Invitation): Account {
@@ -144,7 +146,7 @@ export class GuestDoor implements Door {
   }
 
   async #bill(name: string, { updates, days, priceMsat }: GuestOffer): Promise<Bill | undefined> {
-    if (priceMsat === undefined) return undefined;
+    if (priceMsat === undefined || priceMsat === 0n) return undefined;
     const { cashier } = this.#options;
     if (cashier !== undefined)
       return cashier.bill(priceMsat, `Watchtower for ${name}: ${updates} states, ${days} days`);

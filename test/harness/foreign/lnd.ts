@@ -61,7 +61,11 @@ export class Lnd implements ForeignNode {
   /** A new wallet takes over the channels of this file. */
   #channelBackup: string | undefined;
 
-  private constructor({ process, chain }: ForeignStart, [port, rpcPort, restPort]: readonly number[]) {
+  private constructor(
+    { process, chain }: ForeignStart,
+    [port, rpcPort, restPort]: readonly number[],
+    flags: readonly string[],
+  ) {
     this.process = process;
     this.address = `127.0.0.1:${port}`;
     this.#api = `http://127.0.0.1:${restPort}`;
@@ -91,11 +95,12 @@ export class Lnd implements ForeignNode {
       '--trickledelay=100',
       '--gossip.sub-batch-delay=100ms',
       '--maxbackoff=2s',
+      ...flags,
     ];
   }
 
-  static async start(options: ForeignStart): Promise<Lnd> {
-    const lnd = new Lnd(options, await freePorts(3));
+  static async start(options: ForeignStart, flags: readonly string[] = []): Promise<Lnd> {
+    const lnd = new Lnd(options, await freePorts(3), flags);
     await lnd.start();
     return lnd;
   }
@@ -234,6 +239,17 @@ export class Lnd implements ForeignNode {
     this.#channelBackup = readFileSync(path, 'base64');
     this.process.loseData();
     await this.start();
+  }
+
+  /** Does what `lncli wtclient add` does. It needs `--wtclient.active`. */
+  async addTower(address: string): Promise<void> {
+    const [key = '', place] = address.split('@');
+    await this.#call('POST', '/v2/watchtower/client', { pubkey: base64(key), address: place });
+  }
+
+  /** Returns how many states it has put into sessions since its start. */
+  async numBackups(): Promise<number> {
+    return (await this.#get('/v2/watchtower/client/stats', z.object({ num_backups: z.int() }))).num_backups;
   }
 
   async policiesOf(shortChannelId: string): Promise<number> {
