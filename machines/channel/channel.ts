@@ -1,6 +1,7 @@
 import { createActor, type ActorRefFrom, type AnyStateNode, type StateValue, type StateValueFrom } from 'xstate';
 import type { Sat } from '../../protocols/units.ts';
 import { HtlcTable, type HtlcRow } from '../htlc/htlc-table.ts';
+import { cachedLogic } from '../stepping/cached-logic.ts';
 import { channelMachine } from './channel.machine.ts';
 import type { ChannelEnvironment } from './context.ts';
 import type { ChannelData, SideParameters } from './data.ts';
@@ -21,7 +22,7 @@ export interface ChannelSnapshot {
 
 /** Creates and starts the actor of a new channel. It waits for `open`, or for the peer's open_channel. */
 export function createChannel(data: ChannelData, environment: ChannelEnvironment): ChannelActor {
-  return createActor(channelMachine, { input: { data, htlcs: [], environment } }).start();
+  return createActor(cachedLogic(channelMachine), { input: { data, htlcs: [], environment } }).start();
 }
 
 /**
@@ -43,7 +44,7 @@ export function channelAt(
   const htlcs = new HtlcTable(rows);
   const ordered = inChartOrder(channelMachine.root, value);
   const snapshot = channelMachine.resolveState({ value: ordered, context: { data, htlcs, environment } });
-  const actor = createActor(channelMachine, { snapshot, input: { data, htlcs: rows, environment } });
+  const actor = createActor(cachedLogic(channelMachine), { snapshot, input: { data, htlcs: rows, environment } });
   htlcs.attach(actor);
   return actor.start();
 }

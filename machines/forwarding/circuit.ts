@@ -4,6 +4,7 @@ import type { Msat } from '../../protocols/units.ts';
 import type { ReturnCode } from '../channel/effects.ts';
 import type { HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { Unexpected } from '../payment/stepping.ts';
+import { cachedLogic } from '../stepping/cached-logic.ts';
 import { forwardingMachine, type CircuitState } from './forwarding.machine.ts';
 import type { HtlcTerms, OutgoingChannel } from './rules.ts';
 
@@ -91,7 +92,7 @@ export type CircuitActor = ActorRefFrom<typeof forwardingMachine>;
 
 /** Creates a circuit. Its first event must be `forward`. */
 export function createCircuit(data: CircuitData, emit: (effect: CircuitEffect) => void): CircuitActor {
-  return createActor(forwardingMachine, { input: { data, emit } }).start();
+  return createActor(cachedLogic(forwardingMachine), { input: { data, emit } }).start();
 }
 
 /** Brings back a circuit from its row on disk. */
@@ -101,5 +102,5 @@ export function restoreCircuit(
   emit: (effect: CircuitEffect) => void,
 ): CircuitActor {
   const snapshot = forwardingMachine.resolveState({ value: state, context: { data, emit } });
-  return createActor(forwardingMachine, { snapshot, input: { data, emit } }).start();
+  return createActor(cachedLogic(forwardingMachine), { snapshot, input: { data, emit } }).start();
 }

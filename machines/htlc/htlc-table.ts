@@ -1,6 +1,6 @@
 import { createActor, type ActorRefFrom, type AnyActorRef, type SnapshotFrom } from 'xstate';
 import type { Msat } from '../../protocols/units.ts';
-import { htlcLogic } from './htlc-logic.ts';
+import { cachedLogic } from '../stepping/cached-logic.ts';
 import { htlcStates, isSettled, isUncommitted, isUnsigned, statesMovedBy, type DanceStep } from './htlc-states.ts';
 import { HtlcTally } from './htlc-tally.ts';
 import { htlcMachine, type HtlcDetails, type HtlcEvent, type HtlcRemoval, type HtlcState } from './htlc.machine.ts';
@@ -189,7 +189,7 @@ export class HtlcTable implements HtlcRows {
       id: `htlc-${this.#slotsMade++}`,
       ...(snapshot && { snapshot }),
     };
-    return { actor: createActor(htlcLogic, options).start(), key: '', row: undefined };
+    return { actor: createActor(cachedLogic(htlcMachine), options).start(), key: '', row: undefined };
   }
 
   #send(slot: Slot, event: HtlcEvent): void {

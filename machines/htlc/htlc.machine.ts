@@ -60,7 +60,7 @@ export const htlcMachine = setup({
     ),
     keepRemoval: assign(({ event }) => (event.type === 'remove' ? { removal: event.removal } : {})),
     forgetFailure: assign(({ context }) => (context.removal?.kind === 'fulfilled' ? {} : { removal: undefined })),
-    clear: assign({ details: undefined, removal: undefined }),
+    clear: assign(() => ({ details: undefined, removal: undefined })),
   },
 }).createMachine({
   id: 'htlc',

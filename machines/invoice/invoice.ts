@@ -4,6 +4,7 @@ import type { PaymentData } from '../../protocols/onion/payload.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { HtlcLocation } from '../forwarding/circuit.ts';
 import type { Unexpected } from '../payment/stepping.ts';
+import { cachedLogic } from '../stepping/cached-logic.ts';
 import { invoiceMachine, type InvoiceState } from './invoice.machine.ts';
 
 /**
@@ -78,7 +79,7 @@ export type InvoiceActor = ActorRefFrom<typeof invoiceMachine>;
 
 /** Creates an open invoice. */
 export function createInvoiceActor(data: InvoiceData, emit: (effect: InvoiceEffect) => void): InvoiceActor {
-  return createActor(invoiceMachine, { input: { data, emit } }).start();
+  return createActor(cachedLogic(invoiceMachine), { input: { data, emit } }).start();
 }
 
 /** Brings back an invoice from its row on disk. The hub must set the timer again for one that is collecting parts. */
@@ -88,5 +89,5 @@ export function restoreInvoice(
   emit: (effect: InvoiceEffect) => void,
 ): InvoiceActor {
   const snapshot = invoiceMachine.resolveState({ value: state, context: { data, emit } });
-  return createActor(invoiceMachine, { snapshot, input: { data, emit } }).start();
+  return createActor(cachedLogic(invoiceMachine), { snapshot, input: { data, emit } }).start();
 }

@@ -1,6 +1,7 @@
 import { createActor, type ActorRefFrom } from 'xstate';
 import type { Msat, NodeId } from '../../protocols/units.ts';
 import type { HtlcLocation } from '../forwarding/circuit.ts';
+import { cachedLogic } from '../stepping/cached-logic.ts';
 import { paymentMachine, type PaymentState } from './payment.machine.ts';
 import type { Route } from './route.ts';
 import type { Unexpected } from './stepping.ts';
@@ -99,7 +100,7 @@ export type PaymentActor = ActorRefFrom<typeof paymentMachine>;
 
 /** Creates a payment. Its first event must be `search`. */
 export function createPayment(data: PaymentData, emit: (effect: PaymentEffect) => void): PaymentActor {
-  return createActor(paymentMachine, { input: { data, emit } }).start();
+  return createActor(cachedLogic(paymentMachine), { input: { data, emit } }).start();
 }
 
 /** Brings back a payment from its row on disk. */
@@ -109,7 +110,7 @@ export function restorePayment(
   emit: (effect: PaymentEffect) => void,
 ): PaymentActor {
   const snapshot = paymentMachine.resolveState({ value: state, context: { data, emit } });
-  return createActor(paymentMachine, { snapshot, input: { data, emit } }).start();
+  return createActor(cachedLogic(paymentMachine), { snapshot, input: { data, emit } }).start();
 }
 
 /** Returns the parts that are in flight, or for which a channel was asked. */

@@ -1,5 +1,6 @@
 import { createActor, type ActorRefFrom } from 'xstate';
 import { peerMachine, type PeerEffect, type PeerEvent, type PeerTiming } from '../../machines/peer/peer.machine.ts';
+import { cachedLogic } from '../../machines/stepping/cached-logic.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import { encodeMessage, type Message } from '../../protocols/wire/messages.ts';
 import type { Logger } from '../logging.ts';
@@ -77,7 +78,7 @@ export class Peer {
     const effects: PeerEffect[] = [];
     const emit = (effect: PeerEffect): void => void effects.push(effect);
     const input = { features, chainHash, timing: { ...defaultPeerTiming, ...timing }, emit };
-    this.#actor = createActor(peerMachine, { input });
+    this.#actor = createActor(cachedLogic(peerMachine), { input });
     this.#actor.subscribe(() => {
       for (const effect of effects.splice(0)) this.#perform(effect);
     });

@@ -1,15 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { createActor } from 'xstate';
-import { htlcLogic } from '../../../../machines/htlc/htlc-logic.ts';
-import { htlcStates } from '../../../../machines/htlc/htlc-states.ts';
 import { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
-import {
-  htlcMachine,
-  type HtlcDetails,
-  type HtlcEvent,
-  type HtlcRemoval,
-} from '../../../../machines/htlc/htlc.machine.ts';
+import type { HtlcDetails, HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
 
 const bytes = Uint8Array.of(1);
 const details: HtlcDetails = {
@@ -22,18 +14,6 @@ const details: HtlcDetails = {
 };
 const failed: HtlcRemoval = { kind: 'failed', reason: bytes };
 const fulfilled: HtlcRemoval = { kind: 'fulfilled', paymentPreimage: bytes };
-
-it.each(htlcStates)('takes each event in %s as XState does by itself', (value) => {
-  for (const type of htlcMachine.events) {
-    const [fast, plain] = [htlcLogic, htlcMachine].map((logic) => {
-      const snapshot = htlcMachine.resolveState({ value, context: { details, removal: failed } });
-      const actor = createActor(logic, { snapshot }).start();
-      actor.send({ type, details: { ...details, id: 1n }, removal: fulfilled } as HtlcEvent);
-      return actor.getSnapshot().toJSON();
-    });
-    expect(fast, type).toEqual(plain);
-  }
-});
 
 it('keeps the sums of each state equal to its HTLCs, to the msat', () => {
   const DUST_MSAT = 4n;

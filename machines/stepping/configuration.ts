@@ -1,0 +1,160 @@
+import {
+  getInitialMicrosteps,
+  getMicrosteps,
+  type AnyEventObject,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  type AnyStateNode,
+  type AnyTransitionDefinition,
+} from 'xstate';
+
+export type Transition = AnyTransitionDefinition;
+
+/** Transitions that are taken together lead to these states. They run these actions, by name and in this order. */
+export interface Microstep {
+  readonly to: Configuration;
+  readonly actions: readonly string[];
+  /** The microstep raises these events for the states that it completes. */
+  readonly done: readonly AnyEventObject[];
+}
+
+/** An active state has these transitions for an event. They count only if no state inside it takes the event. */
+export interface Candidates {
+  readonly inner: readonly Candidates[];
+  readonly own: readonly Transition[];
+}
+
+/** The microsteps are found by their transitions, one after the other. */
+interface Known {
+  microstep?: Microstep;
+  readonly after: Map<Transition, Known>;
+}
+
+/**
+ * A configuration is a set of states that are active together. What follows from the chart's structure alone is the same
+ * for every actor in it, so XState is asked once and its answer is kept.
+ */
+export class Configuration {
+  /** This snapshot has the states, and no actor's context. */
+  readonly snapshot: AnyMachineSnapshot;
+  /** Each innermost state has these eventless transitions, with those of the states around it last. */
+  readonly eventless: readonly (readonly Transition[])[];
+  readonly #all: Configurations;
+  readonly #candidates = new Map<string, Candidates>();
+  readonly #known: Known = { after: new Map() };
+
+  constructor(all: Configurations, snapshot: AnyMachineSnapshot) {
+    this.#all = all;
+    this.snapshot = { ...snapshot, machine: all.machine, context: {} };
+    this.eventless = snapshot._nodes
+      .filter((node) => childrenOf(node).length === 0)
+      .map(eventlessOf)
+      .filter((transitions) => transitions.length > 0);
+  }
+
+  candidates(eventType: string): Candidates {
+    let found = this.#candidates.get(eventType);
+    if (found === undefined) {
+      found = candidatesOf(this.#all.machine.root, this.snapshot._nodes, eventType);
+      this.#candidates.set(eventType, found);
+    }
+    return found;
+  }
+
+  microstep(transitions: readonly Transition[]): Microstep {
+    let known = this.#known;
+    for (const transition of transitions) {
+      let next = known.after.get(transition);
+      if (next === undefined) known.after.set(transition, (next = { after: new Map() }));
+      known = next;
+    }
+    return (known.microstep ??= this.#all.resolve(this.snapshot, transitions));
+  }
+}
+
+/** Holds the configurations that the actors of one chart have been in. */
+export class Configurations {
+  readonly machine: AnyStateMachine;
+  readonly #byIds = new Map<string, Configuration>();
+  readonly #byNodes = new WeakMap<object, Configuration>();
+  #initial: Microstep | undefined;
+
+  constructor(machine: AnyStateMachine) {
+    this.machine = machine;
+  }
+
+  /** The order of the states is part of a configuration, since XState runs the regions in that order. */
+  of(snapshot: AnyMachineSnapshot): Configuration {
+    let found = this.#byNodes.get(snapshot._nodes);
+    if (found !== undefined) return found;
+    const ids = snapshot._nodes.map(({ id }) => id).join();
+    found = this.#byIds.get(ids) ?? new Configuration(this, snapshot);
+    this.#byIds.set(ids, found);
+    this.#byNodes.set(found.snapshot._nodes, found);
+    return found;
+  }
+
+  /** A new actor enters its first states by this microstep. */
+  get initial(): Microstep {
+    return (this.#initial ??= this.#first(getInitialMicrosteps(this.#dryMachine([]), undefined), []));
+  }
+
+  /** Has XState take the transitions from the snapshot's states. */
+  resolve(from: AnyMachineSnapshot, transitions: readonly Transition[]): Microstep {
+    const machine = this.#dryMachine(transitions);
+    return this.#first(getMicrosteps(machine, { ...from, machine }, DRY_EVENT), from._nodes);
+  }
+
+  #first([first]: ReturnType<typeof getMicrosteps>, before: readonly AnyStateNode[]): Microstep {
+    if (first === undefined) throw new Error(`expected a microstep of the chart ${this.machine.id}, got none`);
+    const [snapshot, actions] = first as [AnyMachineSnapshot, { type: string }[]];
+    const to = this.of(snapshot);
+    return { to, actions: actions.map(({ type }) => type), done: doneEvents(before, to.snapshot._nodes) };
+  }
+
+  /** Returns the chart as one that takes these transitions, and only names its actions. No guard holds in it. */
+  #dryMachine(transitions: readonly Transition[]): AnyStateMachine {
+    const { machine } = this;
+    const guards = Object.fromEntries(Object.keys(machine.implementations.guards).map((name) => [name, () => false]));
+    return Object.assign(Object.create(machine), {
+      config: { ...machine.config, context: {} },
+      implementations: { ...machine.implementations, actions: {}, guards },
+      // XState makes an actor for the occasion, whose start would run the real guards and actions.
+      getInitialSnapshot: () => undefined,
+      getTransitionData: (_: unknown, event: AnyEventObject) => (event === DRY_EVENT ? transitions : []),
+    });
+  }
+}
+
+const DRY_EVENT = { type: 'dry' };
+
+export const childrenOf = (node: AnyStateNode): AnyStateNode[] => Object.values(node.states);
+
+const eventlessOf = ({ always = [], parent }: AnyStateNode): Transition[] => [
+  ...always,
+  ...(parent === undefined ? [] : eventlessOf(parent)),
+];
+
+function candidatesOf(node: AnyStateNode, active: readonly AnyStateNode[], eventType: string): Candidates {
+  return {
+    inner: active
+      .filter(({ parent }) => parent === node)
+      .map((child) => candidatesOf(child, active, eventType))
+      .filter(({ inner, own }) => inner.length + own.length > 0),
+    own: [eventType, '*'].flatMap((type) => node.transitions.get(type) ?? []),
+  };
+}
+
+/** Returns the events of the states that are complete now and were not before, those further inside first. */
+function doneEvents(before: readonly AnyStateNode[], after: readonly AnyStateNode[]): AnyEventObject[] {
+  return after
+    .filter((node) => isComplete(node, after) && !isComplete(node, before))
+    .sort((a, b) => b.path.length - a.path.length || a.order - b.order)
+    .map(({ id }) => ({ type: `xstate.done.state.${id}` }));
+}
+
+function isComplete(node: AnyStateNode, active: readonly AnyStateNode[]): boolean {
+  return node.type === 'parallel'
+    ? childrenOf(node).every((region) => isComplete(region, active))
+    : childrenOf(node).some((child) => child.type === 'final' && active.includes(child));
+}
