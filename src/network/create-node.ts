@@ -18,6 +18,7 @@ import type { NodeId } from '../../protocols/units.ts';
 import { systemClock, type Clock } from '../runtime/clock.ts';
 import { dhtService } from './dht.ts';
 import { NetworkError } from './errors.ts';
+import { wholeFrames } from './fewer-writes.ts';
 import { gossipService } from './gossip-topic.ts';
 import { abortConnection } from './hang-up.ts';
 import { hostOf, InboundRate } from './inbound-rate.ts';
@@ -76,6 +77,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
     nodeInfo: { name: 'runnel', userAgent: 'runnel' },
     addresses: { listen: listen.map(String), announce: announce.map(String) },
     transports: [tcp()],
+    connectionProtector: wholeFrames,
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [
       yamux({

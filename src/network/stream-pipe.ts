@@ -1,5 +1,6 @@
 import type { Stream } from '@libp2p/interface';
 import type { BytePipe, PipeEvents } from './byte-pipe.ts';
+import { updateWindowWhenHalfUsed } from './fewer-writes.ts';
 
 /** A stream of libp2p as a pipe. */
 export class StreamPipe implements BytePipe {
@@ -7,6 +8,7 @@ export class StreamPipe implements BytePipe {
 
   constructor(stream: Stream) {
     this.#stream = stream;
+    updateWindowWhenHalfUsed(stream);
   }
 
   get queuedBytes(): number {
