@@ -32,6 +32,9 @@ import { openTower } from './open-tower.ts';
 import { startProgress } from './start-progress.ts';
 import { noTowerApi } from './tower-api.ts';
 
+/** A commit writes whole pages, and a turn changes a few bytes in each of some ten. Small pages halve what is written. */
+const PAGE_BYTES = 1_024;
+
 /** Starts a node on a data folder, with a real chain and real networks: see `StartNode`. */
 export const startNode: StartNode = async (config, logger, signal, files = {}) => {
   let node: Node | undefined;
@@ -44,7 +47,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
   try {
     const lock = lockDataFolder(config.dataDir);
     release.push(() => lock.release());
-    const database = openDatabase({ path: join(config.dataDir, DATABASE_FILE) });
+    const database = openDatabase({ path: join(config.dataDir, DATABASE_FILE), pageBytes: PAGE_BYTES });
     release.push(() => database.close());
     release.push(() => connection.close());
     const backup = files.backup === undefined ? undefined : readBackupFile(files.backup);

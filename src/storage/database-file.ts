@@ -19,19 +19,19 @@ const DURABLE = 'PRAGMA synchronous = FULL; PRAGMA fullfsync = ON';
  */
 const BUSY_TIMEOUT_MS = 2_000;
 /**
- * The log is moved into the file when it has so many pages, four times SQLite's default. A page that many turns change
- * is moved only once.
+ * The log is moved into the file when it has this size, four times SQLite's default. A page that many turns change is
+ * moved only once.
  */
-const CHECKPOINT_PAGES = 4_000;
+const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
 
 /**
  * Opens the database at this absolute path. Creates the file if it is missing, and checks it otherwise. Throws
  * `StorageError`; a file that is damaged or foreign is left as it is.
  */
-export function openFile(path: string, readonly: boolean): Libsql.Database {
+export function openFile(path: string, readonly: boolean, pageBytes: number | undefined): Libsql.Database {
   if (!existsSync(path)) {
     if (readonly) throw new StorageError('storage_io', `no database at ${path}`, { path });
-    createFile(path);
+    createFile(path, pageBytes);
   } else if (!statSync(path).isFile()) {
     throw new StorageError('storage_io', `${path} is not a file`, { path });
   } else if (statSync(path).size === 0) {
@@ -92,13 +92,14 @@ function connect(path: string, name: string): Libsql.Database {
  * Makes a new database under another name and moves it to its place when it is complete, so that a crash leaves nothing
  * half made.
  */
-function createFile(path: string): void {
+function createFile(path: string, pageBytes: number | undefined): void {
   if (existsSync(`${path}-wal`)) throw damaged(path, `it is missing, but its log ${path}-wal exists`);
   const temporary = `${path}.new`;
   try {
     for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(temporary + suffix, { force: true });
     closeSync(openSync(temporary, 'wx', 0o600));
     const native = connect(path, temporary);
+    if (pageBytes !== undefined) native.exec(`PRAGMA page_size = ${pageBytes}`);
     // The file uses WAL from the start. So there is never a rollback journal, which a read-only connection could not
     // play back.
     native.exec(`${DURABLE}; PRAGMA application_id = ${APPLICATION_ID}; PRAGMA journal_mode = WAL`);
@@ -120,12 +121,8 @@ function readonlyName(path: string): string {
  */
 function check(path: string): void {
   const native = connect(path, readonlyName(path));
-  const pragma = (name: string): unknown => {
-    const row: unknown = native.prepare(`PRAGMA ${name}`).raw(true).get([]);
-    return Array.isArray(row) ? row[0] : undefined;
-  };
   try {
-    const applicationId = pragma('application_id');
+    const applicationId = pragma(native, 'application_id');
     if (applicationId !== BigInt(APPLICATION_ID)) {
       throw new StorageError(
         'storage_foreign',
@@ -133,7 +130,7 @@ function check(path: string): void {
         { path },
       );
     }
-    const found = pragma('quick_check(1)');
+    const found = pragma(native, 'quick_check(1)');
     if (found !== 'ok') throw damaged(path, String(found));
   } catch (error) {
     throw toStorageError(error, path, 'opening');
@@ -142,8 +139,17 @@ function check(path: string): void {
   }
 }
 
+function pragma(native: Libsql.Database, name: string): unknown {
+  const row: unknown = native.prepare(`PRAGMA ${name}`).raw(true).get([]);
+  return Array.isArray(row) ? row[0] : undefined;
+}
+
 function configure(native: Libsql.Database, readonly: boolean): void {
   native.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF`);
-  if (readonly) native.exec('PRAGMA query_only = ON');
-  else native.exec(`PRAGMA journal_mode = WAL; ${DURABLE}; PRAGMA wal_autocheckpoint = ${CHECKPOINT_PAGES}`);
+  if (readonly) {
+    native.exec('PRAGMA query_only = ON');
+    return;
+  }
+  const checkpointPages = CHECKPOINT_BYTES / Number(pragma(native, 'page_size'));
+  native.exec(`PRAGMA journal_mode = WAL; ${DURABLE}; PRAGMA wal_autocheckpoint = ${checkpointPages}`);
 }

@@ -16,6 +16,8 @@ export interface OpenOptions {
   readonly path: string;
   /** If true, the database is only read: the file must exist, may be in use by the node, and is never changed. */
   readonly readonly?: boolean;
+  /** A new file gets pages of this size, a power of two, instead of 4,096. A file keeps the size that it was made with. */
+  readonly pageBytes?: number;
 }
 
 /**
@@ -100,7 +102,7 @@ export function rehearse<T>(database: Pick<Database, 'transaction'>, work: () =>
 export function openDatabase(options: OpenOptions): Database {
   const readonly = options.readonly === true;
   const path = options.path === ':memory:' ? options.path : resolve(options.path);
-  const native = path === ':memory:' ? openMemory() : openFile(path, readonly);
+  const native = path === ':memory:' ? openMemory() : openFile(path, readonly, options.pageBytes);
   return new SqliteDatabase(native, path, readonly);
 }
 

@@ -279,6 +279,17 @@ describe('opening', () => {
     for (const suffix of ['', '-wal', '-shm', '-journal']) expect(existsSync(`${path}.new${suffix}`)).toBe(false);
   });
 
+  it.each([
+    [1_024, 4_096],
+    [4_096, 1_024],
+  ])('keeps the pages of %i bytes that a file was made with, and moves its log at 16 MiB', (madeWith, openedWith) => {
+    openDatabase({ path, pageBytes: madeWith }).close();
+    const database = openDatabase({ path, pageBytes: openedWith });
+    expect(database.get('PRAGMA page_size')).toEqual({ page_size: madeWith });
+    expect(database.get('PRAGMA wal_autocheckpoint')).toEqual({ wal_autocheckpoint: 2 ** 24 / madeWith });
+    database.close();
+  });
+
   it('refuses what is damaged, whatever the damage', () => {
     filled();
     copyFileSync(path, `${path}.sound`);
