@@ -1,4 +1,3 @@
-import { setFlagsFromString } from 'node:v8';
 /** Runs a node as a process of its own, from its flags to its exit status. */
 import { CommanderError } from 'commander';
 import type { StartNode } from '../api/facade.ts';
@@ -8,6 +7,7 @@ import { isReadByJournal, withSeverity } from '../journal-prefix.ts';
 import { KeysError, type KeysErrorCode } from '../keys/errors.ts';
 import { createLogger, setLogLevel, type Logger } from '../logging.ts';
 import { fatalLine } from './fatal.ts';
+import { letHeapGrow } from './heap.ts';
 import { outliveReader } from './outlive-reader.ts';
 import type { Flags } from './runneld-flags.ts';
 import { endSignal } from './signals.ts';
@@ -26,9 +26,6 @@ const passphraseErrors: readonly KeysErrorCode[] = [
 
 export async function runDaemonProgram(readFlags: () => Flags): Promise<number> {
   outliveReader();
-  // On a machine with much memory, V8 lets the heap grow to four times what is alive before it collects garbage. V8 reads
-  // this flag after each collection, so it can be set while the process runs.
-  setFlagsFromString('--heap-growing-percent=50');
   for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
     process.on(event, (error: unknown) => {
       // After an unexpected error the program must not go on with money. The data on disk is consistent.
@@ -51,7 +48,8 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
       },
     });
     const systemd = new SystemdNotices(process.env, (err) => logger.warn({ err }, 'systemd could not be told'));
-    await runDaemon({ config, logger, version: packageVersion(), startNode, recovery, signal, systemd });
+    const start: typeof startNode = (...args) => startNode(...args).finally(letHeapGrow);
+    await runDaemon({ config, logger, version: packageVersion(), startNode: start, recovery, signal, systemd });
     return exitStatus.stopped;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitStatus.stopped : exitStatus.config;

@@ -1,6 +1,10 @@
 #!/usr/bin/env node
 /** `runneld` is the daemon. See `runneld --help`. */
-import { runDaemonProgram } from './daemon-program.ts';
-import { parseFlags } from './runneld-flags.ts';
+import { beginWithSmallHeap } from './heap.ts';
 
+beginWithSmallHeap();
+const [{ runDaemonProgram }, { parseFlags }] = await Promise.all([
+  import('./daemon-program.ts'),
+  import('./runneld-flags.ts'),
+]);
 process.exit(await runDaemonProgram(() => parseFlags(process.argv.slice(2))));
