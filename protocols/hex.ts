@@ -3,9 +3,16 @@ import { toString } from 'uint8arrays/to-string';
 import { NodeBuffer } from './platform.ts';
 import type { DisplayTxid, Txid } from './units.ts';
 
+/** Only a Buffer can be written as hex, and making one takes longer than that. This one holds even an onion. */
+const scratch = NodeBuffer?.alloc(2_048);
+
 /** Returns bytes as lower-case hex, in their order. */
-export const hexOf = (bytes: Uint8Array): string =>
-  NodeBuffer?.from(bytes).toString('hex') ?? toString(bytes, 'base16');
+export function hexOf(bytes: Uint8Array): string {
+  if (scratch === undefined || bytes.length > scratch.length)
+    return NodeBuffer?.from(bytes).toString('hex') ?? toString(bytes, 'base16');
+  scratch.set(bytes);
+  return scratch.toString('hex', 0, bytes.length);
+}
 
 /** Returns the bytes of lower-case hex. Throws for anything else. */
 export function bytesOf(hex: string): Uint8Array {

@@ -6,6 +6,7 @@ import { hexOf } from './hex.ts';
 const MAX_DEPTH = 256;
 /** No amount has more digits, and to read millions of them takes a minute. */
 const MAX_DIGITS = 80;
+const FEW_KEYS = 16;
 const TOO_LARGE = 10n ** BigInt(MAX_DIGITS);
 const NUMBER = new RegExp(`^(?:0|-?[1-9]\\d{0,${MAX_DIGITS - 1}})$`);
 
@@ -68,13 +69,26 @@ function writeObject(value: object, depth: number): string {
     throw unsupported(`an instance of ${value.constructor?.name ?? 'a class'}`);
   }
   let text = '';
-  for (const key of Object.keys(value).sort()) {
+  for (const key of sortedKeys(value)) {
     const item = (value as Record<string, unknown>)[key];
     if (item === undefined) continue;
     if (key.startsWith('$')) throw unsupported(`key ${JSON.stringify(key)}`);
     text += `${text === '' ? '' : ','}${writeString(key)}:${write(item, depth + 1)}`;
   }
   return `{${text}}`;
+}
+
+/** Most objects have few keys, which are sorted by insertion before `sort` has even begun. */
+function sortedKeys(value: object): string[] {
+  const keys = Object.keys(value);
+  if (keys.length > FEW_KEYS) return keys.sort();
+  for (let next = 1; next < keys.length; next++) {
+    const key = keys[next] as string;
+    let at = next;
+    for (; at > 0 && (keys[at - 1] as string) > key; at--) keys[at] = keys[at - 1] as string;
+    keys[at] = key;
+  }
+  return keys;
 }
 
 function writeArray(items: readonly unknown[], depth: number): string {

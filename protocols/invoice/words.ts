@@ -1,5 +1,3 @@
-import { bech32 } from '@scure/base';
-import { concat } from 'uint8arrays/concat';
 import { fromString } from 'uint8arrays/from-string';
 import { sha256 } from '../crypto/hash.ts';
 
@@ -17,7 +15,15 @@ export function wordsToNumber(words: Words): bigint {
 
 /** Returns the words that hold these bytes. The last one is filled up with zero bits. */
 export function bytesToWords(bytes: Uint8Array): number[] {
-  return bech32.toWords(bytes);
+  const words: number[] = [];
+  let held = 0;
+  let bits = 0;
+  for (const byte of bytes) {
+    held = (held << 8) | byte;
+    for (bits += 8; bits >= 5; bits -= 5) words.push((held >> (bits - 5)) & 31);
+  }
+  if (bits > 0) words.push((held << (5 - bits)) & 31);
+  return words;
 }
 
 /**
@@ -25,7 +31,9 @@ export function bytesToWords(bytes: Uint8Array): number[] {
  * whole word.
  */
 export function wordsToBytes(words: Words): Uint8Array | undefined {
-  return bech32.fromWordsUnsafe([...words]) ?? undefined;
+  const restBits = (words.length * 5) % 8;
+  if (restBits >= 5 || (words.at(-1) ?? 0) % 2 ** restBits !== 0) return undefined;
+  return packWords(words, new Uint8Array(Math.floor((words.length * 5) / 8)), 0);
 }
 
 /**
@@ -33,7 +41,21 @@ export function wordsToBytes(words: Words): Uint8Array | undefined {
  * "Data Part").
  */
 export function signedHash(prefix: string, words: Words): Uint8Array {
-  const missingBits = (8 - ((words.length * 5) % 8)) % 8;
-  const padded = [...words, ...Array<number>(Math.ceil(missingBits / 5)).fill(0)];
-  return sha256(concat([fromString(prefix), bech32.fromWords(padded)]));
+  const before = fromString(prefix);
+  const signed = new Uint8Array(before.length + Math.ceil((words.length * 5) / 8));
+  signed.set(before);
+  return sha256(packWords(words, signed, before.length));
+}
+
+/** Writes the words' bits into `bytes` from `offset` on. Bits that fill no byte go into a last one, if there is room. */
+function packWords(words: Words, bytes: Uint8Array, offset: number): Uint8Array {
+  let held = 0;
+  let bits = 0;
+  for (const word of words) {
+    held = (held << 5) | word;
+    bits += 5;
+    if (bits >= 8) bytes[offset++] = held >> (bits -= 8);
+  }
+  if (offset < bytes.length) bytes[offset] = held << (8 - bits);
+  return bytes;
 }

@@ -1,7 +1,7 @@
 import { equalBytes } from '@noble/ciphers/utils.js';
 import { concat } from 'uint8arrays/concat';
 import { hmacSha256, sha256 } from '../crypto/hash.ts';
-import { secp256k1 } from '../crypto/secp256k1.ts';
+import { CryptoError, secp256k1 } from '../crypto/secp256k1.ts';
 import { bigsize } from '../wire/bigsize.ts';
 import { encode } from '../wire/codec.ts';
 import { WireError } from '../wire/errors.ts';
@@ -96,10 +96,7 @@ export function peelOnion(
     throw refuse(packet, 'invalid_onion_version', message);
   }
   const publicKey = packet.slice(1, HEADER_LENGTH);
-  if (!secp256k1.isPublicKey(publicKey)) {
-    throw refuse(packet, 'invalid_onion_key', `expected the onion's ephemeral key to be a point on the curve`);
-  }
-  const sharedSecret = ecdh(publicKey);
+  const sharedSecret = secretOf(packet, () => ecdh(publicKey));
   const payloads = packet.subarray(HEADER_LENGTH, HEADER_LENGTH + PAYLOADS_LENGTH);
   const hmac = hmacSha256(deriveKey('mu', sharedSecret), concat([payloads, associatedData]));
   if (!equalBytes(hmac, packet.subarray(HEADER_LENGTH + PAYLOADS_LENGTH))) {
@@ -118,6 +115,16 @@ export function peelOnion(
   const nextPayloads = unwrapped.subarray(frame.length, frame.length + PAYLOADS_LENGTH);
   const next = concat([Uint8Array.of(VERSION), nextPublicKey, nextPayloads, frame.nextHmac], PACKET_LENGTH);
   return { payload: frame.payload, next, sharedSecret };
+}
+
+/** Runs the ECDH, which also checks the packet's key. A check before it would decompress that key twice. */
+function secretOf(packet: Uint8Array, ecdh: () => Uint8Array): Uint8Array {
+  try {
+    return ecdh();
+  } catch (error) {
+    if (!(error instanceof CryptoError) || error.code !== 'invalid_public_key') throw error;
+    throw refuse(packet, 'invalid_onion_key', `expected the onion's ephemeral key to be a point on the curve`);
+  }
 }
 
 /** Returns each payload with its length before it, if all of them and their HMACs fit into one packet. */

@@ -18,6 +18,11 @@ it('hashes and writes hex in Node.js as a page does, also for a part of a buffer
   );
 });
 
+it.each([2_047, 2_048, 2_049, 0])('writes %i bytes as hex', (length) => {
+  const data = Uint8Array.from({ length }, (_, index) => index % 251);
+  expect(hexOf(data)).toBe(bytesToHex(data));
+});
+
 it.each(['0', '00zz', '00 1', '0x00'])('refuses %j as hex', (text) => {
   expect(() => bytesOf(text)).toThrow(SyntaxError);
 });
