@@ -7,10 +7,10 @@ import { isReadByJournal, withSeverity } from '../journal-prefix.ts';
 import { KeysError, type KeysErrorCode } from '../keys/errors.ts';
 import { createLogger, setLogLevel, type Logger } from '../logging.ts';
 import { fatalLine } from './fatal.ts';
-import { letHeapGrow } from './heap.ts';
 import { outliveReader } from './outlive-reader.ts';
 import type { Flags } from './runneld-flags.ts';
 import { endSignal } from './signals.ts';
+import { letHeapGrow } from './v8-settings.ts';
 import { packageVersion } from './version.ts';
 
 /** The severity of an error in syslog. */

@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /** `runneld` is the daemon. See `runneld --help`. */
-import { beginWithSmallHeap } from './heap.ts';
+import { prepareV8 } from './v8-settings.ts';
 
-beginWithSmallHeap();
+prepareV8();
 const [{ runDaemonProgram }, { parseFlags }] = await Promise.all([
   import('./daemon-program.ts'),
   import('./runneld-flags.ts'),

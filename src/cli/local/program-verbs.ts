@@ -3,15 +3,15 @@ import type { Command, Option } from 'commander';
 import { createChainCommand } from '../../chain/embedded/command.ts';
 import { createClusterCommand, optionsOf } from '../../cluster/options.ts';
 import { createDemoVerbs } from '../../demo/demo-verbs.ts';
-import { beginWithSmallHeap } from '../heap.ts';
 import { textBelow } from '../help.ts';
 import { createDaemonCommand, flagsOf } from '../runneld-flags.ts';
+import { prepareV8 } from '../v8-settings.ts';
 import type { Verb } from '../verbs.ts';
 
 /** Makes the commands. What they run is loaded only when it is needed, so that help answers at once. */
 export function createProgramVerbs(): Verb[] {
   const daemon = createDaemonCommand().action(async () => {
-    beginWithSmallHeap();
+    prepareV8();
     const { runDaemonProgram } = await import('../daemon-program.ts');
     process.exit(await runDaemonProgram(() => flagsOf(daemon)));
   });
