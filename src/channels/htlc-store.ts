@@ -20,8 +20,8 @@ interface HtlcRecord {
 /** The states of HTLCs that nobody has signed, as SQL. */
 const UNSIGNED = "'SENT_ADD_HTLC', 'RCVD_ADD_HTLC'";
 
-/** The condition takes a channel, a direction and a list of ids in JSON. */
-const LISTED = 'channel_index = ? AND direction = ? AND id_u64 IN (SELECT value FROM json_each(?))';
+/** The condition takes a channel, a direction, and the first and last id of a run. */
+const IN_RUN = 'channel_index = ? AND direction = ? AND id_u64 BETWEEN ? AND ?';
 
 /** These HTLCs of one direction went to the same state, or ended. */
 interface Move {
@@ -32,7 +32,7 @@ interface Move {
 
 /**
  * Stores the HTLCs of channels. An HTLC changes its state in five turns or more, so its onion has a row of its own that
- * is written once, and all HTLCs that take the same step share one statement.
+ * is written once, and HTLCs with ids in a row that take the same step share one statement.
  */
 export class HtlcStore {
   readonly #database: Database;
@@ -72,9 +72,11 @@ export class HtlcStore {
       }
     }
     for (const { direction, state, ids } of moves.values()) {
-      const listed = [channel.channelIndex, direction, `[${ids.join(',')}]`];
-      if (state === undefined) this.#end(channel, listed);
-      else this.#database.run(`UPDATE htlcs SET state = ? WHERE ${LISTED}`, state, ...listed);
+      for (const { first, last } of runsOf(ids)) {
+        const run = [channel.channelIndex, direction, first, last];
+        if (state === undefined) this.#end(channel, run);
+        else this.#database.run(`UPDATE htlcs SET state = ? WHERE ${IN_RUN}`, state, ...run);
+      }
     }
   }
 
@@ -137,15 +139,26 @@ export class HtlcStore {
    * Two kinds are not kept. HTLCs below the dust limit have no output. HTLCs that were removed before anyone signed
    * them were in no commitment, and a peer could make any number of them.
    */
-  #end({ remoteCommitmentNumber, remote }: ChannelData, listed: readonly SqlParameter[]): void {
+  #end({ remoteCommitmentNumber, remote }: ChannelData, run: readonly SqlParameter[]): void {
     this.#database.run(
       `INSERT INTO past_htlcs
        SELECT channel_index, id_u64, direction, amount_msat, payment_hash, cltv_expiry, first_commitment, ?
-       FROM htlcs WHERE amount_msat >= ? AND state NOT IN (${UNSIGNED}) AND ${LISTED}`,
+       FROM htlcs WHERE amount_msat >= ? AND state NOT IN (${UNSIGNED}) AND ${IN_RUN}`,
       remoteCommitmentNumber,
       toMsat(remote?.dustLimitSatoshis ?? 0n),
-      ...listed,
+      ...run,
     );
-    for (const table of ['htlcs', 'htlc_onions']) this.#database.run(`DELETE FROM ${table} WHERE ${LISTED}`, ...listed);
+    for (const table of ['htlcs', 'htlc_onions']) this.#database.run(`DELETE FROM ${table} WHERE ${IN_RUN}`, ...run);
   }
+}
+
+/** Returns the ids as runs without a gap. */
+function runsOf(ids: bigint[]): { first: bigint; last: bigint }[] {
+  const runs: { first: bigint; last: bigint }[] = [];
+  for (const id of ids.sort((a, b) => (a < b ? -1 : 1))) {
+    const run = runs.at(-1);
+    if (run?.last === id - 1n) run.last = id;
+    else runs.push({ first: id, last: id });
+  }
+  return runs;
 }

@@ -1,5 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import { ChannelStore } from '../../../src/channels/channel-store.ts';
 import { packEntries, unpackEntries } from '../../../src/channels/journal-packing.ts';
@@ -73,4 +75,35 @@ it('keeps the HTLCs that an earlier version had in flight', () => {
   ]);
   expect([htlcs.past(0, 3), htlcs.past(0, 4)]).toEqual([[], [output]]);
   database.close();
+});
+
+it('moves and ends only the HTLCs that changed, in any order and with gaps between their ids', () => {
+  const channel = { channelIndex: 0, remoteCommitmentNumber: 0 } as ChannelData;
+  const rows = Array.from({ length: 12 }, (_, id): HtlcRow => {
+    const [paymentHash, onionRoutingPacket] = [Uint8Array.of(1), Uint8Array.of(2)];
+    const details = { id: BigInt(id), amountMsat: 900n, cltvExpiry: 700, paymentHash, onionRoutingPacket };
+    return { details: { direction: 'offered', ...details }, state: 'SENT_ADD_COMMIT', removal: undefined };
+  });
+  const outcomes = fc.array(fc.boolean(), { minLength: rows.length, maxLength: rows.length });
+  fc.assert(
+    fc.property(fc.shuffledSubarray(rows), outcomes, (changed, isEnded) => {
+      const database = openDatabase({ path: ':memory:' });
+      const { htlcs } = new ChannelStore(database);
+      database.run("INSERT INTO channels VALUES (0, x'', '', 0)");
+      const moved = (row: HtlcRow): HtlcRow | undefined =>
+        isEnded[Number(row.details.id)] ? undefined : { ...row, state: 'RCVD_ADD_REVOCATION' };
+      htlcs.save(
+        channel,
+        rows.map((after) => ({ key: '', before: undefined, after })),
+      );
+      htlcs.save(
+        channel,
+        changed.map((before) => ({ key: '', before, after: moved(before) })),
+      );
+      expect(htlcs.load(0)).toEqual(rows.flatMap((row) => (changed.includes(row) ? (moved(row) ?? []) : row)));
+      expect(htlcs.past(0, 0)).toHaveLength(rows.length);
+      database.close();
+    }),
+    { numRuns: 40 },
+  );
 });
