@@ -65,9 +65,11 @@ export const stateAfter = (state: HtlcState, step: DanceStep): HtlcState => fact
 export const stateBefore = (state: HtlcState, step: DanceStep): HtlcState =>
   htlcStates.find((before) => factsOf(before).after[step] === state) ?? state;
 
+const movedBy: Partial<Record<DanceStep, readonly HtlcState[]>> = {};
+
 /** Returns the states that `step` leads out of. */
 export const statesMovedBy = (step: DanceStep): readonly HtlcState[] =>
-  htlcStates.filter((state) => factsOf(state).after[step] !== undefined);
+  (movedBy[step] ??= htlcStates.filter((state) => factsOf(state).after[step] !== undefined));
 
 /** Tells whether our next commitment_signed carries a change of an HTLC in this state. */
 export const isUnsigned = (state: HtlcState): boolean => factsOf(state).unsigned;

@@ -75,6 +75,7 @@ export interface NewEntry extends ChainedEntry {
 export function changedRegions(before: ChannelStateValue, after: ChannelStateValue): JournalEntry['transitions'] {
   const was: Readonly<Record<string, unknown>> = before;
   const changed: Record<string, unknown> = {};
+  if (after === before) return changed;
   for (const [region, state] of Object.entries(after)) {
     if (state !== was[region] && encodeJson(state) !== encodeJson(was[region])) changed[region] = state;
   }

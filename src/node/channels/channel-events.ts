@@ -4,9 +4,9 @@ import type { HtlcChange, HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { encodeJson } from '../../../protocols/json.ts';
 import type { Alarm } from '../../alarms/alarms.ts';
 import type { NodeEvent } from '../../api/events.ts';
+import { changedRegions } from '../../channels/journal.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import { settlementOf, type Settlement } from '../../channels/settlement.ts';
 import { outpointKey } from '../../sweep/sweep.ts';
@@ -18,8 +18,7 @@ export type EventfulChannel = Pick<LiveChannel, 'index' | 'data' | 'value' | 'li
  * The regions of the chart whose changes are events. The two commitment regions are left out: they move with every
  * HTLC, which has events of its own.
  */
-const told = ({ lifecycle, connection, announcement }: ChannelStateValue): string =>
-  encodeJson({ lifecycle, connection, announcement });
+const TOLD = ['lifecycle', 'connection', 'announcement'] as const;
 
 type Balances = Pick<Settlement, 'localMsat' | 'remoteMsat'>;
 
@@ -56,7 +55,8 @@ export class ChannelEvents {
     if (isEnded) this.#balances.delete(index);
     else this.#balances.set(index, now);
     const isSame = last?.localMsat === now.localMsat && last.remoteMsat === now.remoteMsat;
-    return isSame && told(before) === told(value) ? [] : [channelEvent(channel, channelId, now, timeMs)];
+    const changed = changedRegions(before, value);
+    return isSame && !TOLD.some((region) => region in changed) ? [] : [channelEvent(channel, channelId, now, timeMs)];
   }
 
   #outputEvents({ index, data, isEnded }: EventfulChannel, channelId: string, timeMs: number): NodeEvent[] {
