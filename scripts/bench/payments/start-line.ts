@@ -21,7 +21,9 @@ export async function withLine<Result>(hops: number, use: (line: Line) => Promis
   try {
     const ports = await choosePorts(hops + 1, []);
     const settings = { nodes: hops + 1, topology: 'line', seed: 'payments', chain: 'embedded', ports } as const;
-    const cluster = await startCluster({ group, state, settings });
+    // A cluster's nodes would ask for blocks ten times as often as other nodes.
+    const flags = ['--chain-poll-interval-ms', '1000'];
+    const cluster = await startCluster({ group, state, settings, flags });
     await openChannels(cluster, edges);
     await waitForChannels(cluster, edges);
     await waitForGossip(cluster, edges);
