@@ -150,6 +150,7 @@ export class ChannelEnd {
       broadcastEnding: nothing,
       releaseFunding: nothing,
       announce: nothing,
+      revoking: nothing,
       changed: nothing,
     };
   }

@@ -163,6 +163,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     }
     const isFirst = this.#touch(channel);
     try {
+      if (event.type === 'message' && event.message.type === 'revoke_and_ack') this.#outbox.world.revoking(channel);
       const { isInert, effects } = channel.send(event, bytes, this.#options.clock.now());
       if (isInert && isFirst) this.#touched.delete(channel);
       for (const { effect, bytes: message } of effects) this.#outbox.put(channel, effect, message, turn);

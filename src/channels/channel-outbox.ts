@@ -20,6 +20,8 @@ export interface ChannelWorld {
   fundChannel(channelIndex: number, request: Extract<ChannelEffect, { type: 'fundChannel' }>): void;
   releaseFunding(channelIndex: number): void;
   announce(channel: LiveChannel, shortChannelId: bigint, remote: AnnouncementSignatures): void;
+  /** Unlike the others this is called within the turn, just before the channel gets a `revoke_and_ack`. */
+  revoking(channel: LiveChannel): void;
   /**
    * Called for each channel that a turn touched, with its state before the turn and the HTLCs that moved.
    */

@@ -266,6 +266,11 @@ export const configSchema = z.strictObject({
         .describe(
           "Address to put into invitations, as host:port (default: this machine's own, with the port listened on)",
         ),
+      minGainSat: amount(0n, MAX_SAT)
+        .default(0n)
+        .describe(
+          "Send a revoked state to somebody else's tower only once it would give the peer this much more than it has, in sat; 0 sends every state",
+        ),
     })
     .describe('Watchtowers'),
   journal: z

@@ -1,3 +1,4 @@
+import type { Sat } from '../../protocols/units.ts';
 import type { Alarms } from '../alarms/alarms.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
@@ -27,6 +28,11 @@ export interface CoverOptions {
   readonly wallet: Pick<Wallet, 'owns'>;
   /** Returns the script of the wallet to which the node and all its towers pay the penalties of a channel. */
   readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
+  /**
+   * A tower of somebody else gets a revoked state once it would give the peer this much more than the peer has. With 0
+   * it gets every state at once.
+   */
+  readonly minGainSat: Sat;
   readonly blockHeight: () => number;
 }
 

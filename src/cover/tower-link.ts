@@ -12,13 +12,26 @@ export interface LinkStatus {
   readonly lag: string | undefined;
 }
 
+/** A tower of somebody else will never have some states of the open channels, since the node cannot make them again. */
+export interface TowerGaps {
+  /** The peers had revoked so many commitments, in so many channels, when the tower was added. */
+  readonly earlierStates: number;
+  readonly earlierChannels: number;
+  /** The tower has lost states of so many channels. */
+  readonly lostChannels: number;
+}
+
 /** Keeps one tower supplied with what it needs to punish the node's peers, by the protocol that the tower speaks. */
 export interface TowerLink {
   readonly status: LinkStatus;
+  /** Undefined for a tower of the owner, which can be given every state at any time. */
+  readonly gaps?: TowerGaps;
   /** Whether the tower could punish every commitment that the peer has revoked, but for those of the last moment. */
   covers(channel: LiveChannel): boolean;
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void;
+  /** Must be called when revoked states of this feerate have been queued on disk. A tower of the owner needs none. */
+  queued?(feeratePerKw: number): void;
   /** Connects now if there is no connection. Resolves when the tower has taken this node, or the attempt has failed. */
   reach(): Promise<void>;
   /** Checks the tower now. A check that reached the tower is stored too. Never rejects. */

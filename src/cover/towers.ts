@@ -5,9 +5,11 @@ import { towerAddressText } from '../../protocols/watchtower/tower-address.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { CoverOptions } from './cover-options.ts';
 import { CoverError } from './errors.ts';
+import { LndLink } from './lnd/lnd-link.ts';
+import { RevokedStates } from './lnd/revoked-states.ts';
 import { OwnLink } from './own/own-link.ts';
 import { TowerAlarms } from './tower-alarms.ts';
-import type { LinkStatus, TowerLink } from './tower-link.ts';
+import type { LinkStatus, TowerGaps, TowerLink } from './tower-link.ts';
 import { TowerStore, type TowerCheck, type TowerRecord } from './tower-store.ts';
 
 export const MAX_TOWERS = 16;
@@ -16,6 +18,7 @@ export const MAX_TOWERS = 16;
 export interface TowerStanding extends TowerRecord, LinkStatus {
   readonly awaySinceMs: number | undefined;
   readonly lastCheck: TowerCheck | undefined;
+  readonly gaps: TowerGaps | undefined;
   readonly covers: (channel: LiveChannel) => boolean;
 }
 
@@ -27,18 +30,29 @@ interface Linked {
 
 /** Holds the towers that watch for this node while it is away. No channel ever waits for one of them. */
 export class Towers {
+  /** Must take part in every turn. */
+  readonly revoked: RevokedStates;
   readonly #options: CoverOptions;
   readonly #store: TowerStore;
   readonly #linked = new Map<number, Linked>();
+  /** The ids of the towers of other people. Their states must be kept also before the links exist. */
+  readonly #guestAt: Set<number>;
 
   constructor(options: CoverOptions) {
     this.#options = options;
     this.#store = new TowerStore(options.database);
+    this.#guestAt = new Set(this.#store.all().flatMap(({ id, isOwn }) => (isOwn ? [] : id)));
+    this.revoked = new RevokedStates({
+      ...options,
+      isWanted: () => this.#guestAt.size > 0,
+      onQueued: (feeratePerKw) => this.#linked.forEach(({ link }) => link.queued?.(feeratePerKw)),
+    });
   }
 
   /** Connects to all towers, and resolves like `compare`. */
   start(): Promise<void> {
     for (const tower of this.#store.all()) this.#link(tower);
+    this.revoked.tidy();
     return this.compare();
   }
 
@@ -53,6 +67,7 @@ export class Towers {
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void {
     for (const { link } of this.#linked.values()) link.changed(channel);
+    if (channel.isEnded) this.revoked.tidy();
   }
 
   list(): TowerStanding[] {
@@ -110,6 +125,7 @@ export class Towers {
   }
 
   async stop(): Promise<void> {
+    this.revoked.stop();
     await Promise.all([...this.#linked.values()].map(({ link }) => link.stop()));
   }
 
@@ -125,14 +141,19 @@ export class Towers {
       const link = this.#linked.get(tower.id)?.link;
       if (link !== undefined) alarms.update(link.status, this.#store.lastCheck(tower.id));
     };
-    const linked = { tower, alarms, link: new OwnLink({ ...this.#options, tower, store: this.#store, onStatus }) };
+    const options = { ...this.#options, tower, store: this.#store, onStatus };
+    const link = tower.isOwn ? new OwnLink(options) : new LndLink(options, this.revoked.store);
+    const linked = { tower, alarms, link };
     this.#linked.set(tower.id, linked);
+    if (!tower.isOwn) this.#guestAt.add(tower.id);
     return linked;
   }
 
   #forget({ tower, alarms }: Linked): void {
     this.#linked.delete(tower.id);
+    this.#guestAt.delete(tower.id);
     this.#store.remove(tower.id);
+    this.revoked.tidy();
     alarms.clear();
   }
 
@@ -142,6 +163,7 @@ export class Towers {
       ...link.status,
       awaySinceMs: alarms.awaySinceMs,
       lastCheck: this.#store.lastCheck(tower.id),
+      gaps: link.gaps,
       covers: (channel) => link.covers(channel),
     };
   }

@@ -92,6 +92,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       chainHash,
       network,
       towerTransport: new TcpTowerTransport(systemClock),
+      towerMinGainSat: config.tower.minGainSat,
       clock: systemClock,
       signatures: new SignaturePool({
         onProblem: (error) => logger.warn({ err: error }, 'a thread that checks signatures failed'),

@@ -40,6 +40,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     fundChannel: (channelIndex, request) => opener.fund(channelIndex, request),
     releaseFunding: (channelIndex) => funding.release(channelIndex),
     announce: (channel, shortChannelId, theirs) => announcements.publish(channel, shortChannelId, theirs),
+    revoking: (channel) => parts.towers.revoked.revoking(channel),
     changed(channel, before, htlcs) {
       answers.changed(channel);
       channelChanged(parts, channel, before, htlcs);
@@ -97,7 +98,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
   return {
     channels,
     payments,
-    others: [feed, streams, backups],
+    others: [feed, streams, backups, parts.towers.revoked],
     onDiscarded(error) {
       logger.error({ err: error }, 'a turn was discarded: nothing of it was written or sent');
       for (const channelIndex of channels.takeReloaded())

@@ -1,6 +1,7 @@
 import type { ChannelPolicy } from '../../machines/channel/policy.ts';
 import type { UpdateRate } from '../../machines/forwarding/balance-fee.ts';
 import type { PeerTiming } from '../../machines/peer/peer.machine.ts';
+import type { Sat } from '../../protocols/units.ts';
 import type { EventHub } from '../api/events.ts';
 import type { BackupFile } from '../backup/backup-file.ts';
 import type { Chain } from '../chain/chain.ts';
@@ -35,6 +36,8 @@ export interface NodeOptions {
   readonly chainHash: Uint8Array;
   readonly network: Network;
   readonly towerTransport: TowerTransport;
+  /** See `CoverOptions.minGainSat` (default 0). */
+  readonly towerMinGainSat?: Sat;
   readonly clock: Clock;
   /** Checks the signatures of gossip. A daemon uses threads for it. */
   readonly signatures: SignatureChecker;

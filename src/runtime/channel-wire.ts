@@ -14,11 +14,11 @@ import { buildCommitment } from '../../machines/commitment/commitment-transactio
 import { commitmentSighash, completeCommitment, htlcSighash } from '../../machines/commitment/signatures.ts';
 import { channelAnnouncementHash } from '../../protocols/gossip/channel-announcement.ts';
 import type { Message } from '../../protocols/wire/messages.ts';
-import type { ChannelSigner, NodeSigner } from '../keys/signer-api.ts';
+import type { ChannelSigner, NodeSigner, OutputSigner } from '../keys/signer-api.ts';
 
 export interface ChannelKeys {
   readonly node: NodeSigner;
-  readonly channel: ChannelSigner;
+  readonly channel: ChannelSigner & Pick<OutputSigner, 'signRevokedOutput'>;
 }
 
 /** The part of a channel's keys that its messages need. A replay answers from the journal instead of the signer. */

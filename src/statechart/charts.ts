@@ -19,6 +19,7 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   'stream-payer': async () => (await import('../../machines/stream/stream-payer.machine.ts')).streamPayerMachine,
   'stream-payee': async () => (await import('../../machines/stream/stream-payee.machine.ts')).streamPayeeMachine,
   'tower-link': async () => (await import('../../machines/tower/tower-link.machine.ts')).towerLinkMachine,
+  'client-session': async () => (await import('../../machines/tower/client-session.machine.ts')).clientSessionMachine,
   'watched-channel': async () =>
     (await import('../../machines/tower/watched-channel.machine.ts')).watchedChannelMachine,
   'guest-session': async () => (await import('../../machines/tower/guest-session.machine.ts')).guestSessionMachine,

@@ -12,6 +12,7 @@ export const chartTitles = {
   'stream-payer': 'Stream channel of its payer',
   'stream-payee': 'Stream channel of its payee',
   'tower-link': 'Link to an own tower',
+  'client-session': 'Sessions at a tower of somebody else',
   'watched-channel': 'Channel that a tower watches',
   'guest-session': 'Session of a guest at a tower',
   'guest-match': 'Breach that a tower punishes for a guest',

@@ -33,6 +33,14 @@ const uncovered = z.object({
   balanceSat: sat.meta({ description: 'Our balance in these channels' }),
 });
 
+const gaps = z
+  .object({
+    numEarlierStates: count.meta({ description: 'Commitments that were revoked before the tower was added' }),
+    numEarlierChannels: count.meta({ description: 'Channels that have such commitments' }),
+    numLostChannels: count.meta({ description: 'Channels of which the tower has lost states' }),
+  })
+  .meta({ description: "States of open channels that somebody else's tower will never have" });
+
 const tower = z
   .object({
     name: z.string(),
@@ -45,6 +53,7 @@ const tower = z
       awaySinceMs: unixMs.optional(),
     }),
     uncovered: uncovered.meta({ description: 'Channels with revoked commitments that it is not known to have' }),
+    gaps: gaps.optional(),
     lastCheck: check.optional(),
   })
   .meta({ id: 'Tower' });
@@ -94,12 +103,14 @@ export const towersMethods = {
       'and sets the fee on the day. But whoever controls it can take the money of a channel together with its peer. ' +
       'Use it only for a machine of your own.\n\n' +
       "Without `--own` the tower may be anybody's, Runnel's or lnd's. It gets signed penalties that it cannot read or " +
-      'change.\n\n' +
+      'change. It cannot cover states that were revoked before it was added, nor HTLCs.\n\n' +
       'The tower must answer now, or it is not added.',
     http: { method: 'POST', path: '/v1/towers' },
     needs: 'all',
     input: z.strictObject({
-      address: addressText.meta({ description: '`<key>@<host>:<port>`, as `runnel tower invite` prints it' }),
+      address: addressText.meta({
+        description: '`<key>@<host>:<port>`, as `runnel tower invite` or `lncli tower info` prints it',
+      }),
       name: towerName
         .optional()
         .meta({ description: 'Name for the tower, such as `attic` (default: its host and port)' }),
@@ -117,7 +128,8 @@ export const towersMethods = {
     summary: 'Have the towers show that they would punish a cheater',
     description:
       'For each channel, an own tower signs the penalty of a made-up commitment, and the node runs it through the ' +
-      'script. Nothing reaches the chain. The node does this by itself once a day.',
+      "script. Nothing reaches the chain. Somebody else's tower can show only that it remembers the node's sessions. " +
+      'The node does this by itself once a day.',
     http: { method: 'POST', path: '/v1/towers/check' },
     needs: 'all',
     input: z.strictObject({ tower: towerRef.optional().meta({ description: 'Check only this tower' }) }),

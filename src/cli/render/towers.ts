@@ -20,6 +20,7 @@ function renderTower({
   coveredAtMs,
   awaySinceMs,
   uncovered,
+  gaps,
   lastCheck,
 }: Tower): string {
   return section(
@@ -32,6 +33,7 @@ function renderTower({
         uncovered.numChannels === 0
           ? undefined
           : `states of ${channels(uncovered.numChannels)} with ${uncovered.balanceSat} sat of ours`,
+      'never covers': gapsOf(gaps),
       'last check':
         lastCheck === undefined ? 'none yet' : `${lastCheck.failure ?? 'passed'}, ${localTime(lastCheck.atMs)}`,
       address,
@@ -39,23 +41,41 @@ function renderTower({
   );
 }
 
+function gapsOf(gaps: Tower['gaps']): string[] {
+  if (gaps === undefined) return [];
+  const { numEarlierStates: states, numEarlierChannels, numLostChannels } = gaps;
+  const earlier = `${states} state${states === 1 ? '' : 's'} of ${channels(numEarlierChannels)}, revoked before it was added`;
+  return [
+    ...(states === 0 ? [] : [earlier]),
+    ...(numLostChannels === 0 ? [] : [`the states of ${channels(numLostChannels)} that it has lost`]),
+  ];
+}
+
+const OTHER_TOWER_MEANS =
+  "It gets a signed penalty for each state that is revoked from now on. That takes the cheater's balance, but no HTLCs.";
+
+const GAP_MEANS = 'Only a tower of your own covers those, until the channel is closed.';
+
 export const OWN_TOWER_MEANS =
   'An own tower gets the revocation key of each channel, now and in future. Whoever controls the tower can take\n' +
   'the money of a channel together with its peer. Only closing the channel takes a key back.';
 
-export const renderAdded = ({ name, own, warning }: Output<'addtower'>): string =>
+export const renderAdded = ({ name, own, gaps, warning }: Output<'addtower'>): string =>
   [
-    `The tower ${harmless(name)} watches for this node. \`runnel tower check\` has it prove that.`,
-    ...(own ? [OWN_TOWER_MEANS] : []),
+    `The tower ${harmless(name)} watches for this node. \`runnel tower check\` ${own ? 'has it prove that' : 'asks whether it still does'}.`,
+    own ? OWN_TOWER_MEANS : OTHER_TOWER_MEANS,
+    ...gapsOf(gaps).map((gap) => `Warning: it cannot cover ${gap}.\n${GAP_MEANS}`),
     ...(warning === undefined ? [] : [`Warning: ${warning}.`]),
   ].join('\n');
 
 export const renderChecks = ({ checks }: Output<'checktowers'>): string =>
   checks.map((check) => harmless(`${check.name}: ${outcomeOf(check)}`)).join('\n');
 
-function outcomeOf({ failure, numChannels }: Output<'checktowers'>['checks'][number]): string {
+function outcomeOf({ own, failure, numChannels }: Output<'checktowers'>['checks'][number]): string {
   if (failure !== undefined) return `FAILED: ${failure}`;
   if (numChannels === 0) return 'reached; there is nothing to check before a peer has revoked a commitment';
+  if (!own)
+    return `passed: it remembers the sessions with states of ${channels(numChannels)}. That does not prove that it keeps the penalties`;
   return `passed: it signed a valid penalty for a made-up commitment of ${numChannels === 1 ? 'the channel' : `each of ${numChannels} channels`}`;
 }
 

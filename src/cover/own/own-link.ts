@@ -20,6 +20,7 @@ import { messageOf } from '../../network/errors.ts';
 import type { ConnectionTaker, TowerConnection } from '../../network/towers/transport.ts';
 import { answerWithin } from '../../runtime/patience.ts';
 import { outpointKey } from '../../sweep/sweep.ts';
+import { checkDelayMs } from '../check-times.ts';
 import type { LinkOptions } from '../cover-options.ts';
 import type { LinkStatus, TowerLink } from '../tower-link.ts';
 import type { TowerCheck } from '../tower-store.ts';
@@ -27,8 +28,6 @@ import { drillCommitment, drillFailure, LAG_BLOCKS } from './drill.ts';
 import { sayFarewell } from './farewell.ts';
 import { addStandings, helloOf, nodeKeyOf } from './greeting.ts';
 import { isWatchable, TowerKnowledge, type Batch } from './tower-knowledge.ts';
-
-const HOUR_MS = 3_600_000;
 
 const NOT_OWN =
   'this address is an invitation for a guest: add it without --own, or get one by `runnel tower invite --own`';
@@ -262,9 +261,7 @@ export class OwnLink implements TowerLink {
 
   #planDrill(last: TowerCheck | undefined): void {
     const { clock } = this.#options;
-    const intervalMs = last?.failure === undefined ? 24 * HOUR_MS : HOUR_MS;
-    // A clock that was wrong must not put the drill off for longer than its interval.
-    const delayMs = last === undefined ? 0 : Math.min(Math.max(last.atMs + intervalMs - clock.now(), 0), intervalMs);
+    const delayMs = last === undefined ? 0 : checkDelayMs(last, clock.now());
     this.#cancelDrillTimer();
     this.#cancelDrillTimer = clock.setTimer(delayMs, () => this.#send({ type: 'drillDue' }));
   }

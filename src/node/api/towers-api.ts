@@ -50,7 +50,7 @@ export const towersApi = (
 });
 
 function towerView(node: CoverParts, tower: TowerStanding): TowerView {
-  const { name, address, isOwn, state, problem, lag, coveredAtMs, awaySinceMs, lastCheck, covers } = tower;
+  const { name, address, isOwn, state, problem, lag, coveredAtMs, awaySinceMs, lastCheck, gaps, covers } = tower;
   return {
     name,
     address: towerAddressText(address),
@@ -60,6 +60,11 @@ function towerView(node: CoverParts, tower: TowerStanding): TowerView {
     coveredAtMs,
     awaySinceMs,
     uncovered: totalOf(exposedChannels(node).filter((channel) => !covers(channel))),
+    gaps: gaps && {
+      numEarlierStates: gaps.earlierStates,
+      numEarlierChannels: gaps.earlierChannels,
+      numLostChannels: gaps.lostChannels,
+    },
     lastCheck: lastCheck && checkView(lastCheck),
   };
 }

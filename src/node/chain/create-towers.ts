@@ -10,7 +10,17 @@ type Earlier = { readonly dispatcher: Dispatcher } & Pick<ChannelParts, 'channel
 
 /** Makes the links to the towers that watch for this node. */
 export function createTowers(
-  { database, towerTransport, signer, profile, chainHash, clock, randomBytes, logger }: NodeOptions,
+  {
+    database,
+    towerTransport,
+    towerMinGainSat = 0n,
+    signer,
+    profile,
+    chainHash,
+    clock,
+    randomBytes,
+    logger,
+  }: NodeOptions,
   { dispatcher, channels, alarms, wallet, feed }: Earlier,
 ): Towers {
   return new Towers({
@@ -27,6 +37,7 @@ export function createTowers(
     dispatcher,
     wallet,
     penaltyScript: (channel) => penaltyScript(wallet, channel),
+    minGainSat: towerMinGainSat,
     blockHeight: () => feed.height,
   });
 }

@@ -265,6 +265,13 @@ export class Lnd implements ForeignNode {
     return found === undefined || found.node.last_update === 0 ? undefined : found.node.alias;
   }
 
+  /** Returns the address of its watchtower, which `--watchtower.active` runs. */
+  async towerAddress(): Promise<string> {
+    const schema = z.object({ pubkey: z.string(), listeners: z.array(z.string()) });
+    const { pubkey, listeners } = await this.#get('/v2/watchtower/server', schema);
+    return `${Buffer.from(pubkey, 'base64').toString('hex')}@${listeners[0]}`;
+  }
+
   async #createWallet(): Promise<void> {
     const backup = this.#channelBackup;
     if (backup === undefined) {

@@ -45,6 +45,8 @@ export class MeshNode extends MeshProgram<Node> {
   recovery: Recovery | undefined;
   /** What its next process asks for forwarding, other than all do. */
   forwarding: Partial<ChosenPolicy> = {};
+  /** What its next process holds back from towers of other people. */
+  towerMinGainSat = 0n;
   /** Asked of each message before it leaves, by its type and the peer's id: whether it is lost. */
   loses: (type: string, to: NodeId) => boolean = () => false;
   readonly #world: MeshWorld;
@@ -102,6 +104,7 @@ export class MeshNode extends MeshProgram<Node> {
       chainHash: REGTEST_CHAIN_HASH,
       network: process.network(this.#traced(hub.network(this.nodeId))),
       towerTransport: towers.transport(process),
+      towerMinGainSat: this.towerMinGainSat,
       signatures: inlineSignatures,
       events: new EventHub((error) => problem(`${name}: a listener threw ${String(error)}`)),
       channelPolicy: { ...MESH_POLICY, ...this.#world.policyOf(name) },

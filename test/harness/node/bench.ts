@@ -265,6 +265,7 @@ export class Bench {
       fundChannel: (channelIndex, request) => this.opener.fund(channelIndex, request),
       releaseFunding: (channelIndex) => void this.left.push(`release ${channelIndex}`),
       announce: () => this.#leave('announce'),
+      revoking: () => {},
       changed: (channel) => {
         this.opener.changed(channel);
         this.accepter.changed(channel);

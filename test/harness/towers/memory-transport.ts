@@ -41,7 +41,12 @@ class End implements TowerConnection {
   send(messages: readonly Uint8Array[]): void {
     if (!this.#isOpen || messages.length === 0 || !this.process.passes()) return;
     this.#hub.sent.push(...messages);
-    for (const message of messages) this.#tell((handlers) => handlers.onMessage(this.#hub.alter(message)));
+    for (const message of messages) {
+      this.#tell((handlers) => {
+        const altered = this.#hub.alter(message);
+        return altered && handlers.onMessage(altered);
+      });
+    }
   }
 
   close(): Promise<void> {
@@ -84,8 +89,8 @@ export class TowerHub {
   readonly silent = new Set<string>();
   /** Every message that has left a process. */
   readonly sent: Uint8Array[] = [];
-  /** Changes each message on its way. */
-  alter = (message: Uint8Array): Uint8Array => message;
+  /** Changes each message on its way. With undefined it is lost. */
+  alter = (message: Uint8Array): Uint8Array | undefined => message;
   readonly #servers = new Map<string, Server>();
 
   constructor(clock: Clock) {

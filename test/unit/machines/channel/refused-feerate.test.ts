@@ -1,7 +1,10 @@
+import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
+import { statesToRevoke } from '../../../../machines/tower/revoked-state.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
 import { encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
 import { settle } from '../../../../scripts/bench/channel-ends.ts';
 import { compareAudits } from '../../../../src/audit/compare.ts';
@@ -16,9 +19,9 @@ const warning = (channelId: Uint8Array): Message => ({ type: 'warning', channelI
  * Bob refuses Alice's update_fee: he warns, hangs up, and reads nothing more. `signed` is Bob as he would be had he
  * taken it.
  */
-function refusing(): { readonly pair: ChannelPair; readonly signed: Party } {
+function refusing(pushMsat = 0n): { readonly pair: ChannelPair; readonly signed: Party } {
   const pair = new ChannelPair();
-  reachNormal(pair);
+  reachNormal(pair, { pushMsat });
   addHtlc(pair.alice, 10_000_000n);
   pair.alice.send({ type: 'setFeerate', feeratePerKw: HIGH });
   pair.alice.send({ type: 'turnEnded' });
@@ -40,6 +43,8 @@ function commitmentOf(party: Party): Uint8Array {
   );
   return buildCommitment(parameters, commitmentNumber, keys, spec).transaction.toBuffer();
 }
+
+const txidOf = (bytes: Uint8Array): string => hexOf(Transaction.fromBuffer(bytes).getHash());
 
 /** The `channel_reestablish` of a peer that did not get the last commitment_signed. */
 const reestablishOf = ({ data, signer }: Party): Message => ({
@@ -65,6 +70,30 @@ describe('an update_fee that the peer refuses (BOLT 2, "Updating Fees: update_fe
       expect(party.told('disconnect')).toEqual([]);
     }
     expect(pair.alice.data.refusedFeeratePerKw).toBe(HIGH);
+  });
+
+  it('gives the towers both txids of the commitment that was signed twice', () => {
+    const { pair, signed } = refusing(300_000_000n);
+    pair.reconnect();
+    const { alice, bob } = pair;
+    const held = new Set([commitmentOf(signed)].map(txidOf));
+    const noted = new Map<number, string[]>();
+    for (const step of [() => {}, () => addHtlc(alice, 5_000_000n, 2)]) {
+      step();
+      do {
+        if (bob.data.localCommitmentNumber === 1) held.add(txidOf(commitmentOf(bob)));
+        const { data, htlcs } = alice.actor.getSnapshot().context;
+        const states = statesToRevoke(data, htlcs);
+        if (states.length > 0)
+          noted.set(
+            data.remoteRevocations,
+            states.map(({ txid }) => hexOf(txid)),
+          );
+        for (const party of [alice, bob]) party.send({ type: 'turnEnded' });
+      } while (pair.deliverOne(alice) || pair.deliverOne(bob));
+    }
+    expect(held.size).toBe(2);
+    expect(new Set(noted.get(1))).toEqual(held);
   });
 
   it('comes again as it was where only the link was lost', () => {

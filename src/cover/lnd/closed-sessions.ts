@@ -1,0 +1,119 @@
+import { ANSWER_MS } from '../../../machines/tower/tower-link.machine.ts';
+import { LND_CODES, type LndMessage } from '../../../protocols/watchtower/lnd-messages.ts';
+import type { LndOptions } from './lnd-options.ts';
+import { appliedOf, createSession, outOfTurn, SessionConnection, type Failure } from './session-connection.ts';
+import type { Session } from './session-store.ts';
+
+/** Each request needs a connection of its own, and a tower limits how many a host may make in a second. */
+const PAUSE_MS = 200;
+/** A check asks for so many closed sessions. The next check goes on with others. */
+const CHECKED_SESSIONS = 16;
+/** The node reads so many sessions at once to delete them. */
+const DELETED_AT_ONCE = 100;
+
+const STOPPING: Failure = { type: 'lost', problem: 'the node is stopping' };
+
+/**
+ * Checks and deletes the sessions that take no more updates. One task runs at a time, since a tower lets a session have
+ * only one connection.
+ */
+export class ClosedSessions {
+  readonly #options: LndOptions;
+  #tasks: Promise<unknown> = Promise.resolve();
+  #abort: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(options: LndOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the sessions that the tower was asked for, or why it could not be asked. */
+  check(): Promise<Session[] | Failure> {
+    const { sessions, clock, onLoss } = this.#options;
+    return this.#inOrder(async () => {
+      const asked = sessions.toCheck(CHECKED_SESSIONS);
+      for (const session of asked) {
+        const applied = await this.#request(session, createSession(session), appliedOf);
+        if (typeof applied !== 'number') return applied;
+        sessions.noteAsked(session, clock.now());
+        if (applied >= session.applied) continue;
+        sessions.noteLoss(session, applied);
+        onLoss();
+      }
+      return asked;
+    });
+  }
+
+  /** Deletes the sessions whose channels have all ended. Returns why it could not, if so. */
+  deleteEnded(): Promise<Failure | undefined> {
+    const { sessions, channels } = this.#options;
+    const live = (): number[] => [...channels.all()].map(({ index }) => index);
+    return this.#delete(() => sessions.without(live(), DELETED_AT_ONCE));
+  }
+
+  /** Deletes every session. None may be in use. Returns why it could not, if so. */
+  deleteAll(): Promise<Failure | undefined> {
+    return this.#delete(() => this.#options.sessions.all(DELETED_AT_ONCE));
+  }
+
+  /** Resolves once nothing more will be written. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#abort?.();
+    await this.#tasks;
+  }
+
+  #delete(next: () => readonly Session[]): Promise<Failure | undefined> {
+    return this.#inOrder(async () => {
+      for (let some = next(); some.length > 0; some = next()) {
+        for (const session of some) {
+          const failure = await this.#request(session, { type: 'delete_session' }, deletionFailure);
+          if (failure !== undefined) return failure;
+          this.#options.sessions.remove(session);
+        }
+      }
+      return undefined;
+    });
+  }
+
+  #inOrder<T>(task: () => Promise<T>): Promise<T | Failure> {
+    const done = this.#tasks
+      .then<T | Failure>(() => (this.#isStopped ? STOPPING : task()))
+      .catch((error: unknown): Failure => {
+        this.#options.logger.warn({ err: error }, `a session at the tower ${this.#options.tower.name} was not noted`);
+        return { type: 'lost', problem: 'this node could not write its answer to the database' };
+      });
+    this.#tasks = done;
+    return done;
+  }
+
+  #request<T>(session: Session, message: LndMessage, read: (reply: LndMessage) => T): Promise<T | Failure> {
+    if (this.#isStopped) return Promise.resolve(STOPPING);
+    const { clock } = this.#options;
+    return new Promise((resolve) => {
+      let connection: SessionConnection | undefined;
+      const end = (outcome: T | Failure): void => {
+        cancelTimer();
+        connection?.close();
+        resolve(outcome);
+      };
+      let cancelTimer = clock.setTimer(PAUSE_MS, () => {
+        const problem = `it has not answered within ${ANSWER_MS / 1_000} s`;
+        cancelTimer = clock.setTimer(ANSWER_MS, () => end({ type: 'lost', problem }));
+        connection = new SessionConnection(this.#options, session, {
+          onReply: (reply) => end(read(reply)),
+          onFailure: end,
+        });
+        connection.send([message]);
+      });
+      this.#abort = () => end(STOPPING);
+    });
+  }
+}
+
+/** Only a temporary failure is worth another try. A session that the tower does not know is gone too. */
+function deletionFailure(reply: LndMessage): Failure | undefined {
+  if (reply.type !== 'delete_session_reply') return outOfTurn(reply);
+  if (reply.code !== LND_CODES.temporaryFailure) return undefined;
+  return { type: 'refused', problem: 'it cannot delete a session now' };
+}

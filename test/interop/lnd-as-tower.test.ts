@@ -1,0 +1,157 @@
+/** lnd's watchtower watches for a Runnel node on a real bitcoind. A machine that lacks either skips this. */
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Block, type Transaction } from 'bitcoinjs-lib';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { NodeProcess } from '../../src/cluster/node-process.ts';
+import { freePorts } from '../../src/cluster/ports.ts';
+import { ProcessGroup } from '../../src/cluster/process.ts';
+import { SESSION_UPDATES } from '../../src/cover/lnd/session-store.ts';
+import { bitcoind } from '../harness/chain/bitcoind.ts';
+import { run } from '../harness/cli/in-process.ts';
+import { compilePrograms } from '../harness/cluster/programs.ts';
+import { startSharedBitcoind, type SharedBitcoind } from '../harness/foreign/foreign-bitcoind.ts';
+import { ForeignProcess } from '../harness/foreign/foreign-process.ts';
+import { Lnd } from '../harness/foreign/lnd.ts';
+import { lnd } from '../harness/foreign/programs.ts';
+import { stolenSat } from '../harness/towers/guarded.ts';
+
+const TIMEOUT_MS = 300_000;
+const patiently = { timeout: 90_000, interval: 200 };
+/** lnd weighs a penalty to a P2WPKH address at 487, and the session's feerate is 25,000 sat/kw. */
+const PENALTY_FEE_SAT = 12_175n;
+
+describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower", { timeout: TIMEOUT_MS }, () => {
+  const group = new ProcessGroup(() => {});
+  let folder: string;
+  let shared: SharedBitcoind;
+  let tower: Lnd;
+  let bob: NodeProcess;
+  let mallory: NodeProcess;
+  let channel: string;
+
+  async function startNode(name: string): Promise<NodeProcess> {
+    const [port = 0] = await freePorts(1);
+    const files = { dataDir: join(folder, name), logPath: join(folder, `${name}.log`) };
+    return NodeProcess.start(group, { name, ...files, port, apiPort: 0, chain: shared.ofRunnel.chain });
+  }
+
+  /** Runs bob's command line, and returns what it printed. */
+  async function runnel(...args: string[]): Promise<string> {
+    const { stdout, stderr } = await run(args, { environment: { RUNNEL_DIR: bob.options.dataDir } });
+    if (process.env.RUNNEL_KEEP_LOGS) process.stderr.write(`$ runnel ${args.join(' ')}\n${stdout}${stderr}`);
+    return stdout + stderr;
+  }
+
+  async function usable(): Promise<void> {
+    for (const { client } of [mallory, bob])
+      await expect
+        .poll(() => client.channel({ channel }), patiently)
+        .toMatchObject({ state: 'normal', connection: 'online', numHtlcs: 0 });
+  }
+
+  async function pay(amountMsat: bigint, times = 1): Promise<void> {
+    for (let paid = 0; paid < times; paid++) await mallory.client.keysend({ nodeId: bob.id, amountMsat });
+    await usable();
+  }
+
+  const lndHas = (line: RegExp): number => tower.process.log.match(line)?.length ?? 0;
+
+  /** Resolves when the tower has the penalty of every commitment that mallory has revoked since it was added. */
+  const caughtUp = () =>
+    expect.poll(() => runnel('towers'), patiently).toMatch(/state +covering\n +had everything +[0-4]\.\d s ago/);
+
+  /** Waits for transactions, mines a block, and returns those that it holds beside its coinbase. */
+  async function intoBlock(): Promise<Transaction[]> {
+    const { chain } = shared;
+    await expect.poll(() => chain.mempool(), patiently).not.toEqual([]);
+    await chain.mine(1);
+    const hash = z.string().parse(await chain.rpc.call('getbestblockhash'));
+    return Block.fromHex(z.string().parse(await chain.rpc.call('getblock', [hash, 0]))).transactions!.slice(1);
+  }
+
+  beforeAll(async () => {
+    compilePrograms();
+    folder = mkdtempSync(join(tmpdir(), 'runnel-lnd-tower-'));
+    shared = await startSharedBitcoind(group, folder);
+    const { chain } = shared;
+    [bob, mallory] = [await startNode('bob'), await startNode('mallory')];
+    for (const { client } of [bob, mallory]) await chain.mine(1, (await client.newaddress()).address);
+    await chain.mine(100);
+    const [port] = await freePorts(1);
+    tower = await Lnd.start(
+      {
+        process: new ForeignProcess({ group, name: 'lnd', program: lnd.path!, folder }),
+        chain: shared.ofForeign.chain,
+      },
+      ['--watchtower.active', `--watchtower.listen=127.0.0.1:${port}`],
+    );
+  }, TIMEOUT_MS);
+
+  afterAll(async () => {
+    await group.stop();
+    shared?.stop();
+    if (process.env.RUNNEL_KEEP_LOGS) process.stderr.write(`logs are in ${folder}\n`);
+    else rmSync(folder, { recursive: true, force: true });
+  }, TIMEOUT_MS);
+
+  it('grants a session, and the owner learns which states it comes too late for', async () => {
+    await mallory.client.connect({ nodeId: bob.id, address: bob.address });
+    ({ channelId: channel } = await mallory.client.open({ nodeId: bob.id, amountSat: 1_000_000n }));
+    await intoBlock();
+    await shared.chain.mine(6);
+    await usable();
+    await pay(1_000_000n);
+    const address = await tower.towerAddress();
+    expect(await runnel('tower', 'add', address, '--name', 'friend')).toContain(
+      'it cannot cover 2 states of 1 channel, revoked before it was added',
+    );
+    expect(lndHas(/Accepted session/g)).toBe(1);
+  });
+
+  it('takes more states than a session holds, through a kill of the node and a restart of its own', async () => {
+    await mallory.stop();
+    cpSync(mallory.options.dataDir, join(folder, 'kept'), { recursive: true });
+    await mallory.restart();
+    await usable();
+    await pay(1_000_000n, 20);
+    await bob.kill();
+    await tower.process.stop();
+    await bob.restart();
+    await usable();
+    await pay(1_000_000n, SESSION_UPDATES / 2);
+    expect(await runnel('towers')).toMatch(/state +away/);
+    await tower.start();
+    await caughtUp();
+    expect(lndHas(/State update \d+ accepted/g)).toBe(SESSION_UPDATES + 40);
+    expect(await runnel('tower', 'check')).toContain('passed: it remembers the sessions with states of 1 channel');
+  });
+
+  it('punishes a revoked commitment while the node is dead, and the wallet has the money', async () => {
+    const before = (await bob.client.balance()).onchain.confirmedSat;
+    await bob.kill();
+    await mallory.stop();
+    rmSync(mallory.options.dataDir, { recursive: true });
+    cpSync(join(folder, 'kept'), mallory.options.dataDir, { recursive: true });
+    await mallory.restart();
+    await mallory.client.close({ channel, force: true });
+    await expect.poll(() => shared.chain.mempool(), patiently).not.toEqual([]);
+    await mallory.kill();
+    // A child for the commitment's fee may be beside it, and has the smaller number of outputs.
+    const commitment = (await intoBlock()).reduce((one, other) => (one.outs.length > other.outs.length ? one : other));
+    const penalties = await intoBlock();
+    const savedSat = stolenSat({ commitment }) - PENALTY_FEE_SAT;
+    expect(penalties).toMatchObject([{ ins: [{ hash: commitment.getHash() }], outs: [{ value: savedSat }] }]);
+
+    await bob.restart();
+    await expect.poll(async () => (await bob.client.balance()).onchain.confirmedSat, patiently).toBe(before + savedSat);
+    await runnel('balance');
+  });
+
+  it('deletes its sessions when it is removed', async () => {
+    expect(await runnel('tower', 'remove', 'friend')).toContain('was told to delete');
+    expect(lndHas(/Session \w+ deleted/g)).toBe(2);
+  });
+});
