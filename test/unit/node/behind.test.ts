@@ -62,7 +62,7 @@ describe.each(['alice', 'bob'] as const)('%s runs on an old copy of its database
       const channel = channelsOf(behind)[0]!;
       expect(channel.data.failure?.code).toBe('fallen_behind');
       // Not by force, not after a restart, not by a deadline.
-      await expect(async () => closeChannel(behind.node, channel, { force: true })).rejects.toMatchObject({
+      await expect(mesh.outcome(closeChannel(behind.node, channel, { force: true }))).rejects.toMatchObject({
         code: expect.stringMatching(/./),
       });
       behind.crash();

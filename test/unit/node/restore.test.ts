@@ -44,7 +44,7 @@ function restore(lost: MeshNode, backup: string): void {
 }
 
 /** The API has an answer to everything about a channel of which so little is known. */
-async function expectToBeShown({ node }: MeshNode): Promise<void> {
+async function expectToBeShown({ mesh }: LossyMesh, { node }: MeshNode): Promise<void> {
   const api = nodeApi(node);
   const { channels } = await api.channels({});
   expect(channels).toHaveLength(1);
@@ -56,7 +56,7 @@ async function expectToBeShown({ node }: MeshNode): Promise<void> {
   expect((await api.verifybackup({ backup: (await api.exportbackup({})).backup })).channels).toMatchObject([
     { known: true },
   ]);
-  await expect(async () => api.close({ channel: channels[0]!.channelId, force: true })).rejects.toThrow();
+  await expect(mesh.outcome(api.close({ channel: channels[0]!.channelId, force: true }))).rejects.toThrow();
 }
 
 /** Why a node did not start. */
@@ -77,7 +77,7 @@ describe.each(['alice', 'bob'] as const)('%s loses its data, and has its seed an
       restore(lost, backup);
       await mesh.until('the peer closes', () => statesOf(peer)[0] === 'failed');
       expect(statesOf(lost)).toEqual(['fallenBehind']);
-      await expectToBeShown(lost);
+      await expectToBeShown(lossy, lost);
       // The chain was gone through from before the channel: the wallet has its coins again.
       expect(walletSat(lost)).toBe(inWalletSat);
       const channel = channelsOf(lost)[0]!;
