@@ -3,30 +3,46 @@ import type { Alarms } from './alarms.ts';
 /** The key of both alarms: a node has one chain. */
 const KEY = 'chain';
 
+/** Each kind of daemon says what it cannot do without a chain. */
+const consequences = {
+  node: {
+    waiting: 'the node waits for its chain and cannot see the deadlines of HTLCs',
+    away: 'the chain does not answer, so the node cannot see the deadlines of HTLCs',
+    old: 'the chain has no new blocks, so the node accepts and forwards no HTLC',
+  },
+  tower: {
+    waiting: 'the tower waits for its chain and cannot see a cheater',
+    away: 'the chain does not answer, so the tower cannot see a cheater',
+    old: 'the chain has no new blocks, so the tower may not see a cheater',
+  },
+} as const;
+
 /**
  * Raises alarms when the node cannot rely on its chain. Each method takes what is wrong, or undefined when the problem
  * is over.
  */
 export class ChainAlarms {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly #says: (typeof consequences)[keyof typeof consequences];
 
-  constructor(alarms: Pick<Alarms, 'raise' | 'clear'>) {
+  constructor(alarms: Pick<Alarms, 'raise' | 'clear'>, daemon: keyof typeof consequences = 'node') {
+    this.#says = consequences[daemon];
     this.#alarms = alarms;
   }
 
   /** The backend cannot be used yet, so the node has not joined its networks. */
   waiting(reason: string | undefined): void {
-    this.#set('chain_away', 'the node waits for its chain and cannot see the deadlines of HTLCs', reason);
+    this.#set('chain_away', this.#says.waiting, reason);
   }
 
   /** The backend of a running node does not answer. */
   away(reason: string | undefined): void {
-    this.#set('chain_away', 'the chain does not answer, so the node cannot see the deadlines of HTLCs', reason);
+    this.#set('chain_away', this.#says.away, reason);
   }
 
   /** The backend answers, but has had no new block for longer than is plausible. */
   old(reason: string | undefined): void {
-    this.#set('chain_old', 'the chain has no new blocks, so the node accepts and forwards no HTLC', reason);
+    this.#set('chain_old', this.#says.old, reason);
   }
 
   #set(code: 'chain_away' | 'chain_old', what: string, reason: string | undefined): void {

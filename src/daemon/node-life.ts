@@ -15,6 +15,15 @@ const LAST_CALLS_MS = 5_000;
 /** These methods are no GET and still need no chain. A leaked token must not have to wait for one. */
 const withoutChain: ReadonlySet<MethodName> = new Set(['createtoken', 'revoketoken', 'signmessage', 'verifymessage']);
 
+export interface NodeLifeOptions {
+  /** Says what the node does until it is up. */
+  readonly progress: () => Promise<string>;
+  /** Frees the node's resources after it has stopped. */
+  readonly release: () => void;
+  /** This verb shows the daemon's alarms. */
+  readonly statusVerb?: string;
+}
+
 type Phase = 'starting' | 'up' | 'stopping';
 
 /**
@@ -28,25 +37,24 @@ export class NodeLife {
   readonly #connection: Pick<ChainConnection, 'ready' | 'close'>;
   readonly #progress: () => Promise<string>;
   readonly #release: () => void;
+  readonly #statusVerb: string;
   readonly #stopping = new AbortController();
   /** Resolves when the start has taken longer than `PATIENCE_MS`, or waits for the chain. */
   readonly #isSlow: Promise<void>;
   #phase: Phase = 'starting';
   #stopped: Promise<void> | undefined;
 
-  /**
-   * Begins to join with a node that is loaded. `progress` says what the node does until it is up. `release` frees the
-   * node's resources after it has stopped.
-   */
+  /** Begins to join with a node that is loaded. */
   constructor(
     node: Pick<Node, 'join' | 'stop'>,
     connection: Pick<ChainConnection, 'ready' | 'close'>,
-    { progress, release }: { readonly progress: () => Promise<string>; readonly release: () => void },
+    { progress, release, statusVerb = 'overview' }: NodeLifeOptions,
   ) {
     this.#node = node;
     this.#connection = connection;
     this.#progress = progress;
     this.#release = release;
+    this.#statusVerb = statusVerb;
     const { promise, resolve } = Promise.withResolvers<void>();
     setTimeout(resolve, PATIENCE_MS).unref();
     this.#isSlow = promise;
@@ -114,7 +122,7 @@ export class NodeLife {
     Promise.reject(new ApiError('unavailable', 'node_stopping', 'the node is stopping'));
 
   readonly #refuseStarting = async (): Promise<never> => {
-    const hint = '`runnel overview` says what to do about it, if anything';
+    const hint = `\`runnel ${this.#statusVerb}\` says what to do about it, if anything`;
     const message = `the node is not up yet: it ${await this.#progress()}`;
     throw new ApiError('unavailable', 'node_starting', message, { hint });
   };

@@ -38,7 +38,7 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
     onChange: ({ code, message }, raised) =>
       events.publish({ type: 'alarm', timeMs: Date.now(), code, message, raised }),
   });
-  const chainAlarms = new ChainAlarms(alarms);
+  const chainAlarms = new ChainAlarms(alarms, 'tower');
   const connection = connectChain(config, logger, () => chainAlarms);
   const { promise: failed, reject: fail } = Promise.withResolvers<never>();
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
@@ -60,6 +60,7 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
   const life = new NodeLife({ join: start, stop: () => tower.stop() }, connection, {
     progress: async () => `waits for bitcoind${connection.lack === undefined ? '' : `: ${connection.lack}`}`,
     release,
+    statusVerb: 'tower guests',
   });
   life.up.catch(fail);
   if (!(await life.canBeAsked(signal))) logger.info('the tower waits for its chain: see `runnel tower guests`');
