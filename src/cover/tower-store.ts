@@ -69,6 +69,10 @@ export class TowerStore {
     return { ...tower, id: lastRowId(this.#database) };
   }
 
+  move(id: number, address: TowerAddress): void {
+    this.#database.run('UPDATE towers SET address = ? WHERE id = ?', towerAddressText(address), id);
+  }
+
   remove(id: number): void {
     this.#database.run('DELETE FROM towers WHERE id = ?', id);
   }

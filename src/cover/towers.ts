@@ -1,7 +1,7 @@
 import { equals } from 'uint8arrays';
 import { toHostPort } from '../../protocols/gossip/node-address.ts';
 import { hexOf } from '../../protocols/hex.ts';
-import { towerAddressText } from '../../protocols/watchtower/tower-address.ts';
+import { towerAddressText, type TowerAddress } from '../../protocols/watchtower/tower-address.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { CoverOptions } from './cover-options.ts';
 import { CoverError } from './errors.ts';
@@ -85,31 +85,27 @@ export class Towers {
   }
 
   /**
-   * Adds a tower, which is kept only if it takes this node now. Throws `CoverError` `tower_exists`, `too_many_towers`,
+   * Adds a tower, which is kept only if it takes this node now. A known one at another host or port has moved. Throws `CoverError` `tower_exists`, `too_many_towers`,
    * `tower_unreachable` and `tower_refused`.
    */
   async add(wanted: Omit<TowerRecord, 'id' | 'name'> & { readonly name?: string | undefined }): Promise<TowerStanding> {
     const { address, isOwn, name = toHostPort(address) } = wanted;
     const towers = this.#store.all();
     const same = towers.find((tower) => equals(tower.address.publicKey, address.publicKey));
-    if (same !== undefined)
-      throw new CoverError(
-        'tower_exists',
-        `this node has that tower already, as "${same.name}": to change its host or port, remove it first`,
-      );
+    if (same?.isOwn === isOwn && toHostPort(same.address) !== toHostPort(address)) return this.#move(same, address);
+    if (same !== undefined) throw new CoverError('tower_exists', `this node has that tower already, as "${same.name}"`);
     if (towers.some((tower) => tower.name.toLowerCase() === name.toLowerCase()))
       throw new CoverError('tower_exists', `a tower is called "${name}" already: choose another name with --name`);
     if (towers.length >= MAX_TOWERS)
       throw new CoverError('too_many_towers', `a node has at most ${MAX_TOWERS} towers: remove one first`);
     const linked = this.#link(this.#store.add({ name, address, isOwn }));
     await linked.link.reach();
-    const { state, problem } = linked.link.status;
-    if (state === 'covering') return this.#standingOf(linked);
+    const { status } = linked.link;
+    if (status.state === 'covering') return this.#standingOf(linked);
     // A tower may refuse after it has taken the keys of some channels.
-    await (isOwn && state === 'refused' ? linked.link.leave() : linked.link.stop());
+    await (isOwn && status.state === 'refused' ? linked.link.leave() : linked.link.stop());
     this.#forget(linked);
-    if (state === 'refused') throw new CoverError('tower_refused', `the tower refuses this node: ${problem}`);
-    throw new CoverError('tower_unreachable', `the tower is not reached: ${problem ?? 'the node is stopping'}`);
+    throw notTaken(status);
   }
 
   /** Returns whether the tower was reached, and told to delete what it has of this node. */
@@ -127,6 +123,25 @@ export class Towers {
   async stop(): Promise<void> {
     this.revoked.stop();
     await Promise.all([...this.#linked.values()].map(({ link }) => link.stop()));
+  }
+
+  /** Keeps all that the tower has, which somebody else's could not be given again. The old address stays if the new fails. */
+  async #move(tower: TowerRecord, address: TowerAddress): Promise<TowerStanding> {
+    const linked = await this.#relink({ ...tower, address });
+    await linked.link.reach();
+    const { status } = linked.link;
+    if (status.state === 'covering') return this.#standingOf(linked);
+    if (status.problem !== undefined) await this.#relink(tower);
+    throw notTaken(status);
+  }
+
+  async #relink(tower: TowerRecord): Promise<Linked> {
+    const linked = this.#get(tower.id);
+    await linked.link.stop();
+    if (this.#get(tower.id) !== linked) throw new CoverError('tower_exists', 'another call has just moved the tower');
+    linked.alarms.clear();
+    this.#store.move(tower.id, tower.address);
+    return this.#link(tower);
   }
 
   #get(id: number): Linked {
@@ -168,3 +183,8 @@ export class Towers {
     };
   }
 }
+
+const notTaken = ({ state, problem = 'the node is stopping' }: LinkStatus): CoverError =>
+  state === 'refused'
+    ? new CoverError('tower_refused', `the tower refuses this node: ${problem}`)
+    : new CoverError('tower_unreachable', `the tower is not reached: ${problem}`);

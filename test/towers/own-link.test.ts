@@ -12,6 +12,7 @@ import { channelOf, isClosed, mineUntil, openBetween, quiet } from '../harness/e
 import { journalFaults } from '../harness/mesh/invariants.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../harness/mesh/mesh.ts';
 import { Guarded } from '../harness/towers/guarded.ts';
+import { MeshTower } from '../harness/towers/mesh-tower.ts';
 
 const MINUTE_MS = 60_000;
 const alarmsOf = ({ bob }: Guarded): string[] => bob.node.alarms.list().map(({ code }) => code);
@@ -94,6 +95,37 @@ describe('the link to an own tower', () => {
     guarded.bob.crash();
     await guarded.cheat(kept);
     expect(guarded.attic.tower.own.breaches()).toMatchObject([{ state: 'punishing' }]);
+  });
+
+  it('follows a tower to another host, and stays where it was if nothing answers there', async () => {
+    const guarded = await Guarded.watched('moved');
+    const { attic, mesh, bob } = guarded;
+    await guarded.pay();
+    const key = hexOf(attic.ownAddress.publicKey);
+    const hosts = (): string[] => bob.node.towers.list().map(({ address }) => address.host);
+    await expect(ask(guarded, 'addtower', { address: `${key}@cellar`, own: true })).rejects.toThrow('nothing answers');
+    expect(hosts()).toEqual(['attic']);
+    const cellar = await MeshTower.create(mesh, 'cellar');
+    await cellar.stop();
+    await attic.stop();
+    cellar.database = attic.database;
+    cellar.start();
+    await quiet(mesh);
+    expect(await ask(guarded, 'addtower', { address: `${key}@cellar`, own: true })).toMatchObject({ name: 'attic' });
+    bob.crash();
+    bob.start();
+    await mesh.runFor(1_000);
+    expect(hosts()).toEqual(['cellar']);
+    expect((await ask(guarded, 'checktowers', {})).checks).toMatchObject([{ passed: true, numChannels: 1 }]);
+  });
+
+  it('gives no key to a tower that was added without --own, even if its address is for own nodes', async () => {
+    const guarded = await Guarded.open('no consent');
+    await guarded.pay();
+    const address = `${hexOf(guarded.attic.ownAddress.publicKey)}@attic`;
+    await expect(ask(guarded, 'addtower', { address })).rejects.toThrow('add it with --own');
+    const key = guarded.bob.node.options.signer.channel(guarded.channel.index).revocationBasepointSecret();
+    expect(guarded.mesh.world.towers.sent.map(hexOf).join()).not.toContain(hexOf(key));
   });
 
   it('can be removed and added afresh when the tower refuses every cover for a damaged row', async () => {

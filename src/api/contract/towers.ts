@@ -104,7 +104,7 @@ export const towersMethods = {
       'Use it only for a machine of your own.\n\n' +
       "Without `--own` the tower may be anybody's, Runnel's or lnd's. It gets signed penalties that it cannot read or " +
       'change. It cannot cover states that were revoked before it was added, nor HTLCs.\n\n' +
-      'The tower must answer now, or it is not added.',
+      'The tower must answer now, or it is not added. If a tower has moved, add it again with its new host or port.',
     http: { method: 'POST', path: '/v1/towers' },
     needs: 'all',
     input: z.strictObject({
