@@ -98,6 +98,15 @@ export class WalletHistory {
     };
   }
 
+  /**
+   * Says how the wallet came to know a transaction: the node recorded it before it was broadcast, or only a block showed
+   * it. Returns undefined if the transaction has nothing to do with the wallet.
+   */
+  sourceOf(txid: DisplayTxid): 'node' | 'block' | undefined {
+    if (this.#database.get('SELECT 1 FROM wallet_recorded WHERE txid = ?', txid) !== undefined) return 'node';
+    return this.#database.get('SELECT 1 FROM wallet_transactions WHERE txid = ?', txid) && 'block';
+  }
+
   /** Gives a transaction a label, or removes it. Returns false if the wallet does not know the transaction. */
   setLabel(txid: DisplayTxid, label: string | undefined): boolean {
     if (this.#database.get('SELECT 1 FROM wallet_transactions WHERE txid = ?', txid) === undefined) return false;

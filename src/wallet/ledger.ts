@@ -40,6 +40,7 @@ export class Ledger {
     const txid = transaction.getId();
     if (this.#store.transaction(txid) === undefined) this.#put(transaction, undefined, false);
     else this.#store.setArrived(txid);
+    this.#store.setRecorded(txid);
     this.#settleRivalries();
   }
 

@@ -169,4 +169,13 @@ export const walletMigrations: readonly Migration[] = [
       CREATE TABLE wallet_labels (txid TEXT PRIMARY KEY, label TEXT NOT NULL) STRICT, WITHOUT ROWID;
     `,
   },
+  {
+    name: 'remember what the node recorded',
+    sql: `
+      -- The transactions that the node recorded before it broadcast them. A txid outlives the row of its transaction,
+      -- since a block may take one that was replaced. Earlier versions had no towers, so all penalties were their own.
+      CREATE TABLE wallet_recorded (txid TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+      INSERT INTO wallet_recorded SELECT txid FROM wallet_transactions WHERE is_coinbase = 0;
+    `,
+  },
 ];

@@ -108,6 +108,11 @@ export class WalletStore {
     );
   }
 
+  /** Notes for good that the node recorded the transaction itself. */
+  setRecorded(txid: DisplayTxid): void {
+    this.#database.run('INSERT OR IGNORE INTO wallet_recorded (txid) VALUES (?)', txid);
+  }
+
   /** Returns the transaction's block and conflict, or undefined if the wallet does not know the transaction. */
   transaction(
     txid: DisplayTxid,

@@ -162,6 +162,16 @@ export const channelDetail = channelSummary
     limits: z.object({ local: limits, remote: limits.optional() }),
     policies: z.object({ local: localPolicy, remote: policy.optional() }),
     htlcs: z.array(htlc),
+    cover: z
+      .object({
+        covered: z.boolean(),
+        towers: z
+          .array(z.object({ name: z.string(), own: z.boolean() }))
+          .meta({ description: 'Towers that are reached, work, and would punish the peer' }),
+        text: z.string().meta({ description: 'The same in one line, for people' }),
+      })
+      .optional()
+      .meta({ description: 'Whether a tower watches the channel; absent once a block spends the funding output' }),
     closingTxid: txid.optional().meta({ description: 'Transaction in a block that spends the funding output' }),
     pending: pendingChannel
       .optional()

@@ -39,6 +39,9 @@ export const closingNode = z
     deadline: blockHeight.optional().meta({ description: 'Block height from which the peer can take the output' }),
     blocksLeft: count.optional().meta({ description: 'Blocks until what it waits for happens' }),
     isOurs: z.boolean().meta({ description: 'Whether the output pays us, or this node made the transaction' }),
+    byTower: z.boolean().optional().meta({
+      description: "Present for a tower's penalty transaction. `amountSat` is what it paid to the wallet",
+    }),
     text: z.string().meta({ description: 'What happened to it, or what it waits for, in words' }),
     get children(): z.ZodArray<typeof closingNode> {
       return z.array(closingNode);

@@ -120,6 +120,7 @@ export const pendingOutput = z
       .optional()
       .meta({ description: 'Our transaction that spends the output, while it waits for a block' }),
     spendingTxid: txid.optional().meta({ description: 'Transaction in a block that spends the output' }),
+    takenByTower: z.boolean().optional().meta({ description: "Present if that transaction is a tower's penalty" }),
     what: z.string().meta({ description: 'Name of the output, for people' }),
     text,
   })

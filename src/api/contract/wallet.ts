@@ -65,6 +65,7 @@ const transaction = z
         '`sweep`: it collected money from a closed channel. `fee`: it only paid fees, for itself or for another ' +
         'transaction',
     }),
+    byTower: z.boolean().optional().meta({ description: "Present for a sweep that is a tower's penalty" }),
     inSat: sat.meta({ description: 'Amount that the wallet gained' }),
     outSat: sat.meta({ description: 'Amount that the wallet lost, with the fee and without change' }),
     feeSat: sat.optional().meta({

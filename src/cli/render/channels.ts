@@ -92,6 +92,7 @@ export function renderChannel(channel: Channel): string {
       'spendable (sat)': formatMsat(channel.spendableMsat),
       'receivable (sat)': formatMsat(channel.receivableMsat),
       'feerate (sat/kw)': channel.feeratePerKw,
+      towers: channel.cover?.text,
       'closing transaction': channel.closingTxid,
     }),
   ];

@@ -46,7 +46,7 @@ const KINDS: Readonly<Record<Output<'transactions'>['transactions'][number]['kin
 export function renderTransactions({ transactions, total }: Output<'transactions'>): string {
   const rows = transactions.map((transaction) => [
     transaction.blockHeight === undefined ? 'waits for a block' : time(transaction.time),
-    KINDS[transaction.kind],
+    transaction.byTower === true ? "a tower's penalty" : KINDS[transaction.kind],
     transaction.inSat === 0n ? undefined : transaction.inSat,
     transaction.outSat === 0n ? undefined : transaction.outSat,
     transaction.feeSat,

@@ -28,9 +28,12 @@ export const totalOf = (channels: readonly LiveChannel[]): Cover['uncovered'] =>
 });
 
 /** A tower that is not reached does not count, whatever it had: it may be down. */
+export const isWorking = ({ state, lag, lastCheck }: TowerStanding): boolean =>
+  state === 'covering' && !lag && !lastCheck?.failure;
+
 export function coverOf(node: CoverParts): Cover {
   const towers = node.towers.list();
-  const working = towers.filter(({ state, lag, lastCheck }) => state === 'covering' && !lag && !lastCheck?.failure);
+  const working = towers.filter(isWorking);
   const uncovered = totalOf(exposedChannels(node).filter((channel) => !working.some(({ covers }) => covers(channel))));
   const covered = working.length > 0 && uncovered.numChannels === 0;
   return {

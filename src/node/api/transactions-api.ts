@@ -1,3 +1,4 @@
+import { displayTxid } from '../../../protocols/hex.ts';
 import type { Sat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
@@ -13,6 +14,7 @@ import {
   type ChannelTransactions,
   type TransactionParts,
 } from './channels/channel-transactions.ts';
+import { punisherOf } from './closing/punisher.ts';
 import { sweepFees } from './closing/sweep-fees.ts';
 import type { NodeNames } from './reads.ts';
 import { findChannel } from './refs/find-channel.ts';
@@ -53,17 +55,21 @@ export function transactionsApi(node: TransactionsApiParts): Pick<NodeApi, 'tran
       });
       const channels = channelsNow();
       const nets = new Map(movements.map(({ txid, receivedSat, spentSat }) => [txid, receivedSat - spentSat]));
-      const fees = sweepFees(
-        channels.flatMap(({ outputs }) => outputs),
-        nets,
+      const rows = channels.flatMap(({ outputs }) => outputs);
+      const fees = sweepFees(rows, nets);
+      const ofTowers = new Set(
+        rows.flatMap((row) =>
+          row.spend && punisherOf(row, node.wallet.history) === 'tower' ? displayTxid(row.spend.txid) : [],
+        ),
       );
       const streams = streamTransactions(node, [...nets.keys()]);
       const tip = node.wallet.tipHeight() ?? 0;
       return {
         total,
-        transactions: movements.map((movement) =>
-          transactionView(movement, channels, streams.get(movement.txid), fees.get(movement.txid), tip),
-        ),
+        transactions: movements.map((movement) => ({
+          ...transactionView(movement, channels, streams.get(movement.txid), fees.get(movement.txid), tip),
+          ...(ofTowers.has(movement.txid) && { byTower: true }),
+        })),
         ...(next !== undefined && { next }),
       };
     },

@@ -31,7 +31,7 @@ interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
 
 function nodeOf(bench: Bench): ChannelsNode {
   return {
-    towers: { compare: () => Promise.resolve() },
+    towers: { compare: () => Promise.resolve(), list: () => [] },
     nodeId: bench.nodeId,
     options: {
       chain: { feeratePerKw: async () => 1_000, floorFeeratePerKw: async () => 253 },

@@ -34,6 +34,8 @@ const here = (height: number, changes: Partial<Here> = {}): Here => ({
   depths,
   sweepOf: () => undefined,
   isPostponed: () => false,
+  punisherOf: () => undefined,
+  gainOf: () => undefined,
   feeOf: () => undefined,
   childOf: () => undefined,
   ...changes,

@@ -32,6 +32,7 @@ const outlook = (changes: Partial<Outlook> = {}): Outlook => ({
   depths: { reasonableDepth: 6, irrevocableDepth: 100 },
   sweepOf: () => undefined,
   isPostponed: () => false,
+  punisherOf: () => undefined,
   cheatersDelay: 144,
   ...changes,
 });

@@ -15,6 +15,7 @@ import { decodeEntry } from '../../../channels/decoded.ts';
 import { entryText, type ChainedEntry } from '../../../channels/journal.ts';
 import { lifecycleOf } from '../../../channels/live-channel.ts';
 import { settlementOf } from '../../../channels/settlement.ts';
+import type { Towers } from '../../../cover/towers.ts';
 import type { ChannelGraph } from '../../../routing/graph/channel-graph.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import type { BalanceFees } from '../../policies/balance-fees.ts';
@@ -24,6 +25,7 @@ import type { EndingEntries } from '../closing/ending-entries.ts';
 import { hereOf, pendingOf, subjectOf } from '../closing/pending-api.ts';
 import { whyOf } from '../closing/why.ts';
 import type { EndingParts, OwnChannels } from '../reads.ts';
+import { channelCover } from './channel-cover.ts';
 import { commitmentsOf } from './commitment-views.ts';
 import { aliasOf, type ShownChannel } from './shown-channel.ts';
 
@@ -44,6 +46,7 @@ export interface ChannelPolicies {
 export interface ChannelDetails extends EndingParts, ChannelPolicies {
   readonly channels: OwnChannels['channels'];
   readonly options: Pick<NodeOptions, 'channelPolicy' | 'signer'>;
+  readonly towers: Pick<Towers, 'list'>;
 }
 
 /** The states in which a transaction that ends the channel exists, or may exist. */
@@ -131,6 +134,7 @@ export function detailOf(
     limits: { local: limitsOf(data.local), ...(data.remote && { remote: limitsOf(data.remote) }) },
     policies: policiesOf(node, data, value),
     htlcs: htlcViews(settlementOf(shown.snapshot, committed).pending),
+    ...(live && data.fundingSpend === undefined && { cover: channelCover(node.towers.list(), live) }),
     ...(data.fundingSpend && { closingTxid: txidOf(data.fundingSpend.transaction) }),
     ...(pending && { pending }),
     ...(why && { why }),

@@ -31,6 +31,7 @@ export interface ChannelsApiParts extends ChannelDetails, CloseParts, KnownNodes
   readonly options: CloseParts['options'] &
     Pick<NodeOptions, 'signer'> & { readonly chain: Pick<Chain, 'floorFeeratePerKw'> };
   readonly sweeper: CloseParts['sweeper'];
+  readonly towers: ChannelDetails['towers'] & CloseParts['towers'];
   readonly wallet: CloseParts['wallet'];
   readonly balanceFees: Pick<BalanceFees, 'choose' | 'policyChanged' | 'waiting'>;
 }

@@ -54,11 +54,11 @@ export function closingTree(
 }
 
 /**
- * A transaction that spends several outputs appears under each of them, but its fee only under the first one. So the
- * fees of the tree add up to what was paid.
+ * A transaction that spends several outputs appears under each of them, but its fee and amount only under the first one.
+ * So the fees of the tree add up to what was paid.
  */
 function withFeesOnce(node: ClosingNode, told = new Set<string>()): ClosingNode {
-  const { feeSat, ...others } = node;
+  const { feeSat, amountSat: _, ...others } = node;
   const isRepeated = feeSat !== undefined && node.txid !== undefined && told.has(node.txid);
   if (feeSat !== undefined && node.txid !== undefined) told.add(node.txid);
   const shown = isRepeated ? { ...others, text: `${node.text}; its fee is listed above` } : node;
@@ -196,21 +196,29 @@ function spender(scene: Scene, row: OutputRow, { transaction, spendingTxid, kind
   );
   const confirmations = depthOf(blockHeight, here.height);
   const feeSat = here.feeOf(spendingTxid);
+  const punisher = here.punisherOf(row);
+  const isOfOthers = punisher === 'tower' || punisher === 'stranger';
   return [
     {
       kind: 'transaction',
-      what: whatSpends(by, kind, made.length > 0),
+      what: isOfOthers ? othersPenalty[punisher] : whatSpends(by, kind, made.length > 0),
       txid: spendingTxid,
+      ...(punisher === 'tower' && { byTower: true, amountSat: here.gainOf(spendingTxid) }),
       ...(feeSat !== undefined && { feeSat }),
       confirmations,
       confirmationsNeeded: irrevocableDepth,
       blockHeight,
-      isOurs: by === 'us',
+      isOurs: by === 'us' && !isOfOthers,
       text: progress(confirmations, irrevocableDepth),
       children: made.map((output) => outputNode(scene, output)),
     },
   ];
 }
+
+const othersPenalty = {
+  tower: "a tower's penalty transaction, to the wallet",
+  stranger: 'a transaction with the revocation key, not to this wallet',
+} as const;
 
 function whatSpends(by: 'us' | 'peer', kind: PendingOutput['kind'], hasSecondStage: boolean): string {
   if (by === 'peer')

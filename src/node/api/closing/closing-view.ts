@@ -33,6 +33,8 @@ export interface PendingSubject {
 
 /** The views of a channel need this from the node. */
 export interface Here extends Omit<Outlook, 'cheatersDelay'> {
+  /** The amount that the transaction with this txid brought to the wallet. */
+  readonly gainOf: (txid: DisplayTxid) => Sat | undefined;
   /** The fee that our confirmed transaction with this txid paid for taking outputs of channels. */
   readonly feeOf: (txid: DisplayTxid) => Sat | undefined;
   /** The wallet's transaction that pays for a mutual close. The close is in the block at that height, or in none. */

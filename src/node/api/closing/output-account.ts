@@ -1,18 +1,22 @@
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import type { PendingOutput } from './pending-view.ts';
+import type { Punisher } from './punisher.ts';
 
 /** A watched output at a height of the chain. */
 export interface WatchedOutput {
   readonly row: OutputRow;
   /** The output of the HTLC transaction that spends this one, if there is such a transaction. */
   readonly child: OutputRow | undefined;
+  /** The maker of the penalty that has taken the output, if one has. */
+  readonly punisher: Punisher | undefined;
   readonly height: number;
   /** The blocks for which a cheating peer must wait before it can take its own balance. */
   readonly cheatersDelay: number;
 }
 
-/** Tells whose transaction has spent the output in a block. */
-export const holderOf = ({ row: { spend } }: WatchedOutput): PendingOutput['holder'] => spend?.by ?? 'nobody';
+/** Tells whose transaction has spent the output in a block. A stranger counts as the peer, whose secret it needed. */
+export const holderOf = ({ row: { spend }, punisher }: WatchedOutput): PendingOutput['holder'] =>
+  punisher === 'stranger' ? 'peer' : (spend?.by ?? 'nobody');
 
 /** The sum in which the output counts. Each satoshi of a channel counts once, at the last output that it reached. */
 export function accountOf(output: WatchedOutput): PendingOutput['account'] {

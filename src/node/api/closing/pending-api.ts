@@ -18,6 +18,7 @@ import { streamView } from '../trade/stream-views.ts';
 import type { Here, PendingSubject } from './closing-view.ts';
 import { pendingView, totalsOf, type PendingView } from './pending-channel-view.ts';
 import { blocks, blocksUntil, nameOf } from './pending-view.ts';
+import { punisherOf } from './punisher.ts';
 import { sweepFees } from './sweep-fees.ts';
 import { ALL_TRANSACTIONS, waitingOfWallet } from './wallet-transactions.ts';
 
@@ -115,6 +116,8 @@ export function hereOf(node: EndingParts): Here {
     depths: node.options.channelPolicy,
     sweepOf: (outpoint) => node.sweeper.status(outpoint),
     isPostponed: (outpoint) => node.sweeper.isPostponed(outpoint),
+    punisherOf: (row) => punisherOf(row, node.wallet.history),
+    gainOf: (txid) => nets().get(txid),
     feeOf: (txid) => fees().get(txid),
     childOf: (txid, blockHeight) => node.wallet.payingChild(txid, blockHeight),
   };

@@ -6,6 +6,7 @@ import { perVbyte } from '../../../feerates.ts';
 import { outpointKey } from '../../../sweep/sweep.ts';
 import type { SweepStatus } from '../../../sweep/sweeper.ts';
 import { accountOf, deadlineOf, holderOf, isContested, type WatchedOutput } from './output-account.ts';
+import type { Punisher } from './punisher.ts';
 
 export type PendingChannel = Output<'pending'>['channels'][number];
 export type PendingOutput = PendingChannel['outputs'][number];
@@ -19,6 +20,8 @@ export interface Outlook {
   readonly sweepOf: (outpoint: Outpoint) => SweepStatus | undefined;
   /** Whether the output is left alone for now, because taking it would cost more than it is worth. */
   readonly isPostponed: (outpoint: Outpoint) => boolean;
+  /** Who made the penalty that has taken the output, if one has. */
+  readonly punisherOf: (row: OutputRow) => Punisher | undefined;
   /** The blocks for which a cheating peer must wait before it can take its own balance. */
   readonly cheatersDelay: number;
   /** Whether the view shows a past moment. Nothing records what our transactions were doing then. */
@@ -44,7 +47,8 @@ export function outputViews(rows: readonly OutputRow[], outlook: Outlook): Pendi
  * channel.
  */
 export function outputView(row: OutputRow, rows: readonly OutputRow[], outlook: Outlook): PendingOutput {
-  const scene = { ...outlook, row, child: row.outpoint && rows.find(({ parent }) => isSame(parent, row.outpoint)) };
+  const child = row.outpoint && rows.find(({ parent }) => isSame(parent, row.outpoint));
+  const scene = { ...outlook, row, child, punisher: outlook.punisherOf(row) };
   const { waitsFor, untilHeight, text } = waitOf(scene);
   const transaction = transactionOf(scene);
   const deadline = deadlineOf(scene);
@@ -74,6 +78,7 @@ export function outputView(row: OutputRow, rows: readonly OutputRow[], outlook: 
     ...(deadline !== undefined && { deadline }),
     ...(transaction && { transaction }),
     ...(spend && { spendingTxid: displayTxid(spend.txid) }),
+    ...(scene.punisher === 'tower' && { takenByTower: true }),
     what: whatOf(row),
     text,
   };
@@ -241,6 +246,8 @@ function outcome(scene: Scene): string {
       ? 'not in the commitment: part of a balance there'
       : 'too small for an output: left to the miners';
   }
+  if (scene.punisher === 'tower') return "ours: a tower's penalty took it";
+  if (scene.punisher === 'stranger') return 'somebody took it with the revocation key, and did not pay this wallet';
   switch (holderOf(scene)) {
     case 'us':
       return child === undefined ? 'ours' : 'our HTLC transaction has it';

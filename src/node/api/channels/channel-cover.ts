@@ -1,0 +1,26 @@
+import type { Output } from '../../../api/contract.ts';
+import type { LiveChannel } from '../../../channels/live-channel.ts';
+import type { TowerStanding } from '../../../cover/towers.ts';
+import { isWorking } from '../cover-view.ts';
+
+type ChannelCover = NonNullable<Output<'channel'>['cover']>;
+
+/** Says which of the node's towers would punish the peer of a channel whose funding is not spent. */
+export function channelCover(all: readonly TowerStanding[], channel: LiveChannel): ChannelCover {
+  const towers = all
+    .filter((tower) => isWorking(tower) && tower.covers(channel))
+    .map(({ name, isOwn }) => ({ name, own: isOwn }));
+  const covered = towers.length > 0;
+  return { covered, towers, text: covered ? coveredText(towers) : exposedText(all, channel) };
+}
+
+function coveredText(towers: ChannelCover['towers']): string {
+  const names = new Intl.ListFormat('en').format(towers.map(({ name, own }) => (own ? `${name} (own)` : name)));
+  return `Covered while you are away by ${names}${towers.some(({ own }) => own) ? '' : ', without its HTLCs'}`;
+}
+
+function exposedText(all: readonly TowerStanding[], { data }: LiveChannel): string {
+  const who = all.length === 0 ? 'No tower watches this channel' : 'No tower is known to watch this channel';
+  if (data.remoteRevocations === 0) return `${who}; the peer has not revoked a commitment yet`;
+  return `${who}: keep this node online${all.length === 0 ? '' : ', and see `runnel towers`'}`;
+}
