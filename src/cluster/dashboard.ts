@@ -3,12 +3,16 @@ import { appendFileSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { packageVersion } from '../cli/version.ts';
 import { createLogger } from '../logging.ts';
+import { Cheats } from './cheat/cheats.ts';
 import type { Cluster } from './cluster.ts';
 import { ClusterControl } from './control/control.ts';
 import { startControlServer } from './control/server.ts';
 import type { NodeProcess } from './node-process.ts';
 import type { Edge } from './topology.ts';
 import type { Traffic } from './traffic.ts';
+
+/** A cheat waits this long between its steps, so that people can read each. */
+const CHEAT_PAUSE_MS = 2_000;
 
 export interface DashboardOptions {
   readonly cluster: Cluster;
@@ -19,6 +23,9 @@ export interface DashboardOptions {
   readonly port: number;
   /** The control server's errors are appended to this file. */
   readonly logPath: string;
+  /** Gets a line for each step of a cheat. */
+  readonly say?: (text: string) => void;
+  readonly cheatPauseMs?: number;
 }
 
 export interface Dashboard {
@@ -35,8 +42,9 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   const write = (line: string): void => appendFileSync(logPath, line, { mode: 0o600 });
   const logger = createLogger({ level: 'info', format: 'readable' }, { write });
   const links = edges.map((edge) => [nodeAt(cluster, edge.opener), nodeAt(cluster, edge.accepter)] as const);
-  const { nodes, chain } = cluster;
-  const control = new ClusterControl({ nodes, chain, links, traffic, blockIntervalSeconds, logger });
+  const { say = () => {}, cheatPauseMs: pauseMs = CHEAT_PAUSE_MS } = options;
+  const cheats = new Cheats({ cluster, pauseMs, say });
+  const control = new ClusterControl({ ...cluster, cheats, links, traffic, blockIntervalSeconds, logger });
   try {
     // The first client must already see the current mesh.
     await control.heard();

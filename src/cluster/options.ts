@@ -16,6 +16,8 @@ export interface ClusterOptions {
   readonly blockInterval: number;
   /** The number of random payments in a second while the cluster stays up. */
   readonly traffic: number;
+  /** True to run a watchtower for all nodes. */
+  readonly tower: boolean;
   readonly dashboard: boolean;
   /** The dashboard's port; any free port if undefined. */
   readonly dashboardPort?: number;
@@ -42,6 +44,7 @@ Examples:
   $ ${program} --chain bitcoind
   $ ${program} --nodes 20 --traffic 5   # watch it in the browser
   $ ${program} --keep ~/mesh            # the next run continues with the same nodes and channels
+  $ ${program} --tower                  # let a node cheat in the browser, and watch the tower punish it
   $ ${program} --check --json`;
 
 /** Makes the command. `program` is how the user calls it: `scripts/cluster` or `runnel cluster`. */
@@ -91,6 +94,11 @@ export function createClusterCommand(program: string): Command {
       `Random small payments a second after the first payments, 0 to ${MAX_PER_SECOND}, such as 2 or 0.5`,
       perSecond,
       0,
+    )
+    .option(
+      '--tower',
+      'Run a watchtower, attic, for all nodes; the dashboard then offers a cheat for it to punish, and --check plays one',
+      false,
     )
     .option(
       '--dashboard-port <port>',

@@ -1,6 +1,7 @@
 /** Writes the report of a cluster: tables for people, JSON for programs. */
 import { formatMsat } from '../amounts.ts';
 import { section, table } from '../cli/text.ts';
+import type { CheatReport } from './cheat/check.ts';
 import { earnings } from './check.ts';
 import type { PaymentOutcome } from './payments.ts';
 import { channelBalance, channelEnds, type NodeSnapshot } from './snapshot.ts';
@@ -8,19 +9,22 @@ import { channelBalance, channelEnds, type NodeSnapshot } from './snapshot.ts';
 export interface Report {
   readonly nodes: readonly NodeSnapshot[];
   readonly outcomes: readonly PaymentOutcome[];
+  /** The cheat came after the payments, so `nodes` does not show it. */
+  readonly cheat?: CheatReport;
   readonly problems: readonly string[];
 }
 
-export function renderReport({ nodes, outcomes }: Report): string {
+export function renderReport({ nodes, outcomes, cheat }: Report): string {
   return [
     section('NODES', nodeTable(nodes, outcomes)),
     section('CHANNELS', channelTable(nodes)),
     section('PAYMENTS', paymentTable(nodes, outcomes)),
+    ...(cheat === undefined ? [] : [section('CHEAT', cheatTable(cheat))]),
   ].join('\n\n');
 }
 
 /** Returns the report as plain data, with amounts as decimal strings, as in the API. */
-export function reportData({ nodes, outcomes, problems }: Report): Record<string, unknown> {
+export function reportData({ nodes, outcomes, cheat, problems }: Report): Record<string, unknown> {
   const earned = earnings(outcomes);
   return {
     nodes: nodes.map((node) => ({
@@ -51,6 +55,14 @@ export function reportData({ nodes, outcomes, problems }: Report): Record<string
       elapsedMs: outcome.elapsedMs,
       failure: outcome.failure,
     })),
+    cheat: cheat && {
+      cheater: cheat.cheater,
+      victim: cheat.victim,
+      channelId: cheat.channelId,
+      stolenSat: cheat.stolenSat.toString(),
+      gainedSat: cheat.gainedSat.toString(),
+      feesSat: cheat.feesSat.toString(),
+    },
     ok: problems.length === 0,
     problems,
   };
@@ -122,6 +134,14 @@ function paymentTable(nodes: readonly NodeSnapshot[], outcomes: readonly Payment
         .map((hops) => [outcome.from, ...hops.map(({ nodeId }) => names.get(nodeId) ?? nodeId)].join(' → '))
         .join(' and '),
     ]),
+    'none',
+  );
+}
+
+function cheatTable({ cheater, victim, stolenSat, gainedSat, feesSat }: CheatReport): string {
+  return table(
+    ['CHEATER', 'VICTIM', 'TRIED TO TAKE (SAT)', 'VICTIM GOT (SAT)', 'FEES (SAT)'],
+    [[cheater, victim, stolenSat, gainedSat, feesSat]],
     'none',
   );
 }

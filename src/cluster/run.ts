@@ -5,6 +5,8 @@
 import { RunnelError } from '../../protocols/errors.ts';
 import { openPage } from '../cli/local/dashboard.ts';
 import { NoBitcoindError, findBitcoind } from './bitcoind.ts';
+import { checkCheat } from './cheat/check.ts';
+import { planCheat } from './cheat/plan.ts';
 import { findProblems } from './check.ts';
 import { startCluster, type Cluster } from './cluster.ts';
 import { hasDesktop, startDashboard, type Dashboard } from './dashboard.ts';
@@ -18,7 +20,7 @@ import { Progress } from './progress.ts';
 import { renderOutcome, renderReport, reportData, type Report } from './report.ts';
 import { SeededRandom } from './seeded-random.ts';
 import { apiPortsOf, chooseSettings } from './settings.ts';
-import { takeSnapshot } from './snapshot.ts';
+import { channelEnds, takeSnapshot } from './snapshot.ts';
 import { StateFolder, type Settings } from './state.ts';
 import { invitation, stayUp } from './stay-up.ts';
 import { channelsOf, type Edge } from './topology.ts';
@@ -73,7 +75,8 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
     const { cluster, dashboard } = running;
     await connectAll(cluster, edges, progress);
     if (guest === undefined) {
-      const report = await tryOut(cluster, edges, settings, options, progress);
+      const paid = await tryOut(cluster, edges, settings, options, progress);
+      const report = options.check && options.tower ? await withCheat(cluster, paid, progress, signal) : paid;
       hasFailed = report.problems.length > 0;
       show(report, dashboard?.link, options, progress);
     } else {
@@ -140,7 +143,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     group,
     state,
     settings,
-    apiPorts: apiPortsOf(options, count),
+    apiPorts: apiPortsOf(options, count + 1),
     flags,
     onStarted: (name) => progress.say(`${name} is up`),
   });
@@ -153,6 +156,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     blockIntervalSeconds: options.blockInterval,
     port: options.dashboardPort ?? 0,
     logPath: state.logPath('dashboard'),
+    say: (text) => progress.say(text),
   });
   progress.say(`watch it at ${dashboard.link}`);
   if (options.open && process.stdout.isTTY && hasDesktop()) {
@@ -178,6 +182,20 @@ async function tryOut(
   return { nodes: after, outcomes, problems: findProblems(before, after, outcomes) };
 }
 
+/** Lets the side with the largest balance in any channel cheat, and adds the faults that this shows. */
+async function withCheat(cluster: Cluster, report: Report, progress: Progress, signal: AbortSignal): Promise<Report> {
+  const richest = channelEnds(report.nodes)
+    .flatMap(({ channel: { channelId, localMsat, remoteMsat }, opener, accepter }) => [
+      { name: opener.name, channelId, balanceMsat: localMsat },
+      { name: accepter.name, channelId, balanceMsat: remoteMsat },
+    ])
+    .reduce((most, side) => (side.balanceMsat > most.balanceMsat ? side : most));
+  progress.say('a cheat:');
+  const plan = await planCheat(cluster, richest.name, richest.channelId);
+  const cheat = await checkCheat(cluster, plan, { pauseMs: 0, signal, onStep: ({ text }) => progress.say(text) });
+  return { ...report, cheat, problems: [...report.problems, ...cheat.problems] };
+}
+
 async function connectAll(cluster: Cluster, edges: readonly Edge[], progress: Progress): Promise<void> {
   progress.say('connecting the nodes and opening channels');
   const opened = await openChannels(cluster, edges);
@@ -192,8 +210,9 @@ function show(report: Report, dashboard: string | undefined, { json }: ClusterOp
   process.stdout.write(
     json ? `${JSON.stringify({ ...reportData(report), dashboard }, null, 2)}\n` : `\n${renderReport(report)}\n\n`,
   );
-  const { problems, outcomes } = report;
+  const { problems, outcomes, cheat } = report;
   for (const problem of problems) progress.say(`OFF: ${problem}`);
-  if (problems.length === 0)
-    progress.say(`all ${outcomes.length} payments arrived, and every balance is right to the msat`);
+  if (problems.length > 0) return;
+  const punished = cheat === undefined ? '' : ` the tower punished ${cheat.cheater},`;
+  progress.say(`all ${outcomes.length} payments arrived,${punished} and every balance is right to the msat`);
 }

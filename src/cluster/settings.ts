@@ -17,16 +17,14 @@ export async function chooseSettings(options: ClusterOptions, state: StateFolder
   }
   const { nodes, topology, seed, chain } = earlier ?? options;
   const { basePort } = options;
-  const asked =
+  // The nodes of an earlier run rely on its tower, so a cluster keeps one for good.
+  const numTowers = options.tower || earlier?.towerPort !== undefined ? 1 : 0;
+  const ports =
     basePort === undefined
-      ? undefined
-      : [0, LIGHTNING].flatMap((use) => range(0, nodes).map((node) => portOf(basePort, node) + use));
-  if (asked?.some((port) => port > 65_535) === true)
-    throw new RunnelError(
-      'no_ports',
-      `--base-port ${basePort} leaves too few ports for ${nodes} nodes: choose a lower port`,
-    );
-  const settings = { nodes, topology, seed, chain, ports: asked ?? (await choosePorts(nodes, earlier?.ports ?? [])) };
+      ? await choosePorts(nodes, [...(earlier?.ports ?? []), ...[earlier?.towerPort ?? []].flat()], numTowers)
+      : portsFrom(basePort, nodes, numTowers);
+  const [towerPort] = ports.splice(2 * nodes);
+  const settings = { nodes, topology, seed, chain, ports, ...(towerPort !== undefined && { towerPort }) };
   state.save(settings);
   return settings;
 }
@@ -35,6 +33,19 @@ export async function chooseSettings(options: ClusterOptions, state: StateFolder
 const [API, LIGHTNING] = [1, 2] as const;
 const portOf = (basePort: number, node: number): number => basePort + 3 * node;
 
-/** Returns the ports of the nodes' APIs that `--base-port` leads to, or none without it. */
-export const apiPortsOf = ({ basePort }: ClusterOptions, nodes: number): number[] =>
-  basePort === undefined ? [] : range(0, nodes).map((node) => portOf(basePort, node) + API);
+/** Returns the ports in the order of `choosePorts`. A tower has the place of one more node. */
+function portsFrom(basePort: number, nodes: number, numTowers: number): number[] {
+  if (portOf(basePort, nodes + numTowers) - 1 > 65_535)
+    throw new RunnelError(
+      'no_ports',
+      `--base-port ${basePort} leaves too few ports for ${nodes} nodes: choose a lower port`,
+    );
+  return [
+    ...[0, LIGHTNING].flatMap((use) => range(0, nodes).map((node) => portOf(basePort, node) + use)),
+    ...range(nodes, nodes + numTowers).map((tower) => portOf(basePort, tower)),
+  ];
+}
+
+/** Returns the ports of the APIs of so many daemons that `--base-port` leads to, or none without it. */
+export const apiPortsOf = ({ basePort }: ClusterOptions, daemons: number): number[] =>
+  basePort === undefined ? [] : range(0, daemons).map((daemon) => portOf(basePort, daemon) + API);

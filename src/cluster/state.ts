@@ -27,6 +27,8 @@ const settingsSchema = z.strictObject({
   chain: z.enum(chainKinds).default('embedded'),
   /** The port on which each node listens for peers. */
   ports: z.array(z.int().min(1).max(65_535)),
+  /** The port on which the tower listens, if the cluster has one. */
+  towerPort: z.int().min(1).max(65_535).optional(),
 });
 /** The settings of a cluster. A later run in the same folder uses them again. */
 export type Settings = Omit<z.output<typeof settingsSchema>, 'ports'> & { readonly ports: readonly number[] };

@@ -43,7 +43,7 @@ export function invitation({
   readonly dashboard: Dashboard | undefined;
   readonly state: StateFolder;
 }): string {
-  const { nodes, chain } = cluster;
+  const { nodes, chain, tower } = cluster;
   const names = nodes.map(({ name }) => name);
   const [first = '', last = ''] = [names[0], names.at(-1)];
   const commands = names.length > 3 ? `${names.slice(0, 3).join(', ')}, …` : names.join(', ');
@@ -51,9 +51,14 @@ export function invitation({
   const blocks = seconds === 0 ? 'without new blocks' : `with a block every ${seconds} s`;
   const payments = traffic === 0 ? '' : ` and ${traffic} random payments a second`;
   const page = dashboard === undefined ? '' : `  Dashboard of all nodes:  ${dashboard.link}\n\n`;
+  const watching = tower === undefined ? '' : `  ${first} towers                   # and: ${tower.name} tower guests\n`;
+  const cheating =
+    tower === undefined || dashboard === undefined
+      ? ''
+      : `  To watch ${tower.name} punish a cheater, select a channel in the dashboard's mesh, and press Cheat.\n\n`;
   return `The cluster is running, ${blocks}${payments}.
 
-${page}Try this in another terminal:
+${page}${cheating}Try this in another terminal:
 
   PATH=${shellWord(dirname(state.commandPath(first)))}:$PATH            # adds the commands ${commands}
   ${first} overview
@@ -64,7 +69,7 @@ ${page}Try this in another terminal:
   ${first} route ${nodes.at(-1)?.id ?? ''} 100000 --why
   ${first} close <a channel> --force
   ${first} pending                  # shows when its money is back
-  ${first} --help
+${watching}  ${first} --help
 
 ${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
 Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})

@@ -1,7 +1,9 @@
 /** Describes the requests and answers of the cluster's control server, except those of its nodes' APIs. */
 import { z } from 'zod';
+import { towerMethods } from '../../api/contract/tower.ts';
 import type { eventSchema } from '../../api/events.ts';
-import { blockHeight, count, integer, nodeId } from '../../api/fields.ts';
+import { blockHeight, channelId, channelRef, count, integer, nodeId } from '../../api/fields.ts';
+import { cheatSteps } from '../cheat/steps.ts';
 import { MAX_PER_SECOND, chainKinds } from '../choices.ts';
 
 const nodeName = z.string().regex(/^[a-z][a-z0-9]{0,31}$/, { error: "expected a node's name, such as alice" });
@@ -9,14 +11,35 @@ const nodeName = z.string().regex(/^[a-z][a-z0-9]{0,31}$/, { error: "expected a 
 /** The number of random payments in a second. 0 stops them. */
 const perSecond = z.number().min(0).max(MAX_PER_SECOND);
 
+const daemon = z.object({ name: nodeName, state: z.enum(['up', 'starting', 'down']), apiPort: integer(1, 65_535) });
+
+/** While the tower is down, its lists are those that it gave last. */
+const tower = daemon.extend({
+  watches: z.array(z.object({ nodeId, connected: z.boolean(), numChannels: count })),
+  breaches: z.array(towerMethods.towerguests.output.shape.breaches.element.extend({ amountSat: z.string() })),
+});
+export type MeshTower = z.output<typeof tower>;
+
+const cheat = z.object({
+  cheater: nodeName,
+  victim: nodeName,
+  channelId,
+  state: z.enum(['playing', 'done', 'failed']),
+  /** The steps that are done. */
+  steps: z.array(z.object({ name: z.enum(cheatSteps), text: z.string() })),
+  failure: z.string().optional(),
+});
+export type Cheat = z.output<typeof cheat>;
+
 export const meshSchema = z.object({
   /**
    * `preparing` while the cluster makes the payments that it checks to the msat. Nobody else may change anything then.
    */
   phase: z.enum(['preparing', 'ready']),
-  nodes: z.array(
-    z.object({ name: nodeName, nodeId, state: z.enum(['up', 'starting', 'down']), apiPort: integer(1, 65_535) }),
-  ),
+  nodes: z.array(daemon.extend({ nodeId })),
+  tower: tower.optional(),
+  /** The cheat that is being played, or the last one. */
+  cheat: cheat.optional(),
   links: z.array(z.object({ a: nodeName, b: nodeName, isCut: z.boolean() })),
   blockHeight,
   chain: z.enum(chainKinds),
@@ -39,5 +62,6 @@ export const linkInput = z.strictObject({ a: nodeName, b: nodeName }).refine(({ 
   error: 'expected two nodes, got the same twice',
   path: ['b'],
 });
+export const cheatInput = z.strictObject({ cheater: nodeName, channel: channelRef });
 export const mineInput = z.strictObject({ blocks: integer(1, 200) });
 export const trafficInput = z.strictObject({ perSecond });

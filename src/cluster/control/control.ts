@@ -4,18 +4,24 @@ import { ApiError } from '../../api/errors.ts';
 import { eventSchema } from '../../api/events.ts';
 import type { Logger } from '../../logging.ts';
 import type { ChainProcess } from '../chain-process.ts';
+import type { Cheats } from '../cheat/cheats.ts';
 import type { NodeState } from '../node-life.ts';
 import type { Traffic } from '../traffic.ts';
 import type { ControlMessage, Mesh } from './contract.ts';
-import type { ControlledNode } from './controlled-node.ts';
+import type { ControlledDaemon, ControlledNode } from './controlled-node.ts';
 import { followEvents } from './feed.ts';
 import { Links } from './links.ts';
+import { TowerReport } from './tower-report.ts';
 
 /** Changes of the mesh are gathered for this time, so that a hundred payments a second do not send a hundred meshes. */
 const TELL_DELAY_MS = 100;
+/** A tower sends no event when a node comes or goes, so it is asked at this interval. */
+const TOWER_POLL_MS = 1_000;
 
 export interface ControlOptions {
   readonly nodes: readonly ControlledNode[];
+  readonly tower?: ControlledDaemon;
+  readonly cheats: Pick<Cheats, 'last' | 'begin' | 'assertFree' | 'close'>;
   readonly chain: Pick<ChainProcess, 'kind' | 'mine' | 'height'>;
   /** The pairs of nodes that have a channel. */
   readonly links: readonly (readonly [ControlledNode, ControlledNode])[];
@@ -27,11 +33,13 @@ export interface ControlOptions {
 export class ClusterControl {
   readonly #options: ControlOptions;
   readonly #nodes: ReadonlyMap<string, ControlledNode>;
+  readonly #daemons: readonly ControlledDaemon[];
+  readonly #tower: TowerReport | undefined;
   readonly #links: Links;
   readonly #listeners = new Set<(message: ControlMessage) => void>();
   readonly #ends: (() => void)[] = [];
   /** The running nodes whose event stream is not open yet. */
-  readonly #unheard = new Map<ControlledNode, Promise<void>>();
+  readonly #unheard = new Map<ControlledDaemon, Promise<void>>();
   #phase: Mesh['phase'] = 'preparing';
   #blockHeight = 0;
   #told = '';
@@ -41,14 +49,20 @@ export class ClusterControl {
     this.#options = options;
     this.#nodes = new Map(options.nodes.map((node) => [node.name, node]));
     this.#links = new Links(options.links);
+    const { nodes, tower, logger } = options;
+    this.#daemons = tower === undefined ? nodes : [...nodes, tower];
+    this.#tower = tower && new TowerReport(tower, logger);
+    const poll = tower && setInterval(() => this.#touch(), TOWER_POLL_MS).unref();
     this.#ends.push(
-      ...options.nodes.map((node) => this.#watch(node)),
+      ...this.#daemons.map((daemon) => this.#watch(daemon)),
       options.traffic.onChange(() => this.#touch()),
+      () => clearInterval(poll),
+      () => options.cheats.close(),
     );
   }
 
   /** Resolves once the event streams of all running nodes are open. */
-  async heard(nodes = this.#options.nodes): Promise<void> {
+  async heard(nodes = this.#daemons): Promise<void> {
     await Promise.all(nodes.map((node) => this.#unheard.get(node)));
   }
 
@@ -60,12 +74,13 @@ export class ClusterControl {
       // If the chain was killed, the mesh shows its last known height.
       this.#options.logger.debug({ err: error }, 'the chain does not answer');
     }
+    await this.#tower?.refresh();
     return this.lastMesh;
   }
 
-  /** Returns the current state of the mesh, but with the chain's last known height. */
+  /** Returns the current state of the mesh, but with what chain and tower said last. */
   get lastMesh(): Mesh {
-    const { nodes, chain, traffic, blockIntervalSeconds } = this.#options;
+    const { nodes, chain, cheats, traffic, blockIntervalSeconds } = this.#options;
     return {
       phase: this.#phase,
       nodes: nodes.map((node) => ({
@@ -74,6 +89,8 @@ export class ClusterControl {
         state: this.#stateOf(node),
         apiPort: node.apiPort,
       })),
+      ...(this.#tower && { tower: this.#tower.last }),
+      ...(cheats.last && { cheat: cheats.last }),
       links: this.#links.list(),
       blockHeight: this.#blockHeight,
       chain: chain.kind,
@@ -90,6 +107,12 @@ export class ClusterControl {
     throw new ApiError('notFound', 'unknown_node', `this cluster has no node named ${name}`, { hint });
   }
 
+  /** Returns the node or tower with this name. Throws `ApiError` if there is none. */
+  daemon(name: string): ControlledDaemon {
+    const { tower } = this.#options;
+    return name === tower?.name ? tower : this.node(name);
+  }
+
   /** Throws `ApiError` while the cluster makes the payments that it checks. Any change would disturb them. */
   assertReady(): void {
     if (this.#phase === 'ready') return;
@@ -104,8 +127,9 @@ export class ClusterControl {
   }
 
   async command(name: string, command: 'kill' | 'stop' | 'restart'): Promise<void> {
-    const node = this.node(name);
+    const node = this.daemon(name);
     this.assertReady();
+    this.#options.cheats.assertFree(name);
     await node[command]();
     await this.heard([node]);
   }
@@ -132,6 +156,12 @@ export class ClusterControl {
     this.#touch();
   }
 
+  /** Resolves once the cheat has begun. The mesh then shows each of its steps. */
+  async cheat(cheater: string, channel: string): Promise<void> {
+    this.assertReady();
+    await this.#options.cheats.begin(this.node(cheater).name, channel, () => this.#touch());
+  }
+
   setTraffic(perSecond: number): void {
     this.assertReady();
     this.#options.traffic.set(perSecond);
@@ -153,12 +183,12 @@ export class ClusterControl {
    * Returns a node's state. A node counts as up only when its event stream is open, so that nobody who looks at it then
    * misses an event.
    */
-  #stateOf(node: ControlledNode): NodeState {
+  #stateOf(node: ControlledDaemon): NodeState {
     return node.state === 'up' && this.#unheard.has(node) ? 'starting' : node.state;
   }
 
   /** Follows a node from now on. The returned function ends this. */
-  #watch(node: ControlledNode): () => void {
+  #watch(node: ControlledDaemon): () => void {
     let up = new AbortController();
     const onState = (state: NodeState): void => {
       up.abort();
@@ -176,7 +206,7 @@ export class ClusterControl {
     };
   }
 
-  #onUp(node: ControlledNode, signal: AbortSignal): void {
+  #onUp(node: ControlledDaemon, signal: AbortSignal): void {
     const { logger } = this.#options;
     this.#links.reapply(node).catch((error: unknown) => {
       logger.warn({ err: error, node: node.name }, 'could not tell a restarted node which links are cut');

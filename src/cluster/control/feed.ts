@@ -1,7 +1,7 @@
 /** Listens to the events of one node whenever the node is up. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeEvent } from '../../api/events.ts';
-import type { ControlledNode } from './controlled-node.ts';
+import type { ControlledDaemon } from './controlled-node.ts';
 
 const RECONNECT_MS = 200;
 
@@ -17,7 +17,7 @@ export interface Feed {
  * again.
  */
 export async function followEvents(
-  { client }: Pick<ControlledNode, 'client'>,
+  { client }: Pick<ControlledDaemon, 'client'>,
   signal: AbortSignal,
   feed: Feed,
 ): Promise<void> {

@@ -1,5 +1,5 @@
 /** Cuts and mends the links between a cluster's nodes. */
-import type { ControlledNode } from './controlled-node.ts';
+import type { ControlledDaemon, ControlledNode } from './controlled-node.ts';
 
 interface Link {
   readonly a: ControlledNode;
@@ -43,9 +43,10 @@ export class Links {
   }
 
   /** Tells a node that has just come up about its cut links, since it has forgotten them or was never told. */
-  async reapply(node: ControlledNode): Promise<void> {
-    const own = [...this.#links.values()].filter(({ a, b }) => a === node || b === node);
-    await Promise.all(own.map((link) => this.#afterAllBefore(link, () => apply(link, [node]))));
+  async reapply(node: ControlledDaemon): Promise<void> {
+    const ends = [...this.#links.values()].flatMap((link) => [link.a, link.b].map((end) => ({ link, end })));
+    const own = ends.filter(({ end }) => end === node);
+    await Promise.all(own.map(({ link, end }) => this.#afterAllBefore(link, () => apply(link, [end]))));
   }
 
   #link(a: ControlledNode, b: ControlledNode): Link {

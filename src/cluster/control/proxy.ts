@@ -9,7 +9,7 @@ import { contract, methodNames } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import type { ClusterControl } from './control.ts';
-import type { ControlledNode } from './controlled-node.ts';
+import type { ControlledDaemon } from './controlled-node.ts';
 
 /** The node has a limit for each method. A body above the largest limit is refused here. */
 const BODY_LIMIT_BYTES = Math.max(
@@ -33,7 +33,7 @@ export async function addProxy(app: FastifyInstance, control: ClusterControl): P
       url: '/nodes/:name/v1/*',
       exposeHeadRoute: false,
       handler: async (request, reply) => {
-        const node = control.node(request.params.name);
+        const node = control.daemon(request.params.name);
         if (request.method !== 'GET') control.assertReady();
         assertUp(node);
         if (Number(request.headers['content-length'] ?? 0) > BODY_LIMIT_BYTES) throw tooLarge();
@@ -50,7 +50,7 @@ export async function addProxy(app: FastifyInstance, control: ClusterControl): P
   return () => agent.destroy();
 }
 
-function assertUp({ name, state }: ControlledNode): void {
+function assertUp({ name, state }: ControlledDaemon): void {
   if (state === 'up') return;
   if (state === 'starting')
     throw new ApiError('unavailable', 'node_starting', `${name} is starting`, { hint: 'try again in a moment' });
@@ -81,7 +81,7 @@ function decoded(segment: string): string | undefined {
 
 /** Resolves when the node's answer begins. The request to the node ends together with the client's request. */
 function passOn(
-  { name, api }: ControlledNode,
+  { name, api }: ControlledDaemon,
   path: string,
   agent: Agent,
   { raw, body }: FastifyRequest,

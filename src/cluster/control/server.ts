@@ -6,7 +6,7 @@ import { invalidRequest, problemsOf } from '../../api/errors.ts';
 import { createHttpServer } from '../../api/http-server.ts';
 import { addDashboard } from '../../dashboard/serve.ts';
 import type { Logger } from '../../logging.ts';
-import { linkInput, mineInput, nodeInput, trafficInput, type Mesh } from './contract.ts';
+import { cheatInput, linkInput, mineInput, nodeInput, trafficInput, type Mesh } from './contract.ts';
 import type { ClusterControl } from './control.ts';
 import { MessageStream } from './message-stream.ts';
 import { addProxy } from './proxy.ts';
@@ -64,6 +64,7 @@ export async function startControlServer({
   post('/cluster/links/mend', linkInput, ({ a, b }) => control.mend(a, b));
   post('/cluster/mine', mineInput, ({ blocks }) => control.mine(blocks));
   post('/cluster/traffic', trafficInput, ({ perSecond }) => control.setTraffic(perSecond));
+  post('/cluster/cheat', cheatInput, ({ cheater, channel }) => control.cheat(cheater, channel));
   await addDashboard(app, { kind: 'cluster', version });
   const closeProxy = await addProxy(app, control);
   server.addStream('/cluster/events', new MessageStream(control, logger));

@@ -112,6 +112,7 @@ export async function startRig({ overrides = {} as Partial<Api>, isReady = true 
   const control = new ClusterControl({
     nodes: [alice, bob],
     chain: { kind: 'embedded', mine, height },
+    cheats: { last: undefined, begin: async () => {}, assertFree() {}, close() {} },
     links: [[alice, bob]],
     traffic,
     blockIntervalSeconds: 5,

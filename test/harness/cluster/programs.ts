@@ -43,6 +43,7 @@ export async function startTestCluster(
   edges: readonly Edge[],
   flags: readonly string[] = [],
   apiPorts: readonly number[] = [],
+  { hasTower = false } = {},
 ): Promise<TestCluster> {
   compilePrograms();
   const state = new StateFolder(undefined);
@@ -54,12 +55,13 @@ export async function startTestCluster(
     state.close({ leave: failed.length > 0 });
   };
   try {
-    const ports = await choosePorts(count, []);
+    const ports = await choosePorts(count, [], Number(hasTower));
+    const [towerPort] = ports.splice(2 * count);
     const cluster = await startCluster({
       group,
       state,
       apiPorts,
-      settings: { nodes: count, topology: 'line', seed: 'test', chain: chainKind, ports },
+      settings: { nodes: count, topology: 'line', seed: 'test', chain: chainKind, ports, towerPort },
       flags,
     });
     await openChannels(cluster, edges);

@@ -1,0 +1,126 @@
+/** Plays a cheat: a node broadcasts a revoked commitment while its peer is dead, and the tower punishes it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Transaction } from 'bitcoinjs-lib';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
+import type { Output } from '../../api/client.ts';
+import { waitForChain } from '../funding.ts';
+import { patienceMs, waitUntil } from '../wait.ts';
+import type { KeptCommitment } from './folders.ts';
+import type { CheatPlan } from './plan.ts';
+import type { CheatStep } from './steps.ts';
+
+/** A node may leave an output below this amount alone until fees are lower. The cheat does not wait for that. */
+const SMALL_SAT = 10_000n;
+
+export interface Staging {
+  /** The cheat waits this long between its steps, so that people can follow it. */
+  readonly pauseMs: number;
+  /** Ends the cheat, so that it starts no process while the cluster stops. */
+  readonly signal: AbortSignal;
+  /** Called when a step is done. */
+  readonly onStep: (step: CheatStep) => void;
+}
+
+export interface CheatOutcome {
+  readonly commitment: Transaction;
+  /** The breach as the tower reports it. */
+  readonly breach: Breach;
+  /** The transactions that brought the channel's money to the victim's wallet. */
+  readonly sweeps: Output<'transactions'>['transactions'];
+}
+
+type Breach = Output<'towerguests'>['breaches'][number];
+
+/** Resolves when the victim runs again and has the money. The cheater stays down. Throws `RunnelError`. */
+export async function playCheat(plan: CheatPlan, { pauseMs, signal, onStep }: Staging): Promise<CheatOutcome> {
+  const { chain, tower, cheater, victim, channelId, amountMsat } = plan;
+  const done = async (name: CheatStep['name'], text: string): Promise<void> => {
+    onStep({ name, text });
+    await sleep(pauseMs, undefined, { signal });
+  };
+  // This brings most of a node's code with it, which a cluster without a cheat does not need.
+  const { keepCommitment, towerCanPunish } = await import('./folders.ts');
+
+  const kept = keepCommitment(cheater.options.dataDir, channelId);
+  await done('keep', `${cheater.name} keeps commitment ${kept.number} of the channel with ${victim.name}, signed`);
+
+  // Only a direct channel costs no fee.
+  const { status, failure } = await cheater.client.keysend({ nodeId: victim.id, amountMsat, maxFeeMsat: 0n });
+  if (status !== 'succeeded')
+    throw new RunnelError('cheat_failed', `the payment failed: ${failure?.message ?? status}`);
+  await until(`${tower.name} has the revocation`, () => towerCanPunish(tower.options.dataDir, victim.id, kept));
+  await until(`${victim.name} has the payment`, async () => {
+    const { htlcs } = await victim.client.channel({ channel: channelId });
+    return htlcs.every((htlc) => htlc.amountMsat !== amountMsat);
+  });
+  const paid = `${cheater.name} pays ${victim.name} ${toSatFloor(amountMsat)} sat, which revokes that commitment`;
+  await done('revoke', `${paid}; ${tower.name} has its secret`);
+
+  await Promise.all([victim.kill(), cheater.stop()]);
+  await done('kill', `${victim.name} is killed, and ${cheater.name} stops its node`);
+
+  await chain.rpc.call('sendrawtransaction', [kept.transaction.toHex()]);
+  await chain.mine(1);
+  const { blockHeight, amountSat } = await breachWhen(plan, kept, ({ penaltyTxids }) => penaltyTxids.length > 0);
+  const stolen = `it would pay ${cheater.name} ${amountSat} sat`;
+  await done('cheat', `block ${blockHeight} holds the revoked commitment: ${stolen}`);
+
+  const breach = await breachWhen(plan, kept, async ({ state, penaltyTxids }) => {
+    if (state === 'punishing') await mineIfWaiting(plan, penaltyTxids);
+    return state === 'punished';
+  });
+  await done('punish', `a block holds ${tower.name}'s penalty, which takes all of that for ${victim.name}`);
+
+  await victim.restart();
+  const sweeps = await collect(plan);
+  const gained = (ofTower: boolean): Sat =>
+    sumOf(sweeps.filter(({ byTower = false }) => byTower === ofTower).map(({ inSat }) => inSat));
+  const money = `${gained(true)} sat from the penalty in its wallet, and takes ${gained(false)} sat more`;
+  onStep({ name: 'return', text: `${victim.name} is back, finds ${money}; ${cheater.name} stays down` });
+  return { commitment: kept.transaction, breach, sweeps };
+}
+
+const until = (what: string, holds: () => boolean | Promise<boolean>): Promise<void> =>
+  waitUntil(what, patienceMs([]), async () => ((await holds()) ? undefined : 'not yet'));
+
+/** Waits until the tower reports the commitment as a breach of which `holds` is true. */
+async function breachWhen(
+  { tower }: CheatPlan,
+  { transaction }: KeptCommitment,
+  holds: (breach: Breach) => boolean | Promise<boolean>,
+): Promise<Breach> {
+  const found: Breach[] = [];
+  await waitUntil(`${tower.name} punishes`, patienceMs([]), async () => {
+    const breach = (await tower.client.towerguests()).breaches.find(({ txid }) => txid === transaction.getId());
+    if (breach === undefined) return 'it reports no breach';
+    if (!(await holds(breach))) return `the breach is ${breach.state}`;
+    found.push(breach);
+    return undefined;
+  });
+  return found[0] as Breach;
+}
+
+/** Mines a block if all of these transactions wait for one. */
+async function mineIfWaiting({ chain }: CheatPlan, txids: readonly (string | undefined)[]): Promise<void> {
+  const mempool = await chain.mempool();
+  if (txids.every((txid) => txid !== undefined && mempool.includes(txid))) await chain.mine(1);
+}
+
+/** Mines until the victim has taken what the tower left to it: its own balance, and HTLCs. */
+async function collect(plan: CheatPlan): Promise<CheatOutcome['sweeps']> {
+  const { chain, victim, channelId: channel } = plan;
+  await waitForChain({ chain, nodes: [victim] });
+  await until(`${victim.name} has the money`, async () => {
+    const { outputs = [] } = (await victim.client.channel({ channel })).pending ?? {};
+    const open = outputs.filter(({ account, amountSat }) => account === 'limbo' && amountSat >= SMALL_SAT);
+    if (open.length === 0) return outputs.length > 0;
+    await mineIfWaiting(
+      plan,
+      open.map(({ transaction }) => transaction?.txid),
+    );
+    return false;
+  });
+  const { transactions } = await victim.client.transactions({ channel });
+  return transactions.filter(({ kind }) => kind === 'sweep');
+}
