@@ -47,6 +47,8 @@ export interface ApiServerOptions {
   readonly remote?: RemoteAccess;
   /** The origins of foreign pages that may call the API with a token with limits. By default there are none. */
   readonly origins?: readonly string[];
+  /** True if the daemon has no node, so that its dashboard shows only the tower. */
+  readonly isTowerOnly?: boolean;
   readonly version: string;
   readonly logger: Logger;
   readonly clock?: Clock;
@@ -76,7 +78,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     const { contentType, text } = await options.metrics();
     return reply.header('Content-Type', contentType).send(text);
   });
-  await addDashboard(app, { kind: 'node', version: options.version });
+  await addDashboard(app, { kind: options.isTowerOnly === true ? 'tower' : 'node', version: options.version });
   server.addStream(EVENTS_PATH, new EventStream(events, limited, logger), rights);
   server.addStream(CALLS_PATH, new CallStream({ answerer, limited, logger, clock }), rights);
 

@@ -70,6 +70,7 @@ export async function runDaemon({
       ...(remote && { remote }),
       origins: config.apiOrigins,
       port: config.apiPort,
+      isTowerOnly: config.tower.only,
       version,
       logger: logger.child({ component: 'api' }),
     });

@@ -9,8 +9,8 @@ import { fastifyStatic } from '@fastify/static';
 import type { FastifyInstance } from 'fastify';
 import { ApiError } from '../api/errors.ts';
 
-/** Says whether the dashboard shows one node or a whole cluster. */
-export type DashboardKind = 'node' | 'cluster';
+/** Says whether the dashboard shows one node, a tower without a node, or a whole cluster. */
+export type DashboardKind = 'node' | 'tower' | 'cluster';
 
 export interface DashboardOptions {
   readonly kind: DashboardKind;

@@ -27,9 +27,14 @@ export const dashboardVerb: LocalVerb = {
   args: [],
   options: [new Option('--open', 'Also open the dashboard in the browser')],
   async run({ options, json: asJson, dataDir, findNode, surroundings }) {
-    const { createClient } = await import('../../api/client.ts');
+    const { ApiError, createClient } = await import('../../api/client.ts');
     const api = await findNode();
-    await createClient(api).getinfo({});
+    await createClient(api)
+      .getinfo({})
+      .catch((error: unknown) => {
+        // A tower without a node has a dashboard too, and its refusal shows that it runs and takes the token.
+        if (!(error instanceof ApiError) || error.code !== 'tower_only') throw error;
+      });
     const url = `${api.url}/#token=${api.token}`;
     surroundings.out(`${asJson ? json({ url }) : url}\n`);
     if (api.fingerprint !== undefined && !asJson) surroundings.err(`${WARNING}\n`);

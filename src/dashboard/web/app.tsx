@@ -1,7 +1,7 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { replace, route, routeNode } from './api/location.ts';
-import { isCluster, served, viewedNode } from './api/server.ts';
+import { isCluster, isTowerOnly, served, viewedNode } from './api/server.ts';
 import { token } from './api/session.ts';
 import type { View } from './lib/route.ts';
 import { Lazy } from './ui/lazy.tsx';
@@ -94,6 +94,16 @@ function CurrentView() {
         <h1>There is no such page</h1>
         <p>
           The <a href={homeHref()}>overview</a> has links to all pages.
+        </p>
+      </>
+    );
+  }
+  if (isTowerOnly.value && (view === 'mesh' || OF_A_NODE.has(view))) {
+    return (
+      <>
+        <h1>This daemon is only a tower</h1>
+        <p>
+          It has no channels and no wallet. The <a href={homeHref()}>overview</a> shows for whom it watches.
         </p>
       </>
     );

@@ -2,7 +2,7 @@
 import { ApiFailure } from '../api/failure.ts';
 import { send } from '../api/request.ts';
 import { clusterMesh } from '../api/server.ts';
-import type { ClusterMesh, ClusterNode } from '../api/types.ts';
+import type { ClusterDaemon, ClusterMesh } from '../api/types.ts';
 import { grouped } from '../lib/amounts.ts';
 import { ActionButton, Field, FormAction } from '../ui/action.tsx';
 
@@ -18,7 +18,7 @@ async function control(path: string, body: unknown = {}): Promise<ClusterMesh> {
  */
 const isPreparing = (): boolean => clusterMesh.value?.phase === 'preparing';
 
-export function NodeControls({ node: { name, state } }: { readonly node: ClusterNode }) {
+export function NodeControls({ node: { name, state } }: { readonly node: ClusterDaemon }) {
   if (isPreparing()) return null;
   const path = (what: string): string => `/cluster/nodes/${encodeURIComponent(name)}/${what}`;
   if (state !== 'up') {
@@ -83,6 +83,37 @@ export function LinkControl({ a, b }: { readonly a: string; readonly b: string }
     >
       {isCut ? 'Mend the link' : 'Cut the link'}
     </ActionButton>
+  );
+}
+
+/** Lets one end of a channel cheat the other, for the cluster's tower to punish. */
+export function StartCheat({ channelId, ends }: { readonly channelId: string; readonly ends: readonly string[] }) {
+  const { tower, cheat } = clusterMesh.value ?? {};
+  if (isPreparing() || tower === undefined || cheat?.state === 'playing') return null;
+  return (
+    <FormAction
+      title="Cheat in this channel"
+      button="Cheat …"
+      submit="Cheat"
+      isDangerous
+      act={async ({ cheater = '' }) => {
+        await control('/cluster/cheat', { cheater, channel: channelId });
+        return `${cheater} begins to cheat`;
+      }}
+    >
+      <p>
+        The cheater pays the other node, and then broadcasts its commitment from before that payment. The other node is
+        dead meanwhile, so only {tower.name} can punish it. This ends the channel.
+      </p>
+      <div class="field">
+        <label for="field-cheater">Cheater</label>
+        <select id="field-cheater" name="cheater">
+          {ends.toSorted().map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      </div>
+    </FormAction>
   );
 }
 

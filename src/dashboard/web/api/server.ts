@@ -8,12 +8,13 @@ import { send } from './request.ts';
 import type { ClusterMesh, NodeClient } from './types.ts';
 
 export interface Served {
-  readonly kind: 'node' | 'cluster';
+  readonly kind: 'node' | 'tower' | 'cluster';
   readonly version: string;
 }
 
 export const served = signal<Served | undefined>(undefined);
 export const isCluster = computed(() => served.value?.kind === 'cluster');
+export const isTowerOnly = computed(() => served.value?.kind === 'tower');
 /** A cluster's nodes and links, from the stream of events. Undefined for a single node. */
 export const clusterMesh = signal<ClusterMesh | undefined>(undefined);
 
@@ -59,7 +60,8 @@ export async function startServing(): Promise<void> {
     setTimeout(() => void startServing(), RETRY_MS);
     return;
   }
-  if (!isCluster.value) return keepConnected({ stream: '/v1/events', probe: '/v1/info' });
+  if (!isCluster.value)
+    return keepConnected({ stream: '/v1/events', probe: isTowerOnly.value ? '/v1/tower' : '/v1/info' });
   onMesh((mesh) => {
     clusterMesh.value = mesh;
   });

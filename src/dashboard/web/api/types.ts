@@ -5,6 +5,7 @@
 import type { z } from 'zod';
 import type { Contract, MethodName } from '../../../api/contract.ts';
 import type { eventSchema } from '../../../api/events.ts';
+import type { CheatStep } from '../../../cluster/cheat/steps.ts';
 
 export type { MethodName };
 export type Input<Name extends MethodName> = z.input<Contract[Name]['input']>;
@@ -28,6 +29,9 @@ export interface ClusterMesh {
   /** `preparing` while the cluster makes the payments that it checks. Nobody else may change anything then. */
   readonly phase: 'preparing' | 'ready';
   readonly nodes: readonly ClusterNode[];
+  readonly tower?: ClusterTower;
+  /** The cheat that is being played, or the last one. */
+  readonly cheat?: ClusterCheat;
   readonly links: readonly { readonly a: string; readonly b: string; readonly isCut: boolean }[];
   readonly blockHeight: number;
   readonly chain: string;
@@ -36,9 +40,24 @@ export interface ClusterMesh {
   /** The random payments that the cluster makes for people to watch. */
   readonly traffic: { readonly perSecond: number; readonly succeeded: number; readonly failed: number };
 }
-export interface ClusterNode {
+export interface ClusterDaemon {
   readonly name: string;
-  readonly nodeId: string;
   readonly state: 'up' | 'starting' | 'down';
   readonly apiPort: number;
+}
+export interface ClusterNode extends ClusterDaemon {
+  readonly nodeId: string;
+}
+export interface ClusterTower extends ClusterDaemon {
+  readonly watches: readonly { readonly nodeId: string; readonly connected: boolean; readonly numChannels: number }[];
+  readonly breaches: Output<'towerguests'>['breaches'];
+}
+export interface ClusterCheat {
+  readonly cheater: string;
+  readonly victim: string;
+  readonly channelId: string;
+  readonly state: 'playing' | 'done' | 'failed';
+  /** The steps that are done. */
+  readonly steps: readonly CheatStep[];
+  readonly failure?: string;
 }

@@ -25,3 +25,6 @@ export function nameOr(alias: string | undefined, id: string): string {
   const name = alias === undefined ? '' : harmless(alias, 32).trim();
   return name === '' ? shortId(id) : name;
 }
+
+/** Writes a number with the name of what it counts, such as `2 channels`. */
+export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;

@@ -2,7 +2,7 @@
 import { effect, signal } from '@preact/signals';
 import { generation, onEvent } from '../api/events.ts';
 import { Loader } from '../api/loader.ts';
-import { isCluster, nodeClient } from '../api/server.ts';
+import { nodeClient, served } from '../api/server.ts';
 import type { Output } from '../api/types.ts';
 
 export const nodeInfo = signal<Output<'getinfo'> | undefined>(undefined);
@@ -11,7 +11,7 @@ export const nodeInfo = signal<Output<'getinfo'> | undefined>(undefined);
 export function followNodeInfo(): void {
   let loader: Loader<Output<'getinfo'>> | undefined;
   effect(() => {
-    if (generation.value === 0 || isCluster.value) return;
+    if (generation.value === 0 || served.value?.kind !== 'node') return;
     if (loader === undefined) loader = new Loader((abort) => nodeClient().call('getinfo', {}, abort));
     else loader.invalidate();
   });

@@ -2,7 +2,7 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { connection } from '../api/events.ts';
 import { go, hrefOf, route } from '../api/location.ts';
-import { clusterMesh, isCluster, viewedNode } from '../api/server.ts';
+import { clusterMesh, isCluster, isTowerOnly, viewedNode } from '../api/server.ts';
 import { signOut } from '../api/session.ts';
 import { formatRoute, type View } from '../lib/route.ts';
 import { harmless } from '../lib/text.ts';
@@ -36,15 +36,17 @@ export function Header() {
             isHere={route.value?.view === 'overview' && route.value.node === undefined}
           />
         )}
-        <PageLink view="mesh" title="Mesh" isHere={route.value?.view === 'mesh'} />
+        {!isTowerOnly.value && <PageLink view="mesh" title="Mesh" isHere={route.value?.view === 'mesh'} />}
         {isCluster.value && <NodeChooser />}
-        {pages.map(({ view, title, below }) => {
-          const here = route.value?.view;
-          const isHere =
-            (here === view || (here !== undefined && below.includes(here))) &&
-            (!isCluster.value || route.value?.node !== undefined);
-          return <PageLink key={view} view={view} title={title} isHere={isHere} node={viewedNode.value} />;
-        })}
+        {pages
+          .filter(({ view }) => view === 'overview' || !isTowerOnly.value)
+          .map(({ view, title, below }) => {
+            const here = route.value?.view;
+            const isHere =
+              (here === view || (here !== undefined && below.includes(here))) &&
+              (!isCluster.value || route.value?.node !== undefined);
+            return <PageLink key={view} view={view} title={title} isHere={isHere} node={viewedNode.value} />;
+          })}
         <PageLink
           view="charts"
           title="Statecharts"

@@ -10,6 +10,7 @@ import { Id } from '../../ui/id.tsx';
 import { Panel } from '../../ui/panel.tsx';
 import { Loaded, Problem } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
+import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
 import { Balances } from './balances.tsx';
 import { ClosingTree } from './closing-tree.tsx';
 import { Commitments } from './commitments.tsx';
@@ -32,6 +33,7 @@ export function ChannelPage() {
     (abort) => client.call('channel', { channel: id }, abort),
     (event, node) =>
       isViewed(node) && (event.type === 'block' || ('channelId' in event && event.channelId?.startsWith(id) !== false)),
+    COVER_REFRESH_MS,
   );
   return <Loaded from={loader}>{(detail) => <Channel client={client} detail={detail} />}</Loaded>;
 }
@@ -61,6 +63,7 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
   return (
     <div class={`stack ${isPast ? 'past' : ''}`}>
       <Head client={client} detail={detail} shown={shown} isPast={isPast} />
+      {!isPast && detail.cover !== undefined && <CoverLine cover={detail.cover} />}
       {shown.why !== undefined && <Why why={shown.why} onEntry={goTo} />}
       {shown.why === undefined && shown.error !== undefined && <p class="problem">{harmless(shown.error, 500)}</p>}
       {shown.closingTree !== undefined && <ClosingTree root={shown.closingTree} />}

@@ -1,5 +1,6 @@
 import { satToMsat } from '../../lib/amounts.ts';
 import { Sat } from '../../ui/amount.tsx';
+import { Badge } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Panel } from '../../ui/panel.tsx';
 import type { Detail } from './shown.ts';
@@ -34,14 +35,16 @@ function Branch({ node }: { readonly node: Node }) {
     deadline,
     blocksLeft,
     isOurs,
+    byTower = false,
     text,
     children,
   } = node;
   return (
-    <li class={`${kind} ${isOurs ? 'ours' : 'not-ours'}`}>
+    <li class={`${kind} ${isOurs || byTower ? 'ours' : 'not-ours'}`}>
       <div class="twig">
         <p>
           <strong>{what}</strong>
+          {byTower && <Badge tone="good">tower</Badge>}
           {amountSat !== undefined && <Sat msat={satToMsat(amountSat)} />}
           {feeSat !== undefined && (
             <span class="muted">

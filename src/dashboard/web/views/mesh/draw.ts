@@ -3,6 +3,7 @@
  */
 import { toSatFloor, type Msat } from '../../../../../protocols/units.ts';
 import { share } from '../../lib/amounts.ts';
+import { drawWatches } from './draw-watches.ts';
 import { endsOf, radiusOf, type Transform } from './geometry.ts';
 import type { PlacedChannel, PlacedNode } from './layout.ts';
 import type { ChannelLook } from './model.ts';
@@ -33,6 +34,7 @@ export function draw(context: CanvasRenderingContext2D, scene: Scene): void {
   drawLines(context, scene);
   drawBalances(context, scene);
   drawRoute(context, scene);
+  drawWatches(context, scene);
   drawParticles(context, scene);
   drawNodes(context, scene);
   drawNames(context, scene);
@@ -143,10 +145,11 @@ function drawNodes(context: CanvasRenderingContext2D, scene: Scene): void {
     const radius = radiusOf(degree, transform.k);
     if (left < -20 || top < -20 || left > scene.width + 20 || top > scene.height + 20) continue;
     context.beginPath();
-    context.arc(left, top, radius, 0, 2 * Math.PI);
+    if (node.watches === undefined) context.arc(left, top, radius, 0, 2 * Math.PI);
+    else context.rect(left - radius, top - radius, 2 * radius, 2 * radius);
     const isDown = node.state === 'down';
-    context.fillStyle =
-      isDown || node.state === 'starting' ? palette.surface : node.isOwn ? palette.accent : palette.node;
+    const colour = node.isOwn ? palette.accent : node.watches === undefined ? palette.node : palette.good;
+    context.fillStyle = isDown || node.state === 'starting' ? palette.surface : colour;
     context.fill();
     context.lineWidth = 2;
     context.strokeStyle = isDown ? palette.bad : node.isOwn ? palette.accent : palette.strongLine;
@@ -191,7 +194,8 @@ function drawNames(context: CanvasRenderingContext2D, scene: Scene): void {
   const least = seen.length <= MOST_NAMES ? 0 : Math.max(degrees[Math.min(degrees.length - 1, 24)] ?? 0, 1);
   let left = MOST_NAMES;
   for (const placed of seen) {
-    const isMarked = placed.id === selectedNode || placed.id === hovered || placed.node.isOwn;
+    const isMarked =
+      placed.id === selectedNode || placed.id === hovered || placed.node.isOwn || placed.node.watches !== undefined;
     if (!isMarked && (placed.degree < least || left-- <= 0)) continue;
     const [x, y] = [
       placed.x * transform.k + transform.x,

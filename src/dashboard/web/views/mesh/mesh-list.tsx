@@ -76,11 +76,11 @@ function found(
   return { nodes, channels };
 }
 
-function NodeRow({ node: { name, state, isOwn } }: { readonly node: MeshNode }) {
+function NodeRow({ node: { name, state, isOwn, watches } }: { readonly node: MeshNode }) {
   return (
     <>
       <span class={`dot dot-${state}`} aria-hidden="true" />
-      <span class="name">{name}</span>
+      <span class="name">{watches === undefined ? name : `${name} (tower)`}</span>
       <span class="muted">{isOwn ? 'this node' : state === 'unknown' ? '' : state}</span>
     </>
   );

@@ -1,7 +1,7 @@
 /** Shows the selected node or channel of the mesh, with its actions. */
 import { useSignal } from '@preact/signals';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
-import { LinkControl, NodeControls } from '../../actions/cluster-actions.tsx';
+import { LinkControl, NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
 import { InvoiceAndPay, Keysend, MakeInvoice, PayInvoice } from '../../actions/payment-actions.tsx';
 import { clusterMesh, isCluster, nodeClient } from '../../api/server.ts';
 import { formatRoute } from '../../lib/route.ts';
@@ -9,15 +9,18 @@ import { BalanceBar, Sat } from '../../ui/amount.tsx';
 import { Badge, ChannelState, words, type Tone } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Facts } from '../../ui/panel.tsx';
+import { ClusterTowerFacts } from '../towers/cluster-tower.tsx';
 import type { Selection } from './mesh-list.tsx';
 import type { Mesh, MeshChannel, MeshNode } from './model.ts';
 
 export function MeshPanel({ mesh, selection }: { readonly mesh: Mesh; readonly selection: Selection | undefined }) {
   const node = selection !== undefined && 'node' in selection ? mesh.nodes.get(selection.node) : undefined;
   const channel = selection !== undefined && 'channel' in selection ? mesh.channels.get(selection.channel) : undefined;
+  const tower = node?.watches && clusterMesh.value?.tower;
   return (
     <section class="panel mesh-panel" aria-label="Selection">
-      {node !== undefined && <NodePanel key={node.id} node={node} mesh={mesh} />}
+      {tower !== undefined && <ClusterTowerFacts tower={tower} />}
+      {node !== undefined && tower === undefined && <NodePanel key={node.id} node={node} mesh={mesh} />}
       {channel !== undefined && <ChannelPanel key={channel.key} channel={channel} mesh={mesh} />}
       {node === undefined && channel === undefined && (
         <p class="muted">Select a node or a channel, in the picture or in the lists, to see it and to act on it.</p>
@@ -169,6 +172,7 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
             <ConnectPeer client={nodeClient(ownerName)} nodeId={peer.id} name={peerName} />
           )}
           {isCluster.value && <LinkControl a={nameA} b={nameB} />}
+          {look === 'open' && <StartCheat channelId={channelId} ends={[nameA, nameB]} />}
         </div>
       )}
     </>

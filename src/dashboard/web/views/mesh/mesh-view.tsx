@@ -1,7 +1,7 @@
 import { useEffect, useRef } from 'preact/hooks';
 import type { Hit } from './hit.ts';
 import { MeshCanvas, type Marks } from './mesh-canvas.ts';
-import type { Mesh } from './model.ts';
+import { realNodes, type Mesh } from './model.ts';
 
 /** Shows the mesh as a picture. Lists beside it have the same content for people who cannot see it. */
 export function MeshView(props: {
@@ -27,8 +27,10 @@ export function MeshView(props: {
   useEffect(() => drawn.current?.take(mesh), [mesh]);
   useEffect(() => drawn.current?.mark(marks), [marks.selectedNode, marks.selectedChannel, marks.route]);
 
-  const down = [...mesh.nodes.values()].filter(({ state }) => state === 'down').length;
-  const label = `The mesh: ${mesh.nodes.size} nodes${down > 0 ? `, ${down} of them down` : ''}, ${mesh.channels.size} channels`;
+  const nodes = realNodes(mesh);
+  const hasTower = nodes.length < mesh.nodes.size;
+  const down = nodes.filter(({ state }) => state === 'down').length;
+  const label = `The mesh: ${nodes.length} nodes${down > 0 ? `, ${down} of them down` : ''}, ${mesh.channels.size} channels${hasTower ? ', and a tower' : ''}`;
   return (
     <div class="mesh">
       <canvas ref={element} role="img" aria-label={label} />
@@ -43,6 +45,11 @@ export function MeshView(props: {
           <span class="key-dot" aria-hidden="true" /> HTLC <span class="key-dot back" aria-hidden="true" /> and its
           answer
         </li>
+        {hasTower && (
+          <li>
+            <span class="key-line watch" aria-hidden="true" /> the tower watches for this node
+          </li>
+        )}
       </ul>
       <div class="mesh-zoom">
         <button type="button" aria-label="Zoom in" onClick={() => drawn.current?.zoomBy(1.4)}>

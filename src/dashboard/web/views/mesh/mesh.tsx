@@ -2,13 +2,16 @@ import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { MineBlocks, TrafficControl } from '../../actions/cluster-actions.tsx';
 import { replace, route } from '../../api/location.ts';
 import { clusterMesh, isCluster } from '../../api/server.ts';
+import { counted } from '../../lib/text.ts';
 import { Problem } from '../../ui/states.tsx';
 import { useCalm } from '../../ui/use-calm.ts';
+import { Cheat } from '../towers/cheat.tsx';
 import type { Hit } from './hit.ts';
 import type { MeshCanvas } from './mesh-canvas.ts';
 import { MeshList, type Selection } from './mesh-list.tsx';
 import { MeshPanel } from './mesh-panel.tsx';
 import { MeshView } from './mesh-view.tsx';
+import { realNodes } from './model.ts';
 import { showPulses } from './pulses.ts';
 import { createMeshSource } from './source.ts';
 import './mesh.css';
@@ -32,12 +35,13 @@ export function MeshPage() {
     if (selected !== undefined && 'node' in selected) canvas.current?.reveal(selected.node);
   };
   const failure = source.failure.value;
+  const cheat = clusterMesh.value?.cheat;
   return (
     <div class="mesh-page">
       <div class="page-head">
         <h1>Mesh</h1>
         <p class="muted">
-          {countOf(mesh.nodes.size, 'node')}, {countOf(mesh.channels.size, 'channel')}
+          {counted(realNodes(mesh).length, 'node')}, {counted(mesh.channels.size, 'channel')}
         </p>
         {isCluster.value && (
           <div class="end buttons">
@@ -52,6 +56,7 @@ export function MeshPage() {
           The cluster is making its first payments. Actions are available once they are done.
         </p>
       )}
+      {cheat !== undefined && <Cheat key={cheat.channelId} cheat={cheat} />}
       <div class="mesh-columns">
         <MeshView
           mesh={mesh}
@@ -72,8 +77,6 @@ export function MeshPage() {
     </div>
   );
 }
-
-const countOf = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
 
 function selectionOf(query: Readonly<Record<string, string>> = {}): Selection | undefined {
   if (query.node !== undefined) return { node: query.node };

@@ -3,8 +3,8 @@
  * answers of the APIs.
  */
 import type { Msat } from '../../../../../protocols/units.ts';
-import type { ClusterMesh, Output } from '../../api/types.ts';
-import { msatOf, satToMsat } from '../../lib/amounts.ts';
+import type { ClusterMesh, ClusterTower, Output } from '../../api/types.ts';
+import { formatWholeSat, msatOf, satToMsat } from '../../lib/amounts.ts';
 import { nameOr } from '../../lib/text.ts';
 
 export type NodeState = 'up' | 'starting' | 'down' | 'unknown';
@@ -16,6 +16,15 @@ export interface MeshNode {
   readonly state: NodeState;
   /** True for the node that serves the page. */
   readonly isOwn: boolean;
+  /** Only a cluster's tower has this. It has no node id, so its `id` is its name. */
+  readonly watches?: readonly Watch[];
+}
+
+/** A tower watches for this node. */
+export interface Watch {
+  readonly nodeId: string;
+  /** The last cheat on the node, if the tower follows one. */
+  readonly breach?: { readonly isPunished: boolean; readonly text: string };
 }
 
 export interface MeshChannel {
@@ -38,6 +47,10 @@ export interface Mesh {
 }
 
 export const emptyMesh: Mesh = { nodes: new Map(), channels: new Map() };
+
+/** Returns the nodes without a tower that is drawn among them. */
+export const realNodes = ({ nodes }: Mesh): MeshNode[] =>
+  [...nodes.values()].filter(({ watches }) => watches === undefined);
 
 type Summary = Output<'channels'>['channels'][number];
 
@@ -86,9 +99,10 @@ export function meshOfNode(known: {
 
 /** Returns the mesh of a whole cluster. Each channel is described by one of its two nodes. */
 export function meshOfCluster(cluster: ClusterMesh, channels: ReadonlyMap<string, readonly Summary[]>): Mesh {
-  const nodes = new Map(
+  const nodes = new Map<string, MeshNode>(
     cluster.nodes.map(({ name, nodeId, state }) => [nodeId, { id: nodeId, name, state, isOwn: false }]),
   );
+  if (cluster.tower !== undefined) nodes.set(cluster.tower.name, towerNode(cluster.tower, nodes));
   const idOf = new Map(cluster.nodes.map(({ name, nodeId }) => [name, nodeId]));
   const cut = new Set(
     cluster.links.filter(({ isCut }) => isCut).map(({ a, b }) => pairKey(idOf.get(a) ?? a, idOf.get(b) ?? b)),
@@ -108,6 +122,17 @@ export function meshOfCluster(cluster: ClusterMesh, channels: ReadonlyMap<string
     }
   }
   return { nodes, channels: drawn };
+}
+
+function towerNode({ name, state, watches, breaches }: ClusterTower, nodes: Mesh['nodes']): MeshNode {
+  const watchOf = ({ nodeId }: ClusterTower['watches'][number]): Watch => {
+    const own = breaches.filter(({ victim }) => victim === nodes.get(nodeId)?.name);
+    const last = own.toSorted((a, b) => a.blockHeight - b.blockHeight).at(-1);
+    if (last === undefined) return { nodeId };
+    const text = `${last.state}: ${formatWholeSat(satToMsat(last.amountSat))} sat`;
+    return { nodeId, breach: { isPunished: last.state === 'punished', text } };
+  };
+  return { id: name, name, state, isOwn: false, watches: watches.map(watchOf) };
 }
 
 /** Describes a channel as an event of a cluster's node reports it. */

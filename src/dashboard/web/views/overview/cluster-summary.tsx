@@ -14,6 +14,7 @@ import { Sat } from '../../ui/amount.tsx';
 import { Badge } from '../../ui/badge.tsx';
 import { Panel, Table } from '../../ui/panel.tsx';
 import { Waiting } from '../../ui/states.tsx';
+import { ClusterTowerFacts } from '../towers/cluster-tower.tsx';
 import { Alarms } from './alarms.tsx';
 import { Figure } from './figures.tsx';
 
@@ -35,7 +36,7 @@ function createOverviews() {
   const askAll = (): void => clusterMesh.value?.nodes.forEach(({ name, state }) => state === 'up' && gate.ask(name));
   const ends = [
     onEvent((_, name) => {
-      if (name !== undefined) gate.ask(name);
+      if (name !== undefined && name !== clusterMesh.value?.tower?.name) gate.ask(name);
     }),
     onReconnected(askAll),
     clusterMesh.subscribe(askAll),
@@ -101,6 +102,11 @@ export function ClusterSummary() {
           ))}
         </Table>
       </Panel>
+      {mesh.tower !== undefined && (
+        <section class="panel" aria-label="Tower">
+          <ClusterTowerFacts tower={mesh.tower} />
+        </section>
+      )}
     </div>
   );
 }

@@ -1,10 +1,16 @@
+import { useMemo } from 'preact/hooks';
 import { ConnectAnyPeer } from '../../actions/channel-actions.tsx';
 import { PayInvoice, MakeInvoice } from '../../actions/payment-actions.tsx';
 import { routeNode } from '../../api/location.ts';
-import { currentClient, isCluster, isViewed } from '../../api/server.ts';
+import { currentClient, isCluster, isTowerOnly, isViewed } from '../../api/server.ts';
 import { nameOr } from '../../lib/text.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
+import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
+import { Guests } from '../towers/guests.tsx';
+import { towerLoads } from '../towers/loads.ts';
+import { TowerOverview } from '../towers/tower-overview.tsx';
+import { Towers } from '../towers/towers.tsx';
 import { Alarms } from './alarms.tsx';
 import { ClusterSummary } from './cluster-summary.tsx';
 import { Figures } from './figures.tsx';
@@ -12,8 +18,9 @@ import { Liquidity } from './liquidity.tsx';
 import { RecentForwards, RecentInvoices, RecentPayments } from './recent.tsx';
 import './overview.css';
 
-/** Shows the overview of a node, or of a whole cluster if the address names no node. */
+/** Shows the overview of a node or tower, or of a whole cluster if the address names no node. */
 export function Overview() {
+  if (isTowerOnly.value) return <TowerOverview />;
   return isCluster.value && routeNode.value === undefined ? <ClusterSummary /> : <NodeOverview />;
 }
 
@@ -21,23 +28,26 @@ const MOST_RECENT = 8;
 
 function NodeOverview() {
   const client = currentClient();
+  const loadTowers = useMemo(() => towerLoads(client), [client]);
   const loader = useLoader(
     'overview',
     async (abort) => {
       const limit = { limit: MOST_RECENT };
-      const [overview, { payments }, { invoices }, { forwards }] = await Promise.all([
+      const [overview, { payments }, { invoices }, { forwards }, watching] = await Promise.all([
         client.call('overview', {}, abort),
         client.call('payments', limit, abort),
         client.call('invoices', limit, abort),
         client.call('forwards', limit, abort),
+        loadTowers(abort),
       ]);
-      return { overview, payments, invoices, forwards };
+      return { overview, payments, invoices, forwards, ...watching };
     },
     (_, node) => isViewed(node),
+    COVER_REFRESH_MS,
   );
   return (
     <Loaded from={loader}>
-      {({ overview, payments, invoices, forwards }) => (
+      {({ overview, payments, invoices, forwards, towers, ownTower }) => (
         <div class="stack">
           <div class="page-head">
             <h1>{nameOr(overview.alias, overview.nodeId)}</h1>
@@ -51,8 +61,11 @@ function NodeOverview() {
             </div>
           </div>
           <Alarms alarms={overview.alarms} />
+          {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
           <Figures overview={overview} />
           <Liquidity overview={overview} />
+          <Towers client={client} towers={towers} onChecked={() => loader.invalidate()} />
+          {ownTower !== undefined && <Guests tower={ownTower} />}
           <div class="grid">
             <RecentPayments payments={payments} />
             <RecentInvoices invoices={invoices} />

@@ -1,0 +1,16 @@
+import { harmless } from '../../lib/text.ts';
+import { Badge } from '../../ui/badge.tsx';
+import './towers.css';
+
+/** Towers come and go without an event, so a view that shows cover is loaded again at this interval. */
+export const COVER_REFRESH_MS = 3_000;
+
+/** Says in one line whether the node, or one of its channels, is safe while the node is away. */
+export function CoverLine({ cover }: { readonly cover: { readonly covered: boolean; readonly text: string } }) {
+  return (
+    <p class={`cover ${cover.covered ? 'covered' : 'exposed'}`}>
+      <Badge tone={cover.covered ? 'good' : 'warn'}>{cover.covered ? 'covered' : 'not covered'}</Badge>
+      <span>{harmless(cover.text, 500).replaceAll('`', '')}</span>
+    </p>
+  );
+}
