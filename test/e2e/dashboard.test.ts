@@ -53,10 +53,43 @@ const hostile: Partial<Api> = {
       alias: HOSTILE,
       liquidity: view.liquidity.map((channel) => ({ ...channel, alias: HOSTILE })),
       alarms: view.alarms.map((alarm) => ({ ...alarm, message: HOSTILE })),
+      cover: { ...view.cover, covered: false, text: HOSTILE },
+    })),
+  towers: async () =>
+    answer('towers', ({ cover, towers }) => ({
+      cover,
+      towers: towers.map((tower) => ({
+        ...tower,
+        name: HOSTILE,
+        state: 'refused',
+        problem: HOSTILE,
+        lastCheck: { ...tower.lastCheck, passed: false, failure: HOSTILE },
+      })),
+    })),
+  towerguests: async () =>
+    answer('towerguests', (tower) => ({
+      ...tower,
+      ownNodes: tower.ownNodes.map((node) => ({ ...node, alias: HOSTILE, invitation: HOSTILE })),
+      breaches: [
+        {
+          victim: HOSTILE,
+          state: 'missed',
+          txid: channelId,
+          blockHeight: 9,
+          amountSat: '5',
+          penaltyTxids: [channelId],
+        },
+      ],
     })),
   channels: async () =>
     answer('channels', ({ channels }) => ({ channels: channels.map((channel) => ({ ...channel, alias: HOSTILE })) })),
-  channel: async () => answer('channel', (channel) => ({ ...channel, alias: HOSTILE, error: HOSTILE })),
+  channel: async () =>
+    answer('channel', (channel) => ({
+      ...channel,
+      alias: HOSTILE,
+      error: HOSTILE,
+      cover: { covered: true, towers: [], text: HOSTILE },
+    })),
   graph: async () =>
     answer('graph', ({ nodes, channels }) => ({ nodes: nodes.map((node) => ({ ...node, alias: HOSTILE })), channels })),
   payments: async () =>

@@ -10,6 +10,15 @@ const reportSchema = z.object({
   nodes: z.array(z.object({ alias: z.string(), nodeId: z.string() })),
   channels: z.array(z.object({ shortChannelId: z.string() })),
   payments: z.array(z.object({ status: z.string(), hops: z.int(), kind: z.string() })),
+  cheat: z
+    .object({
+      cheater: z.string(),
+      victim: z.string(),
+      stolenSat: z.coerce.bigint(),
+      gainedSat: z.coerce.bigint(),
+      feesSat: z.coerce.bigint(),
+    })
+    .optional(),
   ok: z.boolean(),
   problems: z.array(z.string()),
   /** The link with the token. */

@@ -167,6 +167,7 @@ describe('spending', () => {
     expect(wallet.unconfirmedTransactions()).toEqual([]);
     wallet.abandonTransaction(first.getId());
     mine(first); // it was mined all the same
+    expect(wallet.history.sourceOf(first.getId())).toBe('node');
     expect(wallet.balance().confirmedSat).toBeLessThan(90_000n);
     wallet.abandonTransaction(first.getId());
     expect(wallet.balance().confirmedSat).toBeLessThan(90_000n);

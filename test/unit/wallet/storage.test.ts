@@ -42,4 +42,6 @@ it('a wallet of the first version goes on with what it had', () => {
   for (let height = 0; height < 10; height++) chain.mine();
   wallet.handleChainEvent(chain.mine([rest]));
   expect(wallet.balance()).toMatchObject({ confirmedSat: 60_000n });
+  // What it had must not be taken for the penalty of a tower.
+  expect([spends[0]!.txid, rest.getId()].map((txid) => wallet.history.sourceOf(txid))).toEqual(['node', 'block']);
 });

@@ -1,0 +1,98 @@
+/** `scripts/cluster --tower`: a tower and nodes as processes, and a cheat that is punished while its victim is dead. */
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { meshSchema, type Mesh } from '../../src/cluster/control/contract.ts';
+import { chainKind } from '../harness/cluster/programs.ts';
+import { ClusterRun, allGone, processesOf } from '../harness/cluster/run.ts';
+import { isThorough } from '../harness/effort.ts';
+
+const TIMEOUT_MS = 240_000;
+const WAITING = { timeout: 120_000, interval: 200 };
+
+let folder: string;
+let runs: ClusterRun[];
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'runnel-cheat-'));
+  runs = [];
+});
+afterEach(async () => {
+  for (const { child } of runs) child.kill('SIGTERM');
+  await Promise.all(runs.map(({ ended }) => ended));
+  rmSync(folder, { recursive: true, force: true });
+});
+
+function start(...args: readonly string[]): ClusterRun {
+  const run = new ClusterRun(folder, ['--json', '--payments', '3', '--chain', chainKind, ...args]);
+  runs.push(run);
+  return run;
+}
+
+/** Calls the control server of a run, as the lines in docs/cluster.md do. */
+async function ask(run: ClusterRun, path: string, body?: object): Promise<unknown> {
+  const { origin, hash } = new URL(run.report().dashboard ?? '');
+  const headers = { authorization: `Bearer ${hash.slice('#token='.length)}` };
+  const post = {
+    method: 'POST',
+    body: JSON.stringify(body),
+    headers: { ...headers, 'content-type': 'application/json' },
+  };
+  return (await fetch(`${origin}${path}`, body === undefined ? { headers } : post)).json();
+}
+
+const meshOf = async (run: ClusterRun): Promise<Mesh> => meshSchema.parse(await ask(run, '/cluster/mesh'));
+
+describe('scripts/cluster --tower', { timeout: TIMEOUT_MS }, () => {
+  it('--check plays a cheat, says each step, and finds the whole channel in the wallet of the victim', async () => {
+    const run = start('--tower', '--check', '--nodes', '2');
+    expect(await run.ended, run.stderr).toBe(0);
+    const { ok, problems, cheat } = run.report();
+    expect([ok, problems]).toEqual([true, []]);
+    const { cheater, victim, stolenSat, gainedSat, feesSat } = cheat!;
+    expect(stolenSat).toBeGreaterThan(4_900_000n);
+    // Of 10,000,000 sat only the commitment's fee and anchors are missing.
+    expect(gainedSat + feesSat).toBeGreaterThan(9_990_000n);
+    const steps = [
+      `${cheater} keeps commitment`,
+      `${cheater} pays ${victim}`,
+      `${victim} is killed`,
+      `it would pay ${cheater} ${stolenSat} sat`,
+      "attic's penalty",
+      `${victim} is back`,
+    ];
+    expect(run.stderr).toMatch(new RegExp(steps.join('[^]*')));
+    expect(readdirSync(folder)).toEqual([]);
+  });
+
+  it.runIf(isThorough)('punishes amid other payments, keeps its tower for the next run, and ends it', async () => {
+    const state = join(folder, 'kept');
+    const first = start('--tower', '--nodes', '3', '--topology', 'ring', '--traffic', '5', '--keep', state);
+    await first.saysOnStderr('Ctrl+C');
+    const cheat = { cheater: 'bob', channel: 'carol' };
+    await ask(first, '/cluster/nodes/attic/kill', {});
+    expect(await ask(first, '/cluster/cheat', cheat)).toMatchObject({ message: 'attic does not run' });
+    await ask(first, '/cluster/nodes/attic/restart', {});
+    expect(await ask(first, '/cluster/cheat', { ...cheat, channel: 'nobody' })).toMatchObject({
+      message: expect.stringContaining('nobody'),
+    });
+    expect(await ask(first, '/cluster/cheat', cheat)).toMatchObject({ cheat: { victim: 'carol', state: 'playing' } });
+    expect(await ask(first, '/cluster/cheat', cheat)).toMatchObject({ code: 'cheat_under_way' });
+    expect(await ask(first, '/cluster/nodes/carol/kill', {})).toMatchObject({ code: 'cheat_under_way' });
+    await expect.poll(async () => (await meshOf(first)).cheat?.state, WAITING).not.toBe('playing');
+    expect(await meshOf(first), first.stderr).toMatchObject({
+      cheat: { state: 'done' },
+      tower: { breaches: [{ victim: 'carol', state: 'punished' }] },
+    });
+    const pids = processesOf(state);
+    expect(pids).toHaveLength(3);
+    first.child.kill('SIGINT');
+    expect(await first.ended).toBe(0);
+    await allGone(pids);
+
+    const second = start('--keep', state, '--payments', '0');
+    await second.saysOnStderr('Ctrl+C');
+    const connected = async () => (await meshOf(second)).tower?.watches.map((node) => node.connected);
+    await expect.poll(connected, WAITING).toEqual([true, true, true]);
+  });
+});
