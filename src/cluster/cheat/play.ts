@@ -70,7 +70,7 @@ export async function playCheat(plan: CheatPlan, { pauseMs, signal, onStep }: St
     if (state === 'punishing') await mineIfWaiting(plan, penaltyTxids);
     return state === 'punished';
   });
-  await done('punish', `a block holds ${tower.name}'s penalty, which takes all of that for ${victim.name}`);
+  await done('punish', `a block holds ${tower.name}'s penalty, which pays that to ${victim.name}, less its fee`);
 
   await victim.restart();
   const sweeps = await collect(plan);

@@ -29,7 +29,7 @@ export function ClusterTowerFacts({ tower }: { readonly tower: ClusterTower }) {
       <Facts
         pairs={{
           'Watches for': namesOf(watches),
-          'Ends of channels': numEnds,
+          'Channels, counted at each end': numEnds,
           Away: state === 'up' ? namesOf(watches.filter(({ connected }) => !connected)) : undefined,
         }}
       />
