@@ -69,6 +69,7 @@ const hostile: Partial<Api> = {
   towerguests: async () =>
     answer('towerguests', (tower) => ({
       ...tower,
+      invitations: tower.invitations.map((invitation) => ({ ...invitation, name: HOSTILE })),
       ownNodes: tower.ownNodes.map((node) => ({ ...node, alias: HOSTILE, invitation: HOSTILE })),
       breaches: [
         {
