@@ -185,4 +185,16 @@ describe("a guest at somebody else's tower", () => {
     expect([hosted.lacking(), hosted.alarms, hosted.rows('tower_sessions')]).toEqual([[], [], 1]);
     expect(guarded.problems.filter((problem) => !problem.includes('"alarm":"tower_'))).toEqual([]);
   });
+
+  it('does not rely on a tower after a crash in the middle of its removal', async () => {
+    const hosted = await Hosted.watched('half removed');
+    const { mesh, bob } = hosted.guarded;
+    await hosted.pay(800_000_000n);
+    void bob.node.towers.remove(hosted.standing.id).catch(() => {});
+    await mesh.until('a session is deleted', () => hosted.rows('tower_sessions') === 1);
+    await hosted.restart();
+    await mesh.runFor(2_000);
+    expect([hosted.lacking(), hosted.standing.state]).toEqual([[0], 'covering']);
+    expect(hosted.line).toMatch(/^No tower is known to watch 1 channel/);
+  });
 });

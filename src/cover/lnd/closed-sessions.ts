@@ -48,12 +48,18 @@ export class ClosedSessions {
   deleteEnded(): Promise<Failure | undefined> {
     const { sessions, channels } = this.#options;
     const live = (): number[] => [...channels.all()].map(({ index }) => index);
-    return this.#delete(() => sessions.without(live(), DELETED_AT_ONCE));
+    return this.#inOrder(() => this.#delete(() => sessions.without(live(), DELETED_AT_ONCE)));
   }
 
   /** Deletes every session. None may be in use. Returns why it could not, if so. */
   deleteAll(): Promise<Failure | undefined> {
-    return this.#delete(() => this.#options.sessions.all(DELETED_AT_ONCE));
+    const { sessions, channels, database } = this.#options;
+    return this.#inOrder(() => {
+      // A node that crashes from here on still has the tower, and must not rely on it.
+      const exposed = [...channels.all()].filter(({ data }) => data.remoteRevocations > 0);
+      database.transaction(() => sessions.noteGaps(exposed.map(({ index }) => index)));
+      return this.#delete(() => sessions.all(DELETED_AT_ONCE));
+    });
   }
 
   /** Resolves once nothing more will be written. */
@@ -63,17 +69,15 @@ export class ClosedSessions {
     await this.#tasks;
   }
 
-  #delete(next: () => readonly Session[]): Promise<Failure | undefined> {
-    return this.#inOrder(async () => {
-      for (let some = next(); some.length > 0; some = next()) {
-        for (const session of some) {
-          const failure = await this.#request(session, { type: 'delete_session' }, deletionFailure);
-          if (failure !== undefined) return failure;
-          this.#options.sessions.remove(session);
-        }
+  async #delete(next: () => readonly Session[]): Promise<Failure | undefined> {
+    for (let some = next(); some.length > 0; some = next()) {
+      for (const session of some) {
+        const failure = await this.#request(session, { type: 'delete_session' }, deletionFailure);
+        if (failure !== undefined) return failure;
+        this.#options.sessions.remove(session);
       }
-      return undefined;
-    });
+    }
+    return undefined;
   }
 
   #inOrder<T>(task: () => Promise<T>): Promise<T | Failure> {

@@ -22,7 +22,7 @@ export interface Gap {
   readonly channelIndex: number;
   /** The peer had revoked so many commitments when the tower was added. */
   readonly earlierStates: number;
-  /** The tower has lost states which it had confirmed, and which the node had deleted. */
+  /** The tower lacks later states, which the node does not have either. */
   readonly hasLost: boolean;
 }
 
@@ -148,7 +148,7 @@ export class SessionStore {
       const firstId = database.get<{ first: number | null }>(sql, id)?.first ?? 0;
       this.#moveCursor(feeratePerKw, Math.min(this.cursor(feeratePerKw), firstId - 1));
       // States are deleted in the order of their ids, so all are there if the first is.
-      if (this.#states.next(feeratePerKw, firstId - 1, 1)[0]?.id !== firstId) this.#noteGaps(session);
+      if (this.#states.next(feeratePerKw, firstId - 1, 1)[0]?.id !== firstId) this.noteGaps(this.channelsOf(session));
       database.run("UPDATE tower_sessions SET applied = ?, pending_ids = '[]', is_open = 0 WHERE id = ?", applied, id);
     });
   }
@@ -171,10 +171,11 @@ export class SessionStore {
     this.#database.run('DELETE FROM tower_sessions WHERE id = ?', id);
   }
 
-  #noteGaps(session: Session): void {
+  /** Notes that the tower lacks states of these channels for good. Call this in a transaction. */
+  noteGaps(channelIndexes: readonly number[]): void {
     const sql =
       'INSERT INTO tower_gaps (tower_id, channel_index, has_lost) VALUES (?, ?, 1) ON CONFLICT DO UPDATE SET has_lost = 1';
-    for (const index of this.channelsOf(session)) this.#database.run(sql, this.#towerId, index);
+    for (const index of channelIndexes) this.#database.run(sql, this.#towerId, index);
   }
 
   #moveCursor(feeratePerKw: number, stateId: number): void {

@@ -11,6 +11,7 @@ import {
   type LndMessage,
 } from '../../../protocols/watchtower/lnd-messages.ts';
 import type { TowerStanding } from '../../../src/cover/towers.ts';
+import { coverOf } from '../../../src/node/api/cover-view.ts';
 import { channelOf, settled, usable } from '../endings/endings.ts';
 import { Guarded } from './guarded.ts';
 import type { MeshTower } from './mesh-tower.ts';
@@ -50,6 +51,11 @@ export class Hosted {
   /** bob's first tower, as it stands now. */
   get standing(): TowerStanding {
     return this.guarded.bob.node.towers.list()[0]!;
+  }
+
+  /** bob's overview says this about his towers. */
+  get line(): string {
+    return coverOf(this.guarded.bob.node).text;
   }
 
   get alarms(): string[] {
