@@ -157,7 +157,7 @@ export class Towers {
       if (link !== undefined) alarms.update(link.status, this.#store.lastCheck(tower.id));
     };
     const options = { ...this.#options, tower, store: this.#store, onStatus };
-    const link = tower.isOwn ? new OwnLink(options) : new LndLink(options, this.revoked.store);
+    const link = tower.isOwn ? new OwnLink(options) : new LndLink(options, this.revoked);
     const linked = { tower, alarms, link };
     this.#linked.set(tower.id, linked);
     if (!tower.isOwn) this.#guestAt.add(tower.id);

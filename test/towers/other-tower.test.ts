@@ -230,4 +230,27 @@ describe("somebody else's tower", () => {
     const updates = mesh.world.towers.sent.filter((bytes) => decodeLndMessage(bytes).type === 'state_update');
     expect(updates).toHaveLength(6);
   });
+
+  it('is not said to cover while held states are overdue, or more than a portion of them waits', async () => {
+    const hosted = await Hosted.watched('overdue');
+    const { guarded } = hosted;
+    const { mesh, bob, mallory } = guarded;
+    const view = () => [hosted.standing.lag, hosted.standing.covers(guarded.channel), hosted.line.split(' ')[0]];
+    bob.towerMinGainSat = 10_000n;
+    await hosted.restart();
+    await hosted.pay();
+    expect(view()).toEqual([undefined, true, 'Covered']);
+    const columns =
+      'channel_index, worth_sat, commitment_number, randomblob(32), output_index, amount_sat, feerate_per_kw';
+    while (hosted.rows('held_states') < 64)
+      bob.database.run(`INSERT INTO held_states SELECT ${columns} FROM held_states`);
+
+    void mesh.keysend(mallory, bob, 50_000_000n);
+    await mesh.until('the states are overdue', () => hosted.standing.lag !== undefined);
+    expect([hosted.rows('revoked_states'), ...view()]).toEqual([0, 'it lacks states that were held back', false, 'No']);
+    await mesh.until('they are queued', () => hosted.rows('revoked_states') > 0);
+    expect(view()).toEqual(['it lacks more than 32 states', false, 'No']);
+    await hosted.caughtUp();
+    expect(view()).toEqual([undefined, true, 'Covered']);
+  });
 });

@@ -7,9 +7,9 @@ import type { LinkStatus, TowerGaps, TowerLink } from '../tower-link.ts';
 import type { TowerCheck } from '../tower-store.ts';
 import { ClosedSessions } from './closed-sessions.ts';
 import type { LndOptions } from './lnd-options.ts';
-import { SessionRunner } from './session-runner.ts';
+import type { RevokedStates } from './revoked-states.ts';
+import { PORTION, SessionRunner } from './session-runner.ts';
 import { SessionStore } from './session-store.ts';
-import type { StateStore } from './state-store.ts';
 
 /** A tower that has lacked a state for this long is more than a moment behind. */
 const LAG_MS = 10_000;
@@ -24,12 +24,15 @@ const LEAVE_MS = 25_000;
  */
 export class LndLink implements TowerLink {
   readonly #options: LndOptions;
+  readonly #revoked: RevokedStates;
   readonly #runners: readonly SessionRunner[];
   readonly #closed: ClosedSessions;
   #cancelCheck: (() => void) | undefined;
 
-  constructor(options: LinkOptions, states: StateStore) {
+  constructor(options: LinkOptions, revoked: RevokedStates) {
     const { database, tower, channels, store } = options;
+    const states = revoked.store;
+    this.#revoked = revoked;
     const sessions = new SessionStore(database, states, tower.id, channels.all());
     this.#options = { ...options, states, sessions, onLoss: () => this.#noteLoss() };
     this.#runners = SESSION_FEERATES_PER_KW.map(
@@ -48,8 +51,7 @@ export class LndLink implements TowerLink {
     const coveredAtMs = heard.length === 0 ? undefined : Math.min(Math.max(...heard), lackedSinceMs);
     if (trouble !== undefined)
       return { state: trouble.isRefused ? 'refused' : 'away', problem: trouble.problem, coveredAtMs, lag: undefined };
-    const behindMs = this.#options.clock.now() - lackedSinceMs;
-    const lag = behindMs >= LAG_MS ? `it lacks states of the last ${Math.round(behindMs / 1_000)} s` : undefined;
+    const lag = this.#lagText(this.#options.clock.now() - lackedSinceMs);
     return { state: coveredAtMs === undefined ? 'connecting' : 'covering', problem: undefined, coveredAtMs, lag };
   }
 
@@ -65,6 +67,7 @@ export class LndLink implements TowerLink {
 
   covers(channel: LiveChannel): boolean {
     if (channel.data.isRecovered || this.#options.sessions.hasGap(channel.index)) return false;
+    if (this.#revoked.hasOverdue) return false;
     if (!this.#runners.some((runner) => runner.lacks(channel))) return true;
     const { state, lag } = this.status;
     return state === 'covering' && lag === undefined;
@@ -115,6 +118,13 @@ export class LndLink implements TowerLink {
     for (const runner of this.#runners) runner.stop();
     this.#cancelCheck?.();
     this.#cancelCheck = undefined;
+  }
+
+  /** A state that was held counts as due only since its release. So its age alone does not show a tower that is behind. */
+  #lagText(behindMs: number): string | undefined {
+    if (behindMs >= LAG_MS) return `it lacks states of the last ${Math.round(behindMs / 1_000)} s`;
+    if (this.#runners.some(({ isBehind }) => isBehind)) return `it lacks more than ${PORTION} states`;
+    return this.#revoked.hasOverdue ? 'it lacks states that were held back' : undefined;
   }
 
   #lossText(): string | undefined {

@@ -72,6 +72,12 @@ export class RevokedStates {
     if (this.#untidy.size > 0) this.#tidyAfter(PAUSE_MS);
   }
 
+  /** Whether a state is still held that must be sent. Its channel stays untidy until the last of them is queued. */
+  get hasOverdue(): boolean {
+    const channels = [...this.#untidy].flatMap((index) => this.#options.channels.get(index) ?? []);
+    return channels.some((channel) => this.#isOverdue(channel));
+  }
+
   /** Queues a last portion, which the links may still send. */
   stop(): void {
     if (this.#untidy.size > 0) this.#tidyPortion();

@@ -60,6 +60,12 @@ export class SessionRunner {
     return states.next(this.feeratePerKw, sessions.cursor(this.feeratePerKw), limit);
   }
 
+  /** Whether more states wait than the next portion takes. */
+  get isBehind(): boolean {
+    const { states, sessions } = this.#options;
+    return states.exceeds(this.feeratePerKw, sessions.cursor(this.feeratePerKw), PORTION);
+  }
+
   lacks({ index }: LiveChannel): boolean {
     const { states, sessions } = this.#options;
     return states.hasOfChannel(index, this.feeratePerKw, sessions.cursor(this.feeratePerKw));

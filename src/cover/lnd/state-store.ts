@@ -73,6 +73,12 @@ export class StateStore {
       .map((row) => ({ id: row.id, channelIndex: row.channel_index, dueAtMs: row.due_at_ms, ...stateOf(row) }));
   }
 
+  /** Whether more than `count` states of a feerate's queue follow the one of `afterId`. */
+  exceeds(feeratePerKw: number, afterId: number, count: number): boolean {
+    const sql = 'SELECT id FROM revoked_states WHERE feerate_per_kw = ? AND id > ? LIMIT 1 OFFSET ?';
+    return this.#database.get(sql, feeratePerKw, afterId, count) !== undefined;
+  }
+
   hasOfChannel(channelIndex: number, feeratePerKw: number, afterId: number): boolean {
     const sql =
       'SELECT id FROM revoked_states INDEXED BY revoked_states_by_channel WHERE channel_index = ? AND feerate_per_kw = ? AND id > ? LIMIT 1';
