@@ -6,6 +6,22 @@ import { MeshTower } from '../harness/towers/mesh-tower.ts';
 
 const MINUTE_MS = 60_000;
 
+/** bob gets so many closed sessions with two states each, and an open one after them. */
+async function withClosedSessions(seed: string, count: number): Promise<Hosted> {
+  const hosted = await Hosted.watched(seed);
+  await hosted.pay();
+  hosted.meddle((message) =>
+    message.type === 'state_update' && message.lastApplied > 0 ? { ...message, sequenceNumber: 9 } : message,
+  );
+  for (let closed = 0; closed < count; closed++) {
+    await hosted.pay();
+    await hosted.caughtUp();
+  }
+  hosted.meddle();
+  expect(sessionsAt(hosted.guarded.attic)).toEqual(Array.from({ length: count + 1 }, () => 2));
+  return hosted;
+}
+
 describe("a guest at somebody else's tower", () => {
   it('is killed at each write and send of payments, and the tower still gets every state exactly once', async () => {
     let kills = 0;
@@ -196,5 +212,36 @@ describe("a guest at somebody else's tower", () => {
     await mesh.runFor(2_000);
     expect([hosted.lacking(), hosted.standing.state]).toEqual([[0], 'covering']);
     expect(hosted.line).toMatch(/^No tower is known to watch 1 channel/);
+  });
+
+  it.each([
+    ['grants the open one', 'id < 3'],
+    ['refuses the open one too', '1'],
+  ])('stores the loss of closed sessions at a tower that answers 40 for them, and %s', async (_, lost) => {
+    const hosted = await withClosedSessions('lost and refused', 2);
+    const { mesh, bob, attic } = hosted.guarded;
+    attic.database.run('UPDATE guest_allowances SET since_ms = since_ms - ?', 400 * 24 * 60 * MINUTE_MS);
+    attic.database.run(`DELETE FROM guest_sessions WHERE ${lost}`);
+    const { failure } = await mesh.outcome(bob.node.towers.check(hosted.standing.id));
+    expect(failure).toContain('states of 1 of the open channels');
+    expect(hosted.standing).toMatchObject({ lastCheck: { failure }, gaps: { lostChannels: 1 } });
+    expect(hosted.alarms).toContain('tower_check_failed');
+    expect(hosted.rows('tower_sessions WHERE is_open = 0')).toBe(0);
+  });
+
+  it('asks once for each closed session after a loss, and goes on with that after a crash', async () => {
+    const hosted = await withClosedSessions('all lost', 20);
+    const { mesh, attic } = hosted.guarded;
+    const believed = (): number => hosted.rows('tower_sessions WHERE applied > 0');
+    attic.database.run('DELETE FROM guest_sessions WHERE id <> 19');
+    await mesh.until('the first are asked for', () => believed() === 18);
+    await hosted.restart();
+    let answers = 0;
+    hosted.meddle((message) => {
+      if (message.type === 'create_session_reply' && message.lastApplied === 2) answers += 1;
+      return message;
+    });
+    await mesh.runFor(30_000);
+    expect([believed(), answers, sessionsAt(attic)]).toEqual([1, 0, [2, 0]]);
   });
 });

@@ -11,6 +11,13 @@ const CHECKED_SESSIONS = 16;
 /** The node reads so many sessions at once to delete them. */
 const DELETED_AT_ONCE = 100;
 
+/** The tower has answered for these sessions. */
+interface Answers {
+  readonly sessions: readonly Session[];
+  /** Says that the tower has lost one of them and would not grant it again, if so. */
+  readonly refusal: string | undefined;
+}
+
 const STOPPING: Failure = { type: 'lost', problem: 'the node is stopping' };
 
 /**
@@ -20,6 +27,7 @@ const STOPPING: Failure = { type: 'lost', problem: 'the node is stopping' };
 export class ClosedSessions {
   readonly #options: LndOptions;
   #tasks: Promise<unknown> = Promise.resolve();
+  #doubting: Promise<void> | undefined;
   #abort: (() => void) | undefined;
   #isStopped = false;
 
@@ -27,21 +35,14 @@ export class ClosedSessions {
     this.#options = options;
   }
 
-  /** Returns the sessions that the tower was asked for, or why it could not be asked. */
-  check(): Promise<Session[] | Failure> {
-    const { sessions, clock, onLoss } = this.#options;
-    return this.#inOrder(async () => {
-      const asked = sessions.toCheck(CHECKED_SESSIONS);
-      for (const session of asked) {
-        const applied = await this.#request(session, createSession(session), appliedOf);
-        if (typeof applied !== 'number') return applied;
-        sessions.noteAsked(session, clock.now());
-        if (applied >= session.applied) continue;
-        sessions.noteLoss(session, applied);
-        onLoss();
-      }
-      return asked;
-    });
+  /** Asks for the sessions whose turn it is. Returns the answers, or why the tower could not be asked. */
+  check(): Promise<Answers | Failure> {
+    return this.#inOrder(() => this.#ask(this.#options.sessions.toCheck(CHECKED_SESSIONS)));
+  }
+
+  /** Asks for all sessions that a loss has put in doubt, until the tower fails to answer. */
+  checkDoubted(): void {
+    this.#doubting ??= this.#askDoubted().finally(() => (this.#doubting = undefined));
   }
 
   /** Deletes the sessions whose channels have all ended. Returns why it could not, if so. */
@@ -67,6 +68,40 @@ export class ClosedSessions {
     this.#isStopped = true;
     this.#abort?.();
     await this.#tasks;
+  }
+
+  /** Each portion is a task of its own, so that a check or a removal does not wait for all of them. */
+  async #askDoubted(): Promise<void> {
+    for (;;) {
+      const answers = await this.#inOrder(() => this.#ask(this.#options.sessions.doubted(CHECKED_SESSIONS)));
+      if ('problem' in answers || answers.sessions.length === 0) return;
+      // The question for a lost session makes an empty one, which counts against the quota.
+      await this.deleteEnded();
+    }
+  }
+
+  async #ask(asked: readonly Session[]): Promise<Answers | Failure> {
+    const { sessions, clock, onLoss } = this.#options;
+    let refusal: string | undefined;
+    for (const session of asked) {
+      // A session that gets no answer must not be the first again, and keep the others from their turn.
+      sessions.noteAsked(session, clock.now());
+      const reply = await this.#request(session, createSession(session), (message) =>
+        message.type === 'create_session_reply' ? message : outOfTurn(message),
+      );
+      if ('problem' in reply) return reply;
+      // A tower answers for a used session before it looks at quota or terms. So it refuses only one that it has lost.
+      const answer = appliedOf(reply);
+      const applied = typeof answer === 'number' ? answer : 0;
+      if (applied < session.applied) sessions.noteLoss(session, applied);
+      if (typeof answer === 'number') sessions.noteAnswered(session);
+      else {
+        refusal = `it has lost a session, and ${answer.problem}`;
+        sessions.remove(session);
+      }
+      if (applied < session.applied) onLoss();
+    }
+    return { sessions: asked, refusal };
   }
 
   async #delete(next: () => readonly Session[]): Promise<Failure | undefined> {

@@ -40,7 +40,7 @@ export class LndLink implements TowerLink {
     );
     this.#closed = new ClosedSessions(this.#options);
     this.#planCheck(this.#checkDelayMs(store.lastCheck(tower.id)));
-    void this.reach();
+    void this.reach().then(() => this.#closed.checkDoubted());
   }
 
   get status(): LinkStatus {
@@ -91,12 +91,16 @@ export class LndLink implements TowerLink {
     const { clock, sessions, channels } = this.#options;
     await this.reach();
     await this.#closed.deleteEnded();
-    const { problem } = this.status;
-    const asked = problem === undefined ? await this.#closed.check() : { problem };
-    if ('problem' in asked) return { atMs: clock.now(), channels: 0, failure: this.#lossText() ?? asked.problem };
-    const used = [...asked, ...this.#runners.flatMap(({ session }) => (session?.applied ? session : []))];
+    const failed = (why: string): TowerCheck => ({ atMs: clock.now(), channels: 0, failure: this.#lossText() ?? why });
+    const { state, problem } = this.status;
+    // A tower that grants no new session still answers for the old ones.
+    const asked = state === 'away' && problem !== undefined ? { problem } : await this.#closed.check();
+    if ('problem' in asked) return failed(asked.problem);
+    this.#closed.checkDoubted();
+    if (problem !== undefined && asked.refusal === undefined) return failed(problem);
+    const used = [...asked.sessions, ...this.#runners.flatMap(({ session }) => (session?.applied ? session : []))];
     const indexes = new Set(used.flatMap((session) => sessions.channelsOf(session)));
-    return this.#saveCheck([...indexes].filter((index) => channels.get(index) !== undefined).length);
+    return this.#saveCheck([...indexes].filter((index) => channels.get(index) !== undefined).length, asked.refusal);
   }
 
   async stop(): Promise<void> {
@@ -137,13 +141,14 @@ export class LndLink implements TowerLink {
     const { logger, tower } = this.#options;
     logger.warn(`the tower ${tower.name} has lost updates: those that this node still has are sent again`);
     for (const runner of this.#runners) runner.changed();
+    this.#closed.checkDoubted();
     const { lostChannels } = this.gaps;
     if (lostChannels > 0) this.#saveCheck(lostChannels);
   }
 
-  #saveCheck(channels: number): TowerCheck {
+  #saveCheck(channels: number, refusal?: string): TowerCheck {
     const { clock, store, tower, onStatus, logger } = this.#options;
-    const check = { atMs: clock.now(), channels, failure: this.#lossText() };
+    const check = { atMs: clock.now(), channels, failure: this.#lossText() ?? refusal };
     try {
       store.saveCheck(tower.id, check);
     } catch (error) {

@@ -50,6 +50,8 @@ export const migrations: readonly Migration[] = [
         first_state_id INTEGER,
         -- The tower has updates that this database does not know. They may be of any channel.
         is_ahead INTEGER NOT NULL DEFAULT 0,
+        -- The tower has lost another session, and has not answered for this one since.
+        is_doubted INTEGER NOT NULL DEFAULT 0,
         asked_at_ms INTEGER NOT NULL DEFAULT 0
       ) STRICT;
       CREATE INDEX tower_sessions_by_tower ON tower_sessions (tower_id, is_open);

@@ -88,6 +88,14 @@ export class SessionStore {
     return this.#sessions('is_open = 0 AND applied > 0 ORDER BY asked_at_ms, id DESC LIMIT ?', limit);
   }
 
+  /** Returns closed sessions that the tower has not answered for since it lost another. */
+  doubted(limit: number): Session[] {
+    return this.#sessions(
+      'is_open = 0 AND applied > 0 AND is_doubted = 1 ORDER BY asked_at_ms, id DESC LIMIT ?',
+      limit,
+    );
+  }
+
   /** Returns closed sessions in which the tower has confirmed no state of these channels. */
   without(channelIndexes: readonly number[], limit: number): Session[] {
     const where = `is_open = 0 AND is_ahead = 0 AND (applied = 0 OR NOT EXISTS (
@@ -138,14 +146,18 @@ export class SessionStore {
 
   /**
    * Notes that the tower has only `applied` updates, although it has confirmed more. The session's states are queued
-   * again if the node still has them. If not, its channels have a gap.
+   * again if the node still has them. If not, its channels have a gap. All closed sessions are in doubt from then on.
    */
   noteLoss(session: Session, applied: number): void {
     const { id, feeratePerKw } = session;
     const database = this.#database;
     database.transaction(() => {
-      const sql = 'SELECT first_state_id AS first FROM tower_sessions WHERE id = ?';
-      const firstId = database.get<{ first: number | null }>(sql, id)?.first ?? 0;
+      const sql = 'SELECT first_state_id AS first, is_doubted FROM tower_sessions WHERE id = ?';
+      const row = database.get<{ first: number | null; is_doubted: number }>(sql, id);
+      const firstId = row?.first ?? 0;
+      // A loss that was suspected is part of the one before, so nothing is asked for a second time.
+      if (row?.is_doubted === 0)
+        database.run('UPDATE tower_sessions SET is_doubted = 1 WHERE tower_id = ? AND is_open = 0', this.#towerId);
       this.#moveCursor(feeratePerKw, Math.min(this.cursor(feeratePerKw), firstId - 1));
       // States are deleted in the order of their ids, so all are there if the first is.
       if (this.#states.next(feeratePerKw, firstId - 1, 1)[0]?.id !== firstId) this.noteGaps(this.channelsOf(session));
@@ -161,6 +173,10 @@ export class SessionStore {
 
   noteAsked({ id }: Session, nowMs: number): void {
     this.#database.run('UPDATE tower_sessions SET asked_at_ms = ? WHERE id = ?', nowMs, id);
+  }
+
+  noteAnswered({ id }: Session): void {
+    this.#database.run('UPDATE tower_sessions SET is_doubted = 0 WHERE id = ? AND is_doubted = 1', id);
   }
 
   close({ id }: Session): void {
