@@ -39,6 +39,8 @@ export type ClientSessionEvent =
   | { readonly type: 'rejected'; readonly problem: string }
   | { readonly type: 'refused'; readonly problem: string }
   | { readonly type: 'lost'; readonly problem: string }
+  /** No state waits, and the session has no update of an open channel. */
+  | { readonly type: 'emptied' }
   | { readonly type: 'stop' };
 
 interface ClientSessionInput {
@@ -60,6 +62,7 @@ interface ClientSessionContext extends ClientSessionInput {
 const emit = (type: Exclude<ClientSessionEffect['type'], 'setTimer'>) => ({ type: 'emit', params: { type } }) as const;
 const wait = (delayMs: number) => ({ type: 'emit', params: { type: 'setTimer', delayMs } }) as const;
 const backlogIs = (backlog: Backlog) => ({ type: 'backlogIs', params: backlog }) as const;
+const giveUp = { guard: 'isOnDemand', target: 'unneeded', actions: [emit('closeSession'), 'noteSuccess'] } as const;
 
 export const clientSessionMachine = setup({
   types: {
@@ -72,6 +75,7 @@ export const clientSessionMachine = setup({
     backlogIs: ({ event }, backlog: Backlog) => 'backlog' in event && event.backlog === backlog,
     isOver: ({ event }) => 'isOver' in event && event.isOver,
     isStuck: ({ context, event }) => event.type === 'agreed' && !event.hasAdvanced && context.failures >= MAX_FAILURES,
+    isOnDemand: ({ context }) => !context.isStanding,
     isNeeded: ({ context, event }) => context.isStanding || ('backlog' in event && event.backlog !== 'none'),
   },
   actions: {
@@ -183,12 +187,12 @@ export const clientSessionMachine = setup({
     away: {
       description: 'An attempt has failed. The node tries again, at growing intervals of up to half a minute.',
       entry: [emit('hangUp'), 'waitToRetry'],
-      on: { timer: 'asking', hurry: 'asking' },
+      on: { timer: 'asking', hurry: 'asking', emptied: giveUp },
     },
     refused: {
       description: 'The tower grants no session, as when a quota is used up. The node asks again twice a minute.',
       entry: [emit('hangUp'), wait(LONGEST_RETRY_MS)],
-      on: { timer: 'asking', hurry: 'asking' },
+      on: { timer: 'asking', hurry: 'asking', emptied: giveUp },
     },
     stopped: { description: 'The node stops, or its owner has removed the tower.', type: 'final' },
   },

@@ -253,4 +253,20 @@ describe("somebody else's tower", () => {
     await hosted.caughtUp();
     expect(view()).toEqual([undefined, true, 'Covered']);
   });
+
+  it.each(['refused', 'away'])('is no longer %s for a session whose only channel has closed', async (state) => {
+    const hosted = await Hosted.watched('needless', SESSION_UPDATES);
+    const { mesh, bob, mallory } = hosted.guarded;
+    if (state === 'away')
+      hosted.meddle((message) =>
+        message.type === 'create_session_reply' && message.code === 40 ? undefined : message,
+      );
+    await hosted.pay(800_000_000n);
+    await mesh.until('the second session fails', () => hosted.standing.state === state);
+    await mesh.outcome(mesh.close(bob, hosted.guarded.channel.index));
+    await mineUntil(mesh, 'the channel is closed', () => isClosed(bob, mallory));
+    await mesh.runFor(MINUTE_MS);
+    expect(hosted.rows('tower_sessions WHERE is_open = 1 AND feerate_per_kw < 25000')).toBe(0);
+    expect([hosted.standing.state, hosted.alarms]).toEqual(['covering', []]);
+  });
 });

@@ -71,10 +71,11 @@ export class SessionRunner {
     return states.hasOfChannel(index, this.feeratePerKw, sessions.cursor(this.feeratePerKw));
   }
 
-  /** Must be called when the tower may lack a state that it did not lack before. */
+  /** Must be called when the states that the tower lacks may have changed. */
   changed(): void {
     const event = { type: 'changed' } as const;
     if (this.#actor.getSnapshot().can(event) && this.waiting(1).length > 0) this.#send(event);
+    else this.#noteIfEmptied();
   }
 
   /** Resolves when the tower has next answered as it should, or has failed to. Makes no session that is not needed. */
@@ -97,6 +98,18 @@ export class SessionRunner {
   }
 
   #send(event: ClientSessionEvent): void {
+    this.#step(event);
+    this.#noteIfEmptied();
+  }
+
+  #noteIfEmptied(): void {
+    const event = { type: 'emptied' } as const;
+    if (!this.#actor.getSnapshot().can(event) || this.waiting(1).length > 0) return;
+    const session = this.#session;
+    if (session === undefined || session.applied === 0 || this.#hasEnded(session)) this.#step(event);
+  }
+
+  #step(event: ClientSessionEvent): void {
     this.#actor.send(event);
     this.#guarded(() => {
       for (let effect = this.#effects.shift(); effect !== undefined; effect = this.#effects.shift())
@@ -112,7 +125,7 @@ export class SessionRunner {
     } catch (error) {
       this.#options.logger.warn({ err: error }, `states could not be sent to the tower ${this.#options.tower.name}`);
       this.#effects.length = 0;
-      this.#send({ type: 'lost', problem: `this node could not send to it: ${messageOf(error)}` });
+      this.#step({ type: 'lost', problem: `this node could not send to it: ${messageOf(error)}` });
     }
   }
 
@@ -221,13 +234,15 @@ export class SessionRunner {
   }
 
   #outlook(session: Session): { readonly backlog: Backlog; readonly isOver: boolean } {
-    const { sessions, channels } = this.#options;
     const { length } = this.waiting(PORTION);
-    const hasEnded =
-      session.applied > 0 && sessions.channelsOf(session).every((index) => channels.get(index) === undefined);
     return {
       backlog: length === 0 ? 'none' : length < PORTION ? 'short' : 'long',
-      isOver: session.applied >= SESSION_UPDATES || hasEnded,
+      isOver: session.applied >= SESSION_UPDATES || this.#hasEnded(session),
     };
+  }
+
+  #hasEnded(session: Session): boolean {
+    const { sessions, channels } = this.#options;
+    return session.applied > 0 && sessions.channelsOf(session).every((index) => channels.get(index) === undefined);
   }
 }
