@@ -269,4 +269,16 @@ describe("somebody else's tower", () => {
     expect(hosted.rows('tower_sessions WHERE is_open = 1 AND feerate_per_kw < 25000')).toBe(0);
     expect([hosted.standing.state, hosted.alarms]).toEqual(['covering', []]);
   });
+
+  it('is said to cover all but HTLCs, unless a tower of the owner watches too', async () => {
+    const hosted = await Hosted.watched('line');
+    const { mesh, bob } = hosted.guarded;
+    expect(hosted.line).toContain('but for HTLCs');
+    await hosted.pay();
+    expect(hosted.line).toMatch(/^Covered while you are away by attic, but for HTLCs, [\d.]+ s ago; not checked yet$/);
+    const cellar = await MeshTower.create(mesh, 'cellar');
+    await mesh.outcome(bob.node.towers.add({ address: cellar.ownAddress, isOwn: true, name: 'cellar' }));
+    await mesh.runFor(1_000);
+    expect(hosted.line).toMatch(/^Covered while you are away by attic and cellar, [\d.]+ s ago; /);
+  });
 });

@@ -34,16 +34,20 @@ export const isWorking = ({ state, lag, lastCheck }: TowerStanding): boolean =>
 export function coverOf(node: CoverParts): Cover {
   const towers = node.towers.list();
   const working = towers.filter(isWorking);
-  const uncovered = totalOf(exposedChannels(node).filter((channel) => !working.some(({ covers }) => covers(channel))));
+  const exposed = exposedChannels(node);
+  const uncovered = totalOf(exposed.filter((channel) => !working.some(({ covers }) => covers(channel))));
   const covered = working.length > 0 && uncovered.numChannels === 0;
   return {
     covered,
     uncovered,
-    text: covered ? coveredText(working, node.options.clock.now()) : exposedText(towers, uncovered),
+    text: covered ? coveredText(working, exposed, node.options.clock.now()) : exposedText(towers, uncovered),
   };
 }
 
-function coveredText(working: readonly TowerStanding[], nowMs: number): string {
+function coveredText(working: readonly TowerStanding[], exposed: readonly LiveChannel[], nowMs: number): string {
+  // Only a tower of the owner can take the HTLCs of a revoked commitment.
+  const own = working.filter(({ isOwn }) => isOwn);
+  const coversHtlcs = own.length > 0 && exposed.every((channel) => own.some(({ covers }) => covers(channel)));
   const names = new Intl.ListFormat('en').format(working.map(({ name }) => name));
   const coveredAtMs = Math.max(...working.map((tower) => tower.coveredAtMs ?? 0));
   const checkedAtMs = Math.max(...working.map(({ lastCheck }) => lastCheck?.atMs ?? 0));
@@ -51,7 +55,7 @@ function coveredText(working: readonly TowerStanding[], nowMs: number): string {
     checkedAtMs === 0
       ? 'not checked yet'
       : `checked ${nowMs - checkedAtMs <= DAY_MS ? dayOf(checkedAtMs, nowMs) : ago(nowMs - checkedAtMs)}`;
-  return `Covered while you are away by ${names}, ${ago(nowMs - coveredAtMs)}; ${checked}`;
+  return `Covered while you are away by ${names}${coversHtlcs ? '' : ', but for HTLCs'}, ${ago(nowMs - coveredAtMs)}; ${checked}`;
 }
 
 const dayOf = (atMs: number, nowMs: number): string =>
