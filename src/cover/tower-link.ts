@@ -17,7 +17,7 @@ export interface TowerGaps {
   /** The peers had revoked so many commitments, in so many channels, when the tower was added. */
   readonly earlierStates: number;
   readonly earlierChannels: number;
-  /** The tower has lost states of so many channels. */
+  /** The tower lacks later states of so many channels, as after a loss. */
   readonly lostChannels: number;
 }
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { LndMessage } from '../../protocols/watchtower/lnd-messages.ts';
 import { isThorough } from '../harness/effort.ts';
 import { Hosted, sessionsAt } from '../harness/towers/hosted.ts';
@@ -243,5 +243,24 @@ describe("a guest at somebody else's tower", () => {
     });
     await mesh.runFor(30_000);
     expect([believed(), answers, sessionsAt(attic)]).toEqual([1, 0, [2, 0]]);
+  });
+
+  it('goes on with a channel whose revoked state could not be kept, and no longer counts it as covered', async () => {
+    const hosted = await Hosted.watched('faulty hook');
+    const { guarded } = hosted;
+    const { revoked } = guarded.bob.node.towers;
+    const revoking = revoked.revoking.bind(revoked);
+    vi.spyOn(revoked, 'revoking').mockImplementationOnce((channel) => {
+      const htlcs = vi.spyOn(channel, 'htlcs', 'get').mockImplementation(() => {
+        throw new Error('a fault');
+      });
+      revoking(channel);
+      htlcs.mockRestore();
+    });
+    await hosted.pay();
+    expect([guarded.channel.isUsable, hosted.lacking()]).toEqual([true, [0]]);
+    expect(guarded.problems).toEqual([expect.stringContaining('a revoked state could not be kept')]);
+    await hosted.restart();
+    expect(hosted.standing.covers(guarded.channel)).toBe(false);
   });
 });

@@ -143,7 +143,7 @@ describe("somebody else's tower", () => {
 
     attic.database.run('DELETE FROM guest_sessions WHERE last_applied = ?', SESSION_UPDATES);
     const { failure } = await mesh.outcome(bob.node.towers.check(hosted.standing.id));
-    expect(failure).toContain('it has lost states of 1 of the open channels');
+    expect(failure).toContain('it lacks states of 1 of the open channels');
   });
 
   it('is not added if it grants no session, is for own nodes, or watches another network', async () => {

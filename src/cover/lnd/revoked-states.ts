@@ -29,6 +29,8 @@ export class RevokedStates {
   readonly #options: RevokedStatesOptions;
   /** These states may have been revoked in this turn, by channel and commitment number. */
   readonly #noted = new Map<LiveChannel, Map<number, StateAtStake[]>>();
+  /** The states of these commitment numbers could not be noted in this turn. Each is the first of its channel. */
+  readonly #missed = new Map<LiveChannel, number>();
   /** The rows of these channels may have to be queued or deleted. */
   readonly #untidy = new Set<number>();
   #cancelTidying: (() => void) | undefined;
@@ -38,11 +40,23 @@ export class RevokedStates {
     this.store = new StateStore(options.database);
   }
 
-  /** Must be called before the channel gets a `revoke_and_ack`, which it may yet refuse. */
+  /**
+   * Must be called before the channel gets a `revoke_and_ack`, which it may yet refuse. A fault in here would freeze
+   * the channel, so it only costs the channel its cover.
+   */
   revoking(channel: LiveChannel): void {
     if (!this.#options.isWanted()) return;
     const byNumber = this.#noted.get(channel) ?? new Map<number, StateAtStake[]>();
-    this.#noted.set(channel, byNumber.set(channel.data.remoteRevocations, statesToRevoke(channel.data, channel.htlcs)));
+    const { index, data } = channel;
+    try {
+      this.#noted.set(channel, byNumber.set(data.remoteRevocations, statesToRevoke(data, channel.htlcs)));
+    } catch (error) {
+      this.#options.logger.error(
+        { err: error, channelIndex: index },
+        "a revoked state could not be kept for other people's towers: only a tower of your own covers this channel now",
+      );
+      if (!this.#missed.has(channel)) this.#missed.set(channel, data.remoteRevocations);
+    }
   }
 
   persist(): void {
@@ -51,9 +65,12 @@ export class RevokedStates {
       if (minGainSat === 0n) this.store.queue(index, state, clock.now());
       else this.store.hold(index, state);
     }
+    for (const [{ index, data }, number] of this.#missed)
+      if (number < data.remoteRevocations) this.store.noteMissed(index);
   }
 
   committed(): void {
+    this.#missed.clear();
     if (this.#noted.size === 0) return;
     const channels = [...this.#noted.keys()];
     const feerates = new Set(this.#revoked().map(([, { feeratePerKw }]) => feeratePerKw));
@@ -63,6 +80,7 @@ export class RevokedStates {
   }
 
   reset(): void {
+    this.#missed.clear();
     this.#noted.clear();
   }
 

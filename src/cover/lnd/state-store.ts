@@ -46,6 +46,13 @@ export class StateStore {
     this.#database.run(sql, channelIndex, ...valuesOf(state), state.worthSat);
   }
 
+  /** Notes that no tower will get some state of this channel. */
+  noteMissed(channelIndex: number): void {
+    const sql = `INSERT INTO tower_gaps (tower_id, channel_index, has_lost)
+      SELECT id, ?, 1 FROM towers WHERE is_own = 0 ON CONFLICT DO UPDATE SET has_lost = 1`;
+    this.#database.run(sql, channelIndex);
+  }
+
   holds(channelIndex: number, leastWorthSat: Sat): boolean {
     const sql = 'SELECT 1 AS found FROM held_states WHERE channel_index = ? AND worth_sat >= ? LIMIT 1';
     return this.#database.get(sql, channelIndex, leastWorthSat) !== undefined;
