@@ -263,4 +263,12 @@ describe("a guest at somebody else's tower", () => {
     await hosted.restart();
     expect(hosted.standing.covers(guarded.channel)).toBe(false);
   });
+
+  it('says so when the removal of the tower cuts a check short', async () => {
+    const hosted = await Hosted.watched('cut short');
+    const { mesh, bob } = hosted.guarded;
+    const { id } = hosted.standing;
+    const [check] = await mesh.outcome(Promise.all([bob.node.towers.check(id), bob.node.towers.remove(id)]));
+    expect(check.failure).toBe('it is being removed');
+  });
 });

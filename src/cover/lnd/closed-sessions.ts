@@ -18,8 +18,6 @@ interface Answers {
   readonly refusal: string | undefined;
 }
 
-const STOPPING: Failure = { type: 'lost', problem: 'the node is stopping' };
-
 /**
  * Checks and deletes the sessions that take no more updates. One task runs at a time, since a tower lets a session have
  * only one connection.
@@ -28,8 +26,9 @@ export class ClosedSessions {
   readonly #options: LndOptions;
   #tasks: Promise<unknown> = Promise.resolve();
   #doubting: Promise<void> | undefined;
-  #abort: (() => void) | undefined;
-  #isStopped = false;
+  #abort: ((failure: Failure) => void) | undefined;
+  /** Every task ends with this failure after `stop`. */
+  #stopped: Failure | undefined;
 
   constructor(options: LndOptions) {
     this.#options = options;
@@ -63,10 +62,10 @@ export class ClosedSessions {
     });
   }
 
-  /** Resolves once nothing more will be written. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    this.#abort?.();
+  /** Resolves once nothing more will be written. The tasks that are cut short give `problem` as the reason. */
+  async stop(problem: string): Promise<void> {
+    this.#stopped ??= { type: 'lost', problem };
+    this.#abort?.(this.#stopped);
     await this.#tasks;
   }
 
@@ -117,7 +116,7 @@ export class ClosedSessions {
 
   #inOrder<T>(task: () => Promise<T>): Promise<T | Failure> {
     const done = this.#tasks
-      .then<T | Failure>(() => (this.#isStopped ? STOPPING : task()))
+      .then<T | Failure>(() => this.#stopped ?? task())
       .catch((error: unknown): Failure => {
         this.#options.logger.warn({ err: error }, `a session at the tower ${this.#options.tower.name} was not noted`);
         return { type: 'lost', problem: 'this node could not write its answer to the database' };
@@ -127,7 +126,7 @@ export class ClosedSessions {
   }
 
   #request<T>(session: Session, message: LndMessage, read: (reply: LndMessage) => T): Promise<T | Failure> {
-    if (this.#isStopped) return Promise.resolve(STOPPING);
+    if (this.#stopped !== undefined) return Promise.resolve(this.#stopped);
     const { clock } = this.#options;
     return new Promise((resolve) => {
       let connection: SessionConnection | undefined;
@@ -145,7 +144,7 @@ export class ClosedSessions {
         });
         connection.send([message]);
       });
-      this.#abort = () => end(STOPPING);
+      this.#abort = end;
     });
   }
 }

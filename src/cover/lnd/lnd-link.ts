@@ -27,7 +27,8 @@ export class LndLink implements TowerLink {
   readonly #revoked: RevokedStates;
   readonly #runners: readonly SessionRunner[];
   readonly #closed: ClosedSessions;
-  #cancelCheck: (() => void) | undefined;
+  #cancelCheck: () => void = () => {};
+  #isStopped = false;
 
   constructor(options: LinkOptions, revoked: RevokedStates) {
     const { database, tower, channels, store } = options;
@@ -107,21 +108,21 @@ export class LndLink implements TowerLink {
     // The node may stop right after a payment, and from then on it relies on the tower.
     await answerWithin(this.#options.clock, STOP_MS, Promise.all(this.#runners.map((runner) => runner.drain())));
     this.#stopSending();
-    await this.#closed.stop();
+    await this.#closed.stop('the node is stopping');
   }
 
   async leave(): Promise<boolean> {
     this.#stopSending();
     const isDeleted = this.#closed.deleteAll().then((failure) => failure === undefined);
     const isTold = await answerWithin(this.#options.clock, LEAVE_MS, isDeleted);
-    await this.#closed.stop();
+    await this.#closed.stop('it is being removed');
     return isTold === true;
   }
 
   #stopSending(): void {
     for (const runner of this.#runners) runner.stop();
-    this.#cancelCheck?.();
-    this.#cancelCheck = undefined;
+    this.#cancelCheck();
+    this.#isStopped = true;
   }
 
   /** A state that was held counts as due only since its release. So its age alone does not show a tower that is behind. */
@@ -154,7 +155,7 @@ export class LndLink implements TowerLink {
     } catch (error) {
       logger.warn({ err: error }, `the check of the tower ${tower.name} was not stored`);
     }
-    if (this.#cancelCheck !== undefined) this.#planCheck(this.#checkDelayMs(check));
+    if (!this.#isStopped) this.#planCheck(this.#checkDelayMs(check));
     onStatus();
     return check;
   }
@@ -165,7 +166,7 @@ export class LndLink implements TowerLink {
   }
 
   #planCheck(delayMs: number): void {
-    this.#cancelCheck?.();
+    this.#cancelCheck();
     this.#cancelCheck = this.#options.clock.setTimer(delayMs, () => {
       // This plan holds if the check does not reach the tower.
       this.#planCheck(CHECK_AGAIN_MS);
