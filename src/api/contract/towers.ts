@@ -37,7 +37,7 @@ const gaps = z
   .object({
     numEarlierStates: count.meta({ description: 'Commitments that were revoked before the tower was added' }),
     numEarlierChannels: count.meta({ description: 'Channels that have such commitments' }),
-    numLostChannels: count.meta({ description: 'Channels of which the tower has lost states' }),
+    numLostChannels: count.meta({ description: 'Channels of which the tower has lost states, or never got some' }),
   })
   .meta({ description: "States of open channels that somebody else's tower will never have" });
 

@@ -47,7 +47,7 @@ function gapsOf(gaps: Tower['gaps']): string[] {
   const earlier = `${states} state${states === 1 ? '' : 's'} of ${channels(numEarlierChannels)}, revoked before it was added`;
   return [
     ...(states === 0 ? [] : [earlier]),
-    ...(numLostChannels === 0 ? [] : [`the states of ${channels(numLostChannels)} that it has lost`]),
+    ...(numLostChannels === 0 ? [] : [`the states of ${channels(numLostChannels)} that it has lost or never got`]),
   ];
 }
 

@@ -25,7 +25,7 @@ interface Answers {
 export class ClosedSessions {
   readonly #options: LndOptions;
   #tasks: Promise<unknown> = Promise.resolve();
-  #doubting: Promise<void> | undefined;
+  #isAskingDoubted = false;
   #abort: ((failure: Failure) => void) | undefined;
   /** Every task ends with this failure after `stop`. */
   #stopped: Failure | undefined;
@@ -41,7 +41,9 @@ export class ClosedSessions {
 
   /** Asks for all sessions that a loss has put in doubt, until the tower fails to answer. */
   checkDoubted(): void {
-    this.#doubting ??= this.#askDoubted().finally(() => (this.#doubting = undefined));
+    if (this.#isAskingDoubted) return;
+    this.#isAskingDoubted = true;
+    void this.#askDoubted().finally(() => (this.#isAskingDoubted = false));
   }
 
   /** Deletes the sessions whose channels have all ended. Returns why it could not, if so. */
