@@ -34,7 +34,10 @@ type Create = LndMessageOf<'create_session'> & {
   /** The invitation can grant this many updates beyond those that it has granted. */
   readonly updatesLeft: number;
 };
-type Update = LndMessageOf<'state_update'>;
+type Update = LndMessageOf<'state_update'> & {
+  /** No other update has come before this one on its connection. */
+  readonly isFirst: boolean;
+};
 
 export type GuestSessionEvent = Create | Update | LndMessageOf<'delete_session'> | { readonly type: 'lapse' };
 
@@ -66,14 +69,15 @@ function createCode(session: GuestSessionData, create: Create): number {
 
 /**
  * The checks and their order are lnd's (`watchtower/wtdb/session_info.go`). Only the repetition of the last update is
- * stricter: lnd stores another state under the same number, which would make a quota worthless.
+ * stricter: lnd stores another state under the same number, which would make a quota worthless. And
+ * a reply is lost only with its connection, so a repetition later in a connection is just work that no quota counts.
  */
-function updateCode(session: GuestSessionData, { sequenceNumber, lastApplied, hint, blob }: Update): number {
+function updateCode(session: GuestSessionData, { sequenceNumber, lastApplied, hint, blob, isFirst }: Update): number {
   if (blob.length !== BLOB_BYTES) return LND_CODES.temporaryFailure;
   if (sequenceNumber <= lastApplied) return LND_CODES.permanentFailure;
   if (lastApplied < session.clientLastApplied) return LND_CODES.clientBehind;
   if (sequenceNumber > session.maxUpdates) return LND_CODES.sessionFull;
-  const isRepeated = sequenceNumber === session.lastApplied && shortHint(hint) === session.lastHint;
+  const isRepeated = isFirst && sequenceNumber === session.lastApplied && shortHint(hint) === session.lastHint;
   return isRepeated || sequenceNumber === session.lastApplied + 1 ? LND_CODES.ok : LND_CODES.outOfOrder;
 }
 

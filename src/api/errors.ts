@@ -84,7 +84,7 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
   { code: /^(token_expired|token_revoked)$/, kind: 'unauthorized', hint: 'ask the owner of the node for a new token' },
   { code: /^tower_unknown$/, kind: 'notFound', hint: '`runnel towers` shows the towers of this node' },
   { code: /^invitation_unknown$/, kind: 'notFound', hint: '`runnel tower guests` shows all invitations' },
-  { code: /^(tower_exists|invitation_exists)$/, kind: 'conflict' },
+  { code: /^(tower_exists|invitation_exists|invitation_has_breach)$/, kind: 'conflict' },
   {
     code: /^tower_unreachable$/,
     kind: 'unavailable',

@@ -59,10 +59,10 @@ export function towerApi(parts: TowerApiParts): TowerApi {
 
     async towerrenew({ name, updates, days, priceMsat }) {
       const invitation = guests.named(name);
-      const last = guests.account(invitation).allowances.at(-1);
+      const [first] = guests.account(invitation).allowances;
       const offer =
-        last !== undefined && (updates ?? days) === undefined
-          ? { updates: last.updates, days: last.days, priceMsat: priceMsat ?? last.bill?.priceMsat }
+        first !== undefined && (updates ?? days) === undefined
+          ? { updates: first.updates, days: first.days, priceMsat: priceMsat ?? first.bill?.priceMsat }
           : { updates: updates ?? 0, days: days ?? 0, priceMsat };
       return invitationView(parts, await guests.renew(invitation.name, offer));
     },
@@ -93,10 +93,9 @@ export function towerApi(parts: TowerApiParts): TowerApi {
       };
     },
 
-    async toweruninvite({ name }) {
-      const invitation = invitations.find(name);
-      if (invitation !== undefined) await guests.cancelBills(invitation);
-      return { name: tower.withdraw(name).name };
+    async toweruninvite({ name, force = false }) {
+      await guests.cancelBills(tower.withdrawable(name, { force }));
+      return { name: tower.withdraw(name, { force }).name };
     },
   };
 }

@@ -1,5 +1,6 @@
 import type { ChainEvent } from '../chain/chain.ts';
 import type { ConnectionHandlers, TowerConnection } from '../network/towers/transport.ts';
+import type { Breach } from './breach.ts';
 import type { Invitation } from './invitations.ts';
 
 /** A client has dialled this invitation, and has proved that it holds this key. */
@@ -15,6 +16,8 @@ export interface Door {
   handleChainEvent(event: ChainEvent): void;
   /** Called when the tower has processed all blocks that exist, to get penalties into the next one. */
   punish(height: number): void;
+  /** Returns the breaches that the tower follows for the clients of an invitation. */
+  breachesOf(invitation: Invitation): Breach[];
   /** Hangs up on the clients of an invitation, whose rows are deleted already. */
   withdrawn(invitation: Invitation): void;
   /** Resolves once nothing more will be written or broadcast. */

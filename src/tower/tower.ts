@@ -62,11 +62,28 @@ export class Tower {
     this.#address = (await this.#listening).address;
   }
 
-  /** Withdraws an invitation, and deletes all that its clients have left. Throws `TowerError` `invitation_unknown`. */
-  withdraw(name: string): Invitation {
+  /**
+   * Returns the invitation of this name if it may be withdrawn. Its penalties would end with it, so that takes `force`.
+   * @throws TowerError `invitation_unknown`, `invitation_has_breach`
+   */
+  withdrawable(name: string, { force = false } = {}): Invitation {
     const invitation = this.invitations.find(name);
     if (invitation === undefined) throw new TowerError('invitation_unknown', `no invitation is called "${name}"`);
+    const breach = this.#doors
+      .flatMap((door) => door.breachesOf(invitation))
+      .find(({ state }) => state === 'punishing');
+    if (breach === undefined || force) return invitation;
+    throw new TowerError(
+      'invitation_has_breach',
+      `the tower is punishing a breach for "${invitation.name}" (commitment ${breach.txid}), and would give that up: ` +
+        'wait until `runnel tower guests` shows it as punished, or add --force',
+    );
+  }
+
+  /** Withdraws an invitation at once, and begins to delete all that its clients have left. Throws as `withdrawable`. */
+  withdraw(name: string, { force = false } = {}): Invitation {
     this.#writes.flush();
+    const invitation = this.withdrawable(name, { force });
     this.invitations.remove(invitation);
     for (const door of this.#doors) door.withdrawn(invitation);
     return invitation;

@@ -1,6 +1,9 @@
 import type { Database } from '../storage/database.ts';
 import { TowerError } from './errors.ts';
 
+/** A transaction takes at most so many writes, so that the process does its other work between two. */
+export const MAX_WRITES_AT_ONCE = 512;
+
 interface Write {
   /** Returns what settles the write's promise once the transaction is on disk. */
   readonly run: () => () => void;
@@ -18,18 +21,18 @@ export interface WriteQueueOptions {
 /** Gives the writes of all clients that come at the same time one transaction, which costs little more than one. */
 export class WriteQueue {
   readonly #options: WriteQueueOptions;
-  #waiting: Write[] = [];
+  readonly #waiting: Write[] = [];
 
   constructor(options: WriteQueueOptions) {
     this.#options = options;
   }
 
   /**
-   * Runs `work` in the next transaction, in the order of the calls, and resolves with its result once that is on disk.
+   * Runs `work` in a coming transaction, in the order of the calls, and resolves with its result once that is on disk.
    * A `TowerError` of `work` rejects this call alone, and what `work` wrote before it stays.
    */
   write<T>(work: () => T): Promise<T> {
-    if (this.#waiting.length === 0) this.#options.schedule(() => this.flush());
+    if (this.#waiting.length === 0) this.#options.schedule(() => this.#writeSome());
     return new Promise((resolve, reject) => {
       const run = (): (() => void) => {
         try {
@@ -46,9 +49,13 @@ export class WriteQueue {
 
   /** Writes all that waits, now. */
   flush(): void {
-    const writes = this.#waiting;
+    while (this.#waiting.length > 0) this.#writeSome();
+  }
+
+  #writeSome(): void {
+    const writes = this.#waiting.splice(0, MAX_WRITES_AT_ONCE);
     if (writes.length === 0) return;
-    this.#waiting = [];
+    if (this.#waiting.length > 0) this.#options.schedule(() => this.#writeSome());
     try {
       for (const settle of this.#options.database.transaction(() => writes.map(({ run }) => run()))) settle();
     } catch (error) {

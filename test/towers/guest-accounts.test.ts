@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { towerApi } from '../../src/daemon/tower-api.ts';
 import { GRACE_BLOCKS } from '../../src/tower/guests/accounts.ts';
 import type { GuestOffer } from '../../src/tower/guests/guest-door.ts';
 import { Mesh } from '../harness/mesh/mesh.ts';
@@ -124,6 +125,14 @@ describe("an invitation's price", () => {
     await pay();
     expect(await guest().create()).toBe(0);
     expect(mesh.problems).toEqual([]);
+  });
+
+  it("is asked again, for the invitation's first terms, by a plain renewal", async () => {
+    const { mesh, attic } = await forSale();
+    const api = towerApi({ tower: attic.tower, announce: 'attic:9911', alarms: { list: () => [] } });
+    await mesh.outcome(api.towerrenew({ name: 'carol', days: 5 }));
+    const { account } = await mesh.outcome(api.towerrenew({ name: 'carol' }));
+    expect(account?.allowances).toMatchObject([OFFER, { updates: 0, days: 5, status: 'free' }, OFFER]);
   });
 
   it('counts the days from a payment that came while the tower was down', async () => {

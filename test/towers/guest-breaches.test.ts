@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BLOB_BYTES } from '../../protocols/watchtower/lnd-blob.ts';
-import { LATE_BLOB_BLOCKS } from '../../src/tower/guests/seen-commitments.ts';
+import { LATE_BLOB_BLOCKS, SeenCommitments } from '../../src/tower/guests/seen-commitments.ts';
 import { mine, mineUntil, quiet } from '../harness/endings/endings.ts';
 import { Guarded, stolenSat, TO_SELF_DELAY } from '../harness/towers/guarded.ts';
 import { lootOf, PAYOUT_SCRIPT, ScriptedGuest, stateFor, type State } from '../harness/towers/scripted-guest.ts';
@@ -63,6 +63,30 @@ describe("a breach of a guest's channel", () => {
     expect([matches(), attic.alarms, guarded.problems]).toEqual([[], [], []]);
     await mesh.mine(LATE_BLOB_BLOCKS - 100 + 1);
     expect(attic.database.all('SELECT id FROM seen_commitments')).toEqual([]);
+  });
+
+  it('keeps its invitation from being withdrawn until it is punished, and no other', async () => {
+    const { guarded, kept, mesh, attic, bob, state, send } = await hosted('withdrawn');
+    await attic.invite('dave');
+    await send(CHEAP, state());
+    bob.crash();
+    await guarded.cheat(kept);
+    expect(() => attic.tower.withdraw('bob')).toThrow(/is punishing a breach for "bob".*--force/);
+    attic.tower.withdraw('dave');
+    await mine(mesh);
+    attic.tower.withdraw('bob');
+    expect(attic.tower.invitations.list()).toEqual([]);
+  });
+
+  it('is not looked for in the blobs of a session that has ended', async () => {
+    const { guarded, kept, attic, bob, state, send, matches } = await hosted('ended session');
+    await send(CHEAP, state());
+    bob.crash();
+    attic.database.run('DELETE FROM guest_sessions');
+    // The blob stays, as one does that waits behind millions of others.
+    attic.database.run('DELETE FROM ended_sessions');
+    await guarded.cheat(kept);
+    expect([matches(), new SeenCommitments(attic.database).withUntriedBlobs()]).toEqual([[], []]);
   });
 
   it('is punished by a tower that was down for longer than it remembers commitments', async () => {

@@ -1,7 +1,9 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { LndMessage } from '../../protocols/watchtower/lnd-messages.ts';
 import { encodeOwnMessage } from '../../protocols/watchtower/own-messages.ts';
 import type { TowerAddress } from '../../protocols/watchtower/tower-address.ts';
+import { MAX_SESSIONS } from '../../src/tower/guests/accounts.ts';
+import { BLOBS_ERASED_AT_ONCE } from '../../src/tower/guests/blob-eraser.ts';
 import { GUEST_SILENCE_MS, MAX_PIPELINED } from '../../src/tower/guests/guest-connection.ts';
 import { MAX_GUEST_CONNECTIONS } from '../../src/tower/guests/guest-door.ts';
 import { REGTEST_CHAIN_HASH } from '../harness/channel/pair.ts';
@@ -88,8 +90,29 @@ describe("a guest's session", () => {
   it('takes its last update again after a lost reply, but no other state under that number', async () => {
     await guest.create({ maxUpdates: 1 });
     await guest.upload(a);
-    expect(await guest.say(update(1, a), update(1, b))).toMatchObject([{ code: 0, lastApplied: 1 }, { code: 72 }]);
+    expect(await guest.say(update(1, a, { isComplete: true }))).toMatchObject([{ code: 0, lastApplied: 1 }]);
+    expect(codesOf(await guest.say(update(1, b)))).toEqual([72]);
     expect(blobs()).toBe(1);
+  });
+
+  it("takes a repetition only as a connection's first update", async () => {
+    await guest.create();
+    await guest.upload(a);
+    expect(codesOf(await guest.say(update(1, a), update(1, a), update(1, a)))).toEqual([0, 72]);
+    expect(codesOf(await guest.say(update(1, a), update(2, b), update(2, b)))).toEqual([0, 0, 72]);
+  });
+
+  it('is one of at most 100,000, and is granted without reading the others', async () => {
+    attic.database.run(
+      `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?)
+       INSERT INTO guest_sessions SELECT NULL, 1, CAST(i AS BLOB), 'granted', 6, 2500, 1, 0, 0, 0 FROM n`,
+      MAX_SESSIONS - 1,
+    );
+    const reads = [vi.spyOn(attic.database, 'get'), vi.spyOn(attic.database, 'all')];
+    expect([await guest.create(), await new ScriptedGuest(mesh, address).create()]).toEqual([0, 40]);
+    const queries = reads.flatMap(({ mock }) => mock.calls.map(([sql]) => sql));
+    const byKey: unknown = expect.stringContaining('client_key = ?');
+    expect(queries.filter((sql) => sql.includes('guest_sessions'))).toEqual([byKey, byKey]);
   });
 
   it('has each update on disk that the tower has confirmed, wherever the tower is killed', async () => {
@@ -123,6 +146,44 @@ describe("a guest's session", () => {
     expect(blobs()).toBe(4_096);
     expect(attic.progress.commits - commits).toBe(4_096 / MAX_PIPELINED);
     expect((bytes() - before) / 4_096).toBeLessThan(400);
+  });
+});
+
+describe('the blobs of a session that ends', () => {
+  const MANY = 3 * BLOBS_ERASED_AT_ONCE + 1;
+
+  beforeEach(async () => {
+    await guest.create();
+    await guest.upload(a);
+    attic.database.run(
+      `WITH RECURSIVE n(i) AS (SELECT 2 UNION ALL SELECT i + 1 FROM n WHERE i < ?)
+       INSERT INTO guest_blobs SELECT NULL, 1, i, zeroblob(314) FROM n`,
+      MANY,
+    );
+  });
+
+  it.each([
+    ['its client deletes it', () => guest.delete()],
+    ['its invitation is withdrawn', () => attic.tower.withdraw('carol')],
+  ])('are deleted in portions when %s', async (_, end) => {
+    const { commits } = attic.progress;
+    await end();
+    await mesh.runFor(100);
+    expect(blobs()).toBe(0);
+    expect(attic.progress.commits - commits).toBeGreaterThanOrEqual(4);
+  });
+
+  it('are deleted after a restart, which spares those of a newer session', async () => {
+    const other = new ScriptedGuest(mesh, await attic.invite('dave'));
+    attic.tower.withdraw('carol');
+    attic.crash();
+    expect([sessionStates(), blobs()]).toEqual([[], MANY]);
+    attic.start();
+    await mesh.runFor(100);
+    await other.create();
+    await other.upload(b);
+    expect(blobs()).toBe(1);
+    await expect(guest.create()).rejects.toThrow(/no tower with this key/);
   });
 });
 

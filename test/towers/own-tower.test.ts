@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { towerApi } from '../../src/daemon/tower-api.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { isClosed, mine, mineUntil, quiet } from '../harness/endings/endings.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../harness/mesh/mesh.ts';
@@ -44,6 +45,18 @@ describe('a tower of the owner', () => {
     await mesh.outcome(bob.stop());
     await guarded.cheat(kept);
     expect(states(guarded)).toEqual(['punishing']);
+  });
+
+  it('withdraws the invitation only by force while it punishes', async () => {
+    const guarded = await Guarded.watched('withdrawn');
+    const kept = await guarded.keepAndPay();
+    guarded.bob.crash();
+    await guarded.cheat(kept);
+    const api = towerApi({ tower: guarded.attic.tower, announce: undefined, alarms: { list: () => [] } });
+    await expect(api.toweruninvite({ name: 'own' })).rejects.toMatchObject({ code: 'invitation_has_breach' });
+    expect(states(guarded)).toEqual(['punishing']);
+    await api.toweruninvite({ name: 'own', force: true });
+    expect(states(guarded)).toEqual([]);
   });
 
   it('punishes a breach that happened while the tower was down', async () => {

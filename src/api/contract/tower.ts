@@ -130,8 +130,8 @@ export const towerMethods = {
   towerrenew: method({
     summary: "Give a guest's invitation more states or days, at the same address",
     description:
-      'Without `--updates` and `--days` it adds as much as the last time, at the same price unless another is given. ' +
-      'With a price it counts once its invoice is paid.',
+      'Without `--updates` and `--days` it adds as much as the invitation gave at first, at that price unless ' +
+      'another is given. With a price it counts once its invoice is paid.',
     http: { method: 'POST', path: '/v1/tower/invitations/{name}/renewals' },
     needs: 'all',
     input: z.strictObject({
@@ -183,7 +183,13 @@ export const towerMethods = {
     summary: 'Withdraw an invitation, and delete all that its nodes have left at this tower',
     http: { method: 'DELETE', path: '/v1/tower/invitations/{name}' },
     needs: 'all',
-    input: z.strictObject({ name: towerName.meta({ description: 'Name of the invitation' }) }),
+    input: z.strictObject({
+      name: towerName.meta({ description: 'Name of the invitation' }),
+      force: z
+        .boolean()
+        .optional()
+        .meta({ description: 'Withdraw it even if that gives up a penalty which is under way' }),
+    }),
     output: z.object({ name: z.string() }),
     cli: { args: ['name'], verb: 'tower uninvite', example: 'runnel tower uninvite carol' },
     example: { input: { name: 'carol' }, output: { name: 'carol' } },

@@ -1,5 +1,5 @@
 import { equals } from 'uint8arrays';
-import type { GuestReply } from '../../../machines/tower/guest-session.machine.ts';
+import type { GuestReply, GuestSessionEvent } from '../../../machines/tower/guest-session.machine.ts';
 import {
   decodeLndMessage,
   encodeLndMessage,
@@ -25,6 +25,12 @@ const HEARD_PRECISION_MS = 1_000;
 
 type Request = LndMessageOf<'create_session' | 'state_update' | 'delete_session'>;
 
+/**
+ * A connection reads messages in the first three states. When `draining` it still writes and answers those that it has
+ * read. When `refused`, one of them has failed, and those behind it are not stored.
+ */
+type State = 'awaitingInit' | 'awaitingRequest' | 'updating' | 'draining' | 'refused';
+
 export interface GuestConnectionOptions extends Pick<DoorOptions, 'clock' | 'chainHash' | 'writes' | 'logger'> {
   readonly sessions: Sessions;
   readonly accounts: Accounts;
@@ -39,9 +45,7 @@ export class GuestConnection implements ConnectionHandlers {
   readonly caller: Caller;
   readonly #connection: TowerConnection;
   readonly #options: GuestConnectionOptions;
-  #expects: 'init' | 'request' | 'update' | 'nothing' = 'init';
-  /** False once an update was refused. Those that the client has sent behind it are not stored. */
-  #isInStep = true;
+  #state: State = 'awaitingInit';
   #unanswered = 0;
   #heardAtMs: number;
   #notedAtMs = -Infinity;
@@ -56,17 +60,18 @@ export class GuestConnection implements ConnectionHandlers {
   }
 
   readonly onMessage = (bytes: Uint8Array): void | Promise<void> => {
-    if (this.#expects === 'nothing') return;
+    if (this.#state === 'draining' || this.#state === 'refused') return;
     this.#heardAtMs = this.#options.clock.now();
     const message = readable(bytes);
-    if (this.#expects === 'init') return this.#greet(message);
+    if (this.#state === 'awaitingInit') return this.#greet(message);
     const isAboutSession = message?.type === 'create_session' || message?.type === 'delete_session';
-    if (message?.type === 'state_update' || (isAboutSession && this.#expects === 'request')) return this.#take(message);
+    if (message?.type === 'state_update' || (isAboutSession && this.#state === 'awaitingRequest'))
+      return this.#take(message);
     this.#refuse(message === undefined ? 'it sent an unreadable message' : `it sent an unexpected ${message.type}`);
   };
 
   readonly onEnd = (): void => {
-    this.#expects = 'nothing';
+    if (this.#state !== 'refused') this.#state = 'draining';
     this.#cancelTimer();
     this.#options.onEnd(this);
   };
@@ -83,14 +88,15 @@ export class GuestConnection implements ConnectionHandlers {
     if (message?.type !== 'init') this.#refuse("it does not speak lnd's protocol");
     else if (!equals(message.chainHash, chainHash)) this.#refuse('it follows another chain');
     else if (requiresUnknownFeature(message.features)) this.#refuse('it requires an unknown feature');
-    else this.#expects = 'request';
+    else this.#state = 'awaitingRequest';
   }
 
   #take(request: Request): void | Promise<void> {
-    this.#expects = request.type === 'state_update' && !request.isComplete ? 'update' : 'nothing';
+    const isFirst = this.#state === 'awaitingRequest';
+    this.#state = request.type === 'state_update' && !request.isComplete ? 'updating' : 'draining';
     this.#unanswered += 1;
     const answered = this.#options.writes
-      .write(() => this.#write(request))
+      .write(() => this.#write(request, isFirst))
       .then(
         (reply) => this.#answer(reply),
         // A write that fails ends the whole tower.
@@ -99,29 +105,33 @@ export class GuestConnection implements ConnectionHandlers {
     if (this.#unanswered >= MAX_PIPELINED) return answered;
   }
 
-  #write(request: Request): GuestReply | undefined {
-    if (!this.#isInStep) return undefined;
+  #write(request: Request, isFirst: boolean): GuestReply | undefined {
+    if (this.#state === 'refused') return undefined;
     const { sessions, accounts } = this.#options;
     const { invitation, clientKey } = this.caller;
     if (this.#heardAtMs - this.#notedAtMs >= HEARD_PRECISION_MS)
       accounts.noteHeard(invitation.id, (this.#notedAtMs = this.#heardAtMs));
-    const event =
-      request.type === 'create_session' ? { updatesLeft: accounts.updatesLeft(invitation.id), ...request } : request;
-    const reply = sessions.step(invitation.id, clientKey, event);
-    this.#isInStep = reply?.code === LND_CODES.ok;
+    const reply = sessions.step(invitation.id, clientKey, this.#eventOf(request, isFirst));
+    if (reply?.code !== LND_CODES.ok) this.#state = 'refused';
     return reply;
+  }
+
+  #eventOf(request: Request, isFirst: boolean): GuestSessionEvent {
+    if (request.type === 'state_update') return { isFirst, ...request };
+    if (request.type === 'delete_session') return request;
+    return { updatesLeft: this.#options.accounts.updatesLeft(this.caller.invitation.id), ...request };
   }
 
   #answer(reply: GuestReply | undefined): void {
     this.#unanswered -= 1;
     if (reply !== undefined) this.#connection.send([encodeLndMessage(reply)]);
-    if (reply?.code !== LND_CODES.ok || (this.#expects === 'nothing' && this.#unanswered === 0)) this.close();
+    if (reply?.code !== LND_CODES.ok || (this.#state === 'draining' && this.#unanswered === 0)) this.close();
   }
 
   /** Hangs up once the requests before have their replies. */
   #refuse(reason: string): void {
     this.#options.logger.debug({ invitation: this.caller.invitation.name }, `the tower hangs up on a guest: ${reason}`);
-    this.#expects = 'nothing';
+    this.#state = 'draining';
     if (this.#unanswered === 0) this.close();
   }
 

@@ -7,6 +7,7 @@ import { TowerError } from '../errors.ts';
 import type { Invitation } from '../invitations.ts';
 import type { DoorOptions } from '../tower-options.ts';
 import { Accounts, type Account, type Allowance } from './accounts.ts';
+import { BlobEraser } from './blob-eraser.ts';
 import type { Bill } from './cashier.ts';
 import { GuestConnection, type GuestConnectionOptions } from './guest-connection.ts';
 import { Matches } from './matches.ts';
@@ -30,6 +31,7 @@ export interface GuestOffer extends Allowance {
 export class GuestDoor implements Door {
   readonly #options: DoorOptions;
   readonly #accounts: Accounts;
+  readonly #eraser: BlobEraser;
   readonly #matches: Matches;
   readonly #punisher: Punisher;
   readonly #connectionOptions: GuestConnectionOptions;
@@ -40,7 +42,8 @@ export class GuestDoor implements Door {
     const { database } = options;
     database.migrate('guests', guestMigrations);
     const commitments = new SeenCommitments(database);
-    const sessions = new Sessions(database, (hint) => {
+    this.#eraser = new BlobEraser(options);
+    const sessions = new Sessions(database, this.#eraser, (hint) => {
       if (commitments.hasHint(hint)) this.#punisher.wake();
     });
     this.#options = options;
@@ -112,20 +115,27 @@ export class GuestDoor implements Door {
 
   punish(height: number): void {
     this.#punisher.wake();
+    this.#eraser.wake();
     for (const id of this.#accounts.invitationIds) {
       // A write that fails ends the whole tower, so nothing is left to do about it here.
       this.#options.writes.write(() => this.#accounts.review(id, height)).catch(() => {});
     }
   }
 
+  breachesOf({ id }: Invitation): GuestBreach[] {
+    return this.breaches().filter(({ invitationId }) => invitationId === id);
+  }
+
   withdrawn({ id }: Invitation): void {
     for (const connection of this.#connections.get(id)?.values() ?? []) connection.close();
     this.#connections.delete(id);
+    this.#eraser.wake();
     this.#punisher.wake();
   }
 
   stop(): Promise<void> {
     for (const connections of this.#connections.values()) for (const each of connections.values()) each.close();
+    this.#eraser.stop();
     return this.#punisher.stop();
   }
 

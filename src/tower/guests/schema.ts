@@ -8,6 +8,10 @@ export const guestMigrations: readonly Migration[] = [
       CREATE TABLE guest_accounts (
         invitation_id INTEGER PRIMARY KEY REFERENCES invitations ON DELETE CASCADE,
         heard_at_ms INTEGER,
+        -- Triggers keep these sums over the account's sessions, so that no request has to read them all.
+        sessions INTEGER NOT NULL DEFAULT 0,
+        granted_updates INTEGER NOT NULL DEFAULT 0,
+        stored_updates INTEGER NOT NULL DEFAULT 0,
         -- At this block the tower found the days over that ended at this time. The grace counts from there, unless a
         -- renewal has moved the end since.
         over_height INTEGER,
@@ -28,8 +32,9 @@ export const guestMigrations: readonly Migration[] = [
       ) STRICT;
       CREATE INDEX guest_allowances_by_invitation ON guest_allowances (invitation_id);
 
+      -- Blobs outlast their session for a moment, so its id is never given to another.
       CREATE TABLE guest_sessions (
-        id INTEGER PRIMARY KEY,
+        id INTEGER PRIMARY KEY AUTOINCREMENT,
         invitation_id INTEGER NOT NULL REFERENCES guest_accounts ON DELETE CASCADE,
         client_key BLOB NOT NULL,
         state TEXT NOT NULL,
@@ -42,10 +47,30 @@ export const guestMigrations: readonly Migration[] = [
         UNIQUE (invitation_id, client_key)
       ) STRICT;
 
+      -- These sessions are gone, and their blobs are still to be deleted.
+      CREATE TABLE ended_sessions (id INTEGER PRIMARY KEY) STRICT;
+
+      CREATE TRIGGER guest_session_added AFTER INSERT ON guest_sessions BEGIN
+        UPDATE guest_accounts SET sessions = sessions + 1, granted_updates = granted_updates + new.max_updates,
+          stored_updates = stored_updates + new.last_applied
+        WHERE invitation_id = new.invitation_id;
+      END;
+      CREATE TRIGGER guest_session_changed AFTER UPDATE ON guest_sessions BEGIN
+        UPDATE guest_accounts SET granted_updates = granted_updates + new.max_updates - old.max_updates,
+          stored_updates = stored_updates + new.last_applied - old.last_applied
+        WHERE invitation_id = new.invitation_id;
+      END;
+      CREATE TRIGGER guest_session_ended AFTER DELETE ON guest_sessions BEGIN
+        UPDATE guest_accounts SET sessions = sessions - 1, granted_updates = granted_updates - old.max_updates,
+          stored_updates = stored_updates - old.last_applied
+        WHERE invitation_id = old.invitation_id;
+        INSERT INTO ended_sessions SELECT old.id WHERE old.last_applied > 0;
+      END;
+
       -- Rows are only appended, so pages are full. Twelve fit into one only as long as a row has no further column.
       CREATE TABLE guest_blobs (
         id INTEGER PRIMARY KEY AUTOINCREMENT,
-        session_id INTEGER NOT NULL REFERENCES guest_sessions ON DELETE CASCADE,
+        session_id INTEGER NOT NULL,
         hint INTEGER NOT NULL,
         blob BLOB NOT NULL
       ) STRICT;

@@ -29,8 +29,10 @@ export interface Candidate {
   readonly blob: Uint8Array;
 }
 
-const HAS_UNTRIED =
-  'EXISTS (SELECT 1 FROM guest_blobs b WHERE b.hint = seen_commitments.hint AND b.id > tried_blob_id)';
+/** The join leaves out blobs whose session has ended. */
+const HAS_UNTRIED = `EXISTS (
+  SELECT 1 FROM guest_blobs b JOIN guest_sessions s ON s.id = b.session_id
+  WHERE b.hint = seen_commitments.hint AND b.id > tried_blob_id)`;
 const CANDIDATES = `
   SELECT b.id, invitation_id AS invitationId, blob_type AS blobType, feerate_per_kw AS feeratePerKw, blob
   FROM guest_blobs b JOIN guest_sessions s ON s.id = b.session_id

@@ -7,6 +7,7 @@ import {
   type GuestSessionState,
 } from '../../../machines/tower/guest-session.machine.ts';
 import type { Database } from '../../storage/database.ts';
+import type { BlobEraser } from './blob-eraser.ts';
 
 /** The sessions of an invitation have this much together. */
 export interface Usage {
@@ -26,28 +27,29 @@ const SESSION = `
     last_applied AS lastApplied, last_hint AS lastHint, client_last_applied AS clientLastApplied
   FROM guest_sessions WHERE invitation_id = ? AND client_key = ?`;
 const SAVE = `
-  INSERT INTO guest_sessions (invitation_id, client_key, state, blob_type, feerate_per_kw, max_updates, last_applied,
+  INSERT INTO guest_sessions (id, invitation_id, client_key, state, blob_type, feerate_per_kw, max_updates, last_applied,
     last_hint, client_last_applied)
-  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
   ON CONFLICT DO UPDATE SET state = excluded.state, blob_type = excluded.blob_type,
     feerate_per_kw = excluded.feerate_per_kw, max_updates = excluded.max_updates, last_applied = excluded.last_applied,
     last_hint = excluded.last_hint, client_last_applied = excluded.client_last_applied`;
 const USAGE = `
-  SELECT count(*) AS sessions, coalesce(sum(max_updates), 0) AS grantedUpdates,
-    coalesce(sum(last_applied), 0) AS storedUpdates
-  FROM guest_sessions WHERE invitation_id = ?`;
+  SELECT sessions, granted_updates AS grantedUpdates, stored_updates AS storedUpdates
+  FROM guest_accounts WHERE invitation_id = ?`;
 
-/** So many sessions of an invitation lapse with one block, since deleting a million blobs at once would take seconds. */
+/** So many sessions of an invitation lapse with one block, since each takes a step of its chart. */
 const LAPSES_PER_BLOCK = 32;
 
 /** Takes the guests' sessions through their chart, and keeps their blobs. Nothing of them is held in memory. */
 export class Sessions {
   readonly #database: Database;
+  readonly #eraser: BlobEraser;
   readonly #onBlob: (hint: number) => void;
 
   /** `onBlob` is called within the transaction that stores a blob. */
-  constructor(database: Database, onBlob: (hint: number) => void) {
+  constructor(database: Database, eraser: BlobEraser, onBlob: (hint: number) => void) {
     this.#database = database;
+    this.#eraser = eraser;
     this.#onBlob = onBlob;
   }
 
@@ -60,12 +62,13 @@ export class Sessions {
     const row = this.#database.get<SessionRow>(SESSION, invitationId, clientKey);
     const before = row ?? NO_SESSION;
     const { state, data, effects } = stepGuestSession(row?.state ?? 'unknown', before, event);
-    if (state === 'deleted' || state === 'lapsed')
+    if (state === 'deleted' || state === 'lapsed') {
       this.#database.run('DELETE FROM guest_sessions WHERE id = ?', row?.id);
-    else if (data !== before) {
+      this.#eraser.wake();
+    } else if (data !== before) {
       const terms = [data.blobType, data.feeratePerKw, data.maxUpdates];
       const progress = [data.lastApplied, data.lastHint, data.clientLastApplied];
-      this.#database.run(SAVE, invitationId, clientKey, state, ...terms, ...progress);
+      this.#database.run(SAVE, row?.id, invitationId, clientKey, state, ...terms, ...progress);
     }
     for (const effect of effects) {
       if (effect.type !== 'keepBlob') return effect;
@@ -76,7 +79,7 @@ export class Sessions {
     return undefined;
   }
 
-  /** Deletes some of an invitation's sessions with their blobs. Must be called within a transaction. */
+  /** Ends some of an invitation's sessions. Must be called within a transaction. */
   lapse(invitationId: number): void {
     const sql = 'SELECT client_key AS clientKey FROM guest_sessions WHERE invitation_id = ? LIMIT ?';
     for (const { clientKey } of this.#database.all<{ clientKey: Uint8Array }>(sql, invitationId, LAPSES_PER_BLOCK))

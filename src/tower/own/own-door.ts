@@ -77,6 +77,11 @@ export class OwnDoor implements Door {
     this.#penalties.update(height);
   }
 
+  breachesOf({ id }: Invitation): OwnBreach[] {
+    const nodes = this.#store.nodes().filter(({ invitationId }) => invitationId === id);
+    return this.breaches().filter(({ ownNodeId }) => nodes.some((node) => node.id === ownNodeId));
+  }
+
   withdrawn(invitation: Invitation): void {
     for (const each of this.#connections.values()) if (each.caller.invitation === invitation) each.close();
     this.#punishIfCurrent();
