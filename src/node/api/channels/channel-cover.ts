@@ -16,7 +16,7 @@ export function channelCover(all: readonly TowerStanding[], channel: LiveChannel
 
 function coveredText(towers: ChannelCover['towers']): string {
   const names = new Intl.ListFormat('en').format(towers.map(({ name, own }) => (own ? `${name} (own)` : name)));
-  return `Covered while you are away by ${names}${towers.some(({ own }) => own) ? '' : ', without its HTLCs'}`;
+  return `Covered while you are away by ${names}${towers.some(({ own }) => own) ? '' : ', but for HTLCs'}`;
 }
 
 function exposedText(all: readonly TowerStanding[], { data }: LiveChannel): string {
