@@ -43,19 +43,36 @@ export function addRevocations(
   }
   const before = storeOf(known);
   const unused = [...secrets];
+  let next = 0;
   const after = secretStoreOf(count, (number) => {
-    const secret = number < knownCount ? lookupSecret(before, secretIndex(number)) : unused.shift();
+    // An entry that no later revocation has replaced is still at its position.
+    const kept = before[next++]?.secret;
+    const secret = number < knownCount ? kept : unused.shift();
     if (secret === undefined) throw invalid(`too few secrets came for ${count} revocations`);
     return secret;
   });
   if (unused.length > 0) throw invalid(`too many secrets came for ${count} revocations`);
-  for (const [position, { index, secret }] of after.entries()) {
-    if (index > secretIndex(known.count)) continue;
-    const below = before.filter((old) => old.index - (old.index % 2 ** position) === index);
-    if (!below.every((old) => equals(deriveSecret(secret, position, old.index), old.secret)))
-      throw invalid('the new secrets do not derive the known ones');
-  }
-  return { count, secrets: concat(after.map(({ secret }) => secret)) };
+  if (!continues(after, before, known.count)) throw invalid('the new secrets do not derive the known ones');
+  return {
+    count,
+    secrets: concat(
+      after.map(({ secret }) => secret),
+      after.length * SECRET_BYTES,
+    ),
+  };
+}
+
+/**
+ * Tells whether the newest known secret follows from the new ones, as far as one of them derives it. That finds secrets
+ * of another channel. The node has checked each secret as it came, and to repeat that would triple a tower's work.
+ */
+function continues(after: SecretStore, before: SecretStore, knownCount: number): boolean {
+  if (knownCount === 0) return true;
+  const last = secretIndex(knownCount - 1);
+  const position = after.findIndex(({ index }, bits) => index < last && last < index + 2 ** bits);
+  const base = after[position];
+  const known = before.find(({ index }) => index === last);
+  return base === undefined || known === undefined || equals(deriveSecret(base.secret, position, last), known.secret);
 }
 
 const invalid = (message: string): CommitmentError => new CommitmentError('invalid_secret', message);

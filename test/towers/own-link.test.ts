@@ -133,7 +133,10 @@ describe('the link to an own tower', () => {
     const { attic, bob } = guarded;
     await guarded.pay();
     attic.database.run('UPDATE watched_channels SET secrets = randomblob(length(secrets))');
+    attic.crash();
     await guarded.pay(1_000n);
+    attic.start();
+    await guarded.mesh.runFor(2 * MINUTE_MS);
     expect(alarmsOf(guarded)).toEqual(['tower_refused']);
     expect(await ask(guarded, 'removetower', { tower: 'attic' })).toMatchObject({ told: true });
     await attic.watchFor(bob);
