@@ -65,34 +65,41 @@ describe('scripts/cluster --tower', { timeout: TIMEOUT_MS }, () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it.runIf(isThorough)('punishes amid other payments, keeps its tower for the next run, and ends it', async () => {
+  it.runIf(isThorough)('keeps its tower for the next run, which punishes amid other payments and ends', async () => {
     const state = join(folder, 'kept');
-    const first = start('--tower', '--nodes', '3', '--topology', 'ring', '--traffic', '5', '--keep', state);
+    const first = start('--tower', '--nodes', '3', '--topology', 'ring', '--keep', state);
     await first.saysOnStderr('Ctrl+C');
+    first.child.kill('SIGINT');
+    expect(await first.ended).toBe(0);
+
+    const run = start('--keep', state, '--traffic', '5');
+    await run.saysOnStderr('Ctrl+C');
+    const connected = async () => (await meshOf(run)).tower?.watches.map((node) => node.connected);
+    await expect.poll(connected, WAITING).toEqual([true, true, true]);
     const cheat = { cheater: 'bob', channel: 'carol' };
-    await ask(first, '/cluster/nodes/attic/kill', {});
-    expect(await ask(first, '/cluster/cheat', cheat)).toMatchObject({ message: 'attic does not run' });
-    await ask(first, '/cluster/nodes/attic/restart', {});
-    expect(await ask(first, '/cluster/cheat', { ...cheat, channel: 'nobody' })).toMatchObject({
+    await ask(run, '/cluster/nodes/attic/kill', {});
+    expect(await ask(run, '/cluster/cheat', cheat)).toMatchObject({ message: 'attic does not run' });
+    await ask(run, '/cluster/nodes/attic/restart', {});
+    expect(await ask(run, '/cluster/cheat', { ...cheat, channel: 'nobody' })).toMatchObject({
       message: expect.stringContaining('nobody'),
     });
-    expect(await ask(first, '/cluster/cheat', cheat)).toMatchObject({ cheat: { victim: 'carol', state: 'playing' } });
-    expect(await ask(first, '/cluster/cheat', cheat)).toMatchObject({ code: 'cheat_under_way' });
-    expect(await ask(first, '/cluster/nodes/carol/kill', {})).toMatchObject({ code: 'cheat_under_way' });
-    await expect.poll(async () => (await meshOf(first)).cheat?.state, WAITING).not.toBe('playing');
-    expect(await meshOf(first), first.stderr).toMatchObject({
+    expect(await ask(run, '/cluster/cheat', cheat)).toMatchObject({ cheat: { victim: 'carol', state: 'playing' } });
+    expect(await ask(run, '/cluster/cheat', cheat)).toMatchObject({ code: 'cheat_under_way' });
+    expect(await ask(run, '/cluster/nodes/carol/kill', {})).toMatchObject({ code: 'cheat_under_way' });
+    await expect.poll(async () => (await meshOf(run)).cheat?.state, WAITING).not.toBe('playing');
+    expect(await meshOf(run), run.stderr).toMatchObject({
       cheat: { state: 'done' },
       tower: { breaches: [{ victim: 'carol', state: 'punished' }] },
     });
-    const pids = processesOf(state);
-    expect(pids).toHaveLength(3);
-    first.child.kill('SIGINT');
-    expect(await first.ended).toBe(0);
-    await allGone(pids);
+    await ask(run, '/cluster/nodes/bob/restart', {});
+    await expect
+      .poll(() => ask(run, '/nodes/bob/v1/pending'), WAITING)
+      .toMatchObject({ channels: [{ state: 'closing' }] });
 
-    const second = start('--keep', state, '--payments', '0');
-    await second.saysOnStderr('Ctrl+C');
-    const connected = async () => (await meshOf(second)).tower?.watches.map((node) => node.connected);
-    await expect.poll(connected, WAITING).toEqual([true, true, true]);
+    const pids = processesOf(state);
+    expect(pids).toHaveLength(4);
+    run.child.kill('SIGINT');
+    expect(await run.ended).toBe(0);
+    await allGone(pids);
   });
 });
