@@ -2,6 +2,7 @@
 import { RunnelError } from '../../protocols/errors.ts';
 import { ApiAccessError } from '../api/access.ts';
 import { ApiError, ConnectionError, hintOf as hintOfNode, kindOf, type ErrorKind } from '../api/errors.ts';
+import { towerFlagOf } from '../daemon/data-files.ts';
 import { abridged } from '../input/error-size.ts';
 import { shellWord } from '../input/shell.ts';
 import { harmless, json } from './text.ts';
@@ -102,7 +103,9 @@ export async function noApiError(dataDir: string): Promise<NotDoneError> {
 }
 
 function unreachableHint(dataDir: string): string {
-  return `start a node with \`runneld --datadir ${shellWord(dataDir)}\`, or name another data folder with --datadir or RUNNEL_DIR`;
+  const flag = towerFlagOf(dataDir);
+  const start = `\`runneld --datadir ${shellWord(dataDir)}${flag === undefined ? '' : ` ${flag}`}\``;
+  return `start ${flag === '--tower-only' ? 'the tower' : 'a node'} with ${start}, or name another data folder with --datadir or RUNNEL_DIR`;
 }
 
 function hintOf(error: ApiError): string | undefined {

@@ -194,7 +194,12 @@ function checkSignature({ valid }: Output<'verifymessage'>): void {
 function checkTowers({ checks }: Output<'checktowers'>): void {
   if (checks.every(({ passed }) => passed)) return;
   const message = 'a tower has not shown that it would punish a cheater';
-  throw new NotDoneError(exitStatus.failed, 'tower_check_failed', message, 'keep this node online until it passes');
+  throw new NotDoneError(
+    exitStatus.failed,
+    'tower_check_failed',
+    message,
+    'keep this node online until the tower is mended, or replace it: `runnel tower remove`, then `runnel tower add`',
+  );
 }
 
 /** A channel may pass through these states before it reaches the one that the user waits for. */

@@ -1,3 +1,12 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+
 /** A data folder has a database for its node, and another for its tower. */
 export const DATABASE_FILE = 'runnel.db';
 export const TOWER_DATABASE_FILE = 'tower.db';
+
+/** Returns the flag with which the tower of a data folder runs, or undefined if the folder holds none. */
+export function towerFlagOf(dataDir: string): '--tower' | '--tower-only' | undefined {
+  if (!existsSync(join(dataDir, TOWER_DATABASE_FILE))) return undefined;
+  return existsSync(join(dataDir, DATABASE_FILE)) ? '--tower' : '--tower-only';
+}

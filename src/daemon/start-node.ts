@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
 import { bytesOf, hexOf } from '../../protocols/hex.ts';
@@ -6,8 +5,9 @@ import { EventHub } from '../api/events.ts';
 import type { StartNode } from '../api/facade.ts';
 import { backupFileIn, readBackupFile } from '../backup/backup-file.ts';
 import { CHAIN_HASHES } from '../chain/chain-hashes.ts';
-import type { Config } from '../config/config.ts';
+import { ConfigError, type Config } from '../config/config.ts';
 import { announcedAddresses } from '../gossip/announced-addresses.ts';
+import type { Logger } from '../logging.ts';
 import { joinNetworks } from '../network/joined-network.ts';
 import { createLibp2pNetwork } from '../network/libp2p-network.ts';
 import { LightningNetwork } from '../network/lightning/lightning-network.ts';
@@ -22,7 +22,7 @@ import { lockDataFolder } from '../storage/lock.ts';
 import { nodeCashier } from '../tower/guests/node-cashier.ts';
 import { connectChain } from './chain-connection.ts';
 import { logCrypto } from './crypto-notice.ts';
-import { DATABASE_FILE, TOWER_DATABASE_FILE } from './data-files.ts';
+import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
 import { eventLog } from './event-log.ts';
 import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
@@ -38,6 +38,7 @@ const PAGE_BYTES = 1_024;
 /** Starts a node on a data folder, with a real chain and real networks: see `StartNode`. */
 export const startNode: StartNode = async (config, logger, signal, files = {}) => {
   let node: Node | undefined;
+  if (!config.tower.enabled) mindTower(config, logger);
   // A configuration without a login ends the start here, before anything is written.
   const connection = connectChain(config, logger, () => node?.chainAlarms);
   const release: (() => void)[] = [];
@@ -141,8 +142,6 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
         })
       : undefined;
     release.push(() => beside?.close());
-    if (beside === undefined && existsSync(join(config.dataDir, TOWER_DATABASE_FILE)))
-      logger.warn('this folder holds a tower, which watches for nobody now: start with --tower to run it');
     const both = {
       async join() {
         await beside?.start();
@@ -173,6 +172,17 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     throw error;
   }
 };
+
+/** A forgotten flag must not make a node in a tower's folder, nor leave a tower off without a word. */
+function mindTower({ dataDir }: Config, logger: Logger): void {
+  const flag = towerFlagOf(dataDir);
+  if (flag === '--tower')
+    logger.warn('this folder holds a tower, which watches for nobody now: start with --tower to run it');
+  if (flag === '--tower-only')
+    throw new ConfigError([
+      `${dataDir} holds a tower and no node: start it with --tower-only, or with --tower to add a node`,
+    ]);
+}
 
 function channelPolicy({ channel }: Config): ChannelPolicy {
   return {

@@ -61,7 +61,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
 
   /** Resolves when the tower has the penalty of every commitment that mallory has revoked since it was added. */
   const caughtUp = () =>
-    expect.poll(() => runnel('towers'), patiently).toMatch(/state +covering\n +had everything +[0-4]\.\d s ago/);
+    expect.poll(() => runnel('towers'), patiently).toMatch(/state +covering\n +last confirmed +[0-4]\.\d s ago/);
 
   /** Waits for transactions, mines a block, and returns those that it holds beside its coinbase. */
   async function intoBlock(): Promise<Transaction[]> {

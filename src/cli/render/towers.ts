@@ -28,13 +28,13 @@ function renderTower({
     list({
       state: awaySinceMs === undefined ? state : `${state}, since ${localTime(awaySinceMs)}`,
       problem,
-      'had everything': coveredAtMs === undefined ? undefined : ago(Date.now() - coveredAtMs),
+      'last confirmed': coveredAtMs === undefined ? undefined : ago(Date.now() - coveredAtMs),
       'may lack':
-        uncovered.numChannels === 0
+        uncovered.numChannels === 0 || (state === 'covering' && problem === undefined)
           ? undefined
           : `states of ${channels(uncovered.numChannels)} with ${uncovered.balanceSat} sat of ours`,
-      'never covers': gapsOf(gaps),
-      'last check':
+      'never covers': gapsOf(gaps).length === 0 ? undefined : [...gapsOf(gaps), GAP_MEANS],
+      [state === 'covering' ? 'last check' : 'earlier check']:
         lastCheck === undefined ? 'none yet' : `${lastCheck.failure ?? 'passed'}, ${localTime(lastCheck.atMs)}`,
       address,
     }),
@@ -83,5 +83,5 @@ export function renderRemoved({ name, own, told }: Output<'removetower'>): strin
   const removed = `The tower ${harmless(name)} is removed`;
   if (told) return `${removed}, and was told to delete what it has of this node.`;
   const kept = own ? 'the revocation keys of the channels that are open now' : 'what it has of this node';
-  return `${removed}. It was not reached, so it keeps ${kept}.`;
+  return `${removed}. It was not reached, so it keeps ${kept}.\n\`runnel tower uninvite\` at the tower deletes all that came by an invitation.`;
 }

@@ -48,9 +48,10 @@ function coveredText(working: readonly TowerStanding[], exposed: readonly LiveCh
   // Only a tower of the owner can take the HTLCs of a revoked commitment.
   const own = working.filter(({ isOwn }) => isOwn);
   const coversHtlcs = own.length > 0 && exposed.every((channel) => own.some(({ covers }) => covers(channel)));
-  const names = new Intl.ListFormat('en').format(working.map(({ name }) => name));
-  const coveredAtMs = Math.max(...working.map((tower) => tower.coveredAtMs ?? 0));
-  const checkedAtMs = Math.max(...working.map(({ lastCheck }) => lastCheck?.atMs ?? 0));
+  const covering = working.filter(({ covers }) => exposed.length === 0 || exposed.some(covers));
+  const names = new Intl.ListFormat('en').format(covering.map(({ name }) => name));
+  const coveredAtMs = Math.max(...covering.map((tower) => tower.coveredAtMs ?? 0));
+  const checkedAtMs = Math.max(...covering.map(({ lastCheck }) => lastCheck?.atMs ?? 0));
   const checked =
     checkedAtMs === 0
       ? 'not checked yet'
@@ -70,5 +71,5 @@ function exposedText(towers: readonly TowerStanding[], { numChannels, balanceSat
       : `${numChannels} channel${numChannels === 1 ? '' : 's'} with ${balanceSat} sat of ours`;
   const times = towers.flatMap(({ awaySinceMs }) => awaySinceMs ?? []);
   const since = times.length === towers.length ? `Since ${localTime(Math.max(...times))} no` : 'No';
-  return `${since} tower is known to watch ${channels}: keep this node online, and see \`runnel towers\``;
+  return `${since} tower is known to watch ${channels}: keep this node online`;
 }

@@ -1,5 +1,7 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { fake, makeFolder, run, start, stop } from '../../harness/cli/in-process.ts';
+import { dataDir, fake, makeFolder, run, start, stop } from '../../harness/cli/in-process.ts';
 
 beforeEach(makeFolder);
 afterEach(stop);
@@ -21,6 +23,14 @@ describe('`tower add`', () => {
     await start();
     const ask = (): Promise<string> => Promise.reject(new Error('asked'));
     expect(await run(['tower', 'add', 'key@attic', ...flags], { ask })).toMatchObject({ status: 0 });
+  });
+});
+
+describe('a verb for a tower that does not run', () => {
+  it('says how to start the tower, not a node in its folder', async () => {
+    writeFileSync(join(dataDir, 'tower.db'), '');
+    const { stderr } = await run(['tower', 'guests']);
+    expect(stderr).toMatch(/start the tower with `runneld --datadir \S+ --tower-only`/);
   });
 });
 
