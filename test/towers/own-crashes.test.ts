@@ -24,6 +24,11 @@ async function play(who: 'attic' | 'bob', boundary: number): Promise<number> {
   await surviving(guarded, program, 'bob is paid', () => channelOf(mallory, bob).data.toRemoteMsat > 100_000_000n);
   const paidAtMs = mesh.clock.now();
   await surviving(guarded, program, 'the tower has it', () => (bob.node.towers.list()[0]?.coveredAtMs ?? 0) > paidAtMs);
+  await surviving(guarded, program, 'the tower has passed its drill', () => {
+    const check = bob.node.towers.list()[0]?.lastCheck;
+    return check !== undefined && check.failure === undefined;
+  });
+  expect(bob.node.alarms.list()).toEqual([]);
   expect(guarded.channel.lifecycle).toBe('normal');
   const boundariesOfBob = bob.progress.boundaries - before;
   bob.crash();
@@ -36,7 +41,8 @@ async function play(who: 'attic' | 'bob', boundary: number): Promise<number> {
   const { transaction } = guarded.penaltyOf(kept)!;
   expect(transaction.outs[0]!.value + mesh.chain.feeSat(transaction)).toBe(stolenSat(kept));
   expect([...attic.broadcasts]).toEqual([transaction.getId()]);
-  expect(guarded.problems).toEqual([]);
+  // A tower that is killed during its drill has failed that one.
+  expect(guarded.problems.filter((problem) => !problem.includes('lost during the check'))).toEqual([]);
   return who === 'bob' ? boundariesOfBob : attic.progress.boundaries - before;
 }
 
