@@ -64,7 +64,7 @@ export function addRevocations(
 
 /**
  * Tells whether the newest known secret follows from the new ones, as far as one of them derives it. That finds secrets
- * of another channel. The node has checked each secret as it came, and to repeat that would triple a tower's work.
+ * of another channel. The node has checked each secret as it came, and to repeat that would double a tower's work.
  */
 function continues(after: SecretStore, before: SecretStore, knownCount: number): boolean {
   if (knownCount === 0) return true;
