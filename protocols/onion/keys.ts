@@ -1,6 +1,8 @@
 import { chacha20 } from '@noble/ciphers/chacha.js';
+import { concat } from 'uint8arrays/concat';
 import { fromString } from 'uint8arrays/from-string';
-import { hmacSha256 } from '../crypto/hash.ts';
+import { hmacSha256, sha256 } from '../crypto/hash.ts';
+import { secp256k1 } from '../crypto/secp256k1.ts';
 
 /**
  * Each key derived from a shared secret has one purpose. Its ASCII name is the HMAC's key (BOLT 4, "Key Generation").
@@ -11,6 +13,7 @@ const KEY_TYPES = {
   um: fromString('um'),
   pad: fromString('pad'),
   ammag: fromString('ammag'),
+  blinded_node_id: fromString('blinded_node_id'),
 };
 
 const NULL_NONCE = new Uint8Array(12);
@@ -26,4 +29,25 @@ export function deriveKey(keyType: keyof typeof KEY_TYPES, sharedSecret: Uint8Ar
  */
 export function xorStream(key: Uint8Array, bytes: Uint8Array): void {
   chacha20(key, NULL_NONCE, bytes, bytes);
+}
+
+/**
+ * Returns the secrets that the sender shares with each hop (BOLT 4, "Shared Secret" and "Blinding Ephemeral Onion
+ * Keys").
+ */
+export function shareSecrets(sessionKey: Uint8Array, hops: readonly { readonly nodeId: Uint8Array }[]): Uint8Array[] {
+  let ephemeralKey = sessionKey;
+  return hops.map(({ nodeId }, index) => {
+    const sharedSecret = secp256k1.ecdh(nodeId, ephemeralKey);
+    if (index < hops.length - 1) {
+      const factor = blindingFactor(secp256k1.publicKey(ephemeralKey), sharedSecret);
+      ephemeralKey = secp256k1.multiplyScalars(ephemeralKey, factor);
+    }
+    return sharedSecret;
+  });
+}
+
+/** Returns the factor by which one hop's ephemeral key becomes the next one's. */
+export function blindingFactor(publicKey: Uint8Array, sharedSecret: Uint8Array): Uint8Array {
+  return sha256(concat([publicKey, sharedSecret]));
 }

@@ -8,7 +8,7 @@ import { WireError } from '../wire/errors.ts';
 import { Reader } from '../wire/reader.ts';
 import { OnionError, OnionRouteError } from './errors.ts';
 import type { BadOnionFailure } from './failures.ts';
-import { deriveKey, xorStream } from './keys.ts';
+import { blindingFactor, deriveKey, shareSecrets, xorStream } from './keys.ts';
 
 /** A packet has one byte of version, a point, the payloads and an HMAC (BOLT 4, "Packet Structure"). */
 const PAYLOADS_LENGTH = 1300;
@@ -144,26 +144,6 @@ function frameHops(hops: readonly OnionHop[]): Uint8Array[] {
     throw new OnionRouteError('onion_too_large', message, { length, limit: PAYLOADS_LENGTH });
   }
   return frames;
-}
-
-/**
- * Returns the secrets that the sender shares with each hop (BOLT 4, "Shared Secret" and "Blinding Ephemeral Onion
- * Keys").
- */
-function shareSecrets(sessionKey: Uint8Array, hops: readonly OnionHop[]): Uint8Array[] {
-  let ephemeralKey = sessionKey;
-  return hops.map(({ nodeId }, index) => {
-    const sharedSecret = secp256k1.ecdh(nodeId, ephemeralKey);
-    if (index < hops.length - 1) {
-      const factor = blindingFactor(secp256k1.publicKey(ephemeralKey), sharedSecret);
-      ephemeralKey = secp256k1.multiplyScalars(ephemeralKey, factor);
-    }
-    return sharedSecret;
-  });
-}
-
-function blindingFactor(publicKey: Uint8Array, sharedSecret: Uint8Array): Uint8Array {
-  return sha256(concat([publicKey, sharedSecret]));
 }
 
 /**

@@ -31,6 +31,12 @@ export const s64: Codec<bigint> = {
 export const satoshis: Codec<Sat> = checked(u64, (value) => requireAtMost(value, MAX_SATOSHIS, 'satoshis'));
 export const msat: Codec<Msat> = checked(u64, (value) => requireAtMost(value, MAX_MSAT, 'millisatoshis'));
 
+/** Reads and writes an amount that has at most 32 bits on the wire. */
+export const asMsat = (codec: Codec<number>): Codec<Msat> => ({
+  read: (reader) => BigInt(codec.read(reader)),
+  write: (writer, value) => codec.write(writer, Number(value)),
+});
+
 /** A limit may be any number, since peers say "no limit" with 2^64-1. */
 export const limitSatoshis: Codec<Sat> = u64;
 export const limitMsat: Codec<Msat> = u64;

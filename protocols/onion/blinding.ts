@@ -1,0 +1,72 @@
+/** These functions make a blinded path, and read one hop of it (BOLT 4, "Route Blinding"). */
+import { secp256k1 } from '../crypto/secp256k1.ts';
+import { decryptWithAd, encryptWithAd } from '../noise/aead.ts';
+import { WireError } from '../wire/errors.ts';
+import type { BlindedPath } from './blinded-path.ts';
+import { OnionRouteError } from './errors.ts';
+import { blindingFactor, deriveKey, shareSecrets } from './keys.ts';
+import { decodeRecipientData, type RecipientData } from './recipient-data.ts';
+
+/** The function gives the secret that this node's key shares with a point; only the signer has that key. */
+export type Ecdh = (publicKey: Uint8Array) => Uint8Array;
+
+/** A hop of a path that is yet to be blinded has its real id, and its `RecipientData` as bytes. */
+export interface ClearHop {
+  readonly nodeId: Uint8Array;
+  readonly data: Uint8Array;
+}
+
+/** A path key lets a node do this. */
+export interface Unblinding {
+  /** Peels an onion that was made for the node's blinded id. */
+  readonly onionEcdh: Ecdh;
+  /** Returns undefined if the data was not encrypted for this node and path key, or is no valid `RecipientData`. */
+  decrypt(encryptedData: Uint8Array): RecipientData | undefined;
+  /** Returns the path key of the next hop. */
+  nextPathKey(data: RecipientData): Uint8Array;
+}
+
+/**
+ * Makes the blinded path through these hops, of which the last is the recipient. `sessionKey` is a random secret key
+ * for this path only. Throws `OnionRouteError` if there is no hop, and `CryptoError` for an invalid key.
+ */
+export function blindPath(hops: readonly ClearHop[], sessionKey: Uint8Array): BlindedPath {
+  const [first] = hops;
+  if (first === undefined) throw new OnionRouteError('onion_no_hops', 'expected at least one hop, got none');
+  const sharedSecrets = shareSecrets(sessionKey, hops);
+  return {
+    firstNode: first.nodeId,
+    firstPathKey: secp256k1.publicKey(sessionKey),
+    hops: hops.map(({ nodeId, data }, index) => {
+      const sharedSecret = sharedSecrets[index] ?? new Uint8Array();
+      return {
+        blindedNodeId: blindPoint(nodeId, sharedSecret),
+        encryptedData: encryptWithAd(deriveKey('rho', sharedSecret), 0, undefined, data),
+      };
+    }),
+  };
+}
+
+/** Derives what this node needs as a hop of a blinded path. Throws `CryptoError` if the path key is no point. */
+export function unblind(pathKey: Uint8Array, ecdh: Ecdh): Unblinding {
+  const sharedSecret = ecdh(pathKey);
+  return {
+    // The product is the same whether the factor goes into the node's secret key or into the onion's point. So the
+    // signer needs no blinded key.
+    onionEcdh: (publicKey) => ecdh(blindPoint(publicKey, sharedSecret)),
+    decrypt(encryptedData) {
+      const bytes = decryptWithAd(deriveKey('rho', sharedSecret), 0, undefined, encryptedData);
+      try {
+        return bytes && decodeRecipientData(bytes);
+      } catch (error) {
+        if (error instanceof WireError) return undefined;
+        throw error;
+      }
+    },
+    nextPathKey: ({ nextPathKeyOverride }) =>
+      nextPathKeyOverride ?? secp256k1.multiplyPoint(pathKey, blindingFactor(pathKey, sharedSecret)),
+  };
+}
+
+const blindPoint = (point: Uint8Array, sharedSecret: Uint8Array): Uint8Array =>
+  secp256k1.multiplyPoint(point, deriveKey('blinded_node_id', sharedSecret));

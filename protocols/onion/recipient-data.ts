@@ -1,0 +1,64 @@
+/**
+ * The maker of a blinded path tells each of its hops what to do (BOLT 4, "Inside `encrypted_recipient_data`:
+ * `encrypted_data_tlv`").
+ */
+import type { Msat } from '../units.ts';
+import { tu32, tu64 } from '../wire/bigsize.ts';
+import { decode, encode, restBytes, struct } from '../wire/codec.ts';
+import { record, tlvStream } from '../wire/tlv.ts';
+import { asMsat, curvePoint, shortChannelId, u16, u32 } from '../wire/types.ts';
+
+/** A hop takes this fee and these blocks, whatever its channel's policy says now. */
+export interface PaymentRelay {
+  readonly cltvExpiryDelta: number;
+  readonly feeProportionalMillionths: number;
+  readonly feeBaseMsat: Msat;
+}
+
+/** A hop refuses HTLCs beyond these limits, so that a payer cannot probe who it is. */
+export interface PaymentConstraints {
+  readonly maxCltvExpiry: number;
+  readonly htlcMinimumMsat: Msat;
+}
+
+export interface RecipientData {
+  readonly padding?: Uint8Array;
+  readonly shortChannelId?: bigint;
+  readonly nextNodeId?: Uint8Array;
+  /** The recipient knows by this secret that it made the path, and for what. */
+  readonly pathId?: Uint8Array;
+  /** The next hop begins another blinded path, which has this key. */
+  readonly nextPathKeyOverride?: Uint8Array;
+  readonly paymentRelay?: PaymentRelay;
+  readonly paymentConstraints?: PaymentConstraints;
+  readonly allowedFeatures?: Uint8Array;
+}
+
+const recipientData = tlvStream<Required<RecipientData>>({
+  padding: record(1, restBytes),
+  shortChannelId: record(2, shortChannelId),
+  nextNodeId: record(4, curvePoint),
+  pathId: record(6, restBytes),
+  nextPathKeyOverride: record(8, curvePoint),
+  paymentRelay: record(10, struct({ cltvExpiryDelta: u16, feeProportionalMillionths: u32, feeBaseMsat: asMsat(tu32) })),
+  paymentConstraints: record(12, struct({ maxCltvExpiry: u32, htlcMinimumMsat: tu64 })),
+  allowedFeatures: record(14, restBytes),
+});
+
+/** Throws `WireError` for a value that its field does not allow. */
+export const encodeRecipientData = (data: RecipientData): Uint8Array => encode(recipientData, data);
+
+/** Throws `WireError` if the bytes are no valid TLV stream, or have an unknown even record. */
+export const decodeRecipientData = (bytes: Uint8Array): RecipientData => decode(recipientData, bytes);
+
+/**
+ * Encodes the data of a path's hops with padding, so that their lengths do not tell one kind of hop from another. The
+ * lengths are equal as long as they differ by less than 253 bytes without it.
+ */
+export function encodePadded(hops: readonly RecipientData[]): Uint8Array[] {
+  const lengths = hops.map((data) => encodeRecipientData(data).length);
+  const longest = Math.max(...lengths);
+  return hops.map((data, index) =>
+    encodeRecipientData({ padding: new Uint8Array(longest - (lengths[index] ?? 0)), ...data }),
+  );
+}
