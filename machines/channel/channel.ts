@@ -83,6 +83,7 @@ export interface NewChannel {
   readonly chainHash: Uint8Array;
   readonly temporaryChannelId: Uint8Array;
   readonly fundingSatoshis: Sat;
+  readonly features?: ChannelData['features'];
   readonly announce: boolean;
   readonly feeratePerKw: number;
   /** The funding transaction has this feerate. Only the opener makes one. */

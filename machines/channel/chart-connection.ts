@@ -44,8 +44,8 @@ export const connection = channelSetup.createStateConfig({
         'The peer is not connected. Updates that nobody signed are undone. (BOLT 2, "Message Retransmission")',
       on: {
         connected: [
-          { guard: 'isSettledTogether', target: 'silent' },
-          { guard: 'isFunded', target: 'reestablishing', actions: 'sendReestablish' },
+          { guard: 'isSettledTogether', target: 'silent', actions: 'noteFeatures' },
+          { guard: 'isFunded', target: 'reestablishing', actions: ['noteFeatures', 'sendReestablish'] },
         ],
         restored: { actions: ['rollBackUnsigned', 'repeatNotices'] },
         ...refusals,

@@ -3,6 +3,7 @@ import type { SecretStore } from '../commitment/secrets.ts';
 import type { Side } from '../htlc/htlc-states.ts';
 import type { HtlcState } from '../htlc/htlc.machine.ts';
 import type { OutputRow } from '../onchain/output.ts';
+import type { ChannelFeature } from './features.ts';
 
 /**
  * A side declares these values in open_channel or accept_channel: limits for the other side, and its own public keys
@@ -114,6 +115,8 @@ export interface ChannelData {
   readonly chainHash: Uint8Array;
   readonly temporaryChannelId: Uint8Array;
   readonly channelId: Uint8Array | undefined;
+  /** These features are negotiated on the present connection, or were on the last one. Absent if there is none. */
+  readonly features?: readonly ChannelFeature[] | undefined;
   readonly announce: boolean;
   readonly fundingSatoshis: Sat;
   readonly openingFeeratePerKw: number;

@@ -4,13 +4,15 @@ import type { HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { OutputHtlc } from '../onchain/output.ts';
 import type { PromptAnswer } from './awaited-answers.ts';
 import type { ChannelFailure } from './data.ts';
+import type { ChannelFeature } from './features.ts';
 
 /**
  * These events come to a channel from outside. Its journal holds them and no others, since the rest follows from them.
  */
 export type ExternalChannelEvent =
   | { readonly type: 'message'; readonly message: Message }
-  | { readonly type: 'connected' }
+  /** The two `init` messages of the new connection negotiated these features. */
+  | { readonly type: 'connected'; readonly features?: readonly ChannelFeature[] | undefined }
   | { readonly type: 'disconnected' }
   /** The node restarted and rebuilt the channel from disk. */
   | { readonly type: 'restored' }

@@ -159,6 +159,7 @@ export const channelSetup = setup({
       assertEvent(event, 'message');
       return event.message;
     }),
+    noteFeatures: step('connected', (_context, { features }) => ({ data: { features } })),
     rollBackUnsigned: always((context) => updates.rollBackUnsigned(context)),
     sendReestablish: always(sendReestablish),
     askToClose: always(askToClose),

@@ -19,6 +19,7 @@ import type {
   ReplacedCommitment,
   SideParameters,
 } from '../../machines/channel/data.ts';
+import { channelFeatures } from '../../machines/channel/features.ts';
 import type { ChannelPolicy } from '../../machines/channel/policy.ts';
 import { MAX_COMMITMENT_NUMBER } from '../../machines/commitment/commitment-number.ts';
 import type { StoredSecret } from '../../machines/commitment/secrets.ts';
@@ -79,6 +80,8 @@ const point = bytes(33);
 const signature = bytes(64);
 /** This is Bitcoin's own limit. */
 export const script = bytesUpTo(10_000);
+
+export const features = z.array(z.enum(channelFeatures)).max(channelFeatures.length).optional();
 
 export const sideParameters = object<SideParameters>({
   dustLimitSatoshis: amount,
@@ -204,6 +207,7 @@ export const channelData = object<ChannelData>({
   chainHash: hash,
   temporaryChannelId: hash,
   channelId: hash.optional(),
+  features,
   announce: z.boolean(),
   fundingSatoshis: amount,
   openingFeeratePerKw: count,

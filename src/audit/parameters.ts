@@ -36,6 +36,7 @@ const termsOf = (data: ChannelData) => ({
   chainHash: data.chainHash,
   temporaryChannelId: data.temporaryChannelId,
   fundingSatoshis: data.fundingSatoshis,
+  features: data.features,
   announce: data.announce,
   feeratePerKw: data.feeratePerKw,
   openingFeeratePerKw: data.openingFeeratePerKw,

@@ -177,6 +177,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     accepter,
     clock,
     logger,
+    featuresWith: (nodeId) => peers.channelFeatures(nodeId),
     send: (nodeId, messages) => peers.send(nodeId, messages),
     // A Lightning peer sends all of its gossip over this link. Any peer sends its `channel_update` of a private channel
     // here, which gossip refuses and invoices need (BOLT 7).

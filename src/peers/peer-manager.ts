@@ -1,4 +1,5 @@
 import { fromString } from 'uint8arrays';
+import { negotiatedFeatures, type ChannelFeature } from '../../machines/channel/features.ts';
 import { isBroadcast } from '../../protocols/gossip/gossip-message.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../protocols/wire/bolt1.ts';
@@ -58,6 +59,11 @@ export class PeerManager {
   /** Returns the feature bits (BOLT 9) of the peer's last `init`, or no bits for an unknown peer. */
   features(nodeId: NodeId): Uint8Array {
     return this.#peers.get(nodeId)?.features ?? new Uint8Array();
+  }
+
+  /** Returns the features of channels that this node's `init` and the peer's last one negotiate. */
+  channelFeatures(nodeId: NodeId): readonly ChannelFeature[] | undefined {
+    return negotiatedFeatures(this.#options.features, this.features(nodeId));
   }
 
   /** Returns the address at which this node last reached the peer. */

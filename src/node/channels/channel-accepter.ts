@@ -1,4 +1,5 @@
 import { equals, fromString } from 'uint8arrays';
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
@@ -15,6 +16,8 @@ export interface ChannelAccepterOptions {
   readonly dispatcher: Dispatcher;
   readonly clock: Clock;
   readonly chainHash: Uint8Array;
+  /** Returns the features of channels that are negotiated with a connected peer. */
+  readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
   /** A new script of the wallet, to which the channel pays at its end. */
   readonly newScript: () => Uint8Array;
@@ -63,6 +66,7 @@ export class ChannelAccepter {
       chainHash,
       temporaryChannelId,
       fundingSatoshis: message.fundingSatoshis,
+      features: this.#options.featuresWith(nodeId),
       announce: false,
       feeratePerKw: message.feeratePerKw,
       openingFeeratePerKw: message.feeratePerKw,

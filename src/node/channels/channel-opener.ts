@@ -1,7 +1,7 @@
 import { createActor, type ActorRefFrom } from 'xstate';
 import { batchMachine } from '../../../machines/batch/batch.machine.ts';
 import type { BatchEffect, BatchEvent, FundRequest } from '../../../machines/batch/batch.ts';
-import type { ChannelFailure } from '../../../machines/channel/data.ts';
+import type { ChannelData, ChannelFailure } from '../../../machines/channel/data.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { Msat, NodeId, Sat } from '../../../protocols/units.ts';
@@ -34,6 +34,8 @@ export interface ChannelOpenerOptions {
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
   readonly chainHash: Uint8Array;
+  /** Returns the features of channels that are negotiated with a connected peer. */
+  readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly isUp: (nodeId: NodeId) => boolean;
   /** Has the wallet make one transaction for these channels, by their index. Each gets the result in a later turn. */
   readonly fund: (requests: ReadonlyMap<number, FundRequest>) => void;
@@ -149,6 +151,7 @@ export class ChannelOpener {
       chainHash,
       temporaryChannelId: randomBytes(32),
       fundingSatoshis: amountSat,
+      features: this.#options.featuresWith(nodeId),
       announce,
       feeratePerKw,
       openingFeeratePerKw: fundingFeeratePerKw,

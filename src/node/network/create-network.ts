@@ -88,6 +88,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     dispatcher,
     clock,
     chainHash,
+    featuresWith: (nodeId: NodeId) => peers.channelFeatures(nodeId),
     newScript: () => closingScript.current(),
     blockHeight: () => feed.height,
   };

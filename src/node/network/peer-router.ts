@@ -1,4 +1,6 @@
 import { equals, fromString } from 'uint8arrays';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, type Message, type StreamMessage } from '../../../protocols/wire/messages.ts';
@@ -20,6 +22,8 @@ export interface PeerRouterOptions {
   readonly accepter: Pick<ChannelAccepter, 'accept'>;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Returns the features of channels that are negotiated with a connected peer. */
+  readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
   /** Gets the BOLT 7 messages that a peer sends only to us, such as its policy for a private channel. */
   readonly onGossip: (nodeId: NodeId, bytes: Uint8Array) => void;
@@ -45,7 +49,8 @@ export class PeerRouter implements PeerHandlers {
   }
 
   onPeerUp(nodeId: NodeId): void {
-    this.#options.dispatcher.run((turn) => this.#tellChannels(nodeId, 'connected', turn));
+    const features = this.#options.featuresWith(nodeId);
+    this.#options.dispatcher.run((turn) => this.#tellChannels(nodeId, { type: 'connected', features }, turn));
     this.#options.onPeer(nodeId, true);
   }
 
@@ -54,7 +59,7 @@ export class PeerRouter implements PeerHandlers {
     const sendAgain = channels.linkEnded(nodeId);
     dispatcher.run((turn) => {
       sendAgain();
-      this.#tellChannels(nodeId, 'disconnected', turn);
+      this.#tellChannels(nodeId, { type: 'disconnected' }, turn);
     });
     this.#options.onPeer(nodeId, false);
   }
@@ -137,8 +142,8 @@ export class PeerRouter implements PeerHandlers {
     turn.afterCommit(() => this.#options.send(nodeId, [refusal]));
   }
 
-  #tellChannels(nodeId: NodeId, type: 'connected' | 'disconnected', turn: Turn): void {
+  #tellChannels(nodeId: NodeId, event: ExternalChannelEvent, turn: Turn): void {
     for (const { index } of this.#options.channels.ofPeer(nodeId))
-      turn.dispatch({ to: 'channel', channelIndex: index, event: { type } });
+      turn.dispatch({ to: 'channel', channelIndex: index, event });
   }
 }

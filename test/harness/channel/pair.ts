@@ -33,6 +33,8 @@ export interface PairOptions {
   readonly fundingSatoshis?: bigint;
   readonly feeratePerKw?: number;
   readonly announce?: boolean;
+  /** The first connection negotiates these features. */
+  readonly features?: ChannelData['features'];
 }
 
 /** One side of a channel: its machine with a real signer, and everything that it asked for, in order. */
@@ -75,6 +77,7 @@ export class Party {
       chainHash: REGTEST_CHAIN_HASH,
       temporaryChannelId: sha256(new TextEncoder().encode('temporary')),
       fundingSatoshis,
+      features: this.#options.features,
       announce: announce && this.name === 'alice',
       feeratePerKw,
       openingFeeratePerKw: 1_000,
@@ -239,8 +242,9 @@ export class ChannelPair {
     }
   }
 
-  reconnect(): void {
-    for (const party of [this.alice, this.bob]) party.send({ type: 'connected' });
+  /** The new connection negotiates the features of the last one, unless others are named. */
+  reconnect({ features }: Pick<ChannelData, 'features'> = this.alice.data): void {
+    for (const party of [this.alice, this.bob]) party.send({ type: 'connected', features });
     this.settle();
   }
 }

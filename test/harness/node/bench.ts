@@ -110,6 +110,7 @@ export class Bench {
       chainHash: REGTEST_CHAIN_HASH,
       newScript: () => Uint8Array.from([0, 20, ...digest(`address ${this.#addresses++}`).subarray(0, 20)]),
       blockHeight: () => this.blockHeight,
+      featuresWith: () => undefined,
     };
     this.opener = new ChannelOpener({
       ...opening,
@@ -126,6 +127,7 @@ export class Bench {
       accepter: this.accepter,
       clock: this.clock,
       logger: silentLog,
+      featuresWith: opening.featuresWith,
       send,
       onGossip: (nodeId) => void this.left.push(`gossip of ${nodeId}`),
       onStream: (nodeId, { type }) => void this.left.push(`${type} of ${nodeId}`),
