@@ -4,7 +4,7 @@ import { checked, decode, encode, restBytes, type Codec } from '../wire/codec.ts
 import { WireError } from '../wire/errors.ts';
 import { Reader } from '../wire/reader.ts';
 import { rawTlvStream, record, tlvStream, type RawRecord } from '../wire/tlv.ts';
-import { bytes32, shortChannelId } from '../wire/types.ts';
+import { bytes32, point, shortChannelId } from '../wire/types.ts';
 import { OnionPayloadError, OnionRouteError } from './errors.ts';
 
 /** A forwarding node learns what to send, and over which of its channels. */
@@ -32,6 +32,22 @@ export interface PaymentData {
   readonly totalMsat: Msat;
 }
 
+/** A forwarding node of a blinded path learns nothing from the sender: the payee's encrypted data says what to do. */
+export interface BlindedForwardPayload {
+  readonly encryptedRecipientData: Uint8Array;
+  /** Only the introduction node finds its path key here. Later nodes get theirs in `update_add_htlc`. */
+  readonly currentPathKey?: Uint8Array;
+}
+
+/** The final node of a blinded path also learns this part's amount and expiry, and the sum of all parts. */
+export interface BlindedFinalPayload extends BlindedForwardPayload {
+  readonly amtToForwardMsat: Msat;
+  readonly outgoingCltvValue: number;
+  readonly totalAmountMsat: Msat;
+}
+
+export type HopPayload = ForwardPayload | FinalPayload | BlindedForwardPayload | BlindedFinalPayload;
+
 /** This is a truncated amount of at most 21 million bitcoin (BOLT 1, "Fundamental Types"). */
 const tmsat = checked(tu64, (value) => {
   if (value <= MAX_MSAT) return;
@@ -54,24 +70,28 @@ const KEYSEND_TYPE = 5_482_373_484n;
  */
 export const isCustomType = (type: bigint): boolean => type >= 65_536n && type !== KEYSEND_TYPE;
 
-/**
- * These are the records of BOLT 4, "`payload` format", without those of blinded paths. Those are even and therefore
- * refused. Keysend's record is from bLIP 3.
- */
+/** These are the records of BOLT 4, "`payload` format". Keysend's record is from bLIP 3. */
 const payloadStream = tlvStream({
   amtToForwardMsat: record(2, tmsat),
   outgoingCltvValue: record(4, tu32),
   shortChannelId: record(6, shortChannelId),
   paymentData: record(8, paymentData),
+  encryptedRecipientData: record(10, restBytes),
+  currentPathKey: record(12, point),
   paymentMetadata: record(16, restBytes),
+  totalAmountMsat: record(18, tmsat),
   keysendPreimage: record(KEYSEND_TYPE, bytes32),
 });
+
+/** A payload inside a blinded path may have no other records than these, not even odd ones. */
+const BLINDED_FORWARD_TYPES = [10n, 12n];
+const BLINDED_FINAL_TYPES = [2n, 4n, 10n, 12n, 18n];
 
 /**
  * Writes a hop's payload, without the length before it. Throws `OnionRouteError` for a value that its field does not
  * allow.
  */
-export function encodePayload(payload: ForwardPayload | FinalPayload): Uint8Array {
+export function encodePayload(payload: HopPayload): Uint8Array {
   try {
     const known = encode(payloadStream, payload);
     if (!('customRecords' in payload) || payload.customRecords === undefined) return known;
@@ -91,7 +111,7 @@ export function encodePayload(payload: ForwardPayload | FinalPayload): Uint8Arra
  * unknown even one, or lacks an amount, an expiry or a channel (BOLT 4, "`payload` format").
  */
 export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
-  const payload = decodePayload(bytes);
+  const payload = decodeUnblinded(bytes);
   return {
     amtToForwardMsat: required(payload.amtToForwardMsat, 2n, 'amt_to_forward'),
     outgoingCltvValue: required(payload.outgoingCltvValue, 4n, 'outgoing_cltv_value'),
@@ -103,7 +123,7 @@ export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
  * Reads the payload of the final node, which must have an amount and an expiry. Throws `OnionPayloadError` as above.
  */
 export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
-  const { shortChannelId: _notForUs, ...payload } = decodePayload(bytes);
+  const { shortChannelId: _notForUs, ...payload } = decodeUnblinded(bytes);
   const customRecords = decode(rawTlvStream, bytes).filter(({ type }) => isCustomType(type));
   return {
     ...payload,
@@ -111,6 +131,60 @@ export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
     amtToForwardMsat: required(payload.amtToForwardMsat, 2n, 'amt_to_forward'),
     outgoingCltvValue: required(payload.outgoingCltvValue, 4n, 'outgoing_cltv_value'),
   };
+}
+
+/**
+ * Returns the `current_path_key` of a payload, by which a node knows that a blinded path begins with it. Throws
+ * `OnionPayloadError` as above.
+ */
+export const currentPathKeyOf = (bytes: Uint8Array): Uint8Array | undefined => decodePayload(bytes).currentPathKey;
+
+/**
+ * Reads the payload of a forwarding node of a blinded path. Throws `OnionPayloadError` if it lacks the encrypted data
+ * or has any record but that and the path key (BOLT 4, "`payload` format").
+ */
+export function decodeBlindedForwardPayload(bytes: Uint8Array): BlindedForwardPayload {
+  const payload = decodeOnly(bytes, BLINDED_FORWARD_TYPES);
+  return {
+    ...payload,
+    encryptedRecipientData: required(payload.encryptedRecipientData, 10n, 'encrypted_recipient_data'),
+  };
+}
+
+/** Reads the payload of the final node of a blinded path. Throws `OnionPayloadError` as above. */
+export function decodeBlindedFinalPayload(bytes: Uint8Array): BlindedFinalPayload {
+  const payload = decodeOnly(bytes, BLINDED_FINAL_TYPES);
+  return {
+    ...payload,
+    encryptedRecipientData: required(payload.encryptedRecipientData, 10n, 'encrypted_recipient_data'),
+    amtToForwardMsat: required(payload.amtToForwardMsat, 2n, 'amt_to_forward'),
+    outgoingCltvValue: required(payload.outgoingCltvValue, 4n, 'outgoing_cltv_value'),
+    totalAmountMsat: required(payload.totalAmountMsat, 18n, 'total_amount_msat'),
+  };
+}
+
+function decodeOnly(bytes: Uint8Array, types: readonly bigint[]) {
+  const payload = decodePayload(bytes);
+  refuseRecords(bytes, (type) => !types.includes(type), 'inside');
+  return payload;
+}
+
+/** Reads a payload outside a blinded path, where a path's data or key must not stand and its total means nothing. */
+function decodeUnblinded(bytes: Uint8Array) {
+  const { encryptedRecipientData, currentPathKey, totalAmountMsat: _unused, ...payload } = decodePayload(bytes);
+  if (encryptedRecipientData !== undefined || currentPathKey !== undefined)
+    refuseRecords(bytes, (type) => BLINDED_FORWARD_TYPES.includes(type), 'outside');
+  return payload;
+}
+
+/** Throws `OnionPayloadError` for the first record that must not stand inside or outside a blinded path. */
+function refuseRecords(bytes: Uint8Array, isForbidden: (type: bigint) => boolean, place: 'inside' | 'outside'): void {
+  const records = decode(rawTlvStream, bytes);
+  for (const [index, { type }] of records.entries()) {
+    if (!isForbidden(type)) continue;
+    const offset = encode(rawTlvStream, records.slice(0, index)).length;
+    throw new OnionPayloadError(type, offset, `expected no TLV record ${type} ${place} a blinded path`);
+  }
 }
 
 function decodePayload(bytes: Uint8Array) {

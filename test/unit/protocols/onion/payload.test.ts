@@ -88,7 +88,7 @@ describe('a payload that is refused', () => {
     ['no amount', '040101 06080000000000000001', 2n, 0],
     ['no expiry', '020101 06080000000000000001', 4n, 0],
     ['no channel', '020101 040101', 6n, 0],
-    ['an unknown even record', '020101 040101 06080000000000000001 0c00', 12n, 16],
+    ['an unknown even record', '020101 040101 06080000000000000001 0e00', 14n, 16],
     ['a record of a blinded path', '020101 040101 0a02abcd', 10n, 6],
     ['a large unknown even record', '020101 040101 06080000000000000001 fe0010000000', 0x100000n, 16],
     ['records out of order', '040101 020101 06080000000000000001', 2n, 3],
