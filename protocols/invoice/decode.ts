@@ -1,4 +1,5 @@
 import { CryptoError, secp256k1 } from '../crypto/secp256k1.ts';
+import type { PayablePath } from '../onion/blinded-path.ts';
 import { InvoiceError } from './errors.ts';
 import { decodeFallback } from './fallback.ts';
 import * as fields from './fields.ts';
@@ -8,7 +9,7 @@ import {
   type Invoice,
   type RouteHint,
 } from './invoice.ts';
-import { HASH_WORDS, KEY_WORDS } from './layout.ts';
+import { BLINDED_PATH_LETTER, HASH_WORDS, KEY_WORDS } from './layout.ts';
 import type { Currency } from './prefix.ts';
 import { splitInvoice, taggedFields } from './split.ts';
 import { signedHash, wordsToBytes, type Words } from './words.ts';
@@ -24,6 +25,7 @@ interface Draft {
   minFinalCltvExpiryDelta?: number;
   features?: Uint8Array;
   paymentMetadata?: Uint8Array;
+  blindedPaths?: PayablePath[];
   readonly routeHints: (readonly RouteHint[])[];
   readonly fallbackAddresses: string[];
 }
@@ -35,9 +37,9 @@ interface Draft {
 export function decodeInvoice(text: string): Invoice {
   const { prefix, amount, timestamp, fields: tagged, signature, signed } = splitInvoice(text);
   const draft = readFields(tagged, amount.currency);
-  const { paymentHash, paymentSecret, payeeNodeId, ...optional } = draft;
+  const { paymentHash, payeeNodeId, ...optional } = draft;
   if (paymentHash === undefined) throw fields.missingField('paymentHash');
-  if (paymentSecret === undefined) throw fields.missingField('paymentSecret');
+  fields.requireWayToPay(draft);
   fields.requireOneDescription(draft);
   return {
     expirySeconds: DEFAULT_EXPIRY_SECONDS,
@@ -47,7 +49,6 @@ export function decodeInvoice(text: string): Invoice {
     ...optional,
     timestamp,
     paymentHash,
-    paymentSecret,
     payeeNodeId: checkSignature(signature, signedHash(prefix, signed), payeeNodeId),
   };
 }
@@ -94,6 +95,9 @@ function readField(draft: Draft, letter: string | undefined, words: Words, curre
       return;
     case 'r':
       draft.routeHints.push(fields.routeHint.read(words));
+      return;
+    case BLINDED_PATH_LETTER:
+      (draft.blindedPaths ??= []).push(fields.blindedPath.read(words));
       return;
     case 'f': {
       const address = decodeFallback(words, currency);

@@ -3,7 +3,7 @@ import { InvoiceError } from './errors.ts';
 import { encodeFallback } from './fallback.ts';
 import * as fields from './fields.ts';
 import type { InvoiceFields } from './invoice.ts';
-import { MAX_INVOICE_LENGTH, SIGNATURE_WORDS, TAG_LETTERS, TIMESTAMP_WORDS } from './layout.ts';
+import { BLINDED_PATH_LETTER, MAX_INVOICE_LENGTH, SIGNATURE_WORDS, TAG_LETTERS, TIMESTAMP_WORDS } from './layout.ts';
 import { encodePrefix } from './prefix.ts';
 import { bytesToWords, numberToWords, signedHash } from './words.ts';
 
@@ -27,12 +27,13 @@ export function encodeInvoice(invoice: InvoiceFields, signRecoverable: (hash: Ui
 /** Returns the tagged fields in the order of most of BOLT 11's examples. */
 function fieldWords(invoice: InvoiceFields): number[] {
   fields.requireOneDescription(invoice);
+  fields.requireWayToPay(invoice);
   const optional = <T>(letter: string, value: T | undefined, write: (value: T) => number[]) =>
     value === undefined ? [] : tagged(letter, write(value));
-  const { routeHints = [], fallbackAddresses = [], features } = invoice;
+  const { routeHints = [], blindedPaths = [], fallbackAddresses = [], features } = invoice;
   const featureWords = features === undefined ? [] : fields.features.write(features);
   return [
-    ...tagged('s', fields.paymentSecret.write(invoice.paymentSecret)),
+    ...optional('s', invoice.paymentSecret, fields.paymentSecret.write),
     ...tagged('p', fields.paymentHash.write(invoice.paymentHash)),
     ...optional('d', invoice.description, fields.description.write),
     ...optional('h', invoice.descriptionHash, fields.descriptionHash.write),
@@ -41,6 +42,7 @@ function fieldWords(invoice: InvoiceFields): number[] {
     ...optional('c', invoice.minFinalCltvExpiryDelta, fields.minFinalCltvExpiryDelta.write),
     ...fallbackAddresses.flatMap((address) => tagged('f', encodeFallback(address, invoice.currency))),
     ...routeHints.flatMap((hops) => tagged('r', fields.routeHint.write(hops))),
+    ...blindedPaths.flatMap((path) => tagged(BLINDED_PATH_LETTER, fields.blindedPath.write(path))),
     // Without a bit the field is left out (BOLT 11, "Tagged Fields").
     ...(featureWords.length === 0 ? [] : tagged('9', featureWords)),
   ];

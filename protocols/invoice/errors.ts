@@ -9,7 +9,7 @@ import { RunnelError } from '../errors.ts';
  * - `invoice_truncated`: too short, or a field runs into the signature
  * - `invoice_bad_field`: the contents of a field do not fit its tag
  * - `invoice_missing_field`: a required field is missing
- * - `invoice_conflicting_fields`: both a description and the hash of one
+ * - `invoice_conflicting_fields`: both a description and the hash of one, or both route hints and blinded paths
  * - `invoice_unknown_feature`: it requires a feature that Runnel does not have
  * - `invoice_missing_dependency`: it sets a feature without another that the first depends on
  * - `invoice_bad_signature`: no key has signed it, or not the payee's

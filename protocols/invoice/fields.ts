@@ -1,10 +1,12 @@
 import { utf8 } from '@scure/base';
 import { secp256k1 } from '../crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../hex.ts';
+import type { PayablePath } from '../onion/blinded-path.ts';
 import { bytes, decode, encode, restArray, struct } from '../wire/codec.ts';
 import { WireError } from '../wire/errors.ts';
 import { encodeFeatures, missingDependencies, missingRequired } from '../wire/features.ts';
 import { shortChannelId, u16, u32 } from '../wire/types.ts';
+import { invoicePath } from './blinded-paths.ts';
 import { InvoiceError } from './errors.ts';
 import type { InvoiceFields, RouteHint } from './invoice.ts';
 import { bytesToWords, numberToWords, wordsToBytes, wordsToNumber, type Words } from './words.ts';
@@ -20,7 +22,9 @@ const KNOWN_FEATURES = encodeFeatures({
   var_onion_optin: 'optional',
   payment_secret: 'optional',
   basic_mpp: 'optional',
+  option_route_blinding: 'optional',
   option_payment_metadata: 'optional',
+  bolt11_blinded_paths: 'optional',
 });
 
 const routeHints = restArray(
@@ -86,6 +90,12 @@ export const routeHint: FieldCodec<readonly RouteHint[]> = {
   },
 };
 
+/** `b` holds one blinded path to the payee, with its terms. */
+export const blindedPath: FieldCodec<PayablePath> = {
+  read: (words) => attempt('blindedPaths', () => decode(invoicePath, readBytes('blindedPaths', words))),
+  write: (path) => attempt('blindedPaths', () => writeBytes('blindedPaths', encode(invoicePath, path))),
+};
+
 /**
  * `9` holds the feature bits of BOLT 9, with bit 0 last. An invoice with an unknown even bit or a missing dependency is
  * not paid (BOLT 11, "Feature Bits").
@@ -120,6 +130,16 @@ export function requireOneDescription(found: Pick<InvoiceFields, 'description' |
   if (found.description === undefined && found.descriptionHash === undefined) throw missingField('description');
   if (found.description !== undefined && found.descriptionHash !== undefined) {
     const fault = { place: 'description', expected: 'a description or the hash of one', actual: 'both' };
+    throw new InvoiceError('invoice_conflicting_fields', fault);
+  }
+}
+
+/** An invoice has a payment secret, or else blinded paths. Route hints beside those would show the payee (bLIP 39). */
+export function requireWayToPay(found: Pick<InvoiceFields, 'paymentSecret' | 'routeHints' | 'blindedPaths'>): void {
+  const { routeHints: hints = [], blindedPaths = [] } = found;
+  if (blindedPaths.length === 0 && found.paymentSecret === undefined) throw missingField('paymentSecret');
+  if (blindedPaths.length > 0 && hints.length > 0) {
+    const fault = { place: 'blindedPaths', expected: 'route hints or blinded paths', actual: 'both' };
     throw new InvoiceError('invoice_conflicting_fields', fault);
   }
 }

@@ -1,3 +1,4 @@
+import type { PayablePath } from '../onion/blinded-path.ts';
 import type { Msat } from '../units.ts';
 import type { Currency } from './prefix.ts';
 
@@ -24,7 +25,8 @@ export interface InvoiceFields {
   /** The timestamp is in seconds since 1970 and has at most 35 bits. */
   readonly timestamp: number;
   readonly paymentHash: Uint8Array;
-  readonly paymentSecret: Uint8Array;
+  /** Only an invoice with blinded paths may lack the secret: each of its paths holds one. */
+  readonly paymentSecret?: Uint8Array;
   /** Whoever made the invoice wrote this text. It must be escaped before it is shown. */
   readonly description?: string;
   /** This is the SHA-256 of a description that came by other means. It replaces `description`. */
@@ -33,6 +35,11 @@ export interface InvoiceFields {
   readonly minFinalCltvExpiryDelta?: number;
   /** Each hint is a route to the payee, as a list of channels in the direction of the payment. The best comes first. */
   readonly routeHints?: readonly (readonly RouteHint[])[];
+  /**
+   * The payee is paid over these paths alone, and signs with a key that is not its node's. Route hints must not stand
+   * beside them. An invoice that was read has the field only if it has a path.
+   */
+  readonly blindedPaths?: readonly PayablePath[];
   /** The bitfield is that of BOLT 9, as in messages. */
   readonly features?: Uint8Array;
   /** The payer sends this back in the payload for the final node. */

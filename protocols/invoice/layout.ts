@@ -9,3 +9,6 @@ export const KEY_WORDS = 53;
 
 /** A field's type is written as the Bech32 character of that number. BOLT 11 names the field by it. */
 export const TAG_LETTERS = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l';
+
+/** bLIP 39 calls the field of a blinded path `b`, a letter that Bech32 lacks. Its type is 20. */
+export const BLINDED_PATH_LETTER = '5';

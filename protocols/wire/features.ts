@@ -6,7 +6,7 @@ interface Feature {
   readonly dependsOn?: string;
 }
 
-/** These are the features of BOLT 9, "Assigned Feature Flags", and `keysend` of bLIP 3. */
+/** These are the features of BOLT 9, "Assigned Feature Flags", `keysend` of bLIP 3, and bLIP 39's for invoices. */
 export const FEATURES = {
   option_data_loss_protect: { bit: 0, assumed: true },
   option_upfront_shutdown_script: { bit: 4 },
@@ -32,6 +32,7 @@ export const FEATURES = {
   keysend: { bit: 54 },
   option_simple_close: { bit: 60, dependsOn: 'option_shutdown_anysegwit' },
   option_splice: { bit: 62 },
+  bolt11_blinded_paths: { bit: 262 },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export type FeatureName = keyof typeof FEATURES;

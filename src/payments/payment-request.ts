@@ -122,7 +122,10 @@ export function planInvoice(request: PayRequest, currency: Currency, { nowMs, bl
   const amountMsat = amountOf(invoice, request.amountMsat);
   const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
   const { paymentSecret, paymentMetadata, payeeNodeId, minFinalCltvExpiryDelta, routeHints, paymentHash } = invoice;
-  const details: PayeeDetails = { paymentSecret, ...(paymentMetadata === undefined ? {} : { paymentMetadata }) };
+  const details: PayeeDetails = {
+    ...(paymentSecret && { paymentSecret }),
+    ...(paymentMetadata && { paymentMetadata }),
+  };
   return {
     purpose: 'payment',
     paymentHash,

@@ -78,7 +78,7 @@ describe('an attacker who sends HTLCs', () => {
     const last = hop(net.node('carol'), encodePayload({ amtToForwardMsat: 1n, outgoingCltvValue: net.height + 30 }));
     let session = 0;
     const attacks: fc.Arbitrary<Attack> = fc.record({
-      payload: payload(paymentSecret),
+      payload: payload(paymentSecret!),
       isFinal: fc.boolean(),
       amountMsat: fc.bigInt(1n, 4_000n),
       expiresIn: mostly(

@@ -44,7 +44,7 @@ describe('payments in any order, over nodes that stop at any time', () => {
           payload: encodePayload({
             amtToForwardMsat: amountMsat,
             outgoingCltvValue: net.height + 30,
-            paymentData: { paymentSecret, totalMsat: open.amountMsat },
+            paymentData: { paymentSecret: paymentSecret!, totalMsat: open.amountMsat },
           }),
         },
       ],

@@ -264,11 +264,11 @@ describe('a payment in several parts', () => {
 
   const part = (
     sender: Sender,
-    invoice: { paymentHash: Uint8Array; paymentSecret: Uint8Array },
+    invoice: { paymentHash: Uint8Array; paymentSecret?: Uint8Array },
     amountMsat: bigint,
     totalMsat: bigint,
   ) => {
-    const paymentData = { paymentSecret: invoice.paymentSecret, totalMsat };
+    const paymentData = { paymentSecret: invoice.paymentSecret!, totalMsat };
     return sender.onion([['bob', final(sender.net, amountMsat, { paymentData })]], invoice.paymentHash);
   };
 

@@ -76,7 +76,7 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
         network: NETWORKS[invoice.currency],
         payee: hexOf(invoice.payeeNodeId),
         paymentHash: hexOf(invoice.paymentHash),
-        paymentSecret: hexOf(invoice.paymentSecret),
+        ...(invoice.paymentSecret && { paymentSecret: hexOf(invoice.paymentSecret) }),
         ...(invoice.amountMsat !== undefined && { amountMsat: invoice.amountMsat }),
         ...(invoice.description !== undefined && { description: invoice.description }),
         ...(invoice.descriptionHash && { descriptionHash: hexOf(invoice.descriptionHash) }),

@@ -188,7 +188,7 @@ function signed(fields: readonly number[], { prefix = 'lnbcrt', key = secretKey 
 
 describe('an invoice that is signed', () => {
   const p = field('p', words(minimal.paymentHash));
-  const s = field('s', words(minimal.paymentSecret));
+  const s = field('s', words(minimal.paymentSecret!));
   const d = field('d', words(utf8.decode('tea')));
   const needed = [...p, ...s, ...d];
 

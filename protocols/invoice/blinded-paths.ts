@@ -1,0 +1,58 @@
+/** An invoice may hide its payee behind blinded paths, as lnd's do (bLIP 39). Each path is one field `b`. */
+import { blindedPayInfo, type BlindedHop, type BlindedPath, type PayablePath } from '../onion/blinded-path.ts';
+import { bigsize } from '../wire/bigsize.ts';
+import { array, struct, type Codec } from '../wire/codec.ts';
+import { WireError } from '../wire/errors.ts';
+import { encodeFeatures } from '../wire/features.ts';
+import { curvePoint, u8 } from '../wire/types.ts';
+
+/**
+ * An invoice with blinded paths sets these features. The compulsory bit keeps off payers that would skip the paths, and
+ * look for a node with the key that signed.
+ */
+export const BLINDED_INVOICE_FEATURES = encodeFeatures({
+  var_onion_optin: 'required',
+  payment_secret: 'optional',
+  basic_mpp: 'optional',
+  option_route_blinding: 'required',
+  bolt11_blinded_paths: 'required',
+});
+
+/** lnd writes no more hops, since no more of its own fit into a field. */
+export const MAX_INVOICE_PATH_HOPS = 7;
+
+const bigsizeBytes: Codec<Uint8Array> = {
+  read: (reader) => reader.bytes(Number(bigsize.read(reader))),
+  write(writer, value) {
+    bigsize.write(writer, BigInt(value.length));
+    writer.bytes(value);
+  },
+};
+
+const hop = struct<BlindedHop>({ blindedNodeId: curvePoint, encryptedData: bigsizeBytes });
+
+/**
+ * The first hop has the introduction node's real id in place of its blinded one. A payer needs only the real one, so
+ * that is what a path that was read has in both places.
+ */
+const path: Codec<BlindedPath> = {
+  read(reader) {
+    const firstPathKey = curvePoint.read(reader);
+    const hops = array(hop, u8.read(reader)).read(reader);
+    if (hops[0] === undefined) throw new WireError('wire_bad_value', 'expected at least one hop, got none');
+    return { firstNode: hops[0].blindedNodeId, firstPathKey, hops };
+  },
+  write(writer, { firstNode, firstPathKey, hops }) {
+    const [first, ...rest] = hops;
+    if (first === undefined || hops.length > MAX_INVOICE_PATH_HOPS)
+      throw new WireError('wire_bad_value', `expected 1 to ${MAX_INVOICE_PATH_HOPS} hops, got ${hops.length}`);
+    if (!(firstNode instanceof Uint8Array))
+      throw new WireError('wire_bad_value', 'expected the id of the introduction node, got the end of a channel');
+    curvePoint.write(writer, firstPathKey);
+    u8.write(writer, hops.length);
+    array(hop, hops.length).write(writer, [{ ...first, blindedNodeId: firstNode }, ...rest]);
+  },
+};
+
+/** Reads and writes the bytes of a field `b`. */
+export const invoicePath = struct<PayablePath>({ payInfo: blindedPayInfo, path });
