@@ -13,6 +13,7 @@ const KEY_TYPES = {
   um: fromString('um'),
   pad: fromString('pad'),
   ammag: fromString('ammag'),
+  ammagext: fromString('ammagext'),
   blinded_node_id: fromString('blinded_node_id'),
 };
 
