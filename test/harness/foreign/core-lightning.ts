@@ -117,7 +117,7 @@ export class CoreLightning implements ForeignNode {
       perkw: z.object({ min_acceptable: z.int(), floor: z.int(), estimates: z.array(z.object({ feerate: z.int() })) }),
     });
     await waitUntil('Core Lightning has asked for feerates', FEERATES_TIMEOUT_MS, async () => {
-      const { min_acceptable, floor, estimates } = (await this.#call('feerates', { style: 'perkw' }, schema)).perkw;
+      const { min_acceptable, floor, estimates } = (await this.call('feerates', { style: 'perkw' }, schema)).perkw;
       const isFollowed =
         estimates.every(({ feerate }) => Math.abs(feerate - satPerKw) <= ROUNDING_SAT) &&
         min_acceptable <= Math.max(satPerKw / 2 + ROUNDING_SAT, floor);
@@ -133,11 +133,11 @@ export class CoreLightning implements ForeignNode {
   }
 
   async newAddress(): Promise<string> {
-    return (await this.#call('newaddr', { addresstype: 'p2tr' }, z.object({ p2tr: z.string() }))).p2tr;
+    return (await this.call('newaddr', { addresstype: 'p2tr' }, z.object({ p2tr: z.string() }))).p2tr;
   }
 
   async onchainSat(): Promise<bigint> {
-    const { outputs } = await this.#call(
+    const { outputs } = await this.call(
       'listfunds',
       {},
       z.object({ outputs: z.array(z.object({ amount_msat: msat, status: z.string() })) }),
@@ -149,15 +149,15 @@ export class CoreLightning implements ForeignNode {
   }
 
   async connect(nodeId: string, address: string): Promise<void> {
-    await this.#call('connect', { id: `${nodeId}@${address}` });
+    await this.call('connect', { id: `${nodeId}@${address}` });
   }
 
   async disconnect(nodeId: string): Promise<void> {
-    await this.#call('disconnect', { id: nodeId, force: true });
+    await this.call('disconnect', { id: nodeId, force: true });
   }
 
   async isConnected(nodeId: string): Promise<boolean> {
-    const { peers } = await this.#call(
+    const { peers } = await this.call(
       'listpeers',
       { id: nodeId },
       z.object({ peers: z.array(z.object({ connected: z.boolean() })) }),
@@ -167,7 +167,7 @@ export class CoreLightning implements ForeignNode {
 
   async open({ nodeId, fundingSat, pushMsat }: ForeignOpen): Promise<string> {
     const asked = { id: nodeId, amount: `${fundingSat}sat`, push_msat: `${pushMsat}msat`, announce: true };
-    return (await this.#call('fundchannel', asked, z.object({ txid: z.string() }))).txid;
+    return (await this.call('fundchannel', asked, z.object({ txid: z.string() }))).txid;
   }
 
   async channels(): Promise<readonly ForeignChannel[]> {
@@ -192,18 +192,18 @@ export class CoreLightning implements ForeignNode {
       label: `invoice ${++this.#numInvoices}`,
       description: 'to Core Lightning',
     };
-    return (await this.#call('invoice', asked, z.object({ bolt11: z.string() }))).bolt11;
+    return (await this.call('invoice', asked, z.object({ bolt11: z.string() }))).bolt11;
   }
 
   async pay(bolt11: string, { maxFeeMsat = DEFAULT_MAX_FEE_MSAT }: PayOptions = {}): Promise<void> {
     // The answer comes with the outcome; a crash in between takes it away, and `payment` knows all the same.
-    void this.#call('pay', { bolt11, maxfee: `${maxFeeMsat}msat` }).catch((error: Error) =>
+    void this.call('pay', { bolt11, maxfee: `${maxFeeMsat}msat` }).catch((error: Error) =>
       this.#refusals.set(hashOf(bolt11), error.message),
     );
   }
 
   async payment(paymentHash: string): Promise<ForeignPayment> {
-    const { pays } = await this.#call(
+    const { pays } = await this.call(
       'listpays',
       { payment_hash: paymentHash },
       z.object({ pays: z.array(paymentSchema) }),
@@ -221,18 +221,18 @@ export class CoreLightning implements ForeignNode {
 
   async keysend(nodeId: string, amountMsat: bigint): Promise<string> {
     const asked = { destination: nodeId, amount_msat: `${amountMsat}msat` };
-    return (await this.#call('keysend', asked, z.object({ payment_hash: z.string() }))).payment_hash;
+    return (await this.call('keysend', asked, z.object({ payment_hash: z.string() }))).payment_hash;
   }
 
   async close(fundingOutpoint: string): Promise<void> {
     // Answers when the closing transaction is broadcast; 0 never forces it.
-    void this.#call('close', { id: (await this.#find(fundingOutpoint)).channel_id, unilateraltimeout: 0 }).catch(
+    void this.call('close', { id: (await this.#find(fundingOutpoint)).channel_id, unilateraltimeout: 0 }).catch(
       () => {},
     );
   }
 
   async forceClose(fundingOutpoint: string): Promise<void> {
-    await this.#call('dev-fail', { id: (await this.#find(fundingOutpoint)).peer_id });
+    await this.call('dev-fail', { id: (await this.#find(fundingOutpoint)).peer_id });
   }
 
   async isOver(fundingOutpoint: string): Promise<boolean> {
@@ -250,19 +250,19 @@ export class CoreLightning implements ForeignNode {
     for (const [path, content] of kept) writeFileSync(path, content, { mode: 0o400 });
     // A negative number is a height, from which a new wallet looks for its coins.
     await this.#startWith(['--rescan=-1']);
-    await this.#call('emergencyrecover', {});
+    await this.call('emergencyrecover', {});
     const hasRead = async (): Promise<string | undefined> => ((await this.height()) > 0 ? undefined : 'it is at it');
     await waitUntil('Core Lightning has read the chain from its beginning', START_TIMEOUT_MS, hasRead);
   }
 
   async policiesOf(shortChannelId: string): Promise<number> {
     const schema = z.object({ channels: z.array(z.object({ active: z.boolean() })) });
-    const { channels } = await this.#call('listchannels', { short_channel_id: shortChannelId }, schema);
+    const { channels } = await this.call('listchannels', { short_channel_id: shortChannelId }, schema);
     return channels.filter(({ active }) => active).length;
   }
 
   async aliasOf(nodeId: string): Promise<string | undefined> {
-    const { nodes } = await this.#call(
+    const { nodes } = await this.call(
       'listnodes',
       { id: nodeId },
       z.object({ nodes: z.array(z.object({ alias: z.string().optional() })) }),
@@ -271,7 +271,7 @@ export class CoreLightning implements ForeignNode {
   }
 
   #info(): Promise<{ id: string; blockheight: number; warning_lightningd_sync?: string | undefined }> {
-    return this.#call(
+    return this.call(
       'getinfo',
       {},
       z.object({ id: z.string(), blockheight: z.int(), warning_lightningd_sync: z.string().optional() }),
@@ -279,7 +279,7 @@ export class CoreLightning implements ForeignNode {
   }
 
   async #listChannels(): Promise<z.output<typeof channelSchema>[]> {
-    return (await this.#call('listpeerchannels', {}, z.object({ channels: z.array(channelSchema) }))).channels;
+    return (await this.call('listpeerchannels', {}, z.object({ channels: z.array(channelSchema) }))).channels;
   }
 
   async #find(fundingOutpoint: string): Promise<z.output<typeof channelSchema>> {
@@ -288,8 +288,11 @@ export class CoreLightning implements ForeignNode {
     return found;
   }
 
-  /** A connection for each call: some take minutes, and answers come in the order of the requests. */
-  async #call<T = unknown>(method: string, params: object, schema?: z.ZodType<T>): Promise<T> {
+  /**
+   * Calls a method of its own API. Each call has a connection: some take minutes, and answers come in the order of the
+   * requests.
+   */
+  async call<T = unknown>(method: string, params: object, schema?: z.ZodType<T>): Promise<T> {
     const socket = connectSocket(this.#socket);
     try {
       socket.setEncoding('utf8').write(JSON.stringify({ jsonrpc: '2.0', id: method, method, params }));

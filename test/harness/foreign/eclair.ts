@@ -113,11 +113,11 @@ export class Eclair implements ForeignNode {
   }
 
   newAddress(): Promise<string> {
-    return this.#call('getnewaddress', {}, z.string());
+    return this.call('getnewaddress', {}, z.string());
   }
 
   async onchainSat(): Promise<bigint> {
-    const { confirmed, unconfirmed } = await this.#call(
+    const { confirmed, unconfirmed } = await this.call(
       'onchainbalance',
       {},
       z.object({ confirmed: amount, unconfirmed: amount }),
@@ -126,15 +126,15 @@ export class Eclair implements ForeignNode {
   }
 
   async connect(nodeId: string, address: string): Promise<void> {
-    await this.#call('connect', { uri: `${nodeId}@${address}` });
+    await this.call('connect', { uri: `${nodeId}@${address}` });
   }
 
   async disconnect(nodeId: string): Promise<void> {
-    await this.#call('disconnect', { nodeId });
+    await this.call('disconnect', { nodeId });
   }
 
   async isConnected(nodeId: string): Promise<boolean> {
-    const peers = await this.#call('peers', {}, z.array(z.object({ nodeId: z.string(), state: z.string() })));
+    const peers = await this.call('peers', {}, z.array(z.object({ nodeId: z.string(), state: z.string() })));
     return peers.some((peer) => peer.nodeId === nodeId && peer.state === 'CONNECTED');
   }
 
@@ -146,7 +146,7 @@ export class Eclair implements ForeignNode {
       fundingFeerateSatByte: '2',
       announceChannel: 'true',
     };
-    const answer = await this.#call('open', asked, z.string());
+    const answer = await this.call('open', asked, z.string());
     const txid = /fundingTxId=([0-9a-f]{64})/.exec(answer)?.[1];
     if (txid === undefined) throw new Error(`eclair opened no channel: ${answer}`);
     return txid;
@@ -170,15 +170,15 @@ export class Eclair implements ForeignNode {
 
   async invoice(amountMsat: bigint): Promise<string> {
     const asked = { amountMsat: `${amountMsat}`, description: 'to eclair' };
-    return (await this.#call('createinvoice', asked, z.object({ serialized: z.string() }))).serialized;
+    return (await this.call('createinvoice', asked, z.object({ serialized: z.string() }))).serialized;
   }
 
   async pay(bolt11: string, { maxFeeMsat = DEFAULT_MAX_FEE_MSAT }: PayOptions = {}): Promise<void> {
-    await this.#call('payinvoice', { invoice: bolt11, maxFeeFlatSat: `${maxFeeMsat / 1_000n}` });
+    await this.call('payinvoice', { invoice: bolt11, maxFeeFlatSat: `${maxFeeMsat / 1_000n}` });
   }
 
   async payment(paymentHash: string): Promise<ForeignPayment> {
-    const attempts = (await this.#call('getsentinfo', { paymentHash }, z.array(paymentSchema))).map(
+    const attempts = (await this.call('getsentinfo', { paymentHash }, z.array(paymentSchema))).map(
       ({ status }) => status,
     );
     const statuses = attempts.map(({ type }) => paymentStatus[type] ?? 'inFlight');
@@ -188,17 +188,17 @@ export class Eclair implements ForeignNode {
   }
 
   async keysend(nodeId: string, amountMsat: bigint): Promise<string> {
-    const id = await this.#call('sendtonode', { nodeId, amountMsat: `${amountMsat}` }, z.string());
-    const [sent] = await this.#call('getsentinfo', { id }, z.array(z.object({ paymentHash: z.string() })));
+    const id = await this.call('sendtonode', { nodeId, amountMsat: `${amountMsat}` }, z.string());
+    const [sent] = await this.call('getsentinfo', { id }, z.array(z.object({ paymentHash: z.string() })));
     return sent!.paymentHash;
   }
 
   async close(fundingOutpoint: string): Promise<void> {
-    await this.#call('close', { channelId: await this.#channelId(fundingOutpoint) });
+    await this.call('close', { channelId: await this.#channelId(fundingOutpoint) });
   }
 
   async forceClose(fundingOutpoint: string): Promise<void> {
-    await this.#call('forceclose', { channelId: await this.#channelId(fundingOutpoint) });
+    await this.call('forceclose', { channelId: await this.#channelId(fundingOutpoint) });
   }
 
   /** eclair 0.13.0 lists a closed channel with its commitments for another minute (`Channel.scala`). */
@@ -223,25 +223,25 @@ export class Eclair implements ForeignNode {
   }
 
   async policiesOf(shortChannelId: string): Promise<number> {
-    const updates = await this.#call('allupdates', {}, z.array(updateSchema));
+    const updates = await this.call('allupdates', {}, z.array(updateSchema));
     return updates.filter((update) => update.shortChannelId === shortChannelId && update.channelFlags.isEnabled).length;
   }
 
   async aliasOf(nodeId: string): Promise<string | undefined> {
     const schema = z.object({ announcement: z.object({ alias: z.string() }) });
-    return this.#call('node', { nodeId }, schema).then(
+    return this.call('node', { nodeId }, schema).then(
       ({ announcement }) => announcement.alias,
       () => undefined,
     );
   }
 
   #info(): Promise<{ nodeId: string; blockHeight: number }> {
-    return this.#call('getinfo', {}, z.object({ nodeId: z.string(), blockHeight: z.int() }));
+    return this.call('getinfo', {}, z.object({ nodeId: z.string(), blockHeight: z.int() }));
   }
 
   async #channels(): Promise<z.output<typeof channelSchema>[]> {
     // A channel that is being opened has no commitments yet.
-    const channels = await this.#call('channels', {}, z.array(z.unknown()));
+    const channels = await this.call('channels', {}, z.array(z.unknown()));
     return channels.flatMap((channel) => channelSchema.safeParse(channel).data ?? []);
   }
 
@@ -280,7 +280,8 @@ eclair.blockchain-watchdog.sources = []
 `;
   }
 
-  async #call<T = unknown>(method: string, form: Readonly<Record<string, string>>, schema?: z.ZodType<T>): Promise<T> {
+  /** Calls a method of its own API, for what only this implementation has. */
+  async call<T = unknown>(method: string, form: Readonly<Record<string, string>>, schema?: z.ZodType<T>): Promise<T> {
     const authorization = `Basic ${Buffer.from(`:${PASSWORD}`).toString('base64')}`;
     const response = await fetch(`http://127.0.0.1:${this.#ports[1]}/${method}`, {
       method: 'POST',

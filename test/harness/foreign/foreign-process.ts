@@ -9,6 +9,8 @@ export interface ForeignProcessOptions {
   readonly program: string;
   /** The folder has the program's data folder, its home and its log. */
   readonly folder: string;
+  /** Each start gets these arguments after the driver's own, to turn a feature on or off. */
+  readonly extraArgs?: readonly string[];
 }
 
 export class ForeignProcess {
@@ -39,14 +41,14 @@ export class ForeignProcess {
 
   /** Its home is a folder of the test's, so that a configuration of the user's own is not read. */
   start(args: readonly string[], environment: Readonly<Record<string, string>> = {}): void {
-    const { group, name, program, folder } = this.#options;
+    const { group, name, program, folder, extraArgs = [] } = this.#options;
     const home = join(folder, `${name}-home`);
     mkdirSync(home, { recursive: true });
     const variables = Object.entries({ HOME: home, ...environment }).map(([key, value]) => `${key}=${value}`);
     this.#running = group.start({
       name,
       program: 'guard',
-      args: ['/usr/bin/env', ...variables, program, ...args],
+      args: ['/usr/bin/env', ...variables, program, ...args, ...extraArgs],
       logPath: this.#logPath,
     });
   }

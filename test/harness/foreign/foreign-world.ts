@@ -66,14 +66,14 @@ export class ForeignWorld {
   }
 
   /** All have coins; nobody is connected. */
-  static async start(program: ForeignProgram): Promise<ForeignWorld> {
+  static async start(program: ForeignProgram, extraArgs: readonly string[] = []): Promise<ForeignWorld> {
     compilePrograms();
     const folder = mkdtempSync(join(tmpdir(), `runnel-${program.name}-`));
     const group = new ProcessGroup(() => {});
     try {
       const bitcoind = await startSharedBitcoind(group, folder);
       await bitcoind.chain.mine(BLOCKS_BEFORE);
-      const process = new ForeignProcess({ group, name: program.name, program: program.path!, folder });
+      const process = new ForeignProcess({ group, name: program.name, program: program.path!, folder, extraArgs });
       const foreign = await program.start({ process, chain: bitcoind.ofForeign.chain });
       const runnel = await startRunnel(group, folder, bitcoind.ofRunnel.chain);
       const ldk = (name: string, seed: number): Promise<LdkNode> =>

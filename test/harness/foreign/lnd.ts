@@ -138,14 +138,14 @@ export class Lnd implements ForeignNode {
 
   async connect(nodeId: string, address: string): Promise<void> {
     if (await this.isConnected(nodeId)) return;
-    await this.#call('POST', '/v1/peers', { addr: { pubkey: nodeId, host: address }, timeout: '10' });
+    await this.call('POST', '/v1/peers', { addr: { pubkey: nodeId, host: address }, timeout: '10' });
     await waitUntil('lnd is connected', START_TIMEOUT_MS, async () =>
       (await this.isConnected(nodeId)) ? undefined : 'it is not',
     );
   }
 
   async disconnect(nodeId: string): Promise<void> {
-    await this.#call('DELETE', `/v1/peers/${nodeId}`);
+    await this.call('DELETE', `/v1/peers/${nodeId}`);
   }
 
   async isConnected(nodeId: string): Promise<boolean> {
@@ -160,7 +160,7 @@ export class Lnd implements ForeignNode {
       push_sat: `${pushMsat / 1000n}`,
       sat_per_vbyte: '2',
     };
-    const opened = z.object({ funding_txid_bytes: z.string() }).parse(await this.#call('POST', '/v1/channels', body));
+    const opened = z.object({ funding_txid_bytes: z.string() }).parse(await this.call('POST', '/v1/channels', body));
     // The bytes are in the order of the wire.
     return Buffer.from(opened.funding_txid_bytes, 'base64').reverse().toString('hex');
   }
@@ -179,7 +179,7 @@ export class Lnd implements ForeignNode {
   async invoice(amountMsat: bigint): Promise<string> {
     return z
       .object({ payment_request: z.string() })
-      .parse(await this.#call('POST', '/v1/invoices', { value_msat: `${amountMsat}` })).payment_request;
+      .parse(await this.call('POST', '/v1/invoices', { value_msat: `${amountMsat}` })).payment_request;
   }
 
   async pay(bolt11: string, options: PayOptions = {}): Promise<void> {
@@ -244,7 +244,7 @@ export class Lnd implements ForeignNode {
   /** Does what `lncli wtclient add` does. It needs `--wtclient.active`. */
   async addTower(address: string): Promise<void> {
     const [key = '', place] = address.split('@');
-    await this.#call('POST', '/v2/watchtower/client', { pubkey: base64(key), address: place });
+    await this.call('POST', '/v2/watchtower/client', { pubkey: base64(key), address: place });
   }
 
   /** Returns how many states it has put into sessions since its start. */
@@ -279,7 +279,7 @@ export class Lnd implements ForeignNode {
         await this.#get('/v1/genseed', z.object({ cipher_seed_mnemonic: z.array(z.string()) }))
       ).cipher_seed_mnemonic;
     }
-    await this.#call('POST', '/v1/initwallet', {
+    await this.call('POST', '/v1/initwallet', {
       wallet_password: Buffer.from(PASSWORD).toString('base64'),
       cipher_seed_mnemonic: this.#seed,
       ...(backup && {
@@ -298,10 +298,11 @@ export class Lnd implements ForeignNode {
   }
 
   async #get<T>(path: string, schema: z.ZodType<T>): Promise<T> {
-    return schema.parse(await this.#call('GET', path));
+    return schema.parse(await this.call('GET', path));
   }
 
-  async #call(method: string, path: string, body?: object): Promise<unknown> {
+  /** Calls a method of its own API, for what only this implementation has. */
+  async call(method: string, path: string, body?: object): Promise<unknown> {
     const response = await this.#fetch(method, path, body);
     return response.json();
   }
