@@ -62,15 +62,15 @@ export function checked(implementation: Secp256k1['implementation'], library: Se
       );
     },
     sign: (hash, secretKey) => signWithRecoveryId(hash, secretKey).signature,
-    verify(signature, hash, publicKey) {
+    verify: verifier(library.verify),
+    signSchnorr(hash, secretKey) {
       expectBytes(hash, HASH);
-      if (!isBytes(signature, 64) || !isBytes(publicKey, 33)) return false;
-      try {
-        return library.verify(signature, hash, publicKey);
-      } catch {
-        return false;
-      }
+      expectSecretKey(secretKey);
+      return attempt(() => library.signSchnorr(hash, secretKey));
     },
+    verifySchnorr: verifier(
+      (signature, hash, publicKey) => isPublicKey(publicKey) && library.verifySchnorr(signature, hash, publicKey),
+    ),
     signRecoverable(hash, secretKey) {
       const { signature, recoveryId } = signWithRecoveryId(hash, secretKey);
       const recoverable = new Uint8Array(65);
@@ -127,6 +127,19 @@ export function checked(implementation: Secp256k1['implementation'], library: Se
       expectScalar(b);
       return attempt(() => library.multiplyScalars(a, b));
     },
+  };
+}
+
+/** Makes a check of signatures answer false, and not throw, for a malformed signature or key. */
+function verifier(verify: Secp256k1['verify']): Secp256k1['verify'] {
+  return (signature, hash, publicKey) => {
+    expectBytes(hash, HASH);
+    if (!isBytes(signature, 64) || !isBytes(publicKey, 33)) return false;
+    try {
+      return verify(signature, hash, publicKey);
+    } catch {
+      return false;
+    }
   };
 }
 

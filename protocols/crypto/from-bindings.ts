@@ -1,4 +1,5 @@
 import { checked } from './checked.ts';
+import { noble } from './noble.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
 
 /** Makes a `Secp256k1` of the native half of the `secp256k1` package. */
@@ -13,6 +14,9 @@ export function fromBindings(bindings: typeof import('secp256k1')): Secp256k1 {
     },
     verify: (signature, hash, publicKey) => bindings.ecdsaVerify(signature, hash, publicKey),
     recover: (signature, hash) => bindings.ecdsaRecover(signature.subarray(0, 64), Number(signature[64]), hash),
+    // The package is built without libsecp256k1's module for BIP 340.
+    signSchnorr: noble.signSchnorr,
+    verifySchnorr: noble.verifySchnorr,
     ecdh: (publicKey, secretKey) => bindings.ecdh(publicKey, secretKey),
     addPoints: (points) => bindings.publicKeyCombine([...points]),
     multiplyPoint: (publicKey, scalar) => bindings.publicKeyTweakMul(publicKey, scalar),

@@ -1,4 +1,4 @@
-import { secp256k1 as curve } from '@noble/curves/secp256k1.js';
+import { schnorr, secp256k1 as curve } from '@noble/curves/secp256k1.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { checked } from './checked.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
@@ -26,6 +26,8 @@ export const noble: Secp256k1 = checked('noble', {
     recovered.set(signature.subarray(0, 64), 1);
     return curve.recoverPublicKey(recovered, hash, { prehash: false });
   },
+  signSchnorr: (hash, secretKey) => schnorr.sign(hash, secretKey, new Uint8Array(32)),
+  verifySchnorr: (signature, hash, publicKey) => schnorr.verify(signature, hash, publicKey.subarray(1)),
   ecdh: (publicKey, secretKey) => sha256(curve.getSharedSecret(secretKey, publicKey)),
   addPoints: (points) => points.reduce((sum, point) => sum.add(Point.fromBytes(point)), Point.ZERO).toBytes(),
   multiplyPoint: (publicKey, scalar) => Point.fromBytes(publicKey).multiply(Fn.fromBytes(scalar)).toBytes(),

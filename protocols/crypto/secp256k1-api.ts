@@ -3,8 +3,8 @@
  * and noble), which are held to the same vectors.
  *
  * Secret keys and scalars are 32 bytes big-endian, public keys 33 bytes compressed, signatures 64 bytes compact (r ‖ s,
- * low-S, RFC 6979 nonce), message hashes 32 bytes. A malformed argument throws `CryptoError`. Only `verify` answers
- * false for a malformed signature or key, since those come from peers.
+ * low-S, RFC 6979 nonce), message hashes 32 bytes. A malformed argument throws `CryptoError`. Only `verify` and
+ * `verifySchnorr` answer false for a malformed signature or key, since those come from peers.
  */
 export interface Secp256k1 {
   readonly implementation: 'libsecp256k1' | 'libsecp256k1-wasm' | 'noble';
@@ -17,6 +17,10 @@ export interface Secp256k1 {
   signRecoverable(hash: Uint8Array, secretKey: Uint8Array): Uint8Array;
   /** Returns the public key that made a 65-byte recoverable signature. Throws `CryptoError` if there is none. */
   recover(signature: Uint8Array, hash: Uint8Array): Uint8Array;
+  /** Returns a signature of BIP 340, 64 bytes. Its auxiliary data is zero, so the same input gives the same bytes. */
+  signSchnorr(hash: Uint8Array, secretKey: Uint8Array): Uint8Array;
+  /** Checks a signature of BIP 340, for which only the x coordinate of the 33-byte key counts. */
+  verifySchnorr(signature: Uint8Array, hash: Uint8Array, publicKey: Uint8Array): boolean;
   /** Returns the SHA256 of the compressed shared point, which is the ECDH of BOLT 4 and BOLT 8. */
   ecdh(publicKey: Uint8Array, secretKey: Uint8Array): Uint8Array;
   addPoints(points: readonly Uint8Array[]): Uint8Array;

@@ -28,6 +28,8 @@ function fromLibrary(library: Library): Secp256k1 {
     verify: (signature, hash, publicKey) => library.verify(hash, publicKey, signature, true),
     recover: (signature, hash) =>
       some(library.recover(hash, signature.subarray(0, 64), Number(signature[64]) as 0 | 1 | 2 | 3, true)),
+    signSchnorr: (hash, secretKey) => library.signSchnorr(hash, secretKey, new Uint8Array(32)),
+    verifySchnorr: (signature, hash, publicKey) => library.verifySchnorr(hash, publicKey.subarray(1), signature),
     ecdh: (publicKey, secretKey) => sha256(multiplyPoint(publicKey, secretKey)),
     addPoints: (points) => some(sumOf(points, library)),
     multiplyPoint,

@@ -82,6 +82,32 @@ describe.each(implementations)('$implementation', (curve) => {
     expect(curve.verify(signature, hash, curve.publicKey(key))).toBe(true);
   });
 
+  it('signs as the first vector of BIP 340 says', () => {
+    expect(hexOf(curve.signSchnorr(ZERO, scalarOf(3n)))).toBe(
+      'e907831f80848d1069a5371b402410364bdf1c5f8307b0084c55f1ce2dca8215' +
+        '25f66a4a85ea8b71e482a74f382d2ce5ebeee8fdb2172f477df4900d310536c0',
+    );
+    expect(() => curve.signSchnorr(ONE, ZERO)).toThrow(expect.objectContaining({ code: 'invalid_secret_key' }));
+  });
+
+  it('accepts a signature of BIP 340 for its hash and key alone', () => {
+    fc.assert(
+      fc.property(bytes32, secretKey, anyBytes, (hash, key, noise) => {
+        const [signature, publicKey] = [curve.signSchnorr(hash, key), curve.publicKey(key)];
+        expect(signature).toEqual(wasm.signSchnorr(hash, key));
+        expect(curve.verifySchnorr(signature, hash, publicKey)).toBe(true);
+        expect(curve.verifySchnorr(signature, sha256(hash), publicKey)).toBe(false);
+        expect(curve.verifySchnorr(highS(signature), hash, publicKey)).toBe(false);
+        expect(curve.verifySchnorr(noise, hash, publicKey)).toBe(false);
+        expect(curve.verifySchnorr(new Uint8Array(64).fill(255), hash, publicKey)).toBe(false);
+        for (const wrong of [noise, NOT_ON_CURVE, Uint8Array.of(5, ...publicKey.subarray(1))]) {
+          expect(curve.verifySchnorr(signature, hash, wrong)).toBe(false);
+        }
+      }),
+      { numRuns: 5 },
+    );
+  });
+
   it('knows the generator and the group order', () => {
     expect(curve.publicKey(ONE)).toEqual(GENERATOR);
     expect(curve.publicKey(MINUS_ONE)).toEqual(MINUS_GENERATOR);
