@@ -120,6 +120,7 @@ export interface AddHtlcCommand {
   readonly paymentHash: Uint8Array;
   readonly cltvExpiry: number;
   readonly onionRoutingPacket: Uint8Array;
+  readonly pathKey?: Uint8Array;
 }
 
 /** One region of the chart sends these events to the others within the same step. */

@@ -1,3 +1,5 @@
+import { sha256 } from '../../protocols/crypto/hash.ts';
+import { failureCode as codeOf } from '../../protocols/onion/failures.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
 import type { HtlcRow } from '../htlc/htlc-table.ts';
 import type { HtlcDetails, HtlcRemoval } from '../htlc/htlc.machine.ts';
@@ -11,7 +13,7 @@ type Removal = MessageOf<'update_fulfill_htlc' | 'update_fail_htlc' | 'update_fa
 
 /** Offers an HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). The caller checked `offerViolation`. */
 export function offerHtlc({ data, htlcs }: ChannelContext, add: AddHtlcCommand): Step {
-  const { reference, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = add;
+  const { reference, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = add;
   const htlc: HtlcDetails = {
     direction: 'offered',
     id: data.nextLocalHtlcId,
@@ -19,6 +21,7 @@ export function offerHtlc({ data, htlcs }: ChannelContext, add: AddHtlcCommand):
     paymentHash,
     cltvExpiry,
     onionRoutingPacket,
+    ...(pathKey && { pathKey }),
   };
   htlcs.add(htlc);
   return {
@@ -43,8 +46,16 @@ export function refuseHtlc({ data, htlcs, environment }: ChannelContext, add: Ad
  * Takes an HTLC that the peer offers (BOLT 2, "Adding an HTLC: update_add_htlc"). The caller checked `addViolation`.
  */
 export function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'update_add_htlc'>): Step {
-  const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = message;
-  htlcs.add({ direction: 'received', id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket });
+  const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = message;
+  htlcs.add({
+    direction: 'received',
+    id,
+    amountMsat,
+    paymentHash,
+    cltvExpiry,
+    onionRoutingPacket,
+    ...(pathKey && { pathKey }),
+  });
   return { data: { nextRemoteHtlcId: data.nextRemoteHtlcId + 1n } };
 }
 
@@ -64,15 +75,22 @@ export function receiveRemoval({ htlcs }: ChannelContext, message: Removal): Ste
  * Fulfills or fails a received HTLC. This may be asked more than once, and while the peer is away. The HTLC's chart
  * takes only the first decision, and `resume` sends one that was made offline.
  */
-export function decideRemoval(
-  { data, htlcs }: ChannelContext,
-  id: bigint,
-  removal: HtlcRemoval,
-  online: boolean,
-): Step {
-  if (htlcs.get('received', id)?.state !== 'RCVD_ADD_ACK_REVOCATION') return {};
+export function decideRemoval({ data, htlcs }: ChannelContext, id: bigint, wanted: HtlcRemoval, online: boolean): Step {
+  const htlc = htlcs.get('received', id);
+  if (htlc?.state !== 'RCVD_ADD_ACK_REVOCATION') return {};
+  const removal = masked(htlc.details, wanted);
   htlcs.remove('received', id, removal);
   return online ? { effects: [removalMessage(data, id, removal)] } : {};
+}
+
+/**
+ * Returns the removal that the peer may see. Inside a blinded path all failures look alike, whoever made them and why
+ * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
+ */
+function masked({ pathKey, onionRoutingPacket }: HtlcDetails, removal: HtlcRemoval): HtlcRemoval {
+  if (pathKey === undefined || removal.kind === 'fulfilled') return removal;
+  const sha256OfOnion = sha256(onionRoutingPacket);
+  return { kind: 'malformed', sha256OfOnion, failureCode: codeOf({ type: 'invalid_onion_blinding', sha256OfOnion }) };
 }
 
 /** Proposes another feerate as the opener (BOLT 2, "Updating Fees: update_fee"). */
@@ -132,11 +150,20 @@ const removalMessages = (data: ChannelData, rows: readonly HtlcRow[]): ChannelEf
   rows.flatMap(({ details, removal }) => (removal ? [removalMessage(data, details.id, removal)] : []));
 
 function addMessage(data: ChannelData, htlc: HtlcDetails): ChannelEffect {
-  const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = htlc;
+  const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = htlc;
   const channelId = channelIdOf(data);
   return {
     type: 'send',
-    message: { type: 'update_add_htlc', channelId, id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket },
+    message: {
+      type: 'update_add_htlc',
+      channelId,
+      id,
+      amountMsat,
+      paymentHash,
+      cltvExpiry,
+      onionRoutingPacket,
+      ...(pathKey && { pathKey }),
+    },
   };
 }
 

@@ -15,7 +15,7 @@ export interface HtlcLocation {
 }
 
 export interface OutgoingHtlc extends HtlcTerms {
-  /** The onion names the channel by this id. */
+  /** The onion names the channel by this id. It is 0 where a blinded path names a node to which no channel leads. */
   readonly shortChannelId: bigint;
   /** Undefined where the onion names a channel that is not ours. */
   readonly channelIndex: number | undefined;
@@ -52,6 +52,8 @@ export type CircuitEvent =
       readonly type: 'forward';
       /** The onion is already peeled: this is the packet for the next node. */
       readonly onionRoutingPacket: Uint8Array;
+      /** The next node needs this key if it is inside a blinded path. */
+      readonly pathKey?: Uint8Array | undefined;
       readonly channel: OutgoingChannel | undefined;
       readonly blockHeight: number;
     }
@@ -83,6 +85,7 @@ export type CircuitEffect =
       readonly amountMsat: Msat;
       readonly cltvExpiry: number;
       readonly onionRoutingPacket: Uint8Array;
+      readonly pathKey: Uint8Array | undefined;
     }
   | { readonly type: 'fulfillIncoming'; readonly paymentPreimage: Uint8Array }
   | { readonly type: 'failIncoming'; readonly failure: CircuitFailure }

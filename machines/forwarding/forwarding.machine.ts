@@ -8,8 +8,8 @@ const { step, always, reportUnexpected } = stepsOf<CircuitData, CircuitEffect, C
 
 type EventOf<T extends CircuitEvent['type']> = Extract<CircuitEvent, { type: T }>;
 
-const ruleBroken = ({ incoming, outgoing }: CircuitData, { channel, blockHeight }: EventOf<'forward'>) =>
-  forwardingFailure(incoming, outgoing, channel, blockHeight);
+const ruleBroken = ({ incoming, outgoing }: CircuitData, { channel, blockHeight, pathKey }: EventOf<'forward'>) =>
+  forwardingFailure(incoming, outgoing, channel, blockHeight, pathKey !== undefined);
 
 const fail = (failure: CircuitFailure) => ({
   data: { failure },
@@ -57,12 +57,19 @@ export const forwardingMachine = setup({
       const failure = ruleBroken(data, event);
       return failure === undefined ? {} : fail({ by: 'us', failure });
     }),
-    offer: step('forward', ({ outgoing: { amountMsat, cltvExpiry } }, { channel, onionRoutingPacket }) =>
+    offer: step('forward', ({ outgoing: { amountMsat, cltvExpiry } }, { channel, onionRoutingPacket, pathKey }) =>
       channel === undefined
         ? {}
         : {
             effects: [
-              { type: 'offerHtlc', channelIndex: channel.channelIndex, amountMsat, cltvExpiry, onionRoutingPacket },
+              {
+                type: 'offerHtlc',
+                channelIndex: channel.channelIndex,
+                amountMsat,
+                cltvExpiry,
+                onionRoutingPacket,
+                pathKey,
+              },
             ],
           },
     ),

@@ -2,6 +2,7 @@ import { isDisabled } from '../../protocols/gossip/channel-update.ts';
 import { decodeGossip, isGossip } from '../../protocols/gossip/gossip-message.ts';
 import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { Msat } from '../../protocols/units.ts';
+import { relayedMsat } from './blinded-relay.ts';
 
 /** This node asks this of payments that it forwards over one of its channels, and says so in its `channel_update`. */
 export interface ForwardingPolicy {
@@ -40,7 +41,7 @@ export interface HtlcTerms {
 }
 
 /** An HTLC may lock funds for at most this many blocks (BOLT 4, "`max_htlc_cltv` Selection"). */
-const MAX_HTLC_CLTV = 2016;
+export const MAX_HTLC_CLTV = 2016;
 
 /**
  * An HTLC that we offer needs this many blocks to its expiry: if it times out before the peer can settle it, that costs
@@ -68,10 +69,15 @@ export function forwardingFeeMsat(amountToForwardMsat: Msat, fees: Fees): Msat {
   return BigInt(fees.feeBaseMsat) + (amountToForwardMsat * BigInt(fees.feeProportionalMillionths)) / 1_000_000n;
 }
 
-/** An older fee is enough for some time after the `channel_update` that replaced it (BOLT 7, "HTLC Fees"). */
-const paysFee = (incoming: HtlcTerms, outgoing: HtlcTerms, { policy, olderFees }: OutgoingChannel): boolean =>
-  [policy, ...olderFees].some(
-    (fees) => incoming.amountMsat >= outgoing.amountMsat + forwardingFeeMsat(outgoing.amountMsat, fees),
+/**
+ * An older fee is enough for some time after the `channel_update` that replaced it (BOLT 7, "HTLC Fees"). A blinded path
+ * rounds the outgoing amount up, which may take a millisatoshi from a fee that is exactly the channel's.
+ */
+const paysFee = (incoming: HtlcTerms, outgoing: HtlcTerms, channel: OutgoingChannel, isBlinded: boolean): boolean =>
+  [channel.policy, ...channel.olderFees].some((fees) =>
+    isBlinded
+      ? relayedMsat(incoming.amountMsat, fees) >= outgoing.amountMsat
+      : incoming.amountMsat >= outgoing.amountMsat + forwardingFeeMsat(outgoing.amountMsat, fees),
   );
 
 /**
@@ -84,13 +90,14 @@ export function forwardingFailure(
   outgoing: HtlcTerms,
   channel: OutgoingChannel | undefined,
   blockHeight: number,
+  isBlinded = false,
 ): FailureMessage | undefined {
   if (channel === undefined) return { type: 'unknown_next_peer' };
   const { policy, channelUpdate } = channel;
   if (outgoing.amountMsat < policy.htlcMinimumMsat) {
     return { type: 'amount_below_minimum', htlcMsat: outgoing.amountMsat, channelUpdate };
   }
-  if (!paysFee(incoming, outgoing, channel)) {
+  if (!paysFee(incoming, outgoing, channel, isBlinded)) {
     return { type: 'fee_insufficient', htlcMsat: incoming.amountMsat, channelUpdate };
   }
   // The outgoing channel sets the delta (BOLT 2, "Forwarding HTLCs").

@@ -8,6 +8,8 @@ export interface HtlcDetails {
   readonly paymentHash: Uint8Array;
   readonly cltvExpiry: number;
   readonly onionRoutingPacket: Uint8Array;
+  /** An HTLC inside a blinded path has this key, without which its onion cannot be peeled. */
+  readonly pathKey?: Uint8Array;
 }
 
 export type HtlcRemoval =

@@ -4,7 +4,7 @@ import { checked, decode, encode, restBytes, type Codec } from '../wire/codec.ts
 import { WireError } from '../wire/errors.ts';
 import { Reader } from '../wire/reader.ts';
 import { rawTlvStream, record, tlvStream, type RawRecord } from '../wire/tlv.ts';
-import { bytes32, point, shortChannelId } from '../wire/types.ts';
+import { bytes32, curvePoint, shortChannelId } from '../wire/types.ts';
 import { OnionPayloadError, OnionRouteError } from './errors.ts';
 
 /** A forwarding node learns what to send, and over which of its channels. */
@@ -77,7 +77,7 @@ const payloadStream = tlvStream({
   shortChannelId: record(6, shortChannelId),
   paymentData: record(8, paymentData),
   encryptedRecipientData: record(10, restBytes),
-  currentPathKey: record(12, point),
+  currentPathKey: record(12, curvePoint),
   paymentMetadata: record(16, restBytes),
   totalAmountMsat: record(18, tmsat),
   keysendPreimage: record(KEYSEND_TYPE, bytes32),

@@ -11,7 +11,8 @@ import { sha256 } from '../crypto/hash.ts';
  * The store belongs to the node. It keeps the key with the HTLC that brought the onion (its channel and id), since the
  * same HTLC processed again after a restart is no replay. It writes the key in the turn that accepts the HTLC, and may
  * drop it once the chain is past the HTLC's `cltv_expiry`. A later replay is useless: the payload fixes an
- * `outgoing_cltv_value` no later than the expiry, and an HTLC with so old a value is failed for it.
+ * `outgoing_cltv_value` no later than the expiry, and an HTLC with so old a value is failed for it. Inside a
+ * blinded path the payload fixes no expiry, so there the key is kept until the path's `max_cltv_expiry`.
  */
 export function onionReplayKey(sharedSecret: Uint8Array): Uint8Array {
   return sha256(sharedSecret);

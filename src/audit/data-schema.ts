@@ -133,6 +133,7 @@ const htlcDetails = object<HtlcDetails>({
   paymentHash: hash,
   cltvExpiry: count,
   onionRoutingPacket: bytes(1366),
+  pathKey: bytes(33).optional(),
 });
 
 export const htlcRemoval: z.ZodType<HtlcRemoval> = z.union([

@@ -75,6 +75,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
     paymentHash: bytes(32),
     cltvExpiry: count,
     onionRoutingPacket: bytes(1366),
+    pathKey: bytes(33).optional(),
   }),
   removeHtlc: event('removeHtlc', { id: amount, removal: htlcRemoval }),
   setFeerate: event('setFeerate', { feeratePerKw: count }),

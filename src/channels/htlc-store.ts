@@ -13,6 +13,7 @@ interface HtlcRecord {
   readonly payment_hash: Uint8Array;
   readonly cltv_expiry: number;
   readonly onion: Uint8Array;
+  readonly path_key: Uint8Array | null;
   readonly state: HtlcRow['state'];
   readonly removal: string | null;
 }
@@ -52,6 +53,7 @@ export class HtlcStore {
         paymentHash: row.payment_hash,
         cltvExpiry: row.cltv_expiry,
         onionRoutingPacket: row.onion,
+        ...(row.path_key && { pathKey: row.path_key }),
       },
       state: row.state,
       removal: row.removal === null ? undefined : (decodeJson(row.removal) as HtlcRow['removal']),
@@ -101,7 +103,7 @@ export class HtlcStore {
 
   /** Writes a new HTLC. One that was undone may have left its id to it in the same turn. */
   #add({ channelIndex, remoteCommitmentNumber }: ChannelData, { details, state, removal }: HtlcRow): void {
-    const { direction, id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = details;
+    const { direction, id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = details;
     const key = [channelIndex, direction, u64(id)];
     this.#database.run(
       `INSERT INTO htlcs (channel_index, direction, id_u64, amount_msat, payment_hash, cltv_expiry, first_commitment,
@@ -117,7 +119,12 @@ export class HtlcStore {
       state,
       removal && encodeJson(removal),
     );
-    this.#database.run('INSERT OR REPLACE INTO htlc_onions VALUES (?, ?, ?, ?)', ...key, onionRoutingPacket);
+    this.#database.run(
+      'INSERT OR REPLACE INTO htlc_onions VALUES (?, ?, ?, ?, ?)',
+      ...key,
+      onionRoutingPacket,
+      pathKey,
+    );
   }
 
   #saveRemoval({ channelIndex }: ChannelData, { details, state, removal }: HtlcRow): void {

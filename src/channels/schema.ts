@@ -109,4 +109,5 @@ export const channelMigrations: readonly Migration[] = [
       ALTER TABLE journal ADD COLUMN entries INTEGER NOT NULL DEFAULT 1;
     `,
   },
+  { name: 'path keys of HTLCs', sql: 'ALTER TABLE htlc_onions ADD COLUMN path_key BLOB;' },
 ];

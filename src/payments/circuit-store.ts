@@ -15,6 +15,8 @@ export interface StoredCircuit {
   readonly sharedSecret: Uint8Array;
   /** SHA-256 of the onion for the next node. It finds the outgoing HTLC if the HTLC's id is not known. */
   readonly onionHash: Uint8Array;
+  /** Given if a blinded path begins at this node: SHA-256 of the received onion, which every failure then names. */
+  readonly introducedOnionHash?: Uint8Array | undefined;
   readonly createdAtMs: number;
   readonly finishedAtMs: number | undefined;
 }
@@ -33,6 +35,7 @@ interface CircuitRow {
   readonly outgoing_expiry: number;
   readonly shared_secret: Uint8Array;
   readonly onion_hash: Uint8Array;
+  readonly introduced_onion_hash: Uint8Array | null;
   readonly preimage: Uint8Array | null;
   readonly failure: string | null;
   readonly created_ms: number;
@@ -84,7 +87,7 @@ export class CircuitStore {
     return row && fromRow(row);
   }
 
-  save({ state, data, sharedSecret, onionHash, createdAtMs, finishedAtMs }: StoredCircuit): void {
+  save({ state, data, sharedSecret, onionHash, introducedOnionHash, createdAtMs, finishedAtMs }: StoredCircuit): void {
     const { incoming, outgoing, paymentHash, paymentPreimage, failure } = data;
     const progressAndKey = [
       state,
@@ -104,8 +107,8 @@ export class CircuitStore {
     this.#database.run(
       `INSERT OR FAIL INTO circuits (state, outgoing_htlc_u64, preimage, failure, finished_ms, incoming_channel,
          incoming_htlc_u64, payment_hash, incoming_msat, incoming_expiry, outgoing_scid_u64, outgoing_channel,
-         outgoing_msat, outgoing_expiry, shared_secret, onion_hash, created_ms)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+         outgoing_msat, outgoing_expiry, shared_secret, onion_hash, introduced_onion_hash, created_ms)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       ...progressAndKey,
       paymentHash,
       incoming.amountMsat,
@@ -116,6 +119,7 @@ export class CircuitStore {
       outgoing.cltvExpiry,
       sharedSecret,
       onionHash,
+      introducedOnionHash,
       createdAtMs,
     );
   }
@@ -231,6 +235,7 @@ function fromRow(row: CircuitRow): StoredCircuit {
     },
     sharedSecret: row.shared_secret,
     onionHash: row.onion_hash,
+    introducedOnionHash: row.introduced_onion_hash ?? undefined,
     createdAtMs: row.created_ms,
     finishedAtMs: row.finished_ms ?? undefined,
   };

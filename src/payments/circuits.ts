@@ -15,12 +15,14 @@ import { GIVE_UP_BLOCKS } from '../../machines/forwarding/rules.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { wrapErrorPacket } from '../../protocols/onion/error-packet.ts';
-import type { ForwardPayload } from '../../protocols/onion/payload.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { forwardRecord, type CircuitStore, type StoredCircuit } from './circuit-store.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { htlcKey } from './htlc-key.ts';
 import { LiveActor } from './live-actor.ts';
+import type { MaskedFailures } from './masked-failures.ts';
+import type { NextHop, ReadOnion } from './onion-reader.ts';
+import { outgoingChannel } from './outgoing-channel.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
 
@@ -30,18 +32,17 @@ interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'> {
   finishedAtMs: number | undefined;
 }
 
-/** An HTLC to be forwarded: the received HTLC, what its onion asks for, and the onion for the next node. */
-export interface ForwardRequest {
+/** An HTLC to be forwarded: the received HTLC, and what its onion asks for. */
+export interface ForwardRequest extends Pick<ReadOnion, 'sharedSecret' | 'introducedOnionHash'> {
   readonly channelIndex: number;
   readonly htlc: HtlcDetails;
-  readonly payload: ForwardPayload;
-  readonly nextOnion: Uint8Array;
-  readonly sharedSecret: Uint8Array;
+  readonly next: NextHop;
 }
 
 export interface CircuitsOptions {
   readonly store: CircuitStore;
   readonly presentTurn: PresentTurn;
+  readonly maskedFailures: MaskedFailures;
   readonly directory: ChannelDirectory;
   readonly clock: Clock;
   readonly publish: (notice: PaymentsNotice) => void;
@@ -69,17 +70,17 @@ export class Circuits {
   }
 
   /** Pairs a received HTLC with an outgoing one, and asks the channel that its onion names for it. */
-  forward({ channelIndex, htlc, payload, nextOnion, sharedSecret }: ForwardRequest): void {
+  forward({ channelIndex, htlc, next, sharedSecret, introducedOnionHash }: ForwardRequest): void {
     const { directory, clock } = this.#options;
-    const channel = directory.byShortChannelId(payload.shortChannelId);
+    const { shortChannelId, channel } = outgoingChannel(directory, next);
     const data: CircuitData = {
       incoming: { channelIndex, id: htlc.id, amountMsat: htlc.amountMsat, cltvExpiry: htlc.cltvExpiry },
       outgoing: {
-        shortChannelId: payload.shortChannelId,
+        shortChannelId,
         channelIndex: channel?.channelIndex,
         id: undefined,
-        amountMsat: payload.amtToForwardMsat,
-        cltvExpiry: payload.outgoingCltvValue,
+        amountMsat: next.amountMsat,
+        cltvExpiry: next.cltvExpiry,
       },
       paymentHash: htlc.paymentHash,
       paymentPreimage: undefined,
@@ -89,14 +90,16 @@ export class Circuits {
       key: htlcKey(data.incoming),
       actor: new LiveActor((emit) => createCircuit(data, emit)),
       sharedSecret,
-      onionHash: sha256(nextOnion),
+      onionHash: sha256(next.onion),
+      introducedOnionHash,
       createdAtMs: clock.now(),
       finishedAtMs: undefined,
     };
     this.#byIncoming.set(circuit.key, circuit);
     this.#send(circuit, {
       type: 'forward',
-      onionRoutingPacket: nextOnion,
+      onionRoutingPacket: next.onion,
+      pathKey: next.pathKey,
       channel: channel && { channelUpdate: this.#channelUpdate(data), ...channel },
       blockHeight: directory.blockHeight(),
     });
@@ -279,13 +282,14 @@ export class Circuits {
     const { incoming, paymentHash } = circuit.actor.data;
     switch (effect.type) {
       case 'offerHtlc': {
-        const { channelIndex, amountMsat, cltvExpiry, onionRoutingPacket } = effect;
+        const { channelIndex, amountMsat, cltvExpiry, onionRoutingPacket, pathKey } = effect;
         presentTurn.offerHtlc(channelIndex, {
           reference: REFERENCE + circuit.key,
           amountMsat,
           paymentHash,
           cltvExpiry,
           onionRoutingPacket,
+          ...(pathKey && { pathKey }),
         });
         return;
       }
@@ -302,11 +306,13 @@ export class Circuits {
 
   /**
    * BOLT 4, "Returning Errors": a failure of our own gets a new packet, another node's packet gets our layer around it.
+   * The introduction node of a blinded path shows neither. Further inside, the incoming channel masks both.
    */
-  #fail({ actor, sharedSecret }: LiveCircuit, failure: CircuitFailure): void {
-    const { presentTurn } = this.#options;
+  #fail({ actor, sharedSecret, introducedOnionHash }: LiveCircuit, failure: CircuitFailure): void {
+    const { presentTurn, maskedFailures } = this.#options;
     const { incoming } = actor.data;
-    if (failure.by === 'us') presentTurn.failHtlc(incoming, sharedSecret, failure.failure);
+    if (introducedOnionHash !== undefined) maskedFailures.fail(incoming, sharedSecret, introducedOnionHash);
+    else if (failure.by === 'us') presentTurn.failHtlc(incoming, sharedSecret, failure.failure);
     else presentTurn.removeHtlc(incoming, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, failure.reason) });
   }
 
@@ -343,6 +349,15 @@ function live({ state, data, ...rest }: StoredCircuit): LiveCircuit {
   return { ...rest, key: htlcKey(data.incoming), actor: actor.markSaved() };
 }
 
-function stored({ actor, sharedSecret, onionHash, createdAtMs, finishedAtMs }: LiveCircuit): StoredCircuit {
-  return { state: actor.state, data: actor.data, sharedSecret, onionHash, createdAtMs, finishedAtMs };
+function stored(circuit: LiveCircuit): StoredCircuit {
+  const { actor, sharedSecret, onionHash, introducedOnionHash, createdAtMs, finishedAtMs } = circuit;
+  return {
+    state: actor.state,
+    data: actor.data,
+    sharedSecret,
+    onionHash,
+    introducedOnionHash,
+    createdAtMs,
+    finishedAtMs,
+  };
 }

@@ -39,6 +39,10 @@ export interface ChannelDirectory {
   isChainOld(): boolean;
   /** Finds a channel by its real short channel id or by an alias that we gave away. */
   byShortChannelId(shortChannelId: bigint): OwnChannel | undefined;
+  /** Finds the channel to a peer that can send most now, and the short channel id by which this node knows it. */
+  byPeer(peer: NodeId): { readonly shortChannelId: bigint; readonly channel: OwnChannel } | undefined;
+  /** Tells whether a node has `option_route_blinding`: by its `init` if it is a peer, and otherwise by gossip. */
+  hasRouteBlinding(nodeId: NodeId): boolean;
   channels(): Iterable<OwnChannel>;
   /** Returns the short channel ids of the usable channels that take no HTLC of ours until another one has ended. */
   fullChannels(): readonly bigint[];

@@ -4,6 +4,7 @@ import { u64, type Database } from '../storage/database.ts';
 
 interface SeenOnion extends HtlcLocation {
   readonly replayKey: Uint8Array;
+  /** No HTLC that brings the onion and expires later than this would be accepted. */
   readonly cltvExpiry: number;
 }
 

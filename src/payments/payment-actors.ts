@@ -11,6 +11,7 @@ import { Circuits } from './circuits.ts';
 import type { InvoiceMakerOptions } from './invoice-maker.ts';
 import { Invoices } from './invoices.ts';
 import type { Labels } from './labels.ts';
+import { MaskedFailures } from './masked-failures.ts';
 import { OnionsSeen } from './onions-seen.ts';
 import { planKeysend, type Moment } from './payment-request.ts';
 import type { PaymentStores } from './payments-reader.ts';
@@ -26,7 +27,7 @@ export interface PaymentActorsOptions
   readonly purchases: Purchases;
   readonly database: Database;
   readonly tokens: Pick<TokenStore, 'valid'>;
-  readonly signer: Pick<NodeSigner, 'ecdh' | 'signInvoice'>;
+  readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId' | 'signInvoice'>;
   /**
    * Runs `work` in a turn. Resolves with its result once the turn is on disk. Rejects with what `work` threw, or if the
    * turn is discarded.
@@ -49,6 +50,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   readonly #options: PaymentActorsOptions;
   readonly #presentTurn = new PresentTurn();
   readonly #circuits: Circuits;
+  readonly #maskedFailures: MaskedFailures;
   readonly #onionsSeen: OnionsSeen;
   readonly #receiver: Receiver;
   /** The latest turn that the actors took part in. */
@@ -63,7 +65,8 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       store: stores.payments,
       onRebalancingFailed: (paymentHash) => this.invoices.withdraw(paymentHash),
     });
-    this.#circuits = new Circuits({ ...common, store: stores.circuits });
+    this.#maskedFailures = new MaskedFailures(common);
+    this.#circuits = new Circuits({ ...common, store: stores.circuits, maskedFailures: this.#maskedFailures });
     this.invoices = new Invoices({
       ...common,
       store: stores.invoices,
@@ -83,6 +86,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       circuits: this.#circuits,
       invoices: this.invoices,
       presentTurn: this.#presentTurn,
+      maskedFailures: this.#maskedFailures,
       directory: options.directory,
     });
   }
@@ -100,6 +104,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.payments.stop();
     this.invoices.stop();
     this.tips.stop();
+    this.#maskedFailures.stop();
   }
 
   handle(event: PaymentsEvent, turn: Turn): void {
@@ -130,6 +135,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
 
   reset(): void {
     for (const part of this.#stored) part.reset();
+    this.#maskedFailures.reset();
   }
 
   /** Runs a request of the API in a turn. Resolves and rejects as `inTurn` does. */

@@ -1,24 +1,26 @@
 import { channelFailure } from '../../machines/forwarding/rules.ts';
 import type { HtlcDetails } from '../../machines/htlc/htlc.machine.ts';
-import { OnionError, OnionPayloadError } from '../../protocols/onion/errors.ts';
+import { OnionError } from '../../protocols/onion/errors.ts';
 import { failureCode, type FailureMessage } from '../../protocols/onion/failures.ts';
-import { decodeFinalPayload, decodeForwardPayload } from '../../protocols/onion/payload.ts';
 import { onionReplayKey } from '../../protocols/onion/replay.ts';
-import { peelOnion, type PeeledOnion } from '../../protocols/onion/sphinx.ts';
 import type { NodeSigner } from '../keys/signer-api.ts';
 import type { Circuits } from './circuits.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { Invoices } from './invoices.ts';
+import type { MaskedFailures } from './masked-failures.ts';
+import { readOnion, type Instruction, type ReadOnion } from './onion-reader.ts';
 import type { OnionsSeen } from './onions-seen.ts';
+import { outgoingChannel } from './outgoing-channel.ts';
 import type { PresentTurn } from './present-turn.ts';
 
 export interface ReceiverOptions {
-  readonly signer: Pick<NodeSigner, 'ecdh'>;
+  readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId'>;
   readonly onionsSeen: OnionsSeen;
   readonly circuits: Circuits;
   readonly invoices: Invoices;
   readonly presentTurn: PresentTurn;
-  readonly directory: Pick<ChannelDirectory, 'isUnwelcome' | 'byShortChannelId' | 'channelUpdate'>;
+  readonly maskedFailures: MaskedFailures;
+  readonly directory: ChannelDirectory;
 }
 
 /** Reads the onion of each received HTLC, and gives the HTLC to the actor that it concerns. */
@@ -34,22 +36,25 @@ export class Receiver {
    * decided.
    */
   receive(channelIndex: number, htlc: HtlcDetails): void {
-    const { circuits, invoices } = this.#options;
+    const { circuits, invoices, maskedFailures, presentTurn } = this.#options;
     const location = { channelIndex, id: htlc.id };
-    if (circuits.received(location) || invoices.received(location)) return;
-    const onion = this.#peel(channelIndex, htlc);
+    if (circuits.received(location) || invoices.received(location) || maskedFailures.has(location)) return;
+    const onion = this.#read(channelIndex, htlc);
     if (onion === undefined) return;
     const failure = this.#open(channelIndex, htlc, onion);
-    if (failure !== undefined) this.#options.presentTurn.failHtlc(location, onion.sharedSecret, failure);
+    if (failure === undefined) return;
+    const { sharedSecret, introducedOnionHash } = onion;
+    if (introducedOnionHash === undefined) presentTurn.failHtlc(location, sharedSecret, failure);
+    else maskedFailures.fail(location, sharedSecret, introducedOnionHash);
   }
 
   /**
    * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": peels the onion.
    * A node that cannot read an onion has no key for an error packet, so the peer has to make it.
    */
-  #peel(channelIndex: number, { id, onionRoutingPacket, paymentHash }: HtlcDetails): PeeledOnion | undefined {
+  #read(channelIndex: number, htlc: HtlcDetails): ReadOnion | undefined {
     try {
-      return peelOnion(onionRoutingPacket, paymentHash, (publicKey) => this.#options.signer.ecdh(publicKey));
+      return readOnion(htlc, this.#options.signer);
     } catch (error) {
       if (!(error instanceof OnionError)) throw error;
       const { failure } = error;
@@ -58,32 +63,27 @@ export class Receiver {
         sha256OfOnion: failure.sha256OfOnion,
         failureCode: failureCode(failure),
       } as const;
-      this.#options.presentTurn.removeHtlc({ channelIndex, id }, removal);
+      this.#options.presentTurn.removeHtlc({ channelIndex, id: htlc.id }, removal);
       return undefined;
     }
   }
 
   /** Gives the HTLC to a circuit or an invoice, as its payload says. Returns a failure if the payload is not valid. */
-  #open(channelIndex: number, htlc: HtlcDetails, onion: PeeledOnion): FailureMessage | undefined {
+  #open(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): FailureMessage | undefined {
     const { onionsSeen, circuits, invoices, directory } = this.#options;
-    const { payload, next, sharedSecret } = onion;
+    const { instruction, sharedSecret, introducedOnionHash, lastExpiry } = onion;
     const replayKey = onionReplayKey(sharedSecret);
-    const isNew = onionsSeen.accept({ replayKey, channelIndex, id: htlc.id, cltvExpiry: htlc.cltvExpiry });
+    const isNew = onionsSeen.accept({ replayKey, channelIndex, id: htlc.id, cltvExpiry: lastExpiry });
     // Only the sender of the first onion can read this failure, so whoever replays the onion learns nothing from it.
     if (!isNew) return { type: 'temporary_node_failure' };
-    try {
-      // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
-      // max_dust_htlc_exposure_msat".
-      if (directory.isUnwelcome(channelIndex, htlc)) return this.#unwelcome(onion);
-      if (next === undefined)
-        invoices.arrived({ channelIndex, htlc, payload: decodeFinalPayload(payload), sharedSecret });
-      else
-        circuits.forward({ channelIndex, htlc, payload: decodeForwardPayload(payload), nextOnion: next, sharedSecret });
-      return undefined;
-    } catch (error) {
-      if (error instanceof OnionPayloadError) return error.failure;
-      throw error;
-    }
+    if (instruction.type === 'fail') return instruction.failure;
+    // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
+    // max_dust_htlc_exposure_msat".
+    if (directory.isUnwelcome(channelIndex, htlc)) return this.#unwelcome(instruction);
+    if (instruction.type === 'receive')
+      invoices.arrived({ channelIndex, htlc, payload: instruction.payload, sharedSecret });
+    else circuits.forward({ channelIndex, htlc, next: instruction.next, sharedSecret, introducedOnionHash });
+    return undefined;
   }
 
   /**
@@ -91,12 +91,11 @@ export class Receiver {
    * `temporary_node_failure` comes closest, but makes lnd avoid every channel of this node for an hour. So only
    * payments to us get it, where no other channel can be named.
    */
-  #unwelcome({ payload, next }: PeeledOnion): FailureMessage {
-    if (next === undefined) return { type: 'temporary_node_failure' };
+  #unwelcome(instruction: Instruction): FailureMessage {
+    if (instruction.type !== 'forward') return { type: 'temporary_node_failure' };
     const { directory } = this.#options;
-    const { shortChannelId } = decodeForwardPayload(payload);
-    const outgoing = directory.byShortChannelId(shortChannelId);
-    if (outgoing === undefined) return { type: 'unknown_next_peer' };
-    return channelFailure(directory.channelUpdate(outgoing.channelIndex, shortChannelId));
+    const { shortChannelId, channel } = outgoingChannel(directory, instruction.next);
+    if (channel === undefined) return { type: 'unknown_next_peer' };
+    return channelFailure(directory.channelUpdate(channel.channelIndex, shortChannelId));
   }
 }

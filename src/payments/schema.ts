@@ -253,4 +253,5 @@ export const paymentsMigrations: readonly Migration[] = [
     `,
   },
   totalsMigration,
+  { name: 'circuits that begin a blinded path', sql: 'ALTER TABLE circuits ADD COLUMN introduced_onion_hash BLOB;' },
 ];

@@ -2,7 +2,8 @@ import { isFull, spendableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { exceedsDustExposure } from '../../../machines/channel/dust.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { toMsat, type NodeId } from '../../../protocols/units.ts';
+import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
+import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { GossipStore } from '../../gossip/store.ts';
@@ -18,12 +19,16 @@ export interface DirectoryOptions {
   readonly updates: ChannelUpdates;
   readonly channelPolicy: Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
   readonly gossip: Pick<GossipStore, 'update' | 'graph'>;
+  /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
+  readonly featuresOf: (nodeId: NodeId) => Uint8Array;
   readonly blockHeight: () => number;
   /** Sends a `channel_update` that disables the channel, if it takes no HTLCs now. */
   readonly announceUnusable: (channel: LiveChannel) => void;
   /** Whether the chain must have later blocks than the one at `blockHeight`. */
   readonly isChainOld: () => boolean;
 }
+
+const sendableMsat = ({ data, htlcs }: LiveChannel): Msat => spendableMsat(negotiated(data), htlcs, 'local');
 
 export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
   const { self, channels, policies, updates, channelPolicy, gossip, blockHeight, announceUnusable, isChainOld } =
@@ -65,6 +70,14 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     blockHeight,
     isChainOld,
     byShortChannelId: (scid) => [...channels.all()].filter(({ data }) => data.shortChannelId === scid).flatMap(view)[0],
+    byPeer(peer) {
+      const [best] = [...channels.all()]
+        .filter(({ nodeId, isUsable }) => nodeId === peer && isUsable)
+        .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
+      const [channel] = best === undefined ? [] : view(best);
+      return channel && { shortChannelId: best?.data.shortChannelId ?? 0n, channel };
+    },
+    hasRouteBlinding: (nodeId) => hasFeature(options.featuresOf(nodeId), 'option_route_blinding'),
     channels: () => [...channels.all()].flatMap(view),
     fullChannels: () =>
       [...channels.all()]

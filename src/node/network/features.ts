@@ -13,6 +13,7 @@ const spoken = {
   payment_secret: 'required',
   basic_mpp: 'optional',
   option_anchors: 'optional',
+  option_route_blinding: 'optional',
   option_shutdown_anysegwit: 'optional',
   option_channel_type: 'optional',
 } as const;

@@ -1,5 +1,6 @@
 import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import { knownNode } from '../../gossip/known-node.ts';
 import { PaymentHub } from '../../payments/hub.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import type { Migration } from '../../storage/database.ts';
@@ -20,7 +21,7 @@ type Earlier = {
   readonly streams: Streams;
 } & Pick<ChannelParts, 'channels' | 'policies'> &
   Pick<ChainParts, 'feed' | 'alarms'> &
-  Pick<NetworkParts, 'router' | 'gossip' | 'updates' | 'announcements'>;
+  Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements'>;
 
 /** These migrations read tables of both channels and payments, so they run after those parts have made theirs. */
 const booksMigrations: readonly Migration[] = [
@@ -61,6 +62,7 @@ export function createPayments(
     feed,
     alarms,
     router,
+    peers,
     gossip,
     updates,
     announcements,
@@ -83,6 +85,10 @@ export function createPayments(
       updates,
       channelPolicy,
       gossip: gossip.store,
+      featuresOf(id) {
+        const said = peers.features(id);
+        return said.length > 0 ? said : (knownNode(gossip.store, id)?.message.features ?? said);
+      },
       blockHeight: () => feed.height,
       announceUnusable: (channel) => announcements.disable(channel),
       isChainOld: () => isChainOld?.() ?? false,

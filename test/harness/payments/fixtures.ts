@@ -87,6 +87,7 @@ export class FakeNode {
       tokens: this.tokens,
       lockedSince: () => 0n,
       signer: {
+        nodeId: secp256k1.publicKey(this.secret),
         ecdh: (key) => secp256k1.ecdh(key, this.secret),
         signInvoice: (hash) => secp256k1.signRecoverable(hash, this.secret),
       },
@@ -217,6 +218,11 @@ export class FakeNode {
         const end = [...this.channels.ends.values()].find((candidate) => candidate.scid === scid);
         return end && ownChannel(end);
       },
+      byPeer: (peer) => {
+        const end = [...this.channels.ends.values()].find((each) => this.net.node(each.peer).nodeId === peer);
+        return end && { shortChannelId: end.scid, channel: ownChannel(end) };
+      },
+      hasRouteBlinding: () => true,
       channels: () => [...this.channels.ends.values()].map(ownChannel),
       channelUpdate: (index, shortChannelId) => {
         const policy = this.policies.get(index) ?? DEFAULT_POLICY;

@@ -25,6 +25,7 @@ function unwelcome(
     updates: {} as ChannelUpdates,
     channelPolicy: { maxDustHtlcExposureMsat },
     gossip: {} as GossipStore,
+    featuresOf: () => new Uint8Array(),
     blockHeight: () => 0,
     announceUnusable: () => {},
     isChainOld: () => isChainOld,
