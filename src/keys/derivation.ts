@@ -10,6 +10,7 @@ import { HARDENED_OFFSET, HDKey } from '@scure/bip32';
  *     m/9735'/coin'/3'/0'            the key from which those of stream channels that pay this node derive
  *     m/9735'/coin'/3'/1'/channel'   the key to which a stream channel of this node pays back
  *     m/9735'/coin'/3'/2'/channel'   the key that signs its payments
+ *     m/9735'/coin'/12'              the secret from which the keys of BOLT 12 derive
  *
  * 9735 is the port that IANA gave Lightning; coin is 0 on mainnet and 1 elsewhere (SLIP-44). These paths must never
  * change: the funds of existing channels depend on them.
@@ -19,6 +20,7 @@ const NODE_BRANCH = 0;
 const CHANNEL_BRANCH = 1;
 const BACKUP_BRANCH = 2;
 const STREAM_BRANCH = 3;
+const OFFER_BRANCH = 12;
 const STREAM_KEYS = { payee: 0, refund: 1, payer: 2 } as const;
 
 /**
@@ -47,6 +49,8 @@ export interface StreamSecrets {
 export interface KeyTree {
   readonly nodeKey: Uint8Array;
   readonly backupKey: Uint8Array;
+  /** The secret from which the keys of offers and invoice requests derive. */
+  readonly offerSecret: Uint8Array;
   /** The secret key from which those of the stream channels that pay this node derive. */
   readonly streamPayeeKey: Uint8Array;
   /** Returns the path of a stream channel's refund key, with the fingerprint of the seed: `fingerprint/9735h/…`. */
@@ -69,6 +73,7 @@ export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
   return {
     nodeKey: secretOf(hardened(lightning, NODE_BRANCH)),
     backupKey: secretOf(hardened(lightning, BACKUP_BRANCH)),
+    offerSecret: secretOf(hardened(lightning, OFFER_BRANCH)),
     streamPayeeKey: secretOf(hardened(streams, STREAM_KEYS.payee)),
     streamRefundPath(channelIndex) {
       const fingerprint = master.fingerprint.toString(16).padStart(8, '0');

@@ -9,6 +9,7 @@ export interface Signer {
   readonly onchain: OnchainSigner;
   readonly backup: BackupCipher;
   readonly streams: StreamSigner;
+  readonly offers: OfferSigner;
   /**
    * Derives a channel's keys. This takes some milliseconds, so keep the result. `channelIndex` is an integer from 0 to
    * 2^31-1 and must never be used twice.
@@ -169,6 +170,20 @@ export interface StreamSigner {
   refundKeyOrigin(channelIndex: number): string;
   /** Signs as payer for money that comes back, by a refund or by the payee's closing transaction. */
   signRefund(sighash: Uint8Array, channelIndex: number): Uint8Array;
+}
+
+/**
+ * Names a key of BOLT 12: the node key, or one that nobody can link to it. `metadata` is public and random: the
+ * `offer_metadata` of an issuer's key, the `invreq_metadata` of a payer's key. So the seed and an invoice suffice to find
+ * its keys again.
+ */
+export type OfferKey = 'node' | { readonly role: 'issuer' | 'payer'; readonly metadata: Uint8Array };
+
+/** Signs invoice requests and invoices (BOLT 12, "Signature Calculation"). */
+export interface OfferSigner {
+  publicKey(key: OfferKey): Uint8Array;
+  /** Returns a signature of BIP 340. `hash` is the tagged hash of a Merkle root. */
+  sign(hash: Uint8Array, key: OfferKey): Uint8Array;
 }
 
 /** Chooses a key of BIP84's account 0. Chain 0 is for receiving, 1 for change. */

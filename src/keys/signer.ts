@@ -5,6 +5,7 @@ import { backupCipher } from './backup-cipher.ts';
 import { SeedChannelSigner } from './channel-signer.ts';
 import { childSecret } from './child-secrets.ts';
 import { keyTree, type KeyTree } from './derivation.ts';
+import { offerSigner } from './offer-signer.ts';
 import { messageHash } from './signed-message.ts';
 import type { AddressPath, NodeSigner, OnchainSigner, Signer, StreamSigner } from './signer-api.ts';
 
@@ -32,6 +33,7 @@ export function createSigner(seed: Uint8Array, network: string): Signer {
     onchain: onchainSigner(tree.account),
     backup: backupCipher(tree.backupKey),
     streams: streamSigner(tree),
+    offers: offerSigner(tree),
     channel: (channelIndex) => new SeedChannelSigner(channelIndex, tree.channelSecrets(channelIndex)),
   };
 }
