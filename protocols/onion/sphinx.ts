@@ -11,12 +11,13 @@ import type { BadOnionFailure } from './failures.ts';
 import { blindingFactor, deriveKey, shareSecrets, xorStream } from './keys.ts';
 
 /** A packet has one byte of version, a point, the payloads and an HMAC (BOLT 4, "Packet Structure"). */
-const PAYLOADS_LENGTH = 1300;
 export const PACKET_LENGTH = 1366;
 
 const VERSION = 0;
 const HEADER_LENGTH = 34;
 const HMAC_LENGTH = 32;
+/** The payloads have all bytes of a packet but these. */
+export const PACKET_OVERHEAD = HEADER_LENGTH + HMAC_LENGTH;
 const FINAL_HMAC = new Uint8Array(HMAC_LENGTH);
 
 /**
@@ -47,23 +48,25 @@ export interface PeeledOnion {
  *
  * `sessionKey` is a random secret key for this packet only. All hops must see the same `associatedData`, which is the
  * payment hash for a payment. Throws `OnionRouteError` if there is no hop, a payload is shorter than two bytes, or all
- * do not fit into 1,300 bytes, and `CryptoError` for an invalid key.
+ * do not fit into the packet, and `CryptoError` for an invalid key. Only onion messages have another `packetLength`.
  */
 export function createOnion(options: {
   readonly sessionKey: Uint8Array;
   readonly hops: readonly OnionHop[];
   readonly associatedData: Uint8Array;
+  readonly packetLength?: number;
 }): { packet: Uint8Array; sharedSecrets: Uint8Array[] } {
-  const { sessionKey, hops, associatedData } = options;
-  const frames = frameHops(hops);
+  const { sessionKey, hops, associatedData, packetLength = PACKET_LENGTH } = options;
+  const payloadsLength = packetLength - PACKET_OVERHEAD;
+  const frames = frameHops(hops, payloadsLength);
   const sharedSecrets = shareSecrets(sessionKey, hops);
   const layers = frames.map((frame, index) => {
     const sharedSecret = sharedSecrets[index] ?? new Uint8Array();
     return { frame, rho: deriveKey('rho', sharedSecret), mu: deriveKey('mu', sharedSecret) };
   });
-  const filler = makeFiller(layers.slice(0, -1));
+  const filler = makeFiller(layers.slice(0, -1), payloadsLength);
 
-  const payloads = new Uint8Array(PAYLOADS_LENGTH);
+  const payloads = new Uint8Array(payloadsLength);
   xorStream(deriveKey('pad', sessionKey), payloads);
   let hmac: Uint8Array = FINAL_HMAC;
   for (const [fromLast, { frame, rho, mu }] of layers.reverse().entries()) {
@@ -71,10 +74,10 @@ export function createOnion(options: {
     payloads.set(frame);
     payloads.set(hmac, frame.length);
     xorStream(rho, payloads);
-    if (fromLast === 0) payloads.set(filler, PAYLOADS_LENGTH - filler.length);
+    if (fromLast === 0) payloads.set(filler, payloadsLength - filler.length);
     hmac = hmacSha256(mu, concat([payloads, associatedData]));
   }
-  const packet = concat([Uint8Array.of(VERSION), secp256k1.publicKey(sessionKey), payloads, hmac], PACKET_LENGTH);
+  const packet = concat([Uint8Array.of(VERSION), secp256k1.publicKey(sessionKey), payloads, hmac], packetLength);
   return { packet, sharedSecrets };
 }
 
@@ -90,30 +93,32 @@ export function peelOnion(
   packet: Uint8Array,
   associatedData: Uint8Array,
   ecdh: (publicKey: Uint8Array) => Uint8Array,
+  packetLength = PACKET_LENGTH,
 ): PeeledOnion {
-  if (packet[0] !== VERSION || packet.length !== PACKET_LENGTH) {
-    const message = `expected version 0 in ${PACKET_LENGTH} bytes, got version ${packet[0]} in ${packet.length} bytes`;
+  const payloadsLength = packetLength - PACKET_OVERHEAD;
+  if (packet[0] !== VERSION || packet.length !== packetLength) {
+    const message = `expected version 0 in ${packetLength} bytes, got version ${packet[0]} in ${packet.length} bytes`;
     throw refuse(packet, 'invalid_onion_version', message);
   }
   const publicKey = packet.slice(1, HEADER_LENGTH);
   const sharedSecret = secretOf(packet, () => ecdh(publicKey));
-  const payloads = packet.subarray(HEADER_LENGTH, HEADER_LENGTH + PAYLOADS_LENGTH);
+  const payloads = packet.subarray(HEADER_LENGTH, HEADER_LENGTH + payloadsLength);
   const hmac = hmacSha256(deriveKey('mu', sharedSecret), concat([payloads, associatedData]));
-  if (!equalBytes(hmac, packet.subarray(HEADER_LENGTH + PAYLOADS_LENGTH))) {
+  if (!equalBytes(hmac, packet.subarray(HEADER_LENGTH + payloadsLength))) {
     throw refuse(packet, 'invalid_onion_hmac', `expected the onion's HMAC to match its payloads and associated data`);
   }
 
-  const unwrapped = new Uint8Array(2 * PAYLOADS_LENGTH);
+  const unwrapped = new Uint8Array(2 * payloadsLength);
   unwrapped.set(payloads);
   xorStream(deriveKey('rho', sharedSecret), unwrapped);
-  const frame = readFrame(unwrapped.subarray(0, PAYLOADS_LENGTH));
+  const frame = readFrame(unwrapped.subarray(0, payloadsLength));
   // The HMAC was right, so the sender wrote this. An encrypted error packet can tell the sender.
   if (frame === undefined) return { payload: new Uint8Array(), sharedSecret };
   if (equalBytes(frame.nextHmac, FINAL_HMAC)) return { payload: frame.payload, sharedSecret };
 
   const nextPublicKey = secp256k1.multiplyPoint(publicKey, blindingFactor(publicKey, sharedSecret));
-  const nextPayloads = unwrapped.subarray(frame.length, frame.length + PAYLOADS_LENGTH);
-  const next = concat([Uint8Array.of(VERSION), nextPublicKey, nextPayloads, frame.nextHmac], PACKET_LENGTH);
+  const nextPayloads = unwrapped.subarray(frame.length, frame.length + payloadsLength);
+  const next = concat([Uint8Array.of(VERSION), nextPublicKey, nextPayloads, frame.nextHmac], packetLength);
   return { payload: frame.payload, next, sharedSecret };
 }
 
@@ -128,7 +133,7 @@ function secretOf(packet: Uint8Array, ecdh: () => Uint8Array): Uint8Array {
 }
 
 /** Returns each payload with its length before it, if all of them and their HMACs fit into one packet. */
-function frameHops(hops: readonly OnionHop[]): Uint8Array[] {
+function frameHops(hops: readonly OnionHop[], payloadsLength: number): Uint8Array[] {
   if (hops.length === 0) throw new OnionRouteError('onion_no_hops', 'expected at least one hop, got none');
   const frames = hops.map(({ payload }, index) => {
     // The lengths 0 and 1 are reserved (BOLT 4, "Packet Structure").
@@ -139,9 +144,9 @@ function frameHops(hops: readonly OnionHop[]): Uint8Array[] {
     return concat([encode(bigsize, BigInt(payload.length)), payload]);
   });
   const length = frames.reduce((sum, frame) => sum + frame.length + HMAC_LENGTH, 0);
-  if (length > PAYLOADS_LENGTH) {
-    const message = `expected the payloads of ${hops.length} hops to fit into ${PAYLOADS_LENGTH} bytes, got ${length}`;
-    throw new OnionRouteError('onion_too_large', message, { length, limit: PAYLOADS_LENGTH });
+  if (length > payloadsLength) {
+    const message = `expected the payloads of ${hops.length} hops to fit into ${payloadsLength} bytes, got ${length}`;
+    throw new OnionRouteError('onion_too_large', message, { length, limit: payloadsLength });
   }
   return frames;
 }
@@ -150,16 +155,19 @@ function frameHops(hops: readonly OnionHop[]): Uint8Array[] {
  * Returns the filler (BOLT 4, "Filler Generation"). The hops before the final one shift these bytes in at the end of
  * the payloads and obfuscate them, before the final one checks its HMAC.
  */
-function makeFiller(forwarders: readonly { readonly frame: Uint8Array; readonly rho: Uint8Array }[]): Uint8Array {
+function makeFiller(
+  forwarders: readonly { readonly frame: Uint8Array; readonly rho: Uint8Array }[],
+  payloadsLength: number,
+): Uint8Array {
   let filler: Uint8Array = new Uint8Array();
   for (const { frame, rho } of forwarders) {
     const shift = frame.length + HMAC_LENGTH;
     // The hop sees the payloads with zeros after them. It keeps `shift` of these behind the bytes that were shifted in
     // before.
-    const extended = new Uint8Array(PAYLOADS_LENGTH + shift);
-    extended.set(filler, PAYLOADS_LENGTH - filler.length);
+    const extended = new Uint8Array(payloadsLength + shift);
+    extended.set(filler, payloadsLength - filler.length);
     xorStream(rho, extended);
-    filler = extended.slice(PAYLOADS_LENGTH - filler.length);
+    filler = extended.slice(payloadsLength - filler.length);
   }
   return filler;
 }

@@ -1,5 +1,6 @@
 import { bolt1Messages } from './bolt1.ts';
 import { bolt2Messages } from './bolt2.ts';
+import { bolt4Messages } from './bolt4.ts';
 import { bolt7Messages } from './bolt7.ts';
 import { WireError } from './errors.ts';
 import { messageSet, type MessageIn } from './message-set.ts';
@@ -10,7 +11,13 @@ export { UnknownMessageError, WireError } from './errors.ts';
 /**
  * Every message that Runnel knows is declared once. The types below and both directions of the codec follow from here.
  */
-export const messageTables = { ...bolt1Messages, ...bolt2Messages, ...bolt7Messages, ...streamMessages };
+export const messageTables = {
+  ...bolt1Messages,
+  ...bolt2Messages,
+  ...bolt4Messages,
+  ...bolt7Messages,
+  ...streamMessages,
+};
 
 export type MessageName = keyof typeof messageTables;
 

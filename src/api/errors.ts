@@ -186,6 +186,13 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
     hint: 'only nodes of Runnel take stream channels: ask the owner of the other node',
   },
   { code: /^stream_unanswered$/, kind: 'unavailable', hint: 'do not pay again: `runnel streams` shows the total' },
+  {
+    code: /^message_no_way$/,
+    kind: 'unavailable',
+    hint: 'connect to a node that passes onion messages on: `runnel connect <node id>@<host>:<port>`',
+  },
+  { code: /^message_peer_busy$/, kind: 'unavailable', hint: 'try again in a moment' },
+  { code: /^(message_too_large|message_bad_path)$/, kind: 'invalid' },
   { code: /^backup_of_another_network$/, hint: 'choose the network of the backup with --network' },
   { code: /^invalid_policy$/, kind: 'invalid', hint: 'name both --min-ppm and --max-ppm, and the lower fee first' },
   { code: /^invalid_/, kind: 'invalid' },

@@ -39,6 +39,8 @@ export interface NodeSigner {
    * ephemeral key.
    */
   ecdh(publicKey: Uint8Array): Uint8Array;
+  /** Returns 32 bytes that only this node can compute for the data. The node knows its paths for messages by them. */
+  authenticateMessagePath(data: Uint8Array): Uint8Array;
   /**
    * Returns the node's secret key, 32 bytes. It must leave the signer, since libp2p's noise handshake signs with the key
    * itself. Only the payers' keys of stream channels and the revocation keys for towers leave it too.

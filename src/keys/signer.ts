@@ -1,5 +1,7 @@
 import type { HDKey } from '@scure/bip32';
+import { fromString } from 'uint8arrays/from-string';
 import { derivePrivateKey } from '../../machines/commitment/keys.ts';
+import { hmacSha256 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { backupCipher } from './backup-cipher.ts';
 import { SeedChannelSigner } from './channel-signer.ts';
@@ -39,6 +41,7 @@ export function createSigner(seed: Uint8Array, network: string): Signer {
 }
 
 function nodeSigner(nodeKey: Uint8Array): NodeSigner {
+  const messagePathKey = hmacSha256(fromString('runnel message path'), nodeKey);
   return {
     nodeId: secp256k1.publicKey(nodeKey),
     signGossip: (hash) => secp256k1.sign(hash, nodeKey),
@@ -46,6 +49,7 @@ function nodeSigner(nodeKey: Uint8Array): NodeSigner {
     signInvoice: (hash) => secp256k1.signRecoverable(hash, nodeKey),
     signMessage: (message) => secp256k1.signRecoverable(messageHash(message), nodeKey),
     ecdh: (publicKey) => secp256k1.ecdh(publicKey, nodeKey),
+    authenticateMessagePath: (data) => hmacSha256(messagePathKey, data),
     libp2pPrivateKey: () => Uint8Array.from(nodeKey),
   };
 }

@@ -63,6 +63,10 @@ class JoinedNetwork implements Network {
     this.#linked.get(nodeId)?.send(nodeId, messages);
   }
 
+  queuedBytes(nodeId: NodeId): number {
+    return this.#linked.get(nodeId)?.queuedBytes(nodeId) ?? 0;
+  }
+
   startGossip(nodeId: NodeId, sinceSeconds?: number): void {
     this.#linked.get(nodeId)?.startGossip(nodeId, sinceSeconds);
   }

@@ -213,6 +213,10 @@ class Libp2pNetwork implements Network {
     this.#running?.links.send(nodeId, messages);
   }
 
+  queuedBytes(nodeId: NodeId): number {
+    return this.#running?.links.queuedBytes(nodeId) ?? 0;
+  }
+
   /** gossipsub has started by itself. */
   startGossip(): void {}
 

@@ -72,6 +72,10 @@ export class LinkTable {
     this.#peers.get(nodeId)?.up?.link.send(messages);
   }
 
+  queuedBytes(nodeId: NodeId): number {
+    return this.#peers.get(nodeId)?.up?.link.queuedBytes ?? 0;
+  }
+
   /** Takes a channel stream that a peer has opened. */
   accept(nodeId: NodeId, stream: Stream, connection: Connection): void {
     const { clock, limits } = this.#options;

@@ -170,6 +170,10 @@ class MemoryNetwork implements Network, LinkOwner {
     if (end.outgoing.queuedBytes > this.#hub.maxQueuedBytes) end.link.break('outgoing_queue_full');
   }
 
+  queuedBytes(nodeId: NodeId): number {
+    return this.ends.get(nodeId)?.outgoing.queuedBytes ?? 0;
+  }
+
   mayAlterUpdates(): boolean {
     return false;
   }

@@ -86,6 +86,8 @@ export interface Network {
    * does nothing. A queue beyond its limit disconnects the peer, and channel_reestablish then repeats what was lost.
    */
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void;
+  /** Returns the number of bytes that were sent to a peer and have not left yet. */
+  queuedBytes(nodeId: NodeId): number;
   /**
    * Begins gossip with a linked peer, once both `init` messages are exchanged. `sinceSeconds` is the timestamp (BOLT 7)
    * from which the peer is to send its news.

@@ -185,6 +185,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
       if (gossip.onDirectGossip(bytes, nodeId)) updates.noteTheirs(nodeId, bytes);
     },
     onStream: (nodeId, message) => peerStreams.message(nodeId, message),
+    onOnionMessage: (nodeId, message) => parts.messenger.receive(nodeId, message),
     onPeer(nodeId, isUp) {
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });
       peerStreams.peerChanged(nodeId, isUp);

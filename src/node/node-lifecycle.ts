@@ -82,6 +82,7 @@ export class NodeLifecycle {
     parts.opener.abortAll('the node is stopping');
     parts.accepter.stop();
     parts.peerStreams.stop(reason);
+    parts.messenger.stop(reason);
     parts.peers.stop();
     parts.announcer.stop();
     parts.balanceFees.stop();

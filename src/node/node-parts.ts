@@ -1,5 +1,6 @@
 import type { NodeId } from '../../protocols/units.ts';
 import type { Towers } from '../cover/towers.ts';
+import type { Messenger } from '../onion-messages/messenger.ts';
 import type { PaymentHub } from '../payments/hub.ts';
 import type { Dispatcher } from '../runtime/dispatcher.ts';
 import type { TokenStore } from '../tokens/token-store.ts';
@@ -15,6 +16,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly options: NodeOptions;
   readonly nodeId: NodeId;
   readonly dispatcher: Dispatcher;
+  readonly messenger: Messenger;
   readonly tokens: TokenStore;
   readonly payments: PaymentHub;
   readonly sales: Sales;

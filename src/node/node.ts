@@ -6,6 +6,7 @@ import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
+import { createMessenger } from './network/create-messenger.ts';
 import { createNetwork } from './network/create-network.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -31,6 +32,7 @@ export function createNode(options: NodeOptions): Node {
   const rows = loadStreams(options);
   const chain = createChain(options, { ...channels, ...rows, dispatcher }, stopping.signal);
   const network = createNetwork(options, { nodeId, dispatcher, ...rows, ...channels, ...chain });
+  const messenger = createMessenger(options, { nodeId, ...channels, ...network });
   const tokens = new TokenStore(options);
   const payments = createPayments(options, { nodeId, dispatcher, tokens, ...rows, ...channels, ...chain, ...network });
   const sales = new Sales(options.database);
@@ -43,6 +45,7 @@ export function createNode(options: NodeOptions): Node {
     ...channels,
     ...chain,
     ...network,
+    messenger,
     tokens,
     payments,
     sales,

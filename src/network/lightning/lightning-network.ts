@@ -119,6 +119,10 @@ export class LightningNetwork implements Network {
     this.#running?.links.send(nodeId, messages);
   }
 
+  queuedBytes(nodeId: NodeId): number {
+    return this.#running?.links.link(nodeId)?.queuedBytes ?? 0;
+  }
+
   startGossip(nodeId: NodeId, sinceSeconds?: number): void {
     const link = this.#running?.links.link(nodeId);
     if (link !== undefined) this.#running?.gossip.start(nodeId, link, sinceSeconds);

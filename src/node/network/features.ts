@@ -15,6 +15,7 @@ const spoken = {
   option_anchors: 'optional',
   option_route_blinding: 'optional',
   option_shutdown_anysegwit: 'optional',
+  option_onion_messages: 'optional',
   option_channel_type: 'optional',
 } as const;
 

@@ -3,7 +3,7 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
-import { encodeMessage, type Message, type StreamMessage } from '../../../protocols/wire/messages.ts';
+import { encodeMessage, type Message, type MessageOf, type StreamMessage } from '../../../protocols/wire/messages.ts';
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { Logger } from '../../logging.ts';
@@ -28,6 +28,7 @@ export interface PeerRouterOptions {
   /** Gets the BOLT 7 messages that a peer sends only to us, such as its policy for a private channel. */
   readonly onGossip: (nodeId: NodeId, bytes: Uint8Array) => void;
   readonly onStream: (nodeId: NodeId, message: StreamMessage) => void;
+  readonly onOnionMessage: (nodeId: NodeId, message: MessageOf<'onion_message'>) => void;
   readonly onPeer: (nodeId: NodeId, isUp: boolean) => void;
 }
 
@@ -89,6 +90,9 @@ export class PeerRouter implements PeerHandlers {
       case 'stream_total':
       case 'stream_refused':
         this.#options.onStream(nodeId, message);
+        return;
+      case 'onion_message':
+        this.#options.onOnionMessage(nodeId, message);
         return;
       case 'open_channel':
         this.#options.dispatcher.run((turn) => this.#options.accepter.accept(nodeId, message, bytes, turn));

@@ -45,7 +45,9 @@ export function sampleFor(party: Party, peer: Party): { readonly [N in MessageNa
   };
   const { temporaryChannelId } = data;
   const sent = data.localCommitmentNumber;
-  const samples: { readonly [N in Exclude<MessageName, Bolt1 | Gossip | StreamMessage['type']>]: MessageOf<N> } = {
+  const samples: {
+    readonly [N in Exclude<MessageName, Bolt1 | Gossip | 'onion_message' | StreamMessage['type']>]: MessageOf<N>;
+  } = {
     open_channel: {
       type: 'open_channel',
       chainHash: REGTEST_CHAIN_HASH,

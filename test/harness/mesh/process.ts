@@ -138,6 +138,7 @@ export class MeshProcess {
       send: (nodeId, messages) => {
         if (this.passes()) network.send(nodeId, messages);
       },
+      queuedBytes: (nodeId) => network.queuedBytes(nodeId),
       startGossip: (nodeId, sinceSeconds) => network.startGossip(nodeId, sinceSeconds),
       publishGossip: (message) => (this.passes() ? this.#promise(network.publishGossip(message)) : never),
       tellGossip: (news) => {

@@ -131,6 +131,7 @@ export class Bench {
       send,
       onGossip: (nodeId) => void this.left.push(`gossip of ${nodeId}`),
       onStream: (nodeId, { type }) => void this.left.push(`${type} of ${nodeId}`),
+      onOnionMessage: () => {},
       onPeer: () => {},
     });
     for (const { index } of this.channels.all()) {

@@ -61,6 +61,10 @@ export class FakeNetwork implements Network {
     for (const bytes of messages) this.sent.push({ nodeId, bytes });
   }
 
+  queuedBytes(): number {
+    return 0;
+  }
+
   startGossip(): void {}
 
   async publishGossip(): Promise<void> {}

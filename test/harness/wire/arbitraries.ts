@@ -230,6 +230,7 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
     { chainHash: bytes32, firstTimestamp: u32, timestampRange: u32 },
     {},
   ),
+  onion_message: message('onion_message', { pathKey: point, onionMessagePacket: data }, {}),
   ask_stream_terms: message('ask_stream_terms', {}, {}),
   stream_terms: message(
     'stream_terms',

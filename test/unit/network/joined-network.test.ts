@@ -36,6 +36,7 @@ class Scripted implements Network {
   }
 
   send = (): unknown => this.calls.push('send');
+  queuedBytes = (): number => 0;
   startGossip = (): void => {};
   mayAlterUpdates = (): boolean => false;
   publishGossip = (): Promise<void> => Promise.resolve();

@@ -1,0 +1,90 @@
+/** These functions make an onion message, and peel one layer of it (BOLT 4, "The `onion_message` Message"). */
+import { CryptoError } from '../crypto/secp256k1.ts';
+import { WireError } from '../wire/errors.ts';
+import type { MessageOf } from '../wire/messages.ts';
+import type { RawRecord } from '../wire/tlv.ts';
+import type { BlindedPath } from './blinded-path.ts';
+import { unblind, type Ecdh } from './blinding.ts';
+import { OnionError, OnionRouteError } from './errors.ts';
+import { decodeMessagePayload, encodeMessagePayload, FIRST_CONTENT_TYPE } from './message-payload.ts';
+import { createOnion, PACKET_LENGTH, PACKET_OVERHEAD, peelOnion } from './sphinx.ts';
+
+export type OnionMessage = MessageOf<'onion_message'>;
+
+/** A message that does not fit into a payment's packet takes this size. Any third size would tell messages apart. */
+export const LARGE_PACKET_LENGTH = 32_834;
+
+const NO_ASSOCIATED_DATA = new Uint8Array();
+
+/**
+ * Makes the message for the first hop of a path, in the smaller packet if it fits. `sessionKey` is a random secret key
+ * for this message only. Throws `OnionRouteError` if it does not fit into the large packet either.
+ */
+export function createOnionMessage(options: {
+  readonly sessionKey: Uint8Array;
+  readonly path: Pick<BlindedPath, 'firstPathKey' | 'hops'>;
+  /** The final node gets these records. */
+  readonly records: readonly RawRecord[];
+  readonly replyPath?: BlindedPath | undefined;
+}): OnionMessage {
+  const { sessionKey, path, records, replyPath } = options;
+  const hops = path.hops.map(({ blindedNodeId, encryptedData }, index) => ({
+    nodeId: blindedNodeId,
+    payload: encodeMessagePayload(
+      index === path.hops.length - 1 ? { encryptedData, replyPath, records } : { encryptedData, records: [] },
+    ),
+  }));
+  const inPacketOf = (packetLength: number): OnionMessage => {
+    const { packet } = createOnion({ sessionKey, hops, associatedData: NO_ASSOCIATED_DATA, packetLength });
+    return { type: 'onion_message', pathKey: path.firstPathKey, onionMessagePacket: packet };
+  };
+  try {
+    return inPacketOf(PACKET_LENGTH);
+  } catch (error) {
+    if (!(error instanceof OnionRouteError) || error.code !== 'onion_too_large') throw error;
+    return inPacketOf(LARGE_PACKET_LENGTH);
+  }
+}
+
+/** A hop is to pass the message on: to the peer with this id, or to the one at the other end of this channel. */
+export interface Onward {
+  readonly kind: 'onward';
+  readonly to: Uint8Array | bigint;
+  readonly message: OnionMessage;
+}
+
+/** The message has reached its final node. */
+export interface Arrival {
+  readonly kind: 'arrival';
+  readonly pathId: Uint8Array | undefined;
+  readonly replyPath: BlindedPath | undefined;
+  readonly content: RawRecord | undefined;
+}
+
+/** Returns what a message asks of this node, or undefined if BOLT 4 wants it ignored. Takes a packet of any size. */
+export function peelOnionMessage(message: OnionMessage, ecdh: Ecdh): Onward | Arrival | undefined {
+  if (message.onionMessagePacket.length <= PACKET_OVERHEAD) return undefined;
+  try {
+    return peel(message, ecdh);
+  } catch (error) {
+    if (error instanceof OnionError || error instanceof WireError || error instanceof CryptoError) return undefined;
+    throw error;
+  }
+}
+
+function peel({ pathKey, onionMessagePacket: packet }: OnionMessage, ecdh: Ecdh): Onward | Arrival | undefined {
+  const unblinding = unblind(pathKey, ecdh);
+  const { payload, next } = peelOnion(packet, NO_ASSOCIATED_DATA, unblinding.onionEcdh, packet.length);
+  const { encryptedData, replyPath, records } = decodeMessagePayload(payload);
+  const data = unblinding.decrypt(encryptedData);
+  // BOLT 9 gives no feature to blinded paths, so every bit of `allowed_features` is an unknown one.
+  if (data === undefined || data.allowedFeatures?.some((byte) => byte !== 0) === true) return undefined;
+  if (next === undefined) {
+    const [content, another] = records.filter(({ type }) => type >= FIRST_CONTENT_TYPE);
+    return another === undefined ? { kind: 'arrival', pathId: data.pathId, replyPath, content } : undefined;
+  }
+  const to = data.nextNodeId ?? data.shortChannelId;
+  if (to === undefined || data.pathId !== undefined || replyPath !== undefined || records.length > 0) return undefined;
+  const message = { type: 'onion_message', pathKey: unblinding.nextPathKey(data), onionMessagePacket: next } as const;
+  return { kind: 'onward', to, message };
+}

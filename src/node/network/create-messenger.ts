@@ -1,0 +1,30 @@
+import type { NodeId } from '../../../protocols/units.ts';
+import { Dialler } from '../../onion-messages/dialler.ts';
+import { Messenger } from '../../onion-messages/messenger.ts';
+import { Surroundings } from '../../onion-messages/surroundings.ts';
+import type { ChannelParts } from '../channels/create-channels.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { NetworkParts } from './create-network.ts';
+
+type Earlier = { readonly nodeId: NodeId } & Pick<ChannelParts, 'channels'> &
+  Pick<NetworkParts, 'peers' | 'chosenPeers' | 'gossip'>;
+
+export function createMessenger(
+  { network, signer, clock, randomBytes, logger }: NodeOptions,
+  { nodeId: self, channels, peers, chosenPeers, gossip }: Earlier,
+): Messenger {
+  const around = new Surroundings({
+    self,
+    peers,
+    network,
+    gossip: gossip.store,
+    hasChannel: (nodeId) => channels.ofPeer(nodeId).some(({ isConfirmed }) => isConfirmed),
+    // The real id of an unannounced channel names no peer here: a sender could find out by it who has that channel.
+    peerOfChannel: (scid) =>
+      [...channels.all()].find(({ data }) => data.announce && data.shortChannelId === scid)?.nodeId,
+  });
+  const isNeeded = (nodeId: NodeId): boolean =>
+    peers.isWanted(nodeId) || chosenPeers.has(nodeId) || channels.ofPeer(nodeId).length > 0;
+  const dialler = new Dialler({ peers, clock, isNeeded });
+  return new Messenger({ around, dialler, signer: signer.node, clock, randomBytes, logger });
+}
