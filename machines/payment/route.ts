@@ -19,7 +19,18 @@ export interface RouteHop {
   readonly feeMsat: Msat;
 }
 
-/** The route of one HTLC, from us (not among the hops) to the payee (the last hop). */
+/**
+ * A route ends in this blinded path (BOLT 4, "Route Blinding"). Its last hop is then the introduction node and stands
+ * for the whole path: it has the path's fee, and forwards what the payee gets.
+ */
+export interface RouteEnd {
+  /** The path's place among those of the invoice, from 0. */
+  readonly index: number;
+  /** The path has so many hops behind the route's last. With none, that hop is the payee. */
+  readonly hiddenHops: number;
+}
+
+/** The route of one HTLC, from us (not among the hops) to the payee (the last hop) or into a blinded path. */
 export interface Route {
   readonly hops: readonly RouteHop[];
   /** The amount that the payee receives. */
@@ -30,4 +41,5 @@ export interface Route {
   /** The `cltv_expiry` of that HTLC: the block height for which the route was made, plus `totalCltvDelta`. */
   readonly cltvExpiry: number;
   readonly totalCltvDelta: number;
+  readonly blindedPath?: RouteEnd;
 }

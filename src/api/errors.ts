@@ -128,6 +128,10 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
     code: /^(amount_invalid|amount_not_asked|circle_invalid|preimage_wrong|records_invalid|split_invalid)$/,
     kind: 'invalid',
   },
+  { code: /^payee_is_self$/, kind: 'invalid', hint: '`runnel rebalance` moves money between your own channels' },
+  { code: /^paths_unusable$/, kind: 'refused', hint: 'ask the payee for a new invoice' },
+  { code: /^parts_required$/, kind: 'invalid' },
+  { code: /^probe_blinded$/, kind: 'invalid', hint: 'probe the first node of a path; `runnel decode` shows them' },
   {
     code: /^payment_hash_taken$/,
     kind: 'conflict',

@@ -97,6 +97,7 @@ const refusals: Readonly<Record<string, PayErrorCode>> = {
   budget_exceeded: 'budget_exceeded',
   invoice_expired: 'challenge_unusable',
   invoice_wrong_network: 'challenge_unusable',
+  paths_unusable: 'challenge_unusable',
 };
 
 /** Says why the node refused a call that was to lead to a payment. */

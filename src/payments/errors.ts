@@ -7,6 +7,10 @@ import { RunnelError } from '../../protocols/errors.ts';
  * - `amount_missing`: the invoice leaves the amount to the payer, who gave none
  * - `amount_not_asked`: the invoice asks for another amount than the one given
  * - `amount_invalid`: the amount is not between 1 msat and all the bitcoin there can be
+ * - `payee_is_self`: the blinded paths of the invoice end at this node
+ * - `paths_unusable`: no blinded path of the invoice can be used
+ * - `parts_required`: the invoice must be paid in several parts, and only one is allowed
+ * - `probe_blinded`: a probe cannot learn whether it reached a payee behind blinded paths
  * - `circle_invalid`: money cannot go round between these channels
  * - `payment_in_flight`: a payment of the same hash is in flight, and the payee would be paid twice
  * - `budget_exceeded`: the payment may cost more than its token may spend now
@@ -30,6 +34,10 @@ export type PaymentErrorCode =
   | 'amount_missing'
   | 'amount_not_asked'
   | 'amount_invalid'
+  | 'payee_is_self'
+  | 'paths_unusable'
+  | 'parts_required'
+  | 'probe_blinded'
   | 'circle_invalid'
   | 'payment_in_flight'
   | 'budget_exceeded'

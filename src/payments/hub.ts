@@ -8,14 +8,15 @@ import type { TipRequest } from '../tips/tips.ts';
 import type { Token } from '../tokens/token.ts';
 import { Purchases } from '../trade/purchases.ts';
 import type { InvoiceRequest } from './invoice-maker.ts';
+import { expiryMs } from './payable.ts';
 import { PaymentActors, type PaymentActorsOptions } from './payment-actors.ts';
 import {
-  expiryMs,
   planInvoice,
   planKeysend,
   routeQuestion,
   type FindRouteRequest,
   type KeysendRequest,
+  type Payer,
   type PaymentPlan,
   type PayRequest,
 } from './payment-request.ts';
@@ -26,7 +27,8 @@ import { checkRebalancing, planRebalancing, type RebalanceRequest, type OwnNode 
 import type { InvoiceRecord, PaymentRecord, ProbeRecord } from './records.ts';
 import { Refunds, type RefundRequest } from './refunds.ts';
 
-export type PaymentHubOptions = Omit<PaymentActorsOptions, 'stores' | 'labels' | 'purchases'>;
+export type PaymentHubOptions = Omit<PaymentActorsOptions, 'stores' | 'labels' | 'purchases'> &
+  Pick<Payer, 'nodeId' | 'chainHash'>;
 
 interface Label {
   /** The owner's name for the invoice or payment. */
@@ -40,6 +42,7 @@ interface Label {
 export class PaymentHub extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
   readonly purchases: Purchases;
   readonly #options: PaymentHubOptions;
+  readonly #payer: Payer;
   readonly #refunds: Refunds;
   readonly #actors: PaymentActors;
 
@@ -48,7 +51,16 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     this.#options = options;
     const { stores, labels } = this;
     this.purchases = new Purchases(options.database);
-    this.#refunds = new Refunds({ ...options, ...stores, live: () => this.#actors.payments.live() });
+    this.#payer = {
+      ...options,
+      isOwnInvoice: (hash, text) => stores.invoices.get(hash)?.invoice === text.toLowerCase(),
+    };
+    this.#refunds = new Refunds({
+      payer: this.#payer,
+      ...options,
+      ...stores,
+      live: () => this.#actors.payments.live(),
+    });
     this.#actors = new PaymentActors({
       ...options,
       stores,
@@ -116,7 +128,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   /**
    * Begins to pay an invoice. Resolves with the payment as it is then, in most cases in flight. An invoice that is paid
    * already is not paid again. `tokenId` names the token with limits whose budget pays. Rejects with `InvoiceError`,
-   * `PaymentError` or `TokenError`, and then nothing is sent.
+   * `OfferError`, `PaymentError` or `TokenError`, and then nothing is sent.
    */
   async pay(
     { label, purchase, ...request }: PayRequest & Label & Pick<PaymentPlan, 'purchase'>,
@@ -124,7 +136,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   ): Promise<PaymentRecord> {
     const plan = (): PaymentPlan => ({
       purchase,
-      ...planInvoice(request, this.#options.currency, this.#actors.moment()),
+      ...planInvoice(request, this.#payer, this.#actors.moment()),
     });
     return this.getPayment(await this.#begin(plan, tokenId, label));
   }
@@ -186,8 +198,8 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
    * `InvoiceError`, `PaymentError` or `RoutingError`, and then nothing is sent.
    */
   async probe(request: ProbeRequest, tokenId?: number): Promise<ProbeRecord> {
-    const { currency, randomBytes } = this.#options;
-    const plan = (): PaymentPlan => planProbe(request, currency, randomBytes, this.#actors.moment());
+    const { randomBytes } = this.#options;
+    const plan = (): PaymentPlan => planProbe(request, this.#payer, randomBytes, this.#actors.moment());
     return this.getProbe(await this.#begin(plan, tokenId));
   }
 
@@ -202,11 +214,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
         amountMsat: request.amountMsat,
         description: 'rebalance',
       });
-      return planRebalancing(
-        planInvoice({ ...request, invoice }, this.#options.currency, this.#actors.moment()),
-        request,
-        ours,
-      );
+      return planRebalancing(planInvoice({ ...request, invoice }, this.#payer, this.#actors.moment()), request, ours);
     };
     // One turn makes the invoice and begins its payment, so no such invoice is on disk without its payment.
     return this.getPayment(await this.#begin(plan, tokenId));

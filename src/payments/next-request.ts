@@ -1,6 +1,7 @@
 import { outstanding, type PaymentData } from '../../machines/payment/payment.ts';
 import type { Route } from '../../machines/payment/route.ts';
 import type { Msat } from '../../protocols/units.ts';
+import { edgeOfPath } from '../routing/blinded/blinded-tail.ts';
 import { directionOf } from '../routing/graph/channel.ts';
 import { htlcsOf } from '../routing/hop-payloads.ts';
 import { MAX_HTLC_CLTV, type ReservedLiquidity, type RouteRequest } from '../routing/route-request.ts';
@@ -36,12 +37,14 @@ export function requestBeside(request: RouteRequest, routes: readonly Route[]): 
   };
 }
 
-/** Returns the liquidity that a route holds in the channels of other nodes. That of our own channels is known. */
+/** Returns what a route holds in other nodes' channels and in a blinded path. That of our own channels is known. */
 function reservedBy(route: Route): ReservedLiquidity[] {
   const htlcs = htlcsOf(route);
-  return route.hops.slice(1).map(({ nodeId, shortChannelId }, index) => ({
+  const inChannels = route.hops.slice(1).map(({ nodeId, shortChannelId }, index) => ({
     shortChannelId,
     direction: directionOf(route.hops[index]?.nodeId ?? '', nodeId),
     amountMsat: htlcs[index + 1]?.amountMsat ?? 0n,
   }));
+  const { blindedPath, amountMsat } = route;
+  return blindedPath === undefined ? inChannels : [...inChannels, { amountMsat, ...edgeOfPath(blindedPath.index) }];
 }

@@ -11,6 +11,7 @@ import {
   type FailureMessage,
 } from '../../protocols/onion/failures.ts';
 import type { NodeId } from '../../protocols/units.ts';
+import { isInBlindedPath } from '../routing/blinded/path-failure.ts';
 import type { AttemptOutcome } from '../routing/liquidity/interpret-outcome.ts';
 import { heightAhead, heightOf } from '../routing/liquidity/payee-height.ts';
 import type { PolicyOverride } from '../routing/route-request.ts';
@@ -38,7 +39,9 @@ export function readPartFailure(
   const { hopIndex, failure } = read;
   return {
     outcome: { type: 'failed', route, hopIndex, failure, policyOverrides },
-    failure: describe(route, hopIndex, failure),
+    failure: isInBlindedPath(route, hopIndex, failure)
+      ? inBlindedPath(route, failure)
+      : describe(route, hopIndex, failure),
   };
 }
 
@@ -86,12 +89,23 @@ export const isUnknownToPayee = (outcome: AttemptOutcome): boolean =>
 
 /**
  * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": reports that the
- * peer could not read the onion. No other node has had that onion.
+ * peer could not read the onion. No other node has had that onion. But a peer inside a blinded path reports every
+ * failure in this way.
  */
 function fromOurPeer(route: Route, failure: FailureMessage): PartReport {
+  if (route.hops.length === 1 && isInBlindedPath(route, -1, failure))
+    return { outcome: { type: 'failed_blinded', route }, failure: inBlindedPath(route, failure) };
   const code = codeOf(failure);
   const failed: PaymentFailure = { code, message: `our peer could not read the onion: ${code}`, ...nodeAt(route, 0) };
   return { outcome: { type: 'not_sent', route }, failure: withChannel(route, 0, failed) };
+}
+
+/** The introduction node is named, since the path is known by it. The failure may be that of any node behind it. */
+function inBlindedPath(route: Route, failure: FailureMessage): PaymentFailure {
+  const code = codeOf(failure);
+  const { nodeId } = nodeAt(route, route.hops.length - 1);
+  const number = (route.blindedPath?.index ?? 0) + 1;
+  return { code, message: `blinded path ${number}, which begins at ${nodeId}, says ${code}`, nodeId };
 }
 
 function describe(route: Route, hopIndex: number, failure: FailureMessage): PaymentFailure {

@@ -1,12 +1,20 @@
+import type { PaymentData } from '../../machines/payment/payment.ts';
 import type { Route } from '../../machines/payment/route.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { randomSecretKey } from '../../protocols/crypto/secret-key.ts';
 import { bytesOf } from '../../protocols/hex.ts';
 import { encodePayload } from '../../protocols/onion/payload.ts';
 import { createOnion } from '../../protocols/onion/sphinx.ts';
-import { hopPayloads, type PayeeDetails } from '../routing/hop-payloads.ts';
+import { blindedHopPayloads, pathKeyOfHtlc } from '../routing/blinded/blinded-payloads.ts';
+import { hopPayloads } from '../routing/hop-payloads.ts';
 import type { RandomBytes } from '../runtime/clock.ts';
-import type { PartSecrets } from './payment-store.ts';
+import type { PartSecrets, PaymentSearch } from './payment-store.ts';
+
+export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
+  readonly packet: Uint8Array;
+  /** The HTLC must carry this key, since a blinded path begins with it. */
+  readonly pathKey: Uint8Array | undefined;
+}
 
 /**
  * Makes the onion of one part with a session key of its own, and the secrets that are to be stored with the part.
@@ -14,11 +22,13 @@ import type { PartSecrets } from './payment-store.ts';
  */
 export function makePartOnion(
   route: Route,
-  details: PayeeDetails,
-  paymentHash: Uint8Array,
+  { request, details }: PaymentSearch,
+  { paymentHash, amountMsat: totalMsat }: PaymentData,
   randomBytes: RandomBytes,
-): Omit<PartSecrets, 'channelIndex'> & { readonly packet: Uint8Array } {
-  const hops = hopPayloads(route, details).map(({ nodeId, payload }) => ({
+): PartOnion {
+  const tail = request.blindedPaths?.find(({ index }) => index === route.blindedPath?.index);
+  const payloads = tail ? blindedHopPayloads(route, tail, totalMsat) : hopPayloads(route, { totalMsat, ...details });
+  const hops = payloads.map(({ nodeId, payload }) => ({
     nodeId: bytesOf(nodeId),
     payload: encodePayload(payload),
   }));
@@ -27,5 +37,5 @@ export function makePartOnion(
     hops,
     associatedData: paymentHash,
   });
-  return { packet, sharedSecrets, onionHash: sha256(packet) };
+  return { packet, sharedSecrets, onionHash: sha256(packet), pathKey: tail && pathKeyOfHtlc(route, tail) };
 }

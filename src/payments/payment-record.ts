@@ -3,16 +3,17 @@ import type { Finding } from '../routing/liquidity/findings.ts';
 import type { StoredPayment } from './payment-store.ts';
 import type { AttemptRecord, PaymentRecord, PaymentsNotice, ProbeAttemptRecord, ProbeRecord } from './records.ts';
 
-type Stored = Omit<StoredPayment, 'search' | 'partSecrets'>;
+type Stored = Omit<StoredPayment, 'partSecrets'>;
 
 /** Returns the payment as the API and the events show it. */
 export function paymentRecord(payment: Stored): PaymentRecord {
-  const { state, data, isKeysend, refundOf, learnt } = payment;
+  const { state, data, isKeysend, refundOf, learnt, search } = payment;
   const attempts = data.parts.map((part) => attemptOf(part, learnt.get(part.number)));
   return {
     status: state === 'succeeded' || state === 'failed' ? state : 'inFlight',
     feeMsat: attempts.reduce((sum, { status, route }) => (status === 'failed' ? sum : sum + route.totalFeeMsat), 0n),
     isKeysend,
+    isBlinded: search.request.blindedPaths !== undefined,
     refundOf,
     preimage: data.paymentPreimage,
     attempts,

@@ -1,24 +1,22 @@
 import type { PaymentPurpose } from '../../machines/payment/payment.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
-import { bytesOf, hexOf } from '../../protocols/hex.ts';
-import { decodeInvoice } from '../../protocols/invoice/decode.ts';
-import type { Invoice, RouteHint } from '../../protocols/invoice/invoice.ts';
-import type { Currency } from '../../protocols/invoice/prefix.ts';
-import type { Msat, NodeId } from '../../protocols/units.ts';
-import { hasFeature } from '../../protocols/wire/features.ts';
+import { bytesOf } from '../../protocols/hex.ts';
+import { minOf, type Msat, type NodeId } from '../../protocols/units.ts';
 import type { RawRecord } from '../../protocols/wire/tlv.ts';
-import { localTime } from '../local-time.ts';
+import type { BlindedTail } from '../routing/blinded/blinded-tail.ts';
 import { RoutingError } from '../routing/errors.ts';
 import { checkNodeId } from '../routing/graph/channel.ts';
 import { finalPayloadExtraBytes, type PayeeDetails } from '../routing/hop-payloads.ts';
-import { MAX_HTLC_CLTV, type RouteHintHop, type RouteRequest } from '../routing/route-request.ts';
+import { MAX_HTLC_CLTV, type RouteRequest } from '../routing/route-request.ts';
 import type { Weights } from '../routing/weights.ts';
 import type { RandomBytes } from '../runtime/clock.ts';
 import type { PurchaseTerms } from '../trade/purchases.ts';
+import { blindedTails, ownInvoice, type PathReader } from './blinded-tails.ts';
 import { checkCustomRecords } from './custom-records.ts';
 import { PaymentError } from './errors.ts';
 import { checkAmount } from './invoice-maker.ts';
+import { readPayable, type Payable, type PayerNetwork } from './payable.ts';
 import type { PaymentSearch } from './payment-store.ts';
 
 /** The limits of a payment's fee, time and parts. */
@@ -76,6 +74,12 @@ export interface PaymentPlan {
   readonly search: PaymentSearch;
 }
 
+/** A plan needs this of the node that pays. */
+export interface Payer extends PayerNetwork, PathReader {
+  /** Tells whether this node made the invoice with that hash and text. */
+  readonly isOwnInvoice: (paymentHash: Uint8Array, text: string) => boolean;
+}
+
 /** The time and the height at which a payment begins. */
 export interface Moment {
   readonly nowMs: number;
@@ -104,54 +108,54 @@ const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_
 });
 
 /**
- * BOLT 11, "Payer / Payee Requirements": plans the payment of an invoice. Throws `InvoiceError` if the text is not an
- * invoice, `PaymentError` if the invoice cannot be paid.
+ * Plans the payment of an invoice of BOLT 11 or BOLT 12. Throws `InvoiceError` or `OfferError` if the text is not an
+ * invoice, and also `PaymentError` if the invoice cannot be paid.
  */
-export function planInvoice(request: PayRequest, currency: Currency, { nowMs, blockHeight }: Moment): PaymentPlan {
-  const invoice = decodeInvoice(request.invoice);
-  if (invoice.currency !== currency) {
-    const message = `expected an invoice for this node's network, ln${currency}…, got ln${invoice.currency}…`;
-    throw new PaymentError('invoice_wrong_network', message, { expected: currency, got: invoice.currency });
-  }
-  const expiresAtMs = expiryMs(invoice);
-  if (nowMs >= expiresAtMs) {
-    throw new PaymentError('invoice_expired', `the invoice expired at ${localTime(expiresAtMs)}`, {
-      expiresAtMs,
-    });
-  }
-  const amountMsat = amountOf(invoice, request.amountMsat);
+export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHeight }: Moment): PaymentPlan {
+  const invoice = readPayable(request.invoice, payer, nowMs);
+  const { paymentHash, payee, way } = invoice;
+  const amountMsat = amountOf(invoice.amountMsat, request.amountMsat);
   const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
-  const { paymentSecret, paymentMetadata, payeeNodeId, minFinalCltvExpiryDelta, routeHints, paymentHash } = invoice;
-  const details: PayeeDetails = {
-    ...(paymentSecret && { paymentSecret }),
-    ...(paymentMetadata && { paymentMetadata }),
-  };
+  const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? DEFAULT_MAX_PARTS);
+  // A path that begins at another node does not show that it leads back here.
+  if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))
+    throw ownInvoice();
+  const { details, ...end } =
+    'paths' in way
+      ? {
+          details: {},
+          finalCltvDelta: 0,
+          expiryMargin: way.expiryMargin,
+          blindedPaths: inPartsIfRequired(invoice, amountMsat, maxParts, blindedTails(way.paths, amountMsat, payer)),
+        }
+      : { finalPayloadExtraBytes: finalPayloadExtraBytes(way.details, amountMsat), ...way };
   return {
     purpose: 'payment',
     paymentHash,
     amountMsat,
-    payee: hexOf(payeeNodeId),
+    payee,
     isKeysend: false,
     invoice: request.invoice,
     description: invoice.description,
-    deadlineMs: Math.min(nowMs + timeoutSeconds * 1_000, expiresAtMs),
+    deadlineMs: Math.min(nowMs + timeoutSeconds * 1_000, invoice.expiresAtMs),
     maxAttempts,
     search: {
       details,
-      // BOLT 9, `basic_mpp`: a payee without this feature accepts only a single part.
-      maxParts: hasFeature(invoice.features, 'basic_mpp') ? (request.maxParts ?? DEFAULT_MAX_PARTS) : 1,
-      request: {
-        payee: hexOf(payeeNodeId),
-        amountMsat,
-        blockHeight,
-        ...limitsOf(amountMsat, request),
-        finalCltvDelta: minFinalCltvExpiryDelta,
-        finalPayloadExtraBytes: finalPayloadExtraBytes(details, amountMsat),
-        routeHints: routeHints.map((hint) => hint.map(hintHop)),
-        invoiced: true,
-      },
+      maxParts,
+      request: { payee, amountMsat, blockHeight, invoiced: true, ...limitsOf(amountMsat, request), ...end },
     },
   };
+}
+
+/** BOLT 12, "Invoice Features": if the payee requires several parts, no path takes the whole amount. */
+function inPartsIfRequired({ parts }: Payable, amountMsat: Msat, maxParts: number, tails: readonly BlindedTail[]) {
+  if (parts !== 'required' || amountMsat === 1n) return tails;
+  if (maxParts === 1)
+    throw new PaymentError('parts_required', 'the invoice must be paid in several parts: allow at least 2');
+  return tails.map(({ policy, ...tail }) => ({
+    ...tail,
+    policy: { ...policy, htlcMaximumMsat: minOf(policy.htlcMaximumMsat, amountMsat - 1n) },
+  }));
 }
 
 /**
@@ -217,11 +221,7 @@ export function routeQuestion(request: FindRouteRequest, blockHeight: number): R
   };
 }
 
-/** Returns when an invoice expires, in milliseconds since 1970. */
-export const expiryMs = ({ timestamp, expirySeconds }: Pick<Invoice, 'timestamp' | 'expirySeconds'>): number =>
-  (timestamp + expirySeconds) * 1_000;
-
-function amountOf({ amountMsat: asked }: Invoice, given: Msat | undefined): Msat {
+function amountOf(asked: Msat | undefined, given: Msat | undefined): Msat {
   if (asked !== undefined) {
     if (given === undefined || given === asked) return asked;
     throw new PaymentError('amount_not_asked', `expected the amount of the invoice, ${asked} msat, got ${given} msat`, {
@@ -233,5 +233,3 @@ function amountOf({ amountMsat: asked }: Invoice, given: Msat | undefined): Msat
   checkAmount(given);
   return given;
 }
-
-const hintHop = ({ nodeId, ...hop }: RouteHint): RouteHintHop => ({ nodeId: hexOf(nodeId), ...hop });

@@ -296,14 +296,13 @@ export class Payments {
     }
     try {
       const { channelIndex } = channel;
-      const { amountMsat: totalMsat } = payment.actor.data;
-      const { packet, sharedSecrets, onionHash } = makePartOnion(
+      const { packet, pathKey, ...secrets } = makePartOnion(
         part.route,
-        { totalMsat, ...payment.search.details },
-        paymentHash,
+        payment.search,
+        payment.actor.data,
         randomBytes,
       );
-      payment.partSecrets.set(part.number, { channelIndex, sharedSecrets, onionHash });
+      payment.partSecrets.set(part.number, { channelIndex, ...secrets });
       const reference = referenceOf(payment, part);
       presentTurn.offerHtlc(channelIndex, {
         reference,
@@ -311,6 +310,7 @@ export class Payments {
         paymentHash,
         cltvExpiry,
         onionRoutingPacket: packet,
+        ...(pathKey && { pathKey }),
       });
     } catch (error) {
       if (!(error instanceof RunnelError)) throw error;

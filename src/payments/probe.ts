@@ -1,8 +1,14 @@
-import type { Currency } from '../../protocols/invoice/prefix.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { RandomBytes } from '../runtime/clock.ts';
 import { PaymentError } from './errors.ts';
-import { planInvoice, planUnasked, type Moment, type PaymentLimits, type PaymentPlan } from './payment-request.ts';
+import {
+  planInvoice,
+  planUnasked,
+  type Moment,
+  type Payer,
+  type PaymentLimits,
+  type PaymentPlan,
+} from './payment-request.ts';
 
 /** A request to try out a payment without making it. */
 export interface ProbeRequest extends Omit<PaymentLimits, 'maxParts'> {
@@ -20,12 +26,7 @@ const NODE_ID = /^[0-9a-f]{66}$/;
  * both: the payee would otherwise take the HTLC for the payment and keep it. Throws `InvoiceError`, `PaymentError` or
  * `RoutingError`.
  */
-export function planProbe(
-  request: ProbeRequest,
-  currency: Currency,
-  randomBytes: RandomBytes,
-  moment: Moment,
-): PaymentPlan {
+export function planProbe(request: ProbeRequest, payer: Payer, randomBytes: RandomBytes, moment: Moment): PaymentPlan {
   const paymentHash = randomBytes(32);
   const details = { paymentSecret: randomBytes(32) };
   const { target, amountMsat, ...given } = request;
@@ -33,9 +34,14 @@ export function planProbe(
   if (!NODE_ID.test(target)) {
     const asked = planInvoice(
       { ...limits, invoice: target, ...(amountMsat !== undefined && { amountMsat }) },
-      currency,
+      payer,
       moment,
     );
+    if (asked.search.request.blindedPaths !== undefined) {
+      const message =
+        'the invoice hides its payee behind blinded paths, where a probe that arrives looks like one that fails';
+      throw new PaymentError('probe_blinded', message);
+    }
     return { ...asked, purpose: 'probe', paymentHash, search: { ...asked.search, maxParts: 1, details } };
   }
   if (amountMsat === undefined) throw new PaymentError('amount_missing', 'expected an amount to test');

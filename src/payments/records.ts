@@ -29,6 +29,8 @@ export interface PaymentRecord {
   /** The fees of the parts that succeeded or are in flight. */
   readonly feeMsat: Msat;
   readonly isKeysend: boolean;
+  /** The payment goes over blinded paths. `payee` has signed the invoice then, and need not be a node. */
+  readonly isBlinded: boolean;
   /** The payment hash of the invoice that this payment gives back, if it is a refund. */
   readonly refundOf: Uint8Array | undefined;
   readonly invoice: string | undefined;

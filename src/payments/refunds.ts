@@ -1,6 +1,5 @@
 import { equals } from 'uint8arrays';
 import { decodeInvoice } from '../../protocols/invoice/decode.ts';
-import type { Currency } from '../../protocols/invoice/prefix.ts';
 import type { Msat } from '../../protocols/units.ts';
 import { formatMsat } from '../amounts.ts';
 import type { Clock } from '../runtime/clock.ts';
@@ -13,6 +12,7 @@ import {
   defaultMaxFeeMsat,
   planInvoice,
   type Moment,
+  type Payer,
   type PaymentLimits,
   type PaymentPlan,
 } from './payment-request.ts';
@@ -30,7 +30,7 @@ export interface RefundRequest extends PaymentLimits {
 }
 
 export interface RefundsOptions {
-  readonly currency: Currency;
+  readonly payer: Payer;
   readonly invoices: Pick<InvoiceStore, 'get'>;
   readonly payments: Pick<PaymentStore, 'get' | 'refundedMsat'>;
   /** The payments in flight, and those that have ended in the present turn. */
@@ -77,7 +77,7 @@ export class Refunds {
     if (leftMsat < 1n || takenMsat > leftMsat || neededMsat > takenMsat)
       throw exceeds(neededMsat > takenMsat ? neededMsat : takenMsat, takenMsat < leftMsat ? takenMsat : leftMsat);
     const limited = (amountMsat: Msat, maxFeeMsat: Msat): PaymentPlan => ({
-      ...planInvoice({ ...request, amountMsat, maxFeeMsat }, this.#options.currency, moment),
+      ...planInvoice({ ...request, amountMsat, maxFeeMsat }, this.#options.payer, moment),
       refundOf: paymentHash,
     });
     if (returned.amountMsat === undefined) return this.#planAll(takenMsat, request.maxFeeMsat, limited);

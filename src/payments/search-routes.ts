@@ -4,12 +4,13 @@ import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../routing/li
 import type { NoRoute } from '../routing/no-route.ts';
 import type { FoundParts } from '../routing/parts/find-parts.ts';
 import type { RouteRequest } from '../routing/route-request.ts';
+import type { Router } from '../routing/router.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { LivePayment } from './live-payment.ts';
 import { requestAt, requestForRest } from './next-request.ts';
 
 /** The calls that payments make to the router. */
-export interface PaymentRouter {
+export interface PaymentRouter extends Pick<Router, 'nodeAt'> {
   findParts(request: RouteRequest, maxParts: number): FoundParts | NoRoute;
   reportOutcome(outcome: AttemptOutcome): RetryAdvice;
 }

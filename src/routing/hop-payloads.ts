@@ -1,5 +1,5 @@
 import type { Route } from '../../machines/payment/route.ts';
-import { encodePayload, type FinalPayload, type ForwardPayload } from '../../protocols/onion/payload.ts';
+import { encodePayload, type FinalPayload, type HopPayload as Payload } from '../../protocols/onion/payload.ts';
 import type { Msat, NodeId } from '../../protocols/units.ts';
 import type { RawRecord } from '../../protocols/wire/tlv.ts';
 import { RoutingError } from './errors.ts';
@@ -27,7 +27,7 @@ export interface PayeeDetails {
 /** The onion carries `encodePayload(payload)` to this node. */
 export interface HopPayload {
   readonly nodeId: NodeId;
-  readonly payload: ForwardPayload | FinalPayload;
+  readonly payload: Payload;
 }
 
 /** BOLT 4, "Packet Structure": an HMAC follows each payload. */
@@ -93,13 +93,23 @@ export function finalPayloadExtraBytes(payee: PayeeDetails, totalMsat: Msat): nu
  * a power of 256.
  */
 export function maxHopsInOnion(maxAmountMsat: Msat, maxExpiry: number, finalExtraBytes: number): number {
-  const commonBytes = encodePayload({ amtToForwardMsat: maxAmountMsat, outgoingCltvValue: maxExpiry }).length;
-  const final = framed(commonBytes + finalExtraBytes);
-  const forward = framed(commonBytes + CHANNEL_RECORD_BYTES);
-  return final > PAYLOADS_BYTES ? 0 : 1 + Math.floor((PAYLOADS_BYTES - final) / forward);
+  const commonBytes = commonBytesOf(maxAmountMsat, maxExpiry);
+  return hopsUpTo(framed(commonBytes + finalExtraBytes), commonBytes);
 }
 
-const PAYLOADS_BYTES = 1300;
+/** Returns as `maxHopsInOnion` how many hops may lead to a blinded path of this size, with its introduction node. */
+export const maxHopsToPath = (maxAmountMsat: Msat, maxExpiry: number, pathBytes: number): number =>
+  hopsUpTo(pathBytes, commonBytesOf(maxAmountMsat, maxExpiry));
+
+const commonBytesOf = (amtToForwardMsat: Msat, outgoingCltvValue: number): number =>
+  encodePayload({ amtToForwardMsat, outgoingCltvValue }).length;
+
+const hopsUpTo = (lastBytes: number, commonBytes: number): number =>
+  lastBytes > PAYLOADS_BYTES
+    ? 0
+    : 1 + Math.floor((PAYLOADS_BYTES - lastBytes) / framed(commonBytes + CHANNEL_RECORD_BYTES));
+
+export const PAYLOADS_BYTES = 1300;
 const BARE_BYTES = encodePayload({ amtToForwardMsat: 0n, outgoingCltvValue: 0 }).length;
 /** The record `short_channel_id` has a type, a length and eight bytes. */
 const CHANNEL_RECORD_BYTES = 10;
@@ -107,7 +117,7 @@ const CHANNEL_RECORD_BYTES = 10;
 /**
  * Returns the size of a payload with its length and its HMAC. The length is a BigSize, here never above three bytes.
  */
-function framed(payloadBytes: number): number {
+export function framed(payloadBytes: number): number {
   return (payloadBytes < 0xfd ? 1 : 3) + payloadBytes + HMAC_BYTES;
 }
 

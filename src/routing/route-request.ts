@@ -1,4 +1,5 @@
 import type { Msat, NodeId } from '../../protocols/units.ts';
+import type { BlindedTail } from './blinded/blinded-tail.ts';
 import { RoutingError } from './errors.ts';
 import { checkNodeId, checkPolicy, type ChannelDirection, type EdgePolicy } from './graph/channel.ts';
 import type { Weights } from './weights.ts';
@@ -81,6 +82,8 @@ export interface RouteRequest {
   /** The payee's payload takes this many bytes beside amount and expiry: see the function `finalPayloadExtraBytes`. */
   readonly finalPayloadExtraBytes?: number;
   readonly routeHints?: readonly (readonly RouteHintHop[])[];
+  /** Routes end in these paths, whose terms include the payee's delta. `payee` only says who signed the invoice then. */
+  readonly blindedPaths?: readonly BlindedTail[];
   readonly exclude?: Exclusions;
   readonly reserved?: readonly ReservedLiquidity[];
   readonly policyOverrides?: readonly PolicyOverride[];
@@ -136,6 +139,7 @@ export function checkRouteRequest(request: RouteRequest): void {
     checkPolicy(policyOfHint(hop));
   }
   for (const { policy } of request.policyOverrides ?? []) checkPolicy(policy);
+  for (const { policy } of request.blindedPaths ?? []) checkPolicy(policy);
   for (const [field, value] of Object.entries(request.weights ?? {})) checkCount(field, value as number, MAX_WEIGHT);
 }
 

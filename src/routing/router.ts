@@ -1,8 +1,10 @@
 import type { Route } from '../../machines/payment/route.ts';
 import type { NodeId } from '../../protocols/units.ts';
+import { findBlindedParts } from './blinded/find-blinded-parts.ts';
 import { explainRoute, type RouteReasons } from './explain-route.ts';
 import { AdjacencyIndex } from './graph/adjacency-index.ts';
 import type { ChannelGraph } from './graph/channel-graph.ts';
+import { directionOf, type ChannelDirection } from './graph/channel.ts';
 import { applyGraphChange, type GraphChange } from './graph/graph-change.ts';
 import { interpretOutcome, type AttemptOutcome, type RetryAdvice } from './liquidity/interpret-outcome.ts';
 import type { Liquidity } from './liquidity/liquidity.ts';
@@ -44,9 +46,9 @@ export class Router {
     return findPath(this.#context(), request);
   }
 
-  /** See `findParts`. */
+  /** See `findParts` and `findBlindedParts`. */
   findParts(request: RouteRequest, maxParts: number): FoundParts | NoRoute {
-    return findParts(this.#context(), request, maxParts);
+    return (request.blindedPaths === undefined ? findParts : findBlindedParts)(this.#context(), request, maxParts);
   }
 
   /** See `findPaths`. */
@@ -57,6 +59,15 @@ export class Router {
   /** See `explainRoute`. */
   explain(route: Route, weights: Weights = this.#options.weights ?? DEFAULT_WEIGHTS): RouteReasons {
     return explainRoute(this.#adjacency, weights, this.#options.self, route);
+  }
+
+  /** Returns the node at which a direction of a channel begins, if the channel is in the graph or is our own. */
+  nodeAt({ shortChannelId, direction }: ChannelDirection): NodeId | undefined {
+    const { self, graph, localChannels } = this.#options;
+    const channel = graph.channel(shortChannelId);
+    if (channel !== undefined) return direction === 0 ? channel.nodeId1 : channel.nodeId2;
+    const peer = localChannels().find((own) => own.shortChannelId === shortChannelId)?.peer;
+    return peer !== undefined && directionOf(self, peer) === direction ? self : peer;
   }
 
   /** Learns from the outcome of an attempt, and says whether and how its payment may go on. */

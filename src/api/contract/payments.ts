@@ -40,6 +40,13 @@ export const route = z
     totalMsat: msat.meta({ description: 'Amount that this node sends: the amount received plus all fees' }),
     cltvExpiry: integer(0, 499_999_999).meta({ description: 'Block height at which the first HTLC expires' }),
     hops: z.array(hop),
+    blindedPath: z
+      .object({
+        index: count.meta({ description: 'Place of the path among those of the invoice, from 0' }),
+        hiddenHops: count.meta({ description: 'Number of its hops behind the last of `hops`; some may be padding' }),
+      })
+      .optional()
+      .meta({ description: 'Blinded path that begins at the last of `hops`, whose fee is that of the whole path' }),
   })
   .meta({ id: 'Route' });
 
@@ -71,6 +78,7 @@ export const learnt = z
     fromNodeId: nodeId.optional().meta({ description: 'Side of the channel that was to send' }),
     toNodeId: nodeId.optional(),
     nodeId: nodeId.optional().meta({ description: 'Node concerned, if it is not about a channel' }),
+    blindedPath: count.optional().meta({ description: 'Index of the blinded path concerned, if it is about one' }),
     amountMsat: msat.optional(),
     text: z.string().meta({ description: 'The same in words' }),
   })
@@ -88,6 +96,14 @@ export const payment = z
     amountMsat: msat.meta({ description: 'Amount that the payee receives' }),
     feeMsat: msat.meta({ description: 'Total fees of the parts that succeeded or are in flight' }),
     keysend: z.boolean(),
+    blinded: z
+      .boolean()
+      .optional()
+      .meta({
+        description:
+          'Present if blinded paths hide the payee. `destination` is then the key that signed the invoice, which need ' +
+          "not be a node's",
+      }),
     refundOf: paymentHash.optional().meta({ description: 'Payment hash of the invoice that the payment gives back' }),
     tokenId,
     alreadyPaid: z

@@ -1,5 +1,6 @@
 /** Says which columns each list has as CSV. */
 import type { Client, Input, Output } from '../../api/client.ts';
+import { isPayeeHidden } from '../../api/hidden-payee.ts';
 import { localTime } from '../../local-time.ts';
 import type { CsvCell } from './csv.ts';
 import type { CsvVerb } from './verbs.ts';
@@ -72,7 +73,7 @@ export const tables: { readonly [Verb in CsvVerb]: (input: Input<Verb>) => Table
         fee_msat: ({ feeMsat }) => feeMsat,
         description: ({ description }) => description,
         label: ({ label }) => label,
-        payee: ({ destination }) => destination,
+        payee: (payment) => (isPayeeHidden(payment) ? undefined : payment.destination),
         payment_hash: ({ paymentHash }) => paymentHash,
         preimage: ({ preimage }) => preimage,
         failure: ({ failure }) => failure?.message,

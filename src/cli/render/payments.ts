@@ -2,6 +2,7 @@
 import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../amounts.ts';
 import type { Output } from '../../api/client.ts';
+import { isPayeeHidden } from '../../api/hidden-payee.ts';
 import { cut, harmless, list, paragraph, section, table, time } from '../text.ts';
 
 type Payment = Output<'payment'>;
@@ -101,6 +102,7 @@ function withAttempts(payment: Payment, failure?: string): string {
     const learnt = attempt.learnt.map(({ text }) => harmless(`- ${text}`));
     const body = [
       renderHops(attempt.route.hops, attempt.failedHop),
+      ...renderBlindedPath(attempt.route),
       ...(learnt.length === 0 ? [] : ['learnt:', ...learnt]),
     ];
     return section(`attempt ${index + 1}, ${formatMsat(attempt.route.amountMsat)} sat, ${outcome}`, body.join('\n'));
@@ -114,8 +116,18 @@ export const renderRefund = (refund: Output<'refund'>): string =>
     'left of the invoice (sat)': formatMsat(refund.leftMsat),
   })}`;
 
-const named = ({ destination, destinationAlias }: Payment): string =>
-  destinationAlias === undefined ? destination : `${destination} (${destinationAlias})`;
+function named(payment: Payment): string {
+  const { destination, destinationAlias } = payment;
+  if (isPayeeHidden(payment)) return 'hidden behind blinded paths';
+  return destinationAlias === undefined ? destination : `${destination} (${destinationAlias})`;
+}
+
+function renderBlindedPath({ blindedPath }: Payment['attempts'][number]['route']): string[] {
+  if (blindedPath === undefined || blindedPath.hiddenHops === 0) return [];
+  const { index, hiddenHops } = blindedPath;
+  const hops = hiddenHops === 1 ? '1 hidden hop' : `${hiddenHops} hidden hops`;
+  return [`then blinded path ${index + 1}, with ${hops}; the last fee is that of the whole path`];
+}
 
 /** Renders the evidence for the failures of a payment or a probe. It begins a section of its own if there is any. */
 export function renderEvidence({ attempts, failure }: Output<'payment' | 'probe'>): string {
@@ -129,7 +141,9 @@ export function renderPayments({ payments, total }: Output<'payments'>): string 
     payment.failure === undefined ? payment.status : `${payment.status} (${payment.failure.code})`,
     formatMsat(payment.amountMsat),
     formatMsat(payment.feeMsat),
-    cut(payment.destinationAlias ?? payment.destination.slice(0, 12), ALIAS_WIDTH),
+    isPayeeHidden(payment)
+      ? '(hidden)'
+      : cut(payment.destinationAlias ?? payment.destination.slice(0, 12), ALIAS_WIDTH),
     time(payment.createdAt),
     payment.keysend ? 'keysend' : cut(payment.description ?? '', DESCRIPTION_WIDTH),
     payment.label,

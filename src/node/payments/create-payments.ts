@@ -50,7 +50,16 @@ const currencyOf = (chainName: string): Currency =>
 export function createPayments(
   options: Pick<
     NodeOptions,
-    'database' | 'clock' | 'randomBytes' | 'signer' | 'chainName' | 'channelPolicy' | 'events' | 'logger' | 'isChainOld'
+    | 'database'
+    | 'clock'
+    | 'randomBytes'
+    | 'signer'
+    | 'chainName'
+    | 'chainHash'
+    | 'channelPolicy'
+    | 'events'
+    | 'logger'
+    | 'isChainOld'
   >,
   {
     nodeId,
@@ -76,7 +85,9 @@ export function createPayments(
     clock,
     randomBytes,
     signer: signer.node,
+    nodeId,
     currency: currencyOf(chainName),
+    chainHash: options.chainHash,
     router,
     directory: channelDirectory({
       self: nodeId,

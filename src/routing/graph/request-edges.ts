@@ -1,23 +1,27 @@
 import type { NodeId } from '../../../protocols/units.ts';
+import { edgeOfPath, estimateOfPath, HIDDEN_PAYEE } from '../blinded/blinded-tail.ts';
+import type { Estimate } from '../liquidity/liquidity.ts';
 import { clampMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
 import { policyOfHint, type RouteRequest } from '../route-request.ts';
 import type { ChannelGraph } from './channel-graph.ts';
 import { directionKeyOf, directionOf, type ChannelDirection, type EdgePolicy } from './channel.ts';
 import type { ExcludedChannels } from './excluded-channels.ts';
 
-/** A request brings this edge, by a route hint or by its own policy or limit for a channel. */
+/** A request brings this edge, by a route hint, a blinded path or its own policy or limit for a channel. */
 export interface RequestEdge extends ChannelDirection {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly policy: EdgePolicy;
   readonly capacity: number;
+  /** An edge that is no channel brings its own estimate. */
+  readonly estimate?: Estimate;
   /** This edge of the graph is hidden by the request's. */
   readonly replaces?: number;
 }
 
 /**
- * Yields the edges of the request's route hints, and those for which the payment has its own policy or limit. The
- * latter hide the graph's edges.
+ * Yields the edges of the request's route hints and blinded paths, and those for which the payment has its own policy
+ * or limit. The latter hide the graph's edges.
  */
 export function* requestEdges(
   graph: ChannelGraph,
@@ -38,6 +42,15 @@ export function* requestEdges(
       yield { ...edge, from, to, policy, capacity: MAX_AMOUNT_MSAT };
     }
   }
+  for (const { index, introduction, policy } of request.blindedPaths ?? [])
+    yield {
+      from: introduction,
+      to: HIDDEN_PAYEE,
+      policy,
+      capacity: MAX_AMOUNT_MSAT,
+      estimate: estimateOfPath(index),
+      ...edgeOfPath(index),
+    };
   for (const edge of excluded.capped()) {
     const policy = graph.policy(edge.shortChannelId, edge.direction);
     const key = directionKeyOf(edge);
@@ -61,10 +74,10 @@ function isRoutable(graph: ChannelGraph, { shortChannelId, direction }: ChannelD
 }
 
 /**
- * Returns how many nodes a request may add to the graph's, if we have `peers` peers: those of its hints and exclusions,
- * its payee and ourselves.
+ * Returns how many nodes a request may add to the graph's, if we have `peers` peers: those of its hints, blinded paths
+ * and exclusions, its payee and ourselves.
  */
-export function mostExtraNodes(peers: number, { routeHints = [], exclude }: RouteRequest): number {
+export function mostExtraNodes(peers: number, { routeHints = [], blindedPaths, exclude }: RouteRequest): number {
   const hintHops = routeHints.reduce((sum, hint) => sum + hint.length, 0);
-  return peers + hintHops + (exclude?.nodes?.length ?? 0) + 2;
+  return peers + hintHops + (blindedPaths?.length ?? 0) + (exclude?.nodes?.length ?? 0) + 2;
 }

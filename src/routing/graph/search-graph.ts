@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../protocols/units.ts';
+import { HIDDEN_PAYEE } from '../blinded/blinded-tail.ts';
 import type { Estimate, Liquidity } from '../liquidity/liquidity.ts';
 import { clampMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
 import type { LocalChannel, RouteRequest } from '../route-request.ts';
@@ -70,7 +71,7 @@ export class SearchGraph {
 
     // A circular payment begins at a node of its own, so that its path may end where it begins.
     this.source = request.payee === self ? this.#addNode('') : this.#resolve(self);
-    this.payee = this.#resolve(request.payee);
+    this.payee = this.#resolve(request.blindedPaths === undefined ? request.payee : HIDDEN_PAYEE);
     for (const nodeId of request.exclude?.nodes ?? []) this.workspace.markNode(this.#resolve(nodeId), NODE_EXCLUDED);
     for (const node of adjacency.failedNodes.keys()) this.workspace.markNode(node, NODE_FAILED);
     for (const edge of this.#excluded.directions()) this.#markExcluded(edge);
@@ -237,7 +238,7 @@ export class SearchGraph {
     });
   }
 
-  #addEdge({ shortChannelId, direction, from, to, policy, capacity }: RequestEdge): void {
+  #addEdge({ shortChannelId, direction, from, to, policy, capacity, estimate }: RequestEdge): void {
     const edge = { shortChannelId, direction };
     const cap = this.#excluded.capOf(edge);
     this.#push({
@@ -256,7 +257,7 @@ export class SearchGraph {
       cltvExpiryDelta: policy.cltvExpiryDelta,
       disabled: policy.disabled,
       excluded: this.#excluded.has(edge),
-      estimate: this.#liquidity.estimate(this.#liquidity.boundsOf(edge), capacity),
+      estimate: estimate ?? this.#liquidity.estimate(this.#liquidity.boundsOf(edge), capacity),
     });
   }
 

@@ -18,6 +18,8 @@ export interface Finding {
   readonly fromNodeId?: NodeId;
   readonly toNodeId?: NodeId;
   readonly nodeId?: NodeId;
+  /** The finding concerns the blinded path with this index, and no channel. */
+  readonly blindedPath?: number;
   /** A failure with 1 msat holds for any amount. */
   readonly amountMsat?: Msat;
   /** The node called the failure permanent. */

@@ -1,10 +1,12 @@
 import type { Route } from '../../../machines/payment/route.ts';
 import { failureFlags, type FailureMessage } from '../../../protocols/onion/failures.ts';
-import type { NodeId } from '../../../protocols/units.ts';
+import type { Msat, NodeId } from '../../../protocols/units.ts';
+import { edgeOfPath, pathOfEdge } from '../blinded/blinded-tail.ts';
+import { isInBlindedPath } from '../blinded/path-failure.ts';
 import { directionOf, type ChannelDirection } from '../graph/channel.ts';
 import { readVerifiedUpdate } from '../graph/verified-update.ts';
 import { htlcsOf } from '../hop-payloads.ts';
-import type { Exclusions, PolicyOverride, RouteRequest } from '../route-request.ts';
+import type { ExcludedDirection, Exclusions, PolicyOverride, RouteRequest } from '../route-request.ts';
 import { ends, FindingRecorder, type Finding, type LearningContext, type RouteEdge } from './findings.ts';
 import type { FailureDetails } from './liquidity.ts';
 import { heightAhead } from './payee-height.ts';
@@ -24,6 +26,8 @@ export type AttemptOutcome =
     }
   /** A failure came back that no hop's key can read. One of the hops garbled it, and nobody knows which. */
   | { readonly type: 'unreadable'; readonly route: Route }
+  /** Our peer, at which the route's blinded path begins, gave the HTLC back as malformed: it failed in that path. */
+  | { readonly type: 'failed_blinded'; readonly route: Route }
   /** The HTLC could not be offered to the first hop. */
   | { readonly type: 'not_sent'; readonly route: Route };
 
@@ -101,10 +105,13 @@ function judge(
     case 'not_sent':
       return { retry: true, exclude: { channels: outcome.route.hops.slice(0, 1).map((hop) => hop.shortChannelId) } };
     case 'unreadable':
-      return fromUnreadable(recorder, edges);
+      return edges.length === 0 ? fromBlindedPath(outcome.route) : fromUnreadable(recorder, edges);
+    case 'failed_blinded':
+      return fromBlindedPath(outcome.route);
     case 'failed':
       // The HTLC reached the node that answers, so the channels before it carried the amount.
       for (const edge of edges.slice(0, outcome.hopIndex)) recorder.carried(edge);
+      if (isInBlindedPath(outcome.route, outcome.hopIndex, outcome.failure)) return fromBlindedPath(outcome.route);
       return outcome.hopIndex >= outcome.route.hops.length - 1
         ? fromPayee(recorder, outcome)
         : fromForwarder(context, recorder, outcome);
@@ -114,6 +121,8 @@ function judge(
 /** Lists as findings what only the rest of this payment avoids or overrides. */
 function exclusionsAsFindings({ exclude, policyOverride }: Verdict, edges: readonly RouteEdge[]): Finding[] {
   const endsOf = ({ shortChannelId, direction }: ChannelDirection) => {
+    const blindedPath = pathOfEdge(shortChannelId);
+    if (blindedPath !== undefined) return { blindedPath };
     const edge = edges.find((other) => other.shortChannelId === shortChannelId && other.direction === direction);
     return edge === undefined ? { shortChannelId } : ends(edge);
   };
@@ -142,6 +151,24 @@ export function withAdvice(request: RouteRequest, { exclude, policyOverride, blo
 
 type Failed = Extract<AttemptOutcome, { type: 'failed' }>;
 
+/**
+ * A smaller part may still pass. The smaller it is, the likelier, and its price shows that. Each failure lowers the
+ * limit by a quarter, so a few failures are enough.
+ */
+const belowAmount = (edge: ChannelDirection, amountMsat: Msat): ExcludedDirection => ({
+  ...edge,
+  fromMsat: (amountMsat * 3n) / 4n + 1n,
+});
+
+/**
+ * A failure in a blinded path teaches nothing about any channel or node, and the path is of no use to other payments.
+ * Without such a path the route has only the payee, and nothing could be done differently.
+ */
+function fromBlindedPath({ blindedPath, amountMsat }: Route): Verdict {
+  if (blindedPath === undefined) return DONE;
+  return { retry: true, exclude: { directions: [belowAmount(edgeOfPath(blindedPath.index), amountMsat)] } };
+}
+
 function fromPayee(recorder: FindingRecorder, { route, failure }: Failed): Verdict {
   const blockHeight = heightAhead(route, failure);
   if (blockHeight !== undefined) return { retry: true, exclude: {}, blockHeight };
@@ -167,9 +194,7 @@ function fromForwarder(
   if (node === undefined || edge === undefined) return DONE;
   const { badOnion, perm, node: isNodeFailure } = failureFlags(failure);
   const exclude = { directions: [bare(edge)] };
-  // A smaller part may still pass. The smaller it is, the likelier, and its price shows that. Each failure lowers the
-  // limit by a quarter, so a few failures are enough.
-  const excludeAmount = { directions: [{ ...bare(edge), fromMsat: (edge.amountMsat * 3n) / 4n + 1n }] };
+  const excludeAmount = { directions: [belowAmount(bare(edge), edge.amountMsat)] };
 
   if (isNodeFailure || OWN_FAILURES.has(failure.type)) {
     if (!isNodeFailure) return excludeNode(recorder, node.nodeId);
@@ -202,7 +227,6 @@ function fromForwarder(
 }
 
 function fromUnreadable(recorder: FindingRecorder, edges: readonly RouteEdge[]): Verdict {
-  if (edges.length === 0) return DONE;
   for (const edge of edges) recorder.failed(edge, { certainty: 0.5 });
   // The last channel may be the payee's only one, so it is spared as long as others can be suspected.
   const suspects = edges.length > 1 ? edges.slice(0, -1) : edges;

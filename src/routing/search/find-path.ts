@@ -1,10 +1,11 @@
 import type { Route, RouteHop } from '../../../machines/payment/route.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
+import { pathOfEdge, type BlindedTail } from '../blinded/blinded-tail.ts';
 import { RoutingError } from '../errors.ts';
 import { explainNoRoute } from '../explain-no-route.ts';
 import type { AdjacencyIndex } from '../graph/adjacency-index.ts';
 import { SearchGraph } from '../graph/search-graph.ts';
-import { maxHopsInOnion } from '../hop-payloads.ts';
+import { maxHopsInOnion, maxHopsToPath } from '../hop-payloads.ts';
 import { clampMsat, MAX_AMOUNT_MSAT, msatOf } from '../msat.ts';
 import { noRoute, type NoRoute } from '../no-route.ts';
 import {
@@ -115,31 +116,31 @@ export function startAtPayee({ payee }: SearchGraph, { amount, finalCltvDelta }:
 
 function limitsOf(context: PathContext, request: RouteRequest): SearchLimits {
   const { amountMsat, maxFeeMsat, blockHeight, finalCltvDelta, expiryMargin = DEFAULT_EXPIRY_MARGIN } = request;
-  const {
-    maxTotalCltvDelta = MAX_HTLC_CLTV,
-    maxHops = MAX_HOPS,
-    finalPayloadExtraBytes = DEFAULT_FINAL_EXTRA_BYTES,
-  } = request;
+  const { maxTotalCltvDelta = MAX_HTLC_CLTV, maxHops = MAX_HOPS } = request;
   const maxAmount = clampMsat(amountMsat + maxFeeMsat);
   return {
     amount: clampMsat(amountMsat),
     maxAmount,
     finalCltvDelta: finalCltvDelta + expiryMargin,
     maxCltvDelta: maxTotalCltvDelta,
-    maxHops: Math.min(
-      maxHops,
-      maxHopsInOnion(msatOf(maxAmount), blockHeight + maxTotalCltvDelta, finalPayloadExtraBytes),
-    ),
+    maxHops: Math.min(maxHops, maxEdgesInOnion(request, msatOf(maxAmount), blockHeight + maxTotalCltvDelta)),
     prices: new Prices(request.weights ?? context.weights ?? DEFAULT_WEIGHTS),
     maxLabels: context.maxLabels ?? DEFAULT_MAX_LABELS,
   };
+}
+
+/** A blinded path is one edge of a search, however many hops it has. */
+function maxEdgesInOnion(request: RouteRequest, maxAmountMsat: Msat, maxExpiry: number): number {
+  const { blindedPaths, finalPayloadExtraBytes = DEFAULT_FINAL_EXTRA_BYTES } = request;
+  if (blindedPaths === undefined) return maxHopsInOnion(maxAmountMsat, maxExpiry, finalPayloadExtraBytes);
+  return 1 + maxHopsToPath(maxAmountMsat, maxExpiry, Math.max(0, ...blindedPaths.map(({ onionBytes }) => onionBytes)));
 }
 
 /** Makes a route of edges that a search found, with the score by which it was chosen. */
 export function foundRoute(
   graph: SearchGraph,
   limits: SearchLimits,
-  { blockHeight }: RouteRequest,
+  { blockHeight, blindedPaths }: RouteRequest,
   edges: readonly number[],
 ): FoundRoute {
   const walked = walkBack(graph, limits.prices, edges, startAtPayee(graph, limits));
@@ -159,16 +160,26 @@ export function foundRoute(
       feeMsat: msatOf((steps[index] as Step).sent) - msatOf(amountToForward),
     };
   });
+  const route: Route = {
+    hops,
+    amountMsat: msatOf(limits.amount),
+    totalAmountMsat: msatOf(amount),
+    totalFeeMsat: msatOf(amount) - msatOf(limits.amount),
+    cltvExpiry: blockHeight + cltv,
+    totalCltvDelta: cltv,
+  };
   return {
     found: true,
-    costMsat: msatOf(amount) - msatOf(limits.amount) + msatOf(risk),
-    route: {
-      hops,
-      amountMsat: msatOf(limits.amount),
-      totalAmountMsat: msatOf(amount),
-      totalFeeMsat: msatOf(amount) - msatOf(limits.amount),
-      cltvExpiry: blockHeight + cltv,
-      totalCltvDelta: cltv,
-    },
+    costMsat: route.totalFeeMsat + msatOf(risk),
+    route: blindedPaths === undefined ? route : endedAtIntroduction(route, blindedPaths),
   };
+}
+
+/** Replaces the last hop, which is the edge of a blinded path, by the name of that path. */
+function endedAtIntroduction(route: Route, paths: readonly BlindedTail[]): Route {
+  const taken = pathOfEdge(route.hops.at(-1)?.shortChannelId ?? 0n);
+  const path = paths.find(({ index }) => index === taken);
+  if (path === undefined) throw new RoutingError('invalid_route', 'expected a route that ends in a blinded path');
+  const blindedPath = { index: path.index, hiddenHops: path.hops.length - 1 };
+  return { blindedPath, ...route, hops: route.hops.slice(0, -1) };
 }

@@ -95,7 +95,9 @@ export class FakeNode {
       directory: this.#directory(),
       clock: this.net.clock,
       randomBytes: this.#random,
+      nodeId: this.nodeId,
       currency: 'bcrt',
+      chainHash: CHAIN_HASH,
       // A timer of a former life must not act in this one.
       inTurn: (work) => (this.life === life ? this.dispatcher.inTurn(work) : new Promise(() => {})),
       publish: (notice) => void this.published.push(notice),

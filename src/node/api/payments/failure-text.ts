@@ -44,6 +44,10 @@ const OF_PAYEE: Readonly<Record<string, string>> = {
   mpp_timeout: 'did not get all parts of the payment in time',
 };
 
+/** Every failure inside a blinded path has this code, so that it does not show where the path leads. */
+const BLINDED = 'invalid_onion_blinding';
+const IN_PATH = 'a hidden node is offline or cannot carry the amount, or the payee no longer takes this invoice';
+
 /** Returns why an attempt failed. */
 export function attemptFailureText(route: Route, failure: PaymentFailure, nameOf: NodeName): string {
   const { code, message, cause, nodeId } = failure;
@@ -51,6 +55,9 @@ export function attemptFailureText(route: Route, failure: PaymentFailure, nameOf
   if (cause !== undefined || nodeId === undefined || index === -1) return cause ?? message;
   const here = nameOf(nodeId);
   const next = route.hops[index + 1];
+  const { blindedPath } = route;
+  if (next === undefined && blindedPath !== undefined && (blindedPath.hiddenHops > 0 || code === BLINDED))
+    return `the payment failed in blinded path ${blindedPath.index + 1}, which begins at ${here}: ${IN_PATH}`;
   if (next === undefined) return `${here} ${OF_PAYEE[code] ?? `refused the payment (${code})`}`;
   const there = nameOf(next.nodeId);
   const why = OF_CHANNEL[code]?.(here, there);

@@ -11,20 +11,22 @@ export type NodeName = (nodeId: NodeId) => string;
 
 /** The API's view of what the router has learnt from an attempt. */
 export function learntView(learnt: Finding, nameOf: NodeName): LearntView {
-  const { kind, shortChannelId, fromNodeId, toNodeId, nodeId, amountMsat } = learnt;
+  const { kind, shortChannelId, fromNodeId, toNodeId, nodeId, blindedPath, amountMsat } = learnt;
   return {
     kind,
     ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
     ...(fromNodeId !== undefined && { fromNodeId }),
     ...(toNodeId !== undefined && { toNodeId }),
     ...(nodeId !== undefined && { nodeId }),
+    ...(blindedPath !== undefined && { blindedPath }),
     ...(amountMsat !== undefined && { amountMsat }),
     text: textOf(learnt, nameOf),
   };
 }
 
 function textOf(learnt: Finding, nameOf: NodeName): string {
-  const { kind, nodeId, amountMsat = 0n, isPermanent, isSuspicion } = learnt;
+  const { kind, nodeId, blindedPath, amountMsat = 0n, isPermanent, isSuspicion } = learnt;
+  if (blindedPath !== undefined) return `this payment avoids blinded path ${blindedPath + 1}, or sends less over it`;
   const where = nodeId === undefined ? channelName(learnt, nameOf) : `node ${nameOf(nodeId)}`;
   switch (kind) {
     case 'carried':

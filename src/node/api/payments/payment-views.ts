@@ -56,12 +56,13 @@ export function invoiceView(invoice: InvoiceRecord): Output<'invoice'> {
 
 export function paymentView(payment: PaymentRecord, node: NodeNames): PaymentView {
   const nameOf: NodeName = (nodeId) => nodeName(node, nodeId);
-  const { status, feeMsat, isKeysend, refundOf, preimage, attempts, label } = payment;
+  const { status, feeMsat, isKeysend, isBlinded, refundOf, preimage, attempts, label } = payment;
   return {
     status,
     ...paymentFacts(payment, node),
     feeMsat,
     keysend: isKeysend,
+    ...(isBlinded && { blinded: true }),
     ...(refundOf && { refundOf: hexOf(refundOf) }),
     ...(label !== undefined && { label }),
     ...(preimage && { preimage: hexOf(preimage) }),
@@ -123,7 +124,14 @@ export function failureView(
 }
 
 /** A hop in the API is a channel. Its amount is what the node at its end gets: what it forwards, and its fee. */
-export function routeView({ hops, amountMsat, totalAmountMsat, totalFeeMsat, cltvExpiry }: Route): RouteView {
+export function routeView({
+  hops,
+  amountMsat,
+  totalAmountMsat,
+  totalFeeMsat,
+  cltvExpiry,
+  blindedPath,
+}: Route): RouteView {
   return {
     amountMsat,
     feeMsat: totalFeeMsat,
@@ -136,6 +144,7 @@ export function routeView({ hops, amountMsat, totalAmountMsat, totalFeeMsat, clt
       feeMsat: hop.feeMsat,
       cltvExpiry: index === 0 ? cltvExpiry : (hops[index - 1]?.outgoingCltvExpiry ?? cltvExpiry),
     })),
+    ...(blindedPath && { blindedPath }),
   };
 }
 

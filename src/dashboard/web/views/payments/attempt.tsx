@@ -50,6 +50,15 @@ export function AttemptPanel(props: {
             {place === failedHop && <span class="problem">failed here</span>}
           </li>
         ))}
+        {route.blindedPath !== undefined && route.blindedPath.hiddenHops > 0 && (
+          <li>
+            <span class="hop-node">hidden payee</span>
+            <span class="muted">blinded path {route.blindedPath.index + 1}</span>
+            <span class="number">
+              <Sat msat={msatOf(route.amountMsat)} />
+            </span>
+          </li>
+        )}
       </ol>
       {failure !== undefined && (
         <p class="problem">

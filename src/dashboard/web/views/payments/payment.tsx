@@ -1,5 +1,6 @@
 import { useSignal, type Signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
+import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
 import { route, routeNode } from '../../api/location.ts';
 import { currentClient, isViewed } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
@@ -87,7 +88,7 @@ function Summary({ payment, nameOf }: { readonly payment: Payment; readonly name
         pairs={{
           Amount: <Sat msat={msatOf(amountMsat)} />,
           Fee: <Sat msat={msatOf(feeMsat)} />,
-          To: nameOr(nameOf(destination), destination),
+          To: isPayeeHidden(payment) ? 'hidden behind blinded paths' : nameOr(nameOf(destination), destination),
           'What for': keysend ? 'keysend' : harmless(description ?? '', 640),
           Attempts: attempts.length,
           Made: <Ago timeMs={createdAt * 1_000} />,

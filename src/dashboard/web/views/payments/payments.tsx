@@ -1,3 +1,4 @@
+import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
 import { PayInvoice } from '../../actions/payment-actions.tsx';
 import { hrefOf } from '../../api/location.ts';
 import { currentClient, nameOfNode } from '../../api/server.ts';
@@ -50,7 +51,7 @@ function Row({ of }: { readonly of: Output<'payments'>['payments'][number] }) {
         </a>
       </th>
       <WhatFor isKeysend={keysend} description={description} label={label} />
-      <td title={destination}>{nameOfNode(destination)}</td>
+      {isPayeeHidden(of) ? <td class="muted">hidden</td> : <td title={destination}>{nameOfNode(destination)}</td>}
       <td class="number">
         <Sat msat={msatOf(amountMsat)} unit={false} />
       </td>

@@ -1,0 +1,42 @@
+import { maxOf, sumOf } from '../../../protocols/units.ts';
+import type { NoRoute } from '../no-route.ts';
+import { findParts, type FoundParts } from '../parts/find-parts.ts';
+import type { ExcludedDirection, RouteRequest } from '../route-request.ts';
+import type { PathContext } from '../search/find-path.ts';
+import { edgeOfPath } from './blinded-tail.ts';
+
+/**
+ * Finds the parts of a payment to blinded paths, as `findParts` does. A search leaves room in the onion for the longest
+ * path. If that is too little for the way there, the shorter paths are tried without it.
+ */
+export function findBlindedParts(context: PathContext, request: RouteRequest, maxParts: number): FoundParts | NoRoute {
+  const result = preferringFreshPaths(context, request, maxParts);
+  if (result.found || result.ruledOut.hop_limit === 0) return result;
+  const { blindedPaths = [] } = request;
+  const longest = Math.max(...blindedPaths.map(({ onionBytes }) => onionBytes));
+  const shorter = blindedPaths.filter(({ onionBytes }) => onionBytes < longest);
+  return shorter.length === 0 ? result : findBlindedParts(context, { ...request, blindedPaths: shorter }, maxParts);
+}
+
+/**
+ * A blinded path does not say why it failed, so one that has failed is tried with less only if the others do not do.
+ * Likewise a path gets more than its `htlc_maximum_msat` in several HTLCs only then: payees often give as the maximum
+ * what they can receive.
+ */
+function preferringFreshPaths(context: PathContext, request: RouteRequest, maxParts: number): FoundParts | NoRoute {
+  const { amountMsat, blindedPaths = [], reserved = [], exclude } = request;
+  const before = exclude?.directions ?? [];
+  const avoided = blindedPaths.flatMap(({ index, policy }): ExcludedDirection[] => {
+    const edge = edgeOfPath(index);
+    const isOfPath = (other: ExcludedDirection): boolean => other.shortChannelId === edge.shortChannelId;
+    if (before.some(isOfPath)) return [edge];
+    const roomMsat = policy.htlcMaximumMsat - sumOf(reserved.filter(isOfPath).map((held) => held.amountMsat));
+    return roomMsat < amountMsat ? [{ ...edge, fromMsat: maxOf(roomMsat, 0n) + 1n }] : [];
+  });
+  if (avoided.length > 0) {
+    const directions = [...before, ...avoided];
+    const fresh = findParts(context, { ...request, exclude: { ...exclude, directions } }, maxParts);
+    if (fresh.found) return fresh;
+  }
+  return findParts(context, request, maxParts);
+}
