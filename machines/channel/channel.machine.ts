@@ -5,17 +5,18 @@ import { abandoned, closed, closing, failed, fallenBehind } from './chart-ending
 import { confirming, opening } from './chart-opening.ts';
 import { negotiatingClose, normal, shuttingDown } from './chart-operation.ts';
 import { online, wrongFunding } from './chart-parts.ts';
+import { quiescence } from './chart-quiescence.ts';
 import { channelContext, channelSetup } from './implementations.ts';
 
 /**
  * This chart follows a payment channel from open_channel to the last confirmation. Each channel has an actor of its
- * own. Its five regions are independent of each other, as in the BOLTs: the channel's life, the connection, either
- * side's commitment, and the announcement.
+ * own. Its six regions are independent of each other, as in the BOLTs: the channel's life, the connection, either
+ * side's commitment, the announcement, and quiescence.
  */
 export const channelMachine = channelSetup.createMachine({
   id: 'channel',
   description:
-    'A payment channel, from open_channel until its last output is resolved on chain. Its five regions are active ' +
+    'A payment channel, from open_channel until its last output is resolved on chain. Its six regions are active ' +
     'side by side.',
   context: channelContext,
   type: 'parallel',
@@ -84,5 +85,6 @@ export const channelMachine = channelSetup.createMachine({
     remoteCommitment,
     localCommitment,
     announcement,
+    quiescence,
   },
 });

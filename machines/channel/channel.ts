@@ -8,8 +8,28 @@ import type { ChannelData, SideParameters } from './data.ts';
 import { channelReserve, type ChannelPolicy } from './policy.ts';
 
 export type ChannelActor = ActorRefFrom<typeof channelMachine>;
-/** Each region of the chart has one of its states. */
-export type ChannelStateValue = Required<Exclude<StateValueFrom<typeof channelMachine>, string>>;
+type Regions = Required<Exclude<StateValueFrom<typeof channelMachine>, string>>;
+/** Each region of the chart has one of its states. A value without `quiescence` is `active` there. */
+export type ChannelStateValue = Omit<Regions, 'quiescence'> & Partial<Pick<Regions, 'quiescence'>>;
+
+/**
+ * Returns the state as rows and checkpoints hold it. An active `quiescence` is left out, so that they have the same
+ * hashes as those that were written before the chart had this region.
+ */
+export function storedValue(value: ChannelStateValue): ChannelStateValue {
+  const { quiescence, ...others } = value;
+  return quiescence === 'active' ? others : value;
+}
+
+/** Returns the state with all regions, as the API shows it. */
+export const wholeValue = (value: ChannelStateValue): Regions => ({
+  ...value,
+  quiescence: value.quiescence ?? 'active',
+});
+
+/** Returns how far a paused channel has come towards quiescence, or undefined if it is not paused. */
+export const quiescenceOf = ({ quiescence }: ChannelStateValue) =>
+  typeof quiescence === 'object' ? quiescence.paused : undefined;
 
 /**
  * A snapshot is all that brings a channel back: the chart's state, the channel's data and its HTLCs. It is plain data.
@@ -65,7 +85,7 @@ function inChartOrder(node: AnyStateNode, value: StateValue): StateValue {
 
 export function snapshotOf(actor: ChannelActor): ChannelSnapshot {
   const { value, context } = actor.getSnapshot();
-  return { value: value as ChannelStateValue, data: context.data, htlcs: [...context.htlcs.rows()] };
+  return { value: storedValue(value as ChannelStateValue), data: context.data, htlcs: [...context.htlcs.rows()] };
 }
 
 /** The signer makes these public keys for a channel. */

@@ -30,7 +30,10 @@ export const connection = channelSetup.createStateConfig({
         'on. ' +
         '(BOLT 2, "Message Retransmission")',
       on: {
-        message: { actions: 'deliver' },
+        message: [
+          { guard: 'isUpdateAfterStfu', actions: ['warnOfUnexpected', 'dropConnection'] },
+          { actions: 'deliver' },
+        ],
         disconnected: { target: 'offline', actions: 'rollBackUnsigned' },
         dropConnection: { target: 'offline', actions: 'rollBackUnsigned' },
         restored: { target: 'offline', actions: ['rollBackUnsigned', 'repeatNotices'] },

@@ -23,10 +23,11 @@ export const normal = channelSetup.createStateConfig({
     ...refusedFeerate,
     addHtlc: [
       { guard: not(online), actions: 'refuseHtlcOffline' },
+      { guard: 'isPaused', actions: 'refuseHtlcPaused' },
       { guard: 'cannotOffer', actions: 'refuseHtlc' },
       { actions: 'offerHtlc' },
     ],
-    setFeerate: { guard: and([online, 'mayProposeFeerate']), actions: 'proposeFeerate' },
+    setFeerate: { guard: and([online, not('isPaused'), 'mayProposeFeerate']), actions: 'proposeFeerate' },
     reestablished: { actions: 'tellUsable' },
     disconnected: { guard: online, actions: 'tellUnusable' },
     dropConnection: { guard: online, actions: 'tellUnusable' },

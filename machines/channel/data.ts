@@ -1,7 +1,7 @@
 import type { Msat, Sat, Txid } from '../../protocols/units.ts';
 import type { SecretStore } from '../commitment/secrets.ts';
 import type { Side } from '../htlc/htlc-states.ts';
-import type { HtlcState } from '../htlc/htlc.machine.ts';
+import type { HtlcRemoval, HtlcState } from '../htlc/htlc.machine.ts';
 import type { OutputRow } from '../onchain/output.ts';
 import type { ChannelFeature } from './features.ts';
 
@@ -42,6 +42,12 @@ export interface FeeUpdate {
 export interface ReplacedCommitment {
   readonly commitmentNumber: number;
   readonly feeratePerKw: number;
+}
+
+/** This node decided how a received HTLC ends while it could send no update. */
+export interface HeldRemoval {
+  readonly id: bigint;
+  readonly removal: HtlcRemoval;
 }
 
 export interface Funding {
@@ -143,6 +149,8 @@ export interface ChannelData {
    * broadcast the first version.
    */
   readonly replacedCommitments?: readonly ReplacedCommitment[];
+  /** These removals wait for the end of a quiescence. The field is absent without them. */
+  readonly heldRemovals?: readonly HeldRemoval[] | undefined;
   readonly nextLocalHtlcId: bigint;
   readonly nextRemoteHtlcId: bigint;
   /** The first is the number of our latest valid commitment, the second of the latest that we signed for the peer. */

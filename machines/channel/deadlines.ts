@@ -2,7 +2,7 @@ import { toSatFloor } from '../../protocols/units.ts';
 import { stageOf } from '../htlc/htlc-states.ts';
 import type { HtlcRow } from '../htlc/htlc-table.ts';
 import type { ChannelContext } from './context.ts';
-import type { ChannelFailure } from './data.ts';
+import type { ChannelData, ChannelFailure } from './data.ts';
 
 /*
  * BOLT 2, "`cltv_expiry_delta` Selection", names these numbers: a reorg removes at most R = 2 blocks, the peer has G =
@@ -25,7 +25,11 @@ export function deadlineFailure({ data, htlcs }: ChannelContext, height: number)
       const reason = `the peer still holds HTLC ${id}, which we offered and which expired at height ${cltvExpiry}; it is ${height} now`;
       return { code: 'htlc_timed_out', reason, by: 'local' };
     }
-    if (isClaimed(htlc) && hasOutput(htlc) && height >= cltvExpiry - FULFILMENT_BLOCKS) {
+    if (
+      (isClaimed(htlc) || hasHeldPreimage(data, htlc)) &&
+      hasOutput(htlc) &&
+      height >= cltvExpiry - FULFILMENT_BLOCKS
+    ) {
       const reason = `the peer has not removed HTLC ${id}, which we fulfilled and which expires at height ${cltvExpiry}; it is ${height} now`;
       return { code: 'fulfilment_deadline', reason, by: 'local' };
     }
@@ -43,3 +47,8 @@ const isOutstanding = ({ state, removal }: HtlcRow): boolean =>
 /** Tells whether we gave the preimage while our commitment still has the HTLC. */
 const isClaimed = ({ details, state, removal }: HtlcRow): boolean =>
   details.direction === 'received' && removal?.kind === 'fulfilled' && stageOf(state, 'local') === 'in';
+
+/** Tells whether this node has fulfilled the HTLC, but a quiescence holds the preimage back. */
+const hasHeldPreimage = ({ heldRemovals = [] }: ChannelData, { details }: HtlcRow): boolean =>
+  details.direction === 'received' &&
+  heldRemovals.some(({ id, removal }) => id === details.id && removal.kind === 'fulfilled');

@@ -50,6 +50,10 @@ export type ExternalChannelEvent =
   | AddHtlcCommand
   | { readonly type: 'removeHtlc'; readonly id: bigint; readonly removal: HtlcRemoval }
   | { readonly type: 'setFeerate'; readonly feeratePerKw: number }
+  /** The user wants the channel quiescent (BOLT 2, "Channel Quiescence"). */
+  | { readonly type: 'quiesce' }
+  /** The channel has been paused for a minute. */
+  | { readonly type: 'quiescenceTimedOut' }
   | CloseCommand
   /** This is today's estimate for the mutual close of a channel that we opened. */
   | { readonly type: 'closingFeerate'; readonly feeratePerKw: number }

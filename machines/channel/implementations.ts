@@ -32,10 +32,12 @@ import {
   violationIn,
 } from './event-readings.ts';
 import type { ChannelEvent } from './events.ts';
+import { hasNegotiated } from './features.ts';
 import * as negotiating from './negotiating.ts';
 import { ownOpeningViolation } from './opening-rules.ts';
 import * as opening from './opening.ts';
 import { isFirstEdition } from './policy.ts';
+import * as quiescence from './quiescence.ts';
 import { hasFallenBehind, isAwaitingRevocation } from './reestablish.ts';
 import { noteRefusedFeerate, refusesFeerate } from './refused-feerate.ts';
 import * as resolving from './resolving.ts';
@@ -117,6 +119,19 @@ export const channelSetup = setup({
       context.data.feeUpdates.length === 0 &&
       event.feeratePerKw !== context.data.feeratePerKw &&
       mayProposeFeerate(negotiated(context.data), context.environment.policy, context.htlcs, event.feeratePerKw),
+    isOpener: ({ context }) => context.data.isOpener,
+    isPaused: stateIn({ quiescence: 'paused' }),
+    mayQuiesce: ({ context }) => hasNegotiated(context.data, 'option_quiesce'),
+    asksForQuiescence: ({ event }) => event.type === 'stfu' && event.initiator === 1,
+    hasNoPendingUpdate: ({ context }) => quiescence.pendingUpdates(context, 'local') === 0,
+    isUpdateAfterStfu: and([
+      or([
+        stateIn({ quiescence: { paused: 'replying' } }),
+        stateIn({ quiescence: { paused: 'initiator' } }),
+        stateIn({ quiescence: { paused: 'responder' } }),
+      ]),
+      ({ event }) => event.type === 'message' && quiescence.isUpdate(event.message),
+    ]),
     refusesFeerate: ({ context, event }) => event.type === 'warning' && refusesFeerate(context, event),
     hasUpdatesToSign: ({ context }) => hasUpdatesToSign(context),
     hasUpdatesToReceive: ({ context }) => hasUpdatesToReceive(context),
@@ -280,6 +295,16 @@ export const channelSetup = setup({
     tellRevocationSent: tell(() => ({ type: 'revocationSent' })),
     receiveRevocation: step('revoke_and_ack', receiveRevocation),
     noteRefusedFeerate: always(noteRefusedFeerate),
+
+    // Quiescence
+    sendStfu: always((context) => quiescence.sendStfu(context, 1)),
+    answerStfu: always((context) => quiescence.sendStfu(context, 0)),
+    holdRemoval: step('removeHtlc', quiescence.holdRemoval),
+    releaseRemovals: always(quiescence.releaseRemovals),
+    refuseHtlcPaused: step('addHtlc', (context, add) =>
+      updates.refuseHtlc(context, add, 'the channel is paused for quiescence, for a minute at most'),
+    ),
+    hangUpOnQuiescence: always(() => ({ effects: [{ type: 'disconnect', reason: 'that ends the quiescence' }] })),
 
     // Endings
     noteClose: step('close', (context, event) => ({

@@ -13,6 +13,7 @@ import { shutdownViolation } from './closing.ts';
 import { channelIdOf, negotiated, type ChannelContext } from './context.ts';
 import { acceptChannelViolation, openChannelViolation } from './opening-rules.ts';
 import { withFunding } from './opening.ts';
+import { stfuViolation } from './quiescence.ts';
 import { reestablishViolation } from './reestablish.ts';
 import { localCommitment, type CommitmentRequest } from './requests.ts';
 import { addViolation, feeUpdateViolation, removalViolation, revocationViolation } from './update-rules.ts';
@@ -39,6 +40,7 @@ const rules: Rules = {
   commitment_signed: commitmentViolation,
   revoke_and_ack: ({ data }, message) =>
     revocationViolation(negotiated(data), message) ?? secretChainViolation(data, message),
+  stfu: stfuViolation,
   shutdown: ({ data }, message) => shutdownViolation(negotiated(data), message),
   closing_signed: closingViolation,
   channel_reestablish: ({ data, environment }, message) => reestablishViolation(data, message, environment.localPoint),

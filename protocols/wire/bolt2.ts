@@ -130,6 +130,7 @@ export const bolt2Messages = {
     perCommitmentSecret: bytes32,
     nextPerCommitmentPoint: curvePoint,
   }),
+  stfu: message(2, { channelId: bytes32, initiator: u8 }),
   update_fee: message(134, { channelId: bytes32, feeratePerKw: u32 }),
   update_fail_malformed_htlc: message(135, {
     channelId: bytes32,

@@ -23,6 +23,7 @@ import { peersMethods } from './contract/peers.ts';
 import { pendingMethods } from './contract/pending.ts';
 import { probesMethods } from './contract/probes.ts';
 import { purchasesMethods } from './contract/purchases.ts';
+import { quiescenceMethods } from './contract/quiescence.ts';
 import { refundsMethods } from './contract/refunds.ts';
 import { routesMethods } from './contract/routes.ts';
 import { salesMethods } from './contract/sales.ts';
@@ -41,6 +42,7 @@ export const contract = {
   ...peersMethods,
   ...channelsMethods,
   ...openingsMethods,
+  ...quiescenceMethods,
   ...feeEstimatesMethods,
   ...momentsMethods,
   ...auditMethods,

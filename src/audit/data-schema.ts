@@ -16,6 +16,7 @@ import type {
   FeeUpdate,
   Funding,
   FundingSpend,
+  HeldRemoval,
   ReplacedCommitment,
   SideParameters,
 } from '../../machines/channel/data.ts';
@@ -238,6 +239,10 @@ export const channelData = object<ChannelData>({
   replacedCommitments: z
     .array(object<ReplacedCommitment>({ commitmentNumber, feeratePerKw: count }))
     .max(2)
+    .optional(),
+  heldRemovals: z
+    .array(object<HeldRemoval>({ id: amount, removal: htlcRemoval }))
+    .max(MAX_HTLCS)
     .optional(),
   nextLocalHtlcId: amount,
   nextRemoteHtlcId: amount,

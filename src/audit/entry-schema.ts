@@ -81,6 +81,8 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   setFeerate: event('setFeerate', { feeratePerKw: count }),
   close: event('close', { scriptpubkey: script.optional(), feeratePerKw: count, isChosen: z.boolean().optional() }),
   closingFeerate: event('closingFeerate', { feeratePerKw: count }),
+  quiesce: event('quiesce', {}),
+  quiescenceTimedOut: event('quiescenceTimedOut', {}),
   outdated: event('outdated', {}),
   forceClose: event('forceClose', {}),
   turnEnded: event('turnEnded', {}),

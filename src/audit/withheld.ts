@@ -43,6 +43,7 @@ export function preimagesNotGiven({ value, data, htlcs }: ChannelSnapshot): Read
     if (details.direction === 'received' && isKnown && !acknowledged.has(state) && !isShown(details.id))
       ids.add(details.id);
   }
+  for (const { id, removal } of data.heldRemovals ?? []) if (removal.kind === 'fulfilled') ids.add(id);
   return ids;
 }
 

@@ -1,4 +1,4 @@
-import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
+import { storedValue, type ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
 import { StorageError, type Database } from '../storage/database.ts';
@@ -21,7 +21,7 @@ const CHECKPOINTS_AT_ONCE = 8;
 
 /** Returns the text of a channel's row: its chart's state and its data. The journal holds the hash of this text. */
 export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>): string =>
-  encodeJson({ value: snapshot.value, data: snapshot.data });
+  encodeJson({ value: storedValue(snapshot.value), data: snapshot.data });
 
 /** Stores channels, their HTLCs and their journals. The caller opens the turn's transaction for the writes. */
 export class ChannelStore {

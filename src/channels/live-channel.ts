@@ -1,5 +1,6 @@
 import {
   createChannel,
+  quiescenceOf,
   restoreChannel,
   snapshotOf,
   type ChannelActor,
@@ -163,9 +164,14 @@ export class LiveChannel {
     return this.data.confirmation !== undefined;
   }
 
-  /** The channel accepts HTLCs: it is connected, reestablished and in its normal state. */
+  /** The channel accepts HTLCs: it is connected, reestablished, in its normal state and not paused. */
   get isUsable(): boolean {
-    return this.lifecycle === 'normal' && this.value.connection === 'online' && this.isConfirmed;
+    return this.lifecycle === 'normal' && this.value.connection === 'online' && !this.isPaused && this.isConfirmed;
+  }
+
+  /** The channel is quiescent, or on its way there. It is for a minute at most. */
+  get isPaused(): boolean {
+    return quiescenceOf(this.value) !== undefined;
   }
 
   /** The channel has updates to sign, which it does at the end of the turn. */

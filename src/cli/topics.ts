@@ -7,7 +7,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
     ['newaddress', 'balance', 'utxos', 'transactions', 'withdraw', 'consolidate', 'bumpfee', 'estimatefee', 'labeltx'],
   ],
   ['Peers', ['connect', 'disconnect', 'peers']],
-  ['Channels', ['open', 'open --many', 'channels', 'channel', 'setpolicy', 'close', 'pending']],
+  ['Channels', ['open', 'open --many', 'channels', 'channel', 'setpolicy', 'quiesce', 'close', 'pending']],
   ['Being paid', ['invoice', 'invoices', 'holdinvoice', 'settleinvoice', 'cancelinvoice', 'refund']],
   ['Paying', ['decode', 'pay', 'keysend', 'payments', 'payment', 'label', 'rebalance', 'tip', 'tips', 'canceltips']],
   [

@@ -10,6 +10,7 @@ import { hasFeature } from '../../protocols/wire/features.ts';
 import { AnswerWatch } from '../channels/answer-watch.ts';
 import type { ChannelWorld } from '../channels/channel-outbox.ts';
 import { lifecycleOf, type LiveChannel } from '../channels/live-channel.ts';
+import { QuiescenceWatch } from '../channels/quiescence-watch.ts';
 import type { NetworkHandlers } from '../network/network.ts';
 import type { PeerHandlers } from '../peers/peer.ts';
 import type { TurnHandlers } from '../runtime/dispatcher.ts';
@@ -29,6 +30,11 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     overdue: (channelIndex, message) =>
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'answerOverdue', message } }),
   });
+  const pauses = new QuiescenceWatch({
+    clock: options.clock,
+    timedOut: (channelIndex) =>
+      dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'quiescenceTimedOut' } }),
+  });
   return {
     send: (nodeId, messages) => peers.send(nodeId, messages),
     disconnect(nodeId, reason) {
@@ -43,6 +49,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     revoking: (channel) => parts.towers.revoked.revoking(channel),
     changed(channel, before, htlcs) {
       answers.changed(channel);
+      pauses.changed(channel);
       channelChanged(parts, channel, before, htlcs);
     },
   };

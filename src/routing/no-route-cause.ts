@@ -40,7 +40,8 @@ export function causeOf(
       ? "of this node's channels that lead to the payee, some are offline, and the others have too little balance on our side"
       : "this node's channels that lead to the payee have too little balance on our side";
   }
-  if (isAny('local_offline')) return "the peers of this node's channels that lead to the payee are offline";
+  if (isAny('local_offline'))
+    return "the peers of this node's channels that lead to the payee are offline, or the channels are paused";
   if (isAny('local_htlc_limits')) return "the limits of this node's channels rule this amount out";
   if (isOnly('disabled', 'no_update')) return 'the payee is offline, or all nodes that lead to it are';
   if (isOnly('capacity', 'htlc_maximum')) return 'the channels that lead to the payee are too small for this amount';

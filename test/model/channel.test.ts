@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { channelMachine } from '../../machines/channel/channel.machine.ts';
 import { effort } from '../harness/effort.ts';
-import { walkOf, type Walk } from './commands.ts';
+import { pausedWalkOf, walkOf, type Walk } from './commands.ts';
 import { World } from './world.ts';
 
 /*
@@ -132,6 +132,10 @@ describe('walks of two honest nodes', () => {
 
   it('keep every invariant, and end with each HTLC settled once and both balances right', { timeout: 0 }, () => {
     fc.assert(fc.property(walkOf(MOVES), replay), { numRuns: WALKS, seed: SEED });
+  });
+
+  it('do so too where they ask for quiescence, and then agree on commitments and initiator', { timeout: 0 }, () => {
+    fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
   });
 
   it.skipIf(WALKS < ALL_WALKS)('came to every state that honest nodes come to', () => {

@@ -28,6 +28,9 @@ export type Command =
   | { readonly do: 'notice'; readonly by: Name }
   | { readonly do: 'connect'; readonly first: Name }
   | { readonly do: 'restart'; readonly by: Name }
+  | { readonly do: 'quiesce'; readonly by: Name }
+  /** The minute of a pause is over, if there is one. */
+  | { readonly do: 'timeOut'; readonly by: Name }
   | { readonly do: 'close'; readonly by: Name; readonly feeratePerKw: number };
 
 export interface Settings {
@@ -38,6 +41,8 @@ export interface Settings {
   readonly announce: boolean;
   /** Whether a close is ever asked for: a walk after it has little left to do. */
   readonly closes: boolean;
+  /** Whether both offer `option_quiesce`. */
+  readonly quiesces?: boolean;
   readonly aliceDustLimitSatoshis: bigint;
   readonly bobDustLimitSatoshis: bigint;
   readonly maxAcceptedHtlcs: number;
@@ -92,3 +97,12 @@ const settings = fc.record<Settings>({
 /** Settings and a list of up to `length` commands. */
 export const walkOf = (length: number): fc.Arbitrary<Walk> =>
   fc.record({ settings, commands: fc.array(command, { maxLength: length, size: 'max' }) });
+
+const pause = fc.record({ do: fc.constantFrom('quiesce' as const, 'quiesce' as const, 'timeOut' as const), by: name });
+
+/** A walk of an open channel whose nodes also ask for quiescence. */
+export const pausedWalkOf = (length: number): fc.Arbitrary<Walk> =>
+  fc.record({
+    settings: settings.map((others): Settings => ({ ...others, begin: 'normal', quiesces: true })),
+    commands: fc.array(fc.oneof(weighted(14, command), weighted(1, pause)), { maxLength: length, size: 'max' }),
+  });

@@ -56,7 +56,14 @@ export class World {
       alice: { dustLimitSatoshis: settings.aliceDustLimitSatoshis },
       bob: { dustLimitSatoshis: settings.bobDustLimitSatoshis },
     };
-    this.pair = new ChannelPair({ fundingSatoshis, feeratePerKw, announce, policy, policies });
+    this.pair = new ChannelPair({
+      fundingSatoshis,
+      feeratePerKw,
+      announce,
+      policy,
+      policies,
+      features: this.#features,
+    });
     // An opener keeps what its first commitment costs and a reserve, or the opening is refused.
     const keepMsat =
       (openerCost('anchors', feeratePerKw, 0) + channelReserve(fundingSatoshis, defaultPolicy) + 1n) * 1000n;
@@ -66,6 +73,10 @@ export class World {
     if (settings.begin === 'normal') reachNormal(this.pair, { pushMsat: this.#pushMsat });
     for (const name of names) this.#note(this.pair[name]);
     if (settings.begin === 'opening') this.#send('alice', { type: 'open', pushMsat: this.#pushMsat });
+  }
+
+  get #features() {
+    return this.#settings.quiesces === true ? (['option_quiesce'] as const) : undefined;
   }
 
   apply(command: Command): void {
@@ -122,6 +133,12 @@ export class World {
       case 'restart':
         this.#restart(command.by);
         return;
+      case 'quiesce':
+        this.#send(command.by, { type: 'quiesce' });
+        return;
+      case 'timeOut':
+        this.#send(command.by, { type: 'quiescenceTimedOut' });
+        return;
       case 'close':
         if (this.#settings.closes)
           this.#send(command.by, { type: 'close', scriptpubkey: undefined, feeratePerKw: command.feeratePerKw });
@@ -135,6 +152,7 @@ export class World {
     if (this.over) return;
     this.#connect('alice');
     this.#settle();
+    if (this.#settings.quiesces === true) this.#endPause();
     if (this.over || this.pair.alice.state('lifecycle').startsWith('opening')) return;
     if (names.some((name) => this.pair[name].state('lifecycle').startsWith('confirming'))) {
       for (const name of names) this.#send(name, fundingDepth(this.pair, 6));
@@ -144,6 +162,16 @@ export class World {
     this.#expectBalances();
     if (this.pair.alice.state('lifecycle') === 'normal') this.#payOnceMore();
     else this.#expectClosed();
+  }
+
+  /** A pause that is left alone becomes a quiescence of both, and its timeout ends it. */
+  #endPause(): void {
+    const states = names.map((name) => this.pair[name].state('quiescence')).sort();
+    if (this.#linkUp && states.some((state) => state !== 'active'))
+      assert.deepEqual(states, ['paused.initiator', 'paused.responder']);
+    this.#send('alice', { type: 'quiescenceTimedOut' });
+    this.#connect('alice');
+    this.#settle();
   }
 
   #payOnceMore(): void {
@@ -264,7 +292,7 @@ export class World {
       this.#wire[name] = [];
       this.#aware[name] = true;
     }
-    for (const name of [first, otherOf(first)]) this.#send(name, { type: 'connected' });
+    for (const name of [first, otherOf(first)]) this.#send(name, { type: 'connected', features: this.#features });
   }
 
   #restart(name: Name): void {
@@ -325,6 +353,7 @@ export class World {
       this.#perform(party, other, effect, mayAbandon);
     }
     this.#invariants.check(party, other, before);
+    if (this.#linkUp && /initiator|responder/.test(party.state('quiescence'))) this.#expectQuiescent(party, other);
     // Costs more than all the rest, and a walk comes by the same states often.
     this.#events += 1;
     if (this.#events % ENDINGS_EVERY === 0) {
@@ -334,10 +363,23 @@ export class World {
     this.#note(party);
   }
 
+  /** Who takes the channel for quiescent has nothing to sign or to revoke, and the other has the same commitments. */
+  #expectQuiescent(party: Party, other: Party): void {
+    assert.deepEqual([party.state('remoteCommitment'), party.state('localCommitment')], ['signed', 'current']);
+    if (!/initiator|responder/.test(other.state('quiescence'))) return;
+    assert.notEqual(party.state('quiescence'), other.state('quiescence'));
+    this.#invariants.quiescent(party, other);
+  }
+
   #perform(party: Party, other: Party, effect: ChannelEffect, mayAbandon: boolean): void {
     switch (effect.type) {
       case 'disconnect':
-        throw new Error(`${party.name} hangs up: ${effect.reason}`);
+        // An stfu may cross a shutdown.
+        if (!/ends the quiescence|^stfu does not belong/.test(effect.reason))
+          throw new Error(`${party.name} hangs up: ${effect.reason}`);
+        this.#linkUp = false;
+        this.#wire[other.name] = [];
+        return;
       case 'channelFailed':
         throw new Error(`${party.name} fails the channel: ${effect.failure.reason}`);
       case 'channelAbandoned':

@@ -26,6 +26,7 @@ const fieldName = (name: string) => RENAMED[name] ?? camelCase(name);
 
 const LENGTHS: Readonly<Record<string, number>> = {
   byte: 1,
+  u8: 1,
   u16: 2,
   u32: 4,
   u64: 8,

@@ -84,6 +84,10 @@ export const channelSummary = z
     state: channelState,
     stateValue,
     connection: connectionState,
+    paused: z
+      .boolean()
+      .optional()
+      .meta({ description: 'True while the channel is quiescent or becomes so, for a minute at most; else absent' }),
     opener: z.enum(['local', 'remote']),
     announced: z.boolean().meta({ description: 'Whether the network learns of the channel; false for a private one' }),
     capacitySat: sat,

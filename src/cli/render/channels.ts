@@ -26,7 +26,7 @@ export function renderChannels({ channels }: Output<'channels'>): string {
       channel.shortChannelId ?? channel.channelId.slice(0, 16),
       channel.alias ?? channel.nodeId.slice(0, 12),
       stateOf(channel),
-      channel.connection,
+      channel.paused === true ? 'paused' : channel.connection,
       channel.capacitySat,
       formatMsat(channel.localMsat),
       formatMsat(channel.remoteMsat),
@@ -82,7 +82,7 @@ export function renderChannel(channel: Channel): string {
       confirmations: `${channel.fundingConfirmations} of ${channel.minimumDepth}`,
       state: channel.state,
       statechart: renderState(channel.stateValue),
-      link: channel.connection,
+      link: channel.paused === true ? 'paused for quiescence' : channel.connection,
       error: channel.error,
       'opened by': channel.opener === 'local' ? 'us' : 'the peer',
       announced: channel.announced,
@@ -227,3 +227,7 @@ function renderEntries(entries: readonly JournalEntry[]): string {
 
 const msatOf = (amountMsat: Msat | undefined): string | undefined =>
   amountMsat === undefined ? undefined : formatMsat(amountMsat);
+
+export const renderQuiescent = ({ initiator }: Output<'quiesce'>): string =>
+  `The channel is quiescent, and ${initiator === 'local' ? 'this node' : 'the peer'} is the initiator.\n` +
+  'It carries no payments until the connection ends, within a minute. `runnel disconnect --force` ends it now.';

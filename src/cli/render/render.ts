@@ -6,7 +6,14 @@ import { isMultiaddr } from '../../api/fields.ts';
 import { harmless, list, section, table, time } from '../text.ts';
 import { renderExport } from './audit.ts';
 import { renderBackup } from './backup.ts';
-import { renderChannel, renderChannels, renderClose, renderFollowing, renderJournal } from './channels.ts';
+import {
+  renderChannel,
+  renderChannels,
+  renderClose,
+  renderFollowing,
+  renderJournal,
+  renderQuiescent,
+} from './channels.ts';
 import { renderSignature, renderSigner } from './messages.ts';
 import { renderMoment } from './moment.ts';
 import { renderForwards, renderOverview } from './overview.ts';
@@ -124,6 +131,7 @@ const renderers: Renderers = {
       ]),
       'No channels. New ones take the [policy] of runneld.toml.',
     ),
+  quiesce: renderQuiescent,
   close: renderClose,
   pending: renderPending,
   exportbackup: ({ backup }) => backup.trimEnd(),

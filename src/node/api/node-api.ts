@@ -5,6 +5,7 @@ import { auditApi } from './channels/audit-api.ts';
 import { channelsApi } from './channels/channels-api.ts';
 import { momentsApi } from './channels/moments-api.ts';
 import { openApi } from './channels/open-api.ts';
+import { quiescenceApi } from './channels/quiescence-api.ts';
 import { pendingApi } from './closing/pending-api.ts';
 import { feeEstimatesApi } from './fee-estimates-api.ts';
 import { graphApi } from './graph-api.ts';
@@ -38,6 +39,7 @@ export function nodeApi(node: Node): NodeApi {
     ...peersApi(node),
     ...channelsApi(node),
     ...openApi(node),
+    ...quiescenceApi(node),
     ...feeEstimatesApi(node),
     ...momentsApi(node),
     ...auditApi(node),

@@ -85,7 +85,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         .flatMap(({ data }) => data.shortChannelId ?? []),
     channelUpdate(channelIndex, scid) {
       const own = channels.get(channelIndex);
-      if (own !== undefined && !own.isUsable) announceUnusable(own);
+      if (own !== undefined && !own.isUsable && !own.isPaused) announceUnusable(own);
       const channel = gossip.graph.channel(scid);
       const known = updates.ours(scid) ?? (channel && gossip.update(scid, channel.nodeId1 === self ? 0 : 1));
       return known ?? new Uint8Array();

@@ -18,7 +18,7 @@ export type EventfulChannel = Pick<LiveChannel, 'index' | 'data' | 'value' | 'li
  * The regions of the chart whose changes are events. The two commitment regions are left out: they move with every
  * HTLC, which has events of its own.
  */
-const TOLD = ['lifecycle', 'connection', 'announcement'] as const;
+const TOLD = ['lifecycle', 'connection', 'announcement', 'quiescence'] as const;
 
 type Balances = Pick<Settlement, 'localMsat' | 'remoteMsat'>;
 

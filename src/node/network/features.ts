@@ -16,6 +16,7 @@ const spoken = {
   option_route_blinding: 'optional',
   option_shutdown_anysegwit: 'optional',
   option_onion_messages: 'optional',
+  option_quiesce: 'optional',
   option_channel_type: 'optional',
 } as const;
 

@@ -61,7 +61,8 @@ export class OwnAnnouncements {
       shortChannelId,
       peer: hexOf(data.remoteNodeId),
       announced: channel.value.announcement === 'announced',
-      online: channel.isUsable,
+      // A pause is over before the network would have heard of it.
+      online: channel.isUsable || channel.isPaused,
       capacityMsat: toMsat(data.fundingSatoshis),
       maxHtlcValueInFlightMsat: remote.maxHtlcValueInFlightMsat,
       policy: { ...this.#policies.of(channel.index), htlcMinimumMsat: remote.htlcMinimumMsat },

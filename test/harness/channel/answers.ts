@@ -88,6 +88,7 @@ export function sampleFor(party: Party, peer: Party): { readonly [N in MessageNa
       sha256OfOnion: bytes(32, 0),
       failureCode: 0xc005,
     },
+    stfu: { type: 'stfu', channelId, initiator: 1 },
     update_fee: { type: 'update_fee', channelId, feeratePerKw: 2_000 },
     commitment_signed: { type: 'commitment_signed', channelId, signature, htlcSignatures: [] },
     revoke_and_ack: {

@@ -97,7 +97,7 @@ export class Party {
   }
 
   /** The state of one region, as `lifecycle` → `normal` or `opening.idle`. */
-  state(region: 'lifecycle' | 'connection' | 'remoteCommitment' | 'localCommitment' | 'announcement'): string {
+  state(region: keyof ChannelSnapshot['value']): string {
     const flatten = (value: unknown): string => {
       if (typeof value === 'string') return value;
       return Object.entries(value as object)

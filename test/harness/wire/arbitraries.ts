@@ -142,6 +142,7 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
     { channelId: bytes32, perCommitmentSecret: bytes32, nextPerCommitmentPoint: point },
     {},
   ),
+  stfu: message('stfu', { channelId: bytes32, initiator: u8 }, {}),
   update_fee: message('update_fee', { channelId: bytes32, feeratePerKw: u32 }, {}),
   update_fail_malformed_htlc: message(
     'update_fail_malformed_htlc',

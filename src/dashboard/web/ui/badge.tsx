@@ -23,7 +23,13 @@ const channelTones: Readonly<Record<string, Tone>> = {
 /** Writes `negotiatingClose` as `negotiating close`. */
 export const words = (name: string): string => name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 
-export function ChannelState({ state, connection }: { readonly state: string; readonly connection?: string }) {
+export function ChannelState(props: {
+  readonly state: string;
+  readonly connection?: string;
+  readonly paused?: boolean | undefined;
+}) {
+  const { state } = props;
+  const connection = props.paused === true ? 'paused' : props.connection;
   const isOffline = state === 'normal' && connection !== undefined && connection !== 'online';
   return (
     <Badge tone={isOffline ? 'warn' : (channelTones[state] ?? 'idle')}>

@@ -66,7 +66,7 @@ export function Channels() {
                       </th>
                       <td class="mono">{channel.shortChannelId ?? '–'}</td>
                       <td>
-                        <ChannelState state={channel.state} connection={channel.connection} />
+                        <ChannelState state={channel.state} connection={channel.connection} paused={channel.paused} />
                       </td>
                       <td class="number">
                         <Sat msat={satToMsat(channel.capacitySat)} unit={false} />

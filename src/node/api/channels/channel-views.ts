@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { spendableMsat } from '../../../../machines/channel/balances.ts';
-import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
 import { STEPS } from '../../../../machines/forwarding/balance-fee.ts';
@@ -75,8 +75,9 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
     ...(alias !== undefined && { alias }),
     ...(data.funding && { fundingOutpoint: `${displayTxid(data.funding.txid)}:${data.funding.outputIndex}` }),
     state: lifecycleOf(value),
-    stateValue: value,
+    stateValue: wholeValue(value),
     connection: value.connection,
+    ...(quiescenceOf(value) !== undefined && { paused: true }),
     opener: data.isOpener ? 'local' : 'remote',
     announced: data.announce,
     capacitySat: data.fundingSatoshis,

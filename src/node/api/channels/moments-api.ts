@@ -1,3 +1,4 @@
+import { wholeValue } from '../../../../machines/channel/channel.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import type { PerCommitmentPoint } from '../../../../machines/channel/reestablish.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
@@ -94,7 +95,7 @@ function momentView(
     fundingConfirmations: confirmationsOf(data, blockHeight),
     feeratePerKw: data.feeratePerKw,
     state: lifecycleOf(value),
-    stateValue: value,
+    stateValue: wholeValue(value),
     capacitySat: data.fundingSatoshis,
     localMsat,
     remoteMsat,

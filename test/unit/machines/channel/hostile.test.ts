@@ -44,36 +44,37 @@ const columns = {
   an: 'announcement_signatures',
   er: 'error',
   wa: 'warning',
+  st: 'stfu',
 } as const satisfies Record<string, MessageName>;
 
 const table = `
-                                              op ac fc fs cr sd cs ad fu fa ma fe co rv re an er wa
-opening.idle                                  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .
-opening.awaitingAcceptance                    a  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .
-opening.fundingTransaction                    a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .
-opening.awaitingSignature                     a  a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  x  .
-opening.awaitingFunding                       a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .
-confirming, shallow                           w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  +  x  .
-confirming, deep                              w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  +  x  .
-confirming, theirs received                   w  w  w  w  .  +  w  w  w  w  w  w  w  w  w  +  x  .
-normal                                        w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .
-normal, accepter                              w  w  w  w  .  +  w  +  +  +  +  +  W  w  w  +  x  .
-normal, to be announced                       w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  W  x  .
-normal, ready to sign                         w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .
-normal, revocation awaited                    w  w  w  w  .  +  w  +  +  +  +  W  W  E  w  +  x  .
-normal, revocation awaited, ours sent since   w  w  w  w  .  +  w  +  +  +  +  W  W  E  w  +  x  .
-normal, commitment awaited                    w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .
-shuttingDown.requested                        w  w  w  w  .  +  w  +  +  +  +  W  W  E  w  +  x  .
-shuttingDown.replying                         w  w  w  w  .  .  w  w  +  +  +  W  W  E  w  +  x  .
-shuttingDown.sent                             w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .
-shuttingDown.draining                         w  w  w  w  .  .  w  w  +  +  +  W  W  w  w  +  x  .
-negotiatingClose, opener                      w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  +  x  +
-negotiatingClose, accepter                    w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  +  x  .
-closing.mutual                                w  w  w  w  .  .  .  w  w  w  w  w  w  w  w  +  +  .
-offline                                       .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .
-reestablishing                                w  w  w  w  .  w  w  w  w  w  w  w  w  w  +  +  x  .
-failed                                        .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .
-fallenBehind                                  .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .
+                                              op ac fc fs cr sd cs ad fu fa ma fe co rv re an er wa st
+opening.idle                                  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+opening.awaitingAcceptance                    a  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+opening.fundingTransaction                    a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+opening.awaitingSignature                     a  a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+opening.awaitingFunding                       a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+confirming, shallow                           w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  +  x  .  w
+confirming, deep                              w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  +  x  .  w
+confirming, theirs received                   w  w  w  w  .  +  w  w  w  w  w  w  w  w  w  +  x  .  w
+normal                                        w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .  W
+normal, accepter                              w  w  w  w  .  +  w  +  +  +  +  +  W  w  w  +  x  .  W
+normal, to be announced                       w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  W  x  .  W
+normal, ready to sign                         w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .  W
+normal, revocation awaited                    w  w  w  w  .  +  w  +  +  +  +  W  W  E  w  +  x  .  W
+normal, revocation awaited, ours sent since   w  w  w  w  .  +  w  +  +  +  +  W  W  E  w  +  x  .  W
+normal, commitment awaited                    w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .  W
+shuttingDown.requested                        w  w  w  w  .  +  w  +  +  +  +  W  W  E  w  +  x  .  w
+shuttingDown.replying                         w  w  w  w  .  .  w  w  +  +  +  W  W  E  w  +  x  .  w
+shuttingDown.sent                             w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .  w
+shuttingDown.draining                         w  w  w  w  .  .  w  w  +  +  +  W  W  w  w  +  x  .  w
+negotiatingClose, opener                      w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  +  x  +  w
+negotiatingClose, accepter                    w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  +  x  .  w
+closing.mutual                                w  w  w  w  .  .  .  w  w  w  w  w  w  w  w  +  +  .  w
+offline                                       .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .
+reestablishing                                w  w  w  w  .  w  w  w  w  w  w  w  w  w  +  +  x  .  w
+failed                                        .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .
+fallenBehind                                  .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .
 `;
 
 const [header, ...rows] = table.split('\n').filter((line) => line.trim() !== '');

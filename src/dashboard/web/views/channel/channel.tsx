@@ -103,11 +103,12 @@ function Head(props: {
   const { channelId, alias, nodeId } = detail;
   const { shortChannelId, state, connection } = shown;
   const peerName = nameOr(alias, nodeId);
+  const isPaused = typeof shown.stateValue === 'object' && typeof shown.stateValue['quiescence'] === 'object';
   const isOver = state === 'closing' || state === 'closed' || state === 'abandoned';
   return (
     <div class="page-head">
       <h1>Channel with {peerName}</h1>
-      <ChannelState state={state} connection={connection} />
+      <ChannelState state={state} connection={connection} paused={isPaused} />
       {shortChannelId !== undefined && <span class="mono muted">{shortChannelId}</span>}
       <Id of={channelId} what="channel id" />
       {!isPast && !isOver && (
