@@ -3,11 +3,7 @@ import { WireError } from '../wire/errors.ts';
 import { rawTlvStream, tlvStream, type RawRecord, type TlvRecord } from '../wire/tlv.ts';
 import { OfferError } from './errors.ts';
 import type { Having, ValuesOf } from './fields.ts';
-
-/** No form is longer than the large onion that would carry it. */
-export const MAX_BYTES = 32_768;
-/** Each record costs three hashes before a signature can be checked. BOLT 12 itself knows some 30. */
-export const MAX_RECORDS = 200;
+import { MAX_BYTES, MAX_RECORDS } from './limits.ts';
 
 /** Each range names its first and its last TLV type. */
 export type TypeRanges = readonly (readonly [bigint, bigint])[];

@@ -102,14 +102,24 @@ export function checkAnswer(invoice: Bolt12Invoice, request: InvoiceRequest, sen
   if (!equals(requestId(invoice), requestId(request))) {
     throw new OfferError('bolt12_mismatch', 'The invoice does not repeat the request that it answers.');
   }
-  const issuers = request.offerIssuerId === undefined ? (sentTo ?? pathEnds(request)) : [request.offerIssuerId];
-  if (issuers !== undefined && !issuers.some((id) => equals(id, invoice.invoiceNodeId))) {
-    throw new OfferError('bolt12_mismatch', "The invoice is not signed by the offer's issuer.", FIELDS.invoiceNodeId);
-  }
+  requireIssuer(invoice, sentTo ?? pathEnds(request));
   const expectedMsat = expectedAmountMsat(request);
   if (expectedMsat === undefined || expectedMsat === invoice.invoiceAmountMsat) return;
   const message = `The invoice is for ${invoice.invoiceAmountMsat} msat, but ${expectedMsat} msat were agreed.`;
   throw new OfferError('bolt12_bad_amount', message, FIELDS.invoiceAmountMsat);
+}
+
+/**
+ * Throws unless the invoice's key is the offer's, or for an offer without a key one of `pathEnds`. Otherwise anybody
+ * could sign an invoice that shows the offer of another.
+ */
+export function requireIssuer(
+  { offerIssuerId, invoiceNodeId }: Pick<Bolt12Invoice, 'offerIssuerId' | 'invoiceNodeId'>,
+  pathEnds?: readonly Uint8Array[],
+): void {
+  const issuers = offerIssuerId === undefined ? pathEnds : [offerIssuerId];
+  if (issuers === undefined || issuers.some((id) => equals(id, invoiceNodeId))) return;
+  throw new OfferError('bolt12_mismatch', "The invoice is not signed by the offer's issuer.", FIELDS.invoiceNodeId);
 }
 
 const pathEnds = ({ offerPaths }: InvoiceRequest): Uint8Array[] | undefined =>
@@ -135,6 +145,7 @@ export function multiPart({ invoiceFeatures = new Uint8Array() }: Bolt12Invoice)
 function wellFormed(bytes: Uint8Array): Bolt12Invoice {
   const invoice = invoiceForm.having(invoiceForm.decode(bytes), ...REQUIRED);
   requireKnownFeatures('invoice', invoice.invoiceFeatures, FIELDS.invoiceFeatures, [FEATURES.basic_mpp.bit]);
+  requireIssuer(invoice, pathEnds(invoice));
   requireEntries('invoice', invoice.invoicePaths, 'paths', FIELDS.invoicePaths);
   if (invoice.invoiceBlindedPay.length !== invoice.invoicePaths.length) {
     const message = 'The invoice does not give the fees of each of its paths once.';

@@ -32,8 +32,10 @@ const LAST_SECOND = 253_402_300_799n;
 export const toMs = (seconds: bigint): number => Number(minOf(seconds, LAST_SECOND)) * 1_000;
 
 /** The second that a form names as its expiry is its last one. */
+export const isPast = (expiresAtMs: number, nowMs: number): boolean => nowMs >= expiresAtMs + 1_000;
+
 export function requireUnexpired(noun: string, expiresAtMs: number, nowMs: number, field: Field): void {
-  if (nowMs < expiresAtMs + 1_000) return;
+  if (!isPast(expiresAtMs, nowMs)) return;
   const message = `The ${noun} expired at ${new Date(expiresAtMs).toISOString()}. Ask for a new one.`;
   throw new OfferError('bolt12_expired', message, field);
 }

@@ -1,14 +1,12 @@
 /** The text of a form is Bech32 without a checksum (BOLT 12, "Encoding"). */
 import { bytesToWords, wordsToBytes } from '../invoice/words.ts';
 import { OfferError } from './errors.ts';
-import { MAX_BYTES } from './form.ts';
+import { MAX_TEXT_LENGTH } from './limits.ts';
 
 /** These are the prefixes of an offer, an invoice request, an invoice and a payer proof. */
 export type Prefix = 'lno' | 'lnr' | 'lni' | 'lnp';
 
 const ALPHABET = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l';
-/** The longest form takes 1.6 characters a byte. The rest is room for line breaks. */
-export const MAX_TEXT_LENGTH = 2 * MAX_BYTES;
 
 export function toText(prefix: Prefix, bytes: Uint8Array): string {
   const characters = bytesToWords(bytes).map((word) => ALPHABET[word]);

@@ -1,12 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OfferError } from '../../../../protocols/offer/errors.ts';
-import { MAX_BYTES, MAX_RECORDS } from '../../../../protocols/offer/form.ts';
 import { decodeInvoiceError, encodeInvoiceError } from '../../../../protocols/offer/invoice-error.ts';
 import { decodeInvoiceRequest, encodeInvoiceRequest } from '../../../../protocols/offer/invoice-request.ts';
 import { decodeBolt12Invoice, encodeBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
+import { MAX_BYTES, MAX_RECORDS, MAX_TEXT_LENGTH } from '../../../../protocols/offer/limits.ts';
 import { decodeOffer, encodeOffer, readOffer, writeOffer } from '../../../../protocols/offer/offer.ts';
-import { MAX_TEXT_LENGTH } from '../../../../protocols/offer/text.ts';
 import { coffee, invoiceFor, payablePath, refund, refusal, requestFor } from './samples.ts';
 
 const offer = { ...coffee, offerPaths: [payablePath.path], offerQuantityMax: 3n, offerIssuer: 'Café' };

@@ -203,6 +203,7 @@ describe('an invoice', () => {
     ['fees for two paths', { invoiceBlindedPay: [payablePath.payInfo, payablePath.payInfo] }, 'bolt12_malformed'],
     ['no usable path', { invoiceBlindedPay: [strange.payInfo] }, 'bolt12_unknown_feature'],
     ['an unknown even feature', { invoiceFeatures: encodeFeatureBits([14]) }, 'bolt12_unknown_feature'],
+    ["another key than the offer's", { invoiceNodeId: stranger.id }, 'bolt12_mismatch'],
     ['a changed amount', { invoiceAmountMsat: 1n }, 'bolt12_bad_signature'],
   ])('is not read with %s', (_, change, code) => {
     expect(refusal(() => decodeBolt12Invoice(encodeBolt12Invoice({ ...invoiceFor(request), ...change })))).toBe(code);
