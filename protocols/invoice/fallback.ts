@@ -23,6 +23,12 @@ export function decodeFallback(words: Words, currency: Currency): string | undef
   return address.toBech32(program, version, network.bech32);
 }
 
+/** Returns the address of a witness program, or undefined for one that readers must ignore (BOLT 12, "Invoices"). */
+export const witnessAddress = (version: number, program: Uint8Array, currency: Currency): string | undefined =>
+  version <= 16 && isProgram(version, program)
+    ? address.toBech32(program, version, NETWORKS[currency].bech32)
+    : undefined;
+
 /** Returns the words of an `f` field for an address of the currency's network. */
 export function encodeFallback(text: string, currency: Currency): number[] {
   const { version, program } = parseAddress(text, currency);

@@ -11,6 +11,7 @@ import { send, type ClientOptions, type ClientRequest } from './transport.ts';
 export { findApi } from './access.ts';
 export type { Calls } from './calls/calls-client.ts';
 export type { Input, MethodName, Output } from './contract.ts';
+export type { Decoded } from './contract/decode.ts';
 export { ApiError, ConnectionError, type ErrorKind } from './errors.ts';
 export type { EventSubscription } from './event-subscription.ts';
 export type { EventType, NodeEvent } from './events.ts';

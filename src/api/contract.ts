@@ -7,6 +7,7 @@ import type { Token } from '../tokens/token.ts';
 import { auditMethods } from './contract/audit.ts';
 import { backupMethods } from './contract/backup.ts';
 import { channelsMethods } from './contract/channels.ts';
+import { decodeMethods } from './contract/decode.ts';
 import { feeEstimatesMethods } from './contract/fee-estimates.ts';
 import { forwardsMethods } from './contract/forwards.ts';
 import { graphMethods } from './contract/graph.ts';
@@ -51,6 +52,7 @@ export const contract = {
   ...towersMethods,
   ...towerMethods,
   ...invoicesMethods,
+  ...decodeMethods,
   ...paymentsMethods,
   ...holdInvoicesMethods,
   ...purchasesMethods,

@@ -125,6 +125,12 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
     hint: 'check that the invoice is complete and unchanged',
   },
   {
+    code: /^bolt12_(bad_text|malformed|missing_field|bad_signature|bad_proof)$/,
+    kind: 'invalid',
+    hint: 'check that the code is complete and unchanged',
+  },
+  { code: /^bolt12_(too_long|bad_amount|bad_quantity)$/, kind: 'invalid' },
+  {
     code: /^(amount_invalid|amount_not_asked|circle_invalid|preimage_wrong|records_invalid|split_invalid)$/,
     kind: 'invalid',
   },

@@ -8,11 +8,12 @@
 import { z } from 'zod';
 import { FLOOR_FEERATE_PER_KW } from '../../protocols/feerate.ts';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
+import { MAX_TEXT_LENGTH } from '../../protocols/offer/limits.ts';
 import { toMsat, type DisplayTxid, type Msat, type NodeId, type Sat } from '../../protocols/units.ts';
 import { feerateProblem } from '../feerates.ts';
 import { addressIn } from '../input/bitcoin-address.ts';
 import { pastedId, pastedWord } from '../input/clean.ts';
-import { invoiceIn, otherThanInvoice } from '../input/invoice-text.ts';
+import { codeIn, kindOf, wrongKind, type CodeKind } from '../input/payment-code.ts';
 
 /** There are never more than 21 million bitcoin, so no amount is larger. */
 export const MAX_SAT = 2_100_000_000_000_000n;
@@ -210,13 +211,18 @@ export const peerAddress = z
     examples: ['127.0.0.1:9735', '/ip4/127.0.0.1/tcp/9736'],
   });
 
+/** A code of one of these kinds, as people paste it. The node gets it cleaned, and `kindOf` tells which it is. */
+export const code = (kinds: readonly CodeKind[], maxLength = MAX_TEXT_LENGTH) =>
+  z
+    .string()
+    .overwrite((text) => codeIn(text, kinds))
+    .max(maxLength, { error: `expected a code of at most ${maxLength} characters` })
+    .refine((text) => kinds.some((kind) => kind === kindOf(text)), {
+      error: ({ input }) => wrongKind(String(input), kinds),
+    });
+
 /** BOLT 11 sets no limit on the length of an invoice. This one is far above what wallets make. */
-export const bolt11 = z
-  .string()
-  .overwrite(invoiceIn)
-  .max(7_089)
-  .regex(/^(lightning:)?ln(?!o1|i1|r1|url)[a-z0-9]+$/i, { error: ({ input }) => otherThanInvoice(String(input)) })
-  .meta({ description: 'BOLT 11 invoice' });
+export const bolt11 = code(['bolt11'], 7_089).meta({ description: 'BOLT 11 invoice' });
 
 export const bitcoinAddress = z
   .string()

@@ -42,6 +42,10 @@ function fillerOf(schema: z.core.$ZodType): Filler | undefined {
     const fill = fillerOf(schema.element);
     return fill && ((items) => (items as unknown[]).map(fill));
   }
+  if (schema instanceof z.ZodUnion) {
+    const fills = schema.options.flatMap((option) => fillerOf(option) ?? []);
+    return fills.length === 0 ? undefined : (json) => fills.reduce((filled, fill) => fill(filled), json);
+  }
   if (!(schema instanceof z.ZodObject)) return undefined;
   if (!fillers.has(schema)) {
     // A schema may contain itself.

@@ -32,28 +32,3 @@ function wholeInvoicesIn(text: string): string[] {
     }
   });
 }
-
-const OTHERS: readonly (readonly [form: RegExp, name: string])[] = [
-  [/^lno1/i, 'an offer (BOLT 12), which this node cannot pay: ask the payee for an invoice'],
-  [/^ln[ir]1/i, 'a message of BOLT 12, which this node does not know: ask the payee for an invoice of BOLT 11'],
-  [
-    /^(?:lnurl|keyauth:)|[?&]lightning=lnurl/i,
-    'an LNURL, which this node does not know: open it in a wallet that does, or ask the payee for an invoice',
-  ],
-  [
-    /^₿?[^\s@:/]{1,64}@[a-z0-9-]{1,63}(?:\.[a-z0-9-]{1,63})+$/i,
-    'a Lightning address, which this node does not know: ask the payee for an invoice',
-  ],
-  [/^0[23][0-9a-f]{64}(?:@|$)/i, 'a node id: `runnel keysend` pays a node without an invoice'],
-  [
-    /^bitcoin:|^(?:bc|tb|bcrt)1[0-9a-z]{8,87}$|^[123mn][1-9a-km-zA-HJ-NP-Z]{25,34}$/i,
-    'a bitcoin address without an invoice: `runnel withdraw` pays it on chain',
-  ],
-  [/ln(?:bc|tb)[^]*ln(?:bc|tb)/i, 'several'],
-];
-
-/** Says what a text is that is no invoice. */
-export function otherThanInvoice(text: string): string {
-  const name = OTHERS.find(([form]) => form.test(text))?.[1];
-  return `expected a BOLT 11 invoice, which begins with ln${name === undefined ? '' : `, got ${name}`}`;
-}

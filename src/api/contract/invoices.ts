@@ -1,26 +1,20 @@
-/** Methods that make and read invoices. */
+/** Methods that make and list invoices. */
 import { z } from 'zod';
 import {
   blockHeight,
   bolt11,
   channelRef,
   count,
-  hash32,
-  hex,
   integer,
   msat,
-  nodeId,
   paymentHash,
   paymentRef,
   preimage,
-  shortChannelId,
-  u16,
-  u32,
   unixSeconds,
 } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
-import { ALICE, BOB, HASH, INVOICE, SCID, SECRET } from './examples.ts';
+import { HASH, INVOICE } from './examples.ts';
 import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
 import { records } from './records.ts';
@@ -51,32 +45,6 @@ export const invoice = z
     records,
   })
   .meta({ id: 'Invoice' });
-
-const decodedInvoice = z
-  .object({
-    network: z.string(),
-    payee: nodeId,
-    paymentHash,
-    paymentSecret: hash32.optional(),
-    amountMsat: msat.optional(),
-    description: z.string().optional(),
-    descriptionHash: hash32.optional(),
-    ...withIso({ createdAt: unixSeconds }),
-    expirySeconds: count,
-    expired: z.boolean(),
-    minFinalCltvExpiryDelta: count,
-    features: hex,
-    paymentMetadata: hex.optional(),
-    fallbackAddresses: z.array(z.string()),
-    routeHints: z.array(
-      z.array(
-        z.object({ nodeId, shortChannelId, feeBaseMsat: msat, feeProportionalMillionths: u32, cltvExpiryDelta: u16 }),
-      ),
-    ),
-  })
-  .meta({ id: 'DecodedInvoice' });
-
-const exampleHint = { feeBaseMsat: '1000', feeProportionalMillionths: 100, cltvExpiryDelta: 40 };
 
 export const exampleInvoice = {
   paymentHash: HASH,
@@ -139,31 +107,5 @@ export const invoicesMethods = {
     output: z.object({ total: count, invoices: z.array(invoice), ...pageEnd }),
     cli: { args: ['paymentHash'], example: 'runnel invoices --status paid' },
     example: { input: { status: 'open' }, output: { total: 1, invoices: [exampleInvoice] } },
-  }),
-  decode: method({
-    summary: 'Show what an invoice says, without paying it',
-    http: { method: 'GET', path: '/v1/decode' },
-    needs: ['read', 'invoice', 'pay', 'refund'],
-    input: z.strictObject({ invoice: bolt11 }),
-    output: decodedInvoice,
-    cli: { args: ['invoice'], example: `runnel decode ${INVOICE}` },
-    example: {
-      input: { invoice: INVOICE },
-      output: {
-        network: 'regtest',
-        payee: BOB,
-        paymentHash: HASH,
-        paymentSecret: SECRET,
-        amountMsat: '1000000',
-        description: 'coffee',
-        createdAt: 1_795_000_000,
-        expirySeconds: 3600,
-        expired: false,
-        minFinalCltvExpiryDelta: 18,
-        features: '4100',
-        fallbackAddresses: [],
-        routeHints: [[{ ...exampleHint, nodeId: ALICE, shortChannelId: SCID }]],
-      },
-    },
   }),
 };

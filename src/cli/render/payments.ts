@@ -13,7 +13,8 @@ const SHOWN_DIGITS = 16;
 const ALIAS_WIDTH = 20;
 const DESCRIPTION_WIDTH = 40;
 
-const anyOr = (amountMsat: Msat | undefined): string => (amountMsat === undefined ? 'any' : formatMsat(amountMsat));
+export const anyOr = (amountMsat: Msat | undefined): string =>
+  amountMsat === undefined ? 'any' : formatMsat(amountMsat);
 
 export function renderInvoice(invoice: Output<'invoice'>): string {
   return list({
@@ -51,27 +52,6 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     rows.length,
     total,
   );
-}
-
-export function renderDecoded(decoded: Output<'decode'>): string {
-  const hints = decoded.routeHints.map((hops) =>
-    hops.map((hop) => `${hop.nodeId} over ${hop.shortChannelId}`).join(', then '),
-  );
-  return list({
-    payee: decoded.payee,
-    'amount (sat)': anyOr(decoded.amountMsat),
-    description: decoded.description,
-    'description hash': decoded.descriptionHash,
-    'payment hash': decoded.paymentHash,
-    network: decoded.network,
-    created: time(decoded.createdAt),
-    expires: `${time(decoded.createdAt + decoded.expirySeconds)}${decoded.expired ? ' (expired)' : ''}`,
-    'final CLTV delta': decoded.minFinalCltvExpiryDelta,
-    'payment secret': decoded.paymentSecret,
-    features: decoded.features,
-    'fallback addresses': decoded.fallbackAddresses.join(' '),
-    ...Object.fromEntries(hints.map((hint, index) => [`route hint ${index + 1}`, hint])),
-  });
 }
 
 export function renderPayment(payment: Payment): string {

@@ -14,11 +14,11 @@ import {
   renderJournal,
   renderQuiescent,
 } from './channels.ts';
+import { renderCode } from './codes.ts';
 import { renderSignature, renderSigner } from './messages.ts';
 import { renderMoment } from './moment.ts';
 import { renderForwards, renderOverview } from './overview.ts';
 import {
-  renderDecoded,
   renderInvoice,
   renderInvoices,
   renderOutcome,
@@ -155,7 +155,7 @@ const renderers: Renderers = {
   streampurse: ({ purse }) => purse,
   streamproof: ({ proof }) => proof,
   paystream: renderStreamPayment,
-  decode: renderDecoded,
+  decode: renderCode,
   pay: renderOutcome,
   keysend: renderOutcome,
   rebalance: renderOutcome,

@@ -12,6 +12,7 @@ import { graphApi } from './graph-api.ts';
 import { infoApi } from './info-api.ts';
 import { messagesApi } from './messages-api.ts';
 import { overviewApi } from './overview-api.ts';
+import { decodeApi } from './payments/decode-api.ts';
 import { forwardsApi } from './payments/forwards-api.ts';
 import { holdInvoicesApi } from './payments/hold-invoices-api.ts';
 import { paymentsApi } from './payments/payments-api.ts';
@@ -48,6 +49,7 @@ export function nodeApi(node: Node): NodeApi {
     ...towersApi(node),
     ...graphApi(node),
     ...messagesApi(node),
+    ...decodeApi(node),
     ...paymentsApi(node),
     ...holdInvoicesApi(node),
     ...purchasesApi(node),

@@ -10,7 +10,7 @@ import { decodeWire } from '../../../src/channels/decoded.ts';
 import { detailOf } from '../../../src/node/api/channels/channel-views.ts';
 import { shownLive } from '../../../src/node/api/channels/shown-channel.ts';
 import { graphApi } from '../../../src/node/api/graph-api.ts';
-import { paymentsApi, type PaymentsApiParts } from '../../../src/node/api/payments/payments-api.ts';
+import { decodeApi } from '../../../src/node/api/payments/decode-api.ts';
 import { policyOf } from '../../../src/routing/graph/channel.ts';
 import { world } from '../../harness/api/channels-node.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
@@ -169,7 +169,7 @@ describe('at the ends of the types on the wire', () => {
       description: 'tea',
     } as const;
     const payments = { decode: (text: string) => ({ ...decodeInvoice(text), isExpired: false }) };
-    await start({ decode: paymentsApi({ payments } as unknown as PaymentsApiParts).decode });
+    await start(decodeApi({ payments, options: { clock: Date } }));
     await fc.assert(
       fc.asyncProperty(invoice, async (fields) => {
         expect(await printed('decode', encodeInvoice({ ...fixed, ...fields }, sign))).toMatch(

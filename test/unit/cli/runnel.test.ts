@@ -125,7 +125,7 @@ describe('what a verb asks the node', () => {
     [['withdraw', 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080', '999.000'], 'some people write thousands with one'],
     [['invoice', '1Msat'], 'Msat could also mean millions of sat'],
     [['invoice', '1', '--description', Buffer.from('Käse', 'latin1').toString()], 'argument 4 is not UTF-8'],
-    [['pay', 'alice@example.com'], 'got a Lightning address, which this node does not know'],
+    [['decode', 'alice@example.com'], 'got a Lightning address (name@domain): `runnel pay` pays it'],
     [[], 'Usage: runnel'],
   ])('nothing, where it is wrong: %j is status 2', async (args, message) => {
     await start();

@@ -113,14 +113,15 @@ function InvoiceField({ client }: { readonly client: NodeClient }) {
 }
 
 function InvoiceFacts({ invoice }: { readonly invoice: Output<'decode'> }) {
-  const { amountMsat, payee, description, createdAt, expirySeconds, expired } = invoice;
+  const { amountMsat, payee, description, expired } = invoice;
+  const expiresAt = 'routeHints' in invoice ? invoice.createdAt + invoice.expirySeconds : invoice.expiresAt;
   return (
     <Facts
       pairs={{
         Amount: amountMsat === undefined ? 'up to you' : <Sat msat={msatOf(amountMsat)} />,
-        To: <Id of={payee} what="node id" />,
+        To: payee === undefined ? 'a hidden node' : <Id of={payee} what="node id" />,
         'What for': harmless(description ?? '', 200),
-        [expired ? 'Expired' : 'Until']: localTime((createdAt + expirySeconds) * 1_000),
+        [expired ? 'Expired' : 'Until']: expiresAt === undefined ? 'no end' : localTime(expiresAt * 1_000),
       }}
     />
   );

@@ -1,6 +1,4 @@
-import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { Currency } from '../../../../protocols/invoice/prefix.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { isAllowed } from '../../../api/rights.ts';
@@ -14,11 +12,8 @@ import { pageOf } from './list-query.ts';
 import { defined, invoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
 
-type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'decode' | 'pay' | 'keysend' | 'payments' | 'payment' | 'label'>;
+type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'pay' | 'keysend' | 'payments' | 'payment' | 'label'>;
 type PaymentView = Output<'payment'>;
-
-/** The name that bitcoind has for the network of each BOLT 11 prefix. */
-const NETWORKS: Readonly<Record<Currency, string>> = { bc: 'main', tb: 'test', tbs: 'signet', bcrt: 'regtest' };
 
 /** A token that may pay or refund, and not read, sees only the payments that it made. */
 const seesAll = (caller: Token | undefined): boolean => isAllowed(caller, ['read']);
@@ -32,7 +27,6 @@ export interface PaymentsApiParts extends KnownNodes, OwnChannels {
   readonly payments: Pick<
     PaymentHub,
     | 'createInvoice'
-    | 'decode'
     | 'getInvoice'
     | 'getPayment'
     | 'keysend'
@@ -69,33 +63,6 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
       const found = findHash(payments, ['payment', 'invoice'], digits);
       await payments.setLabel(found, label === '' ? undefined : label);
       return { paymentHash: hexOf(found), ...(label !== '' && { label }) };
-    },
-    decode: async ({ invoice: text }) => {
-      const { isExpired, ...invoice } = payments.decode(text);
-      return {
-        network: NETWORKS[invoice.currency],
-        payee: hexOf(invoice.payeeNodeId),
-        paymentHash: hexOf(invoice.paymentHash),
-        ...(invoice.paymentSecret && { paymentSecret: hexOf(invoice.paymentSecret) }),
-        ...(invoice.amountMsat !== undefined && { amountMsat: invoice.amountMsat }),
-        ...(invoice.description !== undefined && { description: invoice.description }),
-        ...(invoice.descriptionHash && { descriptionHash: hexOf(invoice.descriptionHash) }),
-        createdAt: invoice.timestamp,
-        expirySeconds: invoice.expirySeconds,
-        expired: isExpired,
-        minFinalCltvExpiryDelta: invoice.minFinalCltvExpiryDelta,
-        features: hexOf(invoice.features),
-        ...(invoice.paymentMetadata && { paymentMetadata: hexOf(invoice.paymentMetadata) }),
-        fallbackAddresses: [...invoice.fallbackAddresses],
-        routeHints: invoice.routeHints.map((hint) =>
-          hint.map(({ nodeId, shortChannelId, feeBaseMsat, ...hop }) => ({
-            ...hop,
-            nodeId: hexOf(nodeId),
-            shortChannelId: formatScid(shortChannelId),
-            feeBaseMsat: BigInt(feeBaseMsat),
-          })),
-        ),
-      };
     },
     pay: async (input, caller) => {
       const payment = await payments.pay(defined(input), caller?.id);

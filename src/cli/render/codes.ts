@@ -1,0 +1,85 @@
+/** Renders what invoices, offers and payer proofs say. */
+import { formatMsat } from '../../amounts.ts';
+import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../api/contract/decode.ts';
+import { list, paragraph, time } from '../text.ts';
+import { anyOr } from './payments.ts';
+
+export const renderCode = (decoded: Decoded): string =>
+  'routeHints' in decoded ? renderBolt11(decoded) : renderBolt12(decoded);
+
+function renderBolt11(decoded: DecodedInvoice): string {
+  const hints = decoded.routeHints.map((hops) =>
+    hops.map((hop) => `${hop.nodeId} over ${hop.shortChannelId}`).join(', then '),
+  );
+  return list({
+    payee: decoded.payee,
+    'amount (sat)': anyOr(decoded.amountMsat),
+    description: decoded.description,
+    'description hash': decoded.descriptionHash,
+    'payment hash': decoded.paymentHash,
+    network: decoded.network,
+    created: time(decoded.createdAt),
+    expires: `${time(decoded.createdAt + decoded.expirySeconds)}${decoded.expired ? ' (expired)' : ''}`,
+    'final CLTV delta': decoded.minFinalCltvExpiryDelta,
+    'payment secret': decoded.paymentSecret,
+    features: decoded.features,
+    'fallback addresses': decoded.fallbackAddresses.join(' '),
+    ...Object.fromEntries(hints.map((hint, index) => [`route hint ${index + 1}`, hint])),
+    'blinded paths': decoded.blindedPaths?.map(renderPath),
+  });
+}
+
+const KINDS: Readonly<Record<DecodedBolt12['kind'], string>> = {
+  offer: 'offer: `runnel pay` pays it',
+  invoiceRequest: 'request for an invoice of an offer',
+  refund: 'refund: `runnel sendinvoice` takes the money',
+  bolt12Invoice: 'invoice of BOLT 12',
+  payerProof: 'payer proof, valid',
+};
+
+const PROVEN =
+  'The payee signed this invoice and gave out its preimage, and the payer that it names signed this proof. Anyone can ' +
+  'make a key: compare the payee with the one that you expect.';
+
+function renderBolt12(decoded: DecodedBolt12): string {
+  const { amountMsat, price, quantityMax, proof } = decoded;
+  const withoutAmount = proof === undefined ? (price === undefined ? 'any' : undefined) : 'hidden';
+  const fields = list({
+    kind: KINDS[decoded.kind],
+    payee: decoded.payee,
+    issuer: decoded.issuer,
+    'amount (sat)': amountMsat === undefined ? withoutAmount : formatMsat(amountMsat),
+    price: price && renderPrice(price),
+    'items at a time': quantityMax === 0n ? 'any number' : quantityMax && `up to ${quantityMax}`,
+    quantity: decoded.quantity,
+    description: decoded.description,
+    payer: decoded.payerId,
+    "payer's note": decoded.payerNote,
+    address: decoded.address,
+    'payment hash': decoded.paymentHash,
+    preimage: proof?.preimage,
+    "proof's note": proof?.note,
+    'hidden fields': proof?.hiddenFields,
+    network: decoded.networks.join(', ') || 'main, or hidden',
+    created: time(decoded.createdAt),
+    expires: time(decoded.expiresAt)?.concat(decoded.expired ? ' (expired)' : ''),
+    'offer id': decoded.offerId,
+    features: decoded.features,
+    'fallback addresses': decoded.fallbackAddresses.join(' '),
+    'blinded paths': decoded.blindedPaths.map(renderPath),
+    'unknown fields': decoded.unknownFields.map(({ type, hex }) => `${type}: ${hex}`),
+  });
+  return proof === undefined ? fields : `${fields}\n\n${paragraph(PROVEN)}`;
+}
+
+/** The price stays in the smallest unit. Node.js knows the decimals that people use, which are not always ISO 4217's. */
+const renderPrice = ({ currency, amount }: NonNullable<DecodedBolt12['price']>): string =>
+  `${amount} in the smallest unit of ${currency}`;
+
+function renderPath({ firstNode, firstChannel, hops, terms }: DecodedBolt12['blindedPaths'][number]): string {
+  const start = firstNode ?? `end ${firstChannel?.direction} of channel ${firstChannel?.shortChannelId}`;
+  const way = `from ${start}, ${hops} ${hops === 1 ? 'node' : 'nodes'}`;
+  if (terms === undefined) return way;
+  const fee = `${formatMsat(terms.feeBaseMsat)} sat + ${terms.feeProportionalMillionths} ppm`;
+  return `${way}, fee ${fee}, ${terms.cltvExpiryDelta} blocks`;
+}
