@@ -64,6 +64,9 @@ export class FeeBumper {
     const replaceable = bumps.replaceable(txid);
     const children = bumps.children(txid);
     if (replaceable !== undefined && children.length === 0) {
+      // A channel that is being opened may spend the change. After a replacement its funding could never confirm.
+      if (coins.all().some((coin) => coin.txid === txid && coin.reference !== undefined))
+        throw new WalletError('not_bumpable', `the change of ${txid} is being spent: try again in a moment`, { txid });
       return this.#replace({ ...own, txid, replaceable, coins: this.#coinsOf(own.transaction) }, feeratePerKw);
     }
     const isClose = this.#options.waitingClose(txid) !== undefined;
