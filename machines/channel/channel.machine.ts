@@ -1,3 +1,4 @@
+import { and, not, or, stateIn } from 'xstate';
 import { announcement } from './chart-announcement.ts';
 import { localCommitment, remoteCommitment } from './chart-commitments.ts';
 import { connection } from './chart-connection.ts';
@@ -42,7 +43,14 @@ export const channelMachine = channelSetup.createMachine({
         restored: { actions: 'rebroadcastFunding' },
         // This holds in every state: a channel that failed or closes before its funding is deep still sees new blocks.
         fundingDepth: [wrongFunding, { actions: 'noteDepth' }],
-        fundingTimedOut: { guard: 'isUnconfirmed', target: '.abandoned', actions: 'abandon' },
+        // The opener of a zero-conf channel may still bring its funding into a block. So such a channel with money of
+        // ours is kept for as long as it is open.
+        fundingTimedOut: {
+          guard: and(['isUnconfirmed', or([not('holdsTrustedMoney'), stateIn({ lifecycle: 'failed' }), 'isClosing'])]),
+          target: '.abandoned',
+          actions: 'abandon',
+        },
+        fundingDoubleSpent: { guard: 'isUnconfirmed', target: '.abandoned', actions: ['sendError', 'abandon'] },
         fail: { target: '.failed', actions: ['noteFailure', 'sendError', 'broadcastCommitment'] },
         // lnd does not close a channel for an error. It closes it for the first message of the next connection (see
         // `askToClose`), so this node hangs up to connect again soon.

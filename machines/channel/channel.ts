@@ -5,7 +5,7 @@ import { cachedLogic } from '../stepping/cached-logic.ts';
 import { channelMachine } from './channel.machine.ts';
 import type { ChannelEnvironment } from './context.ts';
 import type { ChannelData, SideParameters } from './data.ts';
-import { channelReserve, type ChannelPolicy } from './policy.ts';
+import { channelReserve, minimumDepthFor, type ChannelPolicy } from './policy.ts';
 
 export type ChannelActor = ActorRefFrom<typeof channelMachine>;
 type Regions = Required<Exclude<StateValueFrom<typeof channelMachine>, string>>;
@@ -94,7 +94,7 @@ export type ChannelPublicKeys = Pick<
   'fundingPubkey' | 'revocationBasepoint' | 'paymentBasepoint' | 'delayedPaymentBasepoint' | 'htlcBasepoint'
 >;
 
-export interface NewChannel {
+export interface NewChannel extends Pick<ChannelData, 'channelType' | 'isZeroConf' | 'localAlias'> {
   readonly channelIndex: number;
   readonly isOpener: boolean;
   readonly openedAtHeight: number;
@@ -110,6 +110,8 @@ export interface NewChannel {
   readonly openingFeeratePerKw: number;
   readonly publicKeys: ChannelPublicKeys;
   readonly shutdownScript: Uint8Array;
+  /** The peer is told that a mutual close may pay us to `shutdownScript` only. */
+  readonly isScriptPromised?: boolean;
   readonly policy: ChannelPolicy;
 }
 
@@ -117,7 +119,13 @@ export interface NewChannel {
  * Returns the data of a channel that is about to be opened. It holds what this node will ask of the peer, and nothing
  * from the peer yet.
  */
-export function newChannelData({ publicKeys, policy, shutdownScript, ...channel }: NewChannel): ChannelData {
+export function newChannelData({
+  publicKeys,
+  policy,
+  shutdownScript,
+  isScriptPromised,
+  ...channel
+}: NewChannel): ChannelData {
   return {
     ...channel,
     isRecovered: false,
@@ -130,10 +138,10 @@ export function newChannelData({ publicKeys, policy, shutdownScript, ...channel 
       htlcMinimumMsat: policy.htlcMinimumMsat,
       toSelfDelay: policy.toSelfDelay,
       maxAcceptedHtlcs: policy.maxAcceptedHtlcs,
-      upfrontShutdownScript: new Uint8Array(),
+      upfrontShutdownScript: isScriptPromised === true ? shutdownScript : new Uint8Array(),
     },
     remote: undefined,
-    minimumDepth: policy.minimumDepth,
+    minimumDepth: channel.isZeroConf === true ? 0 : minimumDepthFor(channel.fundingSatoshis, policy),
     funding: undefined,
     fundingTransaction: undefined,
     confirmation: undefined,

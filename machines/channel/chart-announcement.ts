@@ -11,8 +11,13 @@ const answerOnce = {
   actions: ['keepAnnouncement', 'sendAnnouncement'],
 } as const;
 
+/** The peer may see the confirmations before this node does (BOLT 7, "The announcement_signatures Message"). */
+const earlySignatures = { announcement_signatures: { actions: 'keepAnnouncement' } } as const;
+
+const confirmed = { guard: not('isUnconfirmed'), target: 'shallow' } as const;
+
 export const announcement = channelSetup.createStateConfig({
-  description: 'Is the channel announced to the network? (BOLT 7, "The announcement_signatures Message")',
+  description: 'Does the chain know the channel, and does the network? (BOLT 7, "The announcement_signatures Message")',
   initial: 'shallow',
   // A reorg removed the funding transaction. The signatures name its old place in the chain, so they are worthless now
   // (BOLT 7, "The announcement_signatures Message").
@@ -22,12 +27,30 @@ export const announcement = channelSetup.createStateConfig({
       description:
         'The channel is private, or it is not ready to be announced: that takes six confirmations. ' +
         '(BOLT 7, "The announcement_signatures Message")',
-      always: {
-        guard: and(['isAnnounced', 'mayAnnounce', 'isNormal', online]),
-        target: 'exchanging',
-        actions: ['forgetBadAnnouncement', 'sendAnnouncement'],
-      },
-      on: { announcement_signatures: { actions: 'keepAnnouncement' } },
+      always: [
+        { guard: and(['isZeroConf', 'isUnconfirmed']), target: 'trusted' },
+        {
+          guard: and(['isAnnounced', 'mayAnnounce', 'isNormal', online]),
+          target: 'exchanging',
+          actions: ['forgetBadAnnouncement', 'sendAnnouncement'],
+        },
+      ],
+      on: earlySignatures,
+    },
+    trusted: {
+      description:
+        'No block holds the funding of this zero-conf channel. The channel is used on trust, and goes by its aliases. ' +
+        '(BOLT 2, "The channel_ready Message")',
+      always: confirmed,
+      on: { ...earlySignatures, fundingMissing: 'missing' },
+    },
+    missing: {
+      description:
+        'The mempool lacks the funding of this zero-conf channel, so it may never confirm. The channel takes no new ' +
+        'HTLCs until the funding is back. ' +
+        '(BOLT 2, "The channel_ready Message")',
+      always: confirmed,
+      on: { ...earlySignatures, fundingSeen: 'trusted' },
     },
     exchanging: {
       description:

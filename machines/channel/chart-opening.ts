@@ -1,5 +1,5 @@
 import { and } from 'xstate';
-import { closingEstimate, online, redundantReady, refuse, wrongFunding } from './chart-parts.ts';
+import { closingEstimate, lateAlias, online, redundantReady, refuse, wrongFunding } from './chart-parts.ts';
 import { channelSetup } from './implementations.ts';
 
 const abandon = { target: '#channel.lifecycle.abandoned', actions: 'abandon' } as const;
@@ -52,7 +52,12 @@ export const opening = channelSetup.createStateConfig({
         'The peer has to sign the first commitment with funding_signed. Only then may this node broadcast the ' +
         'funding transaction. ' +
         '(BOLT 2, "The funding_signed Message")',
-      on: { funding_signed: [refuse, { target: '#channel.lifecycle.confirming', actions: 'broadcastFunding' }] },
+      on: {
+        funding_signed: [refuse, { target: '#channel.lifecycle.confirming', actions: 'broadcastFunding' }],
+        // The node holds a funding_signed back until those of the whole batch are there, so the channel_ready of a peer
+        // that trusts us may overtake it.
+        channel_ready: { guard: 'peerWaitsForNoBlock', actions: 'receiveReady' },
+      },
     },
     awaitingFunding: {
       description:
@@ -72,6 +77,7 @@ export const confirming = channelSetup.createStateConfig({
   onDone: [{ guard: online, target: 'normal', actions: 'tellUsable' }, { target: 'normal' }],
   on: {
     ...redundantReady,
+    ...lateAlias,
     ...closingEstimate,
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
     close: { target: 'shuttingDown.requested', actions: 'noteClose' },
@@ -84,6 +90,7 @@ export const confirming = channelSetup.createStateConfig({
         shallow: {
           description:
             'The funding transaction has fewer confirmations than minimum_depth. (BOLT 2, "The channel_ready Message")',
+          always: { guard: 'isZeroConf', target: 'waived', actions: ['noteReady', 'sendReady'] },
           on: {
             fundingDepth: [
               wrongFunding,
@@ -96,6 +103,12 @@ export const confirming = channelSetup.createStateConfig({
               { actions: 'noteDepth' },
             ],
           },
+        },
+        waived: {
+          description:
+            'This node trusts the opener, or is the opener, and sent channel_ready without waiting for a block. ' +
+            '(BOLT 2, "The channel_ready Message")',
+          type: 'final',
         },
         deep: {
           description:
@@ -112,6 +125,7 @@ export const confirming = channelSetup.createStateConfig({
       states: {
         awaited: {
           description: 'The peer has not sent channel_ready yet. (BOLT 2, "The channel_ready Message")',
+          always: { guard: 'knowsSecondPoint', target: 'received' },
           on: { channel_ready: [refuse, { target: 'received', actions: 'receiveReady' }] },
         },
         received: {

@@ -52,8 +52,8 @@ export const earlyClosing = {
   ],
 } as const;
 
-/** A second channel_ready is ignored (BOLT 2, "The channel_ready Message"). */
-export const redundantReady = { channel_ready: {} } as const;
+/** A second channel_ready may bring another alias, and changes nothing else (BOLT 2, "The channel_ready Message"). */
+export const redundantReady = { channel_ready: [{ guard: 'bringsNewAlias', actions: 'noteAlias' }, {}] } as const;
 
 /**
  * A channel may begin to shut down before the peer's channel_ready has come. The message may still follow, and so may
@@ -65,6 +65,9 @@ export const lateReady = {
 
 /** The peer is connected, and both sides have reestablished the channel. */
 export const online = stateIn({ connection: 'online' });
+
+/** A channel of an earlier version gets its alias while the peer can hear of it (BOLT 2, "Message Retransmission"). */
+export const lateAlias = { giveAlias: { guard: and([online, 'hasNoAlias']), actions: 'giveAlias' } } as const;
 
 /**
  * The funding output is not what both agreed on (BOLT 2, "The funding_created Message"). No money was ever at stake,

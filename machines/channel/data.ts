@@ -124,6 +124,10 @@ export interface ChannelData {
   /** These features are negotiated on the present connection, or were on the last one. Absent if there is none. */
   readonly features?: readonly ChannelFeature[] | undefined;
   readonly announce: boolean;
+  /** Both sides agreed on this `channel_type`. Absent for the basic type, which is anchors without a variation. */
+  readonly channelType?: Uint8Array | undefined;
+  /** This node agreed to use the channel before a block holds its funding. */
+  readonly isZeroConf?: true;
   readonly fundingSatoshis: Sat;
   readonly openingFeeratePerKw: number;
   readonly local: SideParameters;
@@ -136,6 +140,9 @@ export interface ChannelData {
   /** Our channel_ready was sent, or will be when the peer is connected. */
   readonly localReady: boolean;
   readonly shortChannelId: bigint | undefined;
+  /** Our channel_ready gives the peer this alias. A channel of an earlier version has none until it is given one. */
+  readonly localAlias?: bigint;
+  /** The peer gave this alias last. */
   readonly remoteAlias: bigint | undefined;
   /** The balances do not include changes by live HTLCs. An HTLC's amount moves here when its removal is irrevocable. */
   readonly toLocalMsat: Msat;

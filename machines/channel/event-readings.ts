@@ -64,6 +64,8 @@ export function failureOf(event: ChannelEvent): ChannelFailure {
   }
   if (event.type === 'fundingTimedOut')
     return { code: 'funding_timed_out', reason: 'the funding did not confirm within 2016 blocks', by: 'local' };
+  if (event.type === 'fundingDoubleSpent')
+    return { code: 'funding_double_spent', reason: 'another transaction spent the coins of the funding', by: 'local' };
   return { code: 'connection_lost', reason: 'the connection was lost before the channel was funded', by: 'remote' };
 }
 

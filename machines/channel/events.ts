@@ -25,6 +25,14 @@ export type ExternalChannelEvent =
    * Message").
    */
   | { readonly type: 'fundingTimedOut' }
+  /** Neither a block nor the mempool holds the funding of a zero-conf channel. */
+  | { readonly type: 'fundingMissing' }
+  /** The mempool holds the funding of a zero-conf channel. */
+  | { readonly type: 'fundingSeen' }
+  /** Another transaction has spent the coins of our funding, too deep in the chain for any reorg. */
+  | { readonly type: 'fundingDoubleSpent' }
+  /** A channel that was opened without an alias gets this one. */
+  | { readonly type: 'giveAlias'; readonly alias: bigint }
   /** The peer opens another channel, but already has as many unfunded ones as this node allows. */
   | { readonly type: 'placeNeeded' }
   | OpenCommand

@@ -90,6 +90,17 @@ export const channelSetup = setup({
     isFunded: ({ context }) => context.data.localSignatures !== undefined,
     isWorthless: ({ context }) => isWorthless(context.data) && context.htlcs.size === 0,
     isUnconfirmed: ({ context }) => context.data.confirmation === undefined,
+    isZeroConf: ({ context }) => context.data.isZeroConf === true,
+    isFundingMissing: stateIn({ announcement: 'missing' }),
+    holdsTrustedMoney: ({ context: { data, htlcs } }) =>
+      data.isZeroConf === true && (!isWorthless(data) || htlcs.size > 0),
+    peerWaitsForNoBlock: ({ context }) => context.data.minimumDepth === 0,
+    hasNoAlias: ({ context }) => context.data.localAlias === undefined,
+    bringsNewAlias: ({ context, event }) =>
+      event.type === 'channel_ready' &&
+      event.shortChannelIdAlias !== undefined &&
+      event.shortChannelIdAlias !== context.data.remoteAlias &&
+      !isFirstEdition(context.environment.policy),
     isDeepEnough: ({ context, event }) =>
       event.type === 'fundingDepth' &&
       event.depth >= Math.max(1, context.data.minimumDepth) &&
@@ -238,10 +249,12 @@ export const channelSetup = setup({
     noteReady: always(() => ({ data: { localReady: true } })),
     sendReady: always(() => ({ effects: [{ type: 'sendReady' }] })),
     receiveReady: step('channel_ready', opening.receiveReady),
+    noteAlias: step('channel_ready', (_context, message) => ({ data: { remoteAlias: message.shortChannelIdAlias } })),
+    giveAlias: step('giveAlias', opening.giveAlias),
     tellUsable: always(() => ({ effects: [{ type: 'channelUsable' }] })),
     tellUnusable: always(() => ({ effects: [{ type: 'channelUnusable' }] })),
     sendError: step(
-      ['fail', 'fundingUnavailable', 'openingTimedOut', 'fallBehind', 'fundingDepth'],
+      ['fail', 'fundingUnavailable', 'openingTimedOut', 'fallBehind', 'fundingDepth', 'fundingDoubleSpent'],
       (context, event) => {
         const failure = failureOf(event);
         return failure.by === 'local' ? ending.errorMessage(context, failure) : {};
@@ -278,6 +291,9 @@ export const channelSetup = setup({
     offerHtlc: step('addHtlc', updates.offerHtlc),
     refuseHtlc: step('addHtlc', (context, add) => updates.refuseHtlc(context, add)),
     refuseHtlcOffline: step('addHtlc', (context, add) => updates.refuseHtlc(context, add, offline)),
+    refuseHtlcUnfunded: step('addHtlc', (context, add) =>
+      updates.refuseHtlc(context, add, 'the funding of the channel is in no block and not in the mempool'),
+    ),
     refuseHtlcNotNormal: step('addHtlc', (context, add) =>
       updates.refuseHtlc(context, add, 'the channel is not open for payments'),
     ),
@@ -310,7 +326,10 @@ export const channelSetup = setup({
     noteClose: step('close', (context, event) => ({
       data: {
         ...negotiating.noteClosingFeerate(context, event).data,
-        localShutdownScript: event.scriptpubkey ?? context.data.localShutdownScript,
+        localShutdownScript:
+          context.data.local.upfrontShutdownScript.length > 0
+            ? context.data.localShutdownScript
+            : (event.scriptpubkey ?? context.data.localShutdownScript),
       },
     })),
     noteClosingFeerate: step(['close', 'closingFeerate'], negotiating.noteClosingFeerate),

@@ -2,14 +2,15 @@ import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import { toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
-import { channelTypeAnchors } from '../../protocols/wire/features.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
 import { isValidShutdownScript } from '../commitment/closing-transaction.ts';
 import { openerCost } from '../commitment/fees.ts';
 import { FORMAT } from './balances.ts';
+import { channelTypeOf, hasVariation, variations } from './channel-type.ts';
 import type { ChannelData } from './data.ts';
-import type { ChannelPolicy } from './policy.ts';
-import { firstViolation, must, type Verdict } from './violation.ts';
+import { hasNegotiated, type ChannelFeature } from './features.ts';
+import { LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from './policy.ts';
+import { ChannelViolation, firstViolation, must, type Verdict } from './violation.ts';
 
 type OpenChannel = MessageOf<'open_channel'>;
 type AcceptChannel = MessageOf<'accept_channel'>;
@@ -36,8 +37,8 @@ export function openChannelViolation(data: ChannelData, policy: ChannelPolicy, m
         hexOf(message.chainHash),
         'error',
       ),
-    () => channelTypeViolation(message.channelType),
-    () => fundsViolation(policy, message),
+    () => channelTypeViolation(data, message.channelType),
+    () => fundsViolation(policy, message, 'the accepter'),
     () =>
       must(
         message.fundingSatoshis === data.fundingSatoshis,
@@ -58,23 +59,40 @@ export function ownOpeningViolation(data: ChannelData, policy: ChannelPolicy, pu
   const { fundingSatoshis, feeratePerKw, local } = data;
   const terms = { fundingSatoshis, pushMsat, feeratePerKw, channelReserveSatoshis: local.channelReserveSatoshis };
   return firstViolation(
-    () => fundsViolation(policy, terms),
+    () => fundsViolation(policy, terms, 'this node'),
+    () => featureViolation(data),
     () => feerateViolation(policy, feeratePerKw),
     () => beginningViolation(terms),
   );
 }
 
+/** Checks that the peer offers the features that the channel needs. */
+function featureViolation(data: ChannelData): Verdict {
+  const needs = (isNeeded: boolean, name: ChannelFeature, advice: string): Verdict =>
+    isNeeded && !hasNegotiated(data, name)
+      ? new ChannelViolation('open_feature_missing', `the peer does not offer ${name}: ${advice}`, 'error')
+      : undefined;
+  const isLarge = data.fundingSatoshis >= LARGE_CHANNEL_SATOSHIS;
+  const isPromised = data.local.upfrontShutdownScript.length > 0;
+  return (
+    needs(isLarge, 'option_support_large_channel', `open at most ${LARGE_CHANNEL_SATOSHIS - 1n} sat with it`) ??
+    needs(isPromised, 'option_upfront_shutdown_script', 'name the address when you close the channel') ??
+    needs(hasVariation(data, 'option_zeroconf'), 'option_zeroconf', 'open a channel that waits for its confirmations')
+  );
+}
+
 type Terms = Pick<OpenChannel, 'fundingSatoshis' | 'pushMsat' | 'feeratePerKw' | 'channelReserveSatoshis'>;
 
-/** Checks the amounts on their own. */
-function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Terms): Verdict {
+/** Checks the amounts on their own. `whose` names this node to the reader of the refusal. */
+function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Terms, whose: string): Verdict {
+  const setting = fundingSatoshis < policy.minFundingSatoshis ? 'min_funding_sat' : 'max_funding_sat';
   return firstViolation(
     () =>
       must(
         fundingSatoshis >= policy.minFundingSatoshis && fundingSatoshis <= policy.maxFundingSatoshis,
         'open_funding_amount',
         `funding of ${policy.minFundingSatoshis} to ${policy.maxFundingSatoshis} sat`,
-        fundingSatoshis,
+        `${fundingSatoshis}: ${whose} sets this limit by channel.${setting}`,
         'error',
       ),
     () =>
@@ -128,13 +146,14 @@ function reserveViolation(data: ChannelData, message: OpenChannel | AcceptChanne
 
 /** Checks what the opener must or may refuse (BOLT 2, "The accept_channel Message"). */
 export function acceptChannelViolation(data: ChannelData, policy: ChannelPolicy, message: AcceptChannel): Verdict {
+  const maxDepth = hasVariation(data, 'option_zeroconf') ? 0 : policy.maxMinimumDepth;
   return firstViolation(
-    () => channelTypeViolation(message.channelType),
+    () => channelTypeViolation(data, message.channelType),
     () =>
       must(
-        message.minimumDepth <= policy.maxMinimumDepth,
+        message.minimumDepth <= maxDepth,
         'accept_minimum_depth',
-        `minimum_depth of at most ${policy.maxMinimumDepth}`,
+        maxDepth === 0 ? 'minimum_depth 0 for a zero-conf channel' : `minimum_depth of at most ${maxDepth}`,
         message.minimumDepth,
         'error',
       ),
@@ -153,13 +172,14 @@ export function acceptChannelViolation(data: ChannelData, policy: ChannelPolicy,
 
 /**
  * This node opens and accepts only channels with option_anchors and option_static_remotekey (BOLT 2, "Defined Channel
- * Types").
+ * Types"). Their variations are decided when the channel is made.
  */
-function channelTypeViolation(channelType: Uint8Array | undefined): Verdict {
+function channelTypeViolation(data: ChannelData, channelType: Uint8Array | undefined): Verdict {
+  const names = ['option_static_remotekey', 'option_anchors', ...variations.filter((name) => hasVariation(data, name))];
   return must(
-    channelType !== undefined && equals(channelType, channelTypeAnchors),
+    channelType !== undefined && equals(channelType, channelTypeOf(data)),
     'channel_type',
-    `channel_type ${hexOf(channelTypeAnchors)} (option_static_remotekey and option_anchors)`,
+    `channel_type ${hexOf(channelTypeOf(data))} (${names.join(' and ')})`,
     channelType === undefined ? 'none' : hexOf(channelType),
     'error',
   );

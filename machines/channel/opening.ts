@@ -1,15 +1,20 @@
 import { toMsat, type Txid } from '../../protocols/units.ts';
-import { channelTypeAnchors } from '../../protocols/wire/features.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
 import { fundingOutput } from '../commitment/funding.ts';
+import type { HtlcRow } from '../htlc/htlc-table.ts';
 import { channelIdOfFunding } from './channel-id.ts';
+import { channelTypeOf } from './channel-type.ts';
 import { negotiated, type ChannelContext, type Step } from './context.ts';
 import type { ChannelData, ChannelFailure, SideParameters } from './data.ts';
+import type { ChannelEffect } from './effects.ts';
 import type { FundingDepth, OpenCommand } from './events.ts';
 import { remoteCommitment } from './requests.ts';
 
 /** This is bit 0 of channel_flags (BOLT 2, "The open_channel Message"). */
 const ANNOUNCE_CHANNEL = 1;
+
+export const wantsAnnouncement = ({ channelFlags }: MessageOf<'open_channel'>): boolean =>
+  (channelFlags & ANNOUNCE_CHANNEL) !== 0;
 
 /** Takes the sender's parameters from either opening message, without a change. */
 function sideOf(message: MessageOf<'open_channel'> | MessageOf<'accept_channel'>): SideParameters {
@@ -46,7 +51,7 @@ export function sendOpenChannel({ data, environment }: ChannelContext, { pushMsa
           feeratePerKw: data.feeratePerKw,
           firstPerCommitmentPoint: environment.localPoint(0),
           channelFlags: data.announce ? ANNOUNCE_CHANNEL : 0,
-          channelType: channelTypeAnchors,
+          channelType: channelTypeOf(data),
         },
       },
     ],
@@ -59,7 +64,7 @@ export function sendOpenChannel({ data, environment }: ChannelContext, { pushMsa
 export function acceptChannel({ data, environment }: ChannelContext, message: MessageOf<'open_channel'>): Step {
   return {
     data: {
-      announce: (message.channelFlags & ANNOUNCE_CHANNEL) !== 0,
+      announce: wantsAnnouncement(message),
       remote: sideOf(message),
       remoteCurrentPoint: message.firstPerCommitmentPoint,
       toLocalMsat: message.pushMsat,
@@ -75,7 +80,7 @@ export function acceptChannel({ data, environment }: ChannelContext, message: Me
           ...data.local,
           minimumDepth: data.minimumDepth,
           firstPerCommitmentPoint: environment.localPoint(0),
-          channelType: channelTypeAnchors,
+          channelType: channelTypeOf(data),
         },
       },
     ],
@@ -167,7 +172,23 @@ export function receiveReady(_context: ChannelContext, message: MessageOf<'chann
   return { data: { remoteNextPoint: message.secondPerCommitmentPoint, remoteAlias: message.shortChannelIdAlias } };
 }
 
-/** Ends the opening without a channel. Nothing of ours was broadcast, so nothing needs to be remembered. */
-export function abandon(_context: ChannelContext, failure: ChannelFailure): Step {
-  return { data: { failure }, effects: [{ type: 'releaseFunding' }, { type: 'channelAbandoned', failure }] };
+/** Gives a channel of an earlier version its alias. A channel_ready that was sent already is sent again with it. */
+export function giveAlias({ data }: ChannelContext, { alias }: { readonly alias: bigint }): Step {
+  return { data: { localAlias: alias }, effects: data.localReady ? [{ type: 'sendReady' }] : [] };
+}
+
+/** Ends a channel whose funding no block holds or will hold. Only a zero-conf channel can have HTLCs by then. */
+export function abandon({ htlcs }: ChannelContext, failure: ChannelFailure): Step {
+  const notices = [...htlcs.rows()].flatMap(voidedNotice);
+  return {
+    data: { failure },
+    effects: [...notices, { type: 'releaseFunding' }, { type: 'channelAbandoned', failure }],
+  };
+}
+
+/** An HTLC without a funding pays nobody. A preimage that the peer gave for one has been passed on, and stays good. */
+function voidedNotice({ details: htlc, removal }: HtlcRow): ChannelEffect[] {
+  if (htlc.direction === 'received')
+    return [{ type: 'htlcEnded', htlc, removal: { kind: 'failed', reason: new Uint8Array() } }];
+  return removal?.kind === 'fulfilled' ? [] : [{ type: 'htlcReturned', htlc, code: 'permanent_channel_failure' }];
 }

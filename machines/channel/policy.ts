@@ -37,6 +37,13 @@ export interface ChannelPolicy extends Depths {
 /** Channels live under this edition of the rules, and new journal entries are written under it. */
 const CURRENT_EDITION = 2;
 
+/**
+ * A channel of this size or more is large, and needs option_support_large_channel (BOLT 2, "The open_channel Message").
+ */
+export const LARGE_CHANNEL_SATOSHIS: Sat = 2n ** 24n;
+/** A reorg that undoes a large channel gains more, so such a channel waits for more blocks. lnd asks for the same. */
+const LARGE_CHANNEL_DEPTH = 6;
+
 export const defaultPolicy: ChannelPolicy = {
   edition: CURRENT_EDITION,
   dustLimitSatoshis: 354n,
@@ -50,9 +57,7 @@ export const defaultPolicy: ChannelPolicy = {
   maxToSelfDelay: 2_016,
   maxMinimumDepth: 144,
   minFundingSatoshis: 20_000n,
-  // The amount must be below 2^24 unless option_support_large_channel is negotiated (BOLT 2, "The open_channel
-  // Message").
-  maxFundingSatoshis: 16_777_215n,
+  maxFundingSatoshis: LARGE_CHANNEL_SATOSHIS - 1n,
   minFeeratePerKw: FLOOR_FEERATE_PER_KW,
   maxFeeratePerKw: 250_000,
   maxDustHtlcExposureMsat: 50_000_000n,
@@ -73,3 +78,7 @@ export function channelReserve(fundingSatoshis: Sat, policy: ChannelPolicy): Sat
     policy.maxDustLimitSatoshis > policy.dustLimitSatoshis ? policy.maxDustLimitSatoshis : policy.dustLimitSatoshis;
   return suggested > floor ? suggested : floor;
 }
+
+/** Returns the confirmations that we ask of a channel that the peer opens. */
+export const minimumDepthFor = (fundingSatoshis: Sat, { minimumDepth }: ChannelPolicy): number =>
+  fundingSatoshis < LARGE_CHANNEL_SATOSHIS ? minimumDepth : Math.max(minimumDepth, LARGE_CHANNEL_DEPTH);

@@ -1,7 +1,9 @@
 import type { Msat } from '../units.ts';
 import type { MessageOf } from '../wire/messages.ts';
 import {
+  decodeGossip,
   encodeGossip,
+  isGossip,
   requireSignatures,
   signedHash,
   type GossipOf,
@@ -49,6 +51,18 @@ export function signChannelUpdate(policy: ChannelPolicy, signWithNodeKey: Sign):
     channelFlags: (direction === 1 ? DIRECTION : 0) | (disabled ? DISABLE : 0),
     ...fields,
   };
+  return signed(unsigned, signWithNodeKey);
+}
+
+/** Signs an update of ours again under another id of its channel. Such a copy is not for gossip. */
+export function renamedUpdate(update: Uint8Array, shortChannelId: bigint, signWithNodeKey: Sign): Uint8Array {
+  const gossip = decodeGossip(update);
+  if (!isGossip(gossip, 'channel_update'))
+    throw new RangeError(`expected a channel_update, got ${gossip.message.type}`);
+  return signed({ ...gossip.message, shortChannelId, messageFlags: MUST_BE_ONE | DONT_FORWARD }, signWithNodeKey).raw;
+}
+
+function signed(unsigned: ChannelUpdate, signWithNodeKey: Sign): GossipOf<'channel_update'> {
   const signature = signWithNodeKey(signedHash(encodeGossip<'channel_update'>(unsigned)));
   return encodeGossip<'channel_update'>({ ...unsigned, signature });
 }

@@ -23,6 +23,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'keep the node running and connected to the peer, which must close the channel; never start the node on an old copy of its data folder',
   funding_lost:
     'see `runnel channel` for the transaction that spent the funding, and open no other channel with this peer',
+  funding_missing:
+    'if the peer opened the channel, ask it to broadcast the funding again, and take it out of channel.zero_conf_peers if it does not; a funding of your own is offered to the chain with each block',
   backup_outdated:
     "make room on the data folder's disk and check its permissions: the node then writes the backup by itself",
   money_lost: 'see `runnel forwards` and the log, and report it: no fault of a peer should cause this',

@@ -15,6 +15,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `backup_outdated`: the channel backup could not be written, and lacks the latest channels;
  * - `funding_lost`: a transaction that this node cannot explain spent a channel's funding, or a reorg removed the
  *   funding for good;
+ * - `funding_missing`: the funding of a zero-conf channel is in no block and not in the mempool;
  * - `money_lost`: a payment was paid twice, or forwarded without being paid for, or is at risk of it;
  * - `stream_late`: a stream channel that pays this node expires soon, and no block has its closing transaction;
  * - `stream_lost`: the payer of a stream channel took back what this node had earned;
@@ -39,6 +40,7 @@ export type AlarmCode =
   | 'peer_cheated'
   | 'state_lost'
   | 'funding_lost'
+  | 'funding_missing'
   | 'backup_outdated'
   | 'money_lost'
   | 'stream_late'

@@ -38,6 +38,10 @@ const termsOf = (data: ChannelData) => ({
   fundingSatoshis: data.fundingSatoshis,
   features: data.features,
   announce: data.announce,
+  channelType: data.channelType,
+  ...(data.isZeroConf === true && { isZeroConf: data.isZeroConf }),
+  ...(data.localAlias !== undefined && { localAlias: data.localAlias }),
+  isScriptPromised: data.local.upfrontShutdownScript.length > 0,
   feeratePerKw: data.feeratePerKw,
   openingFeeratePerKw: data.openingFeeratePerKw,
 });

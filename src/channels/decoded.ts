@@ -81,7 +81,7 @@ function field(name: string, value: unknown, message?: string): DecodedField {
 function numberField(name: string, value: bigint | number): DecodedField {
   if (/msat$/i.test(name)) return { name, type: 'amount', value: `${value}`, unit: 'msat' };
   if (/sat(oshis)?$/i.test(name)) return { name, type: 'amount', value: `${value}`, unit: 'sat' };
-  if (/shortChannelId|remoteAlias$/i.test(name)) return { name, type: 'text', value: formatScid(BigInt(value)) };
+  if (/shortChannelId|alias$/i.test(name)) return { name, type: 'text', value: formatScid(BigInt(value)) };
   if (name === 'failureCode') return { name, type: 'text', value: failureText(Number(value)) };
   return { name, type: 'number', value: `${value}` };
 }

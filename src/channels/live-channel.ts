@@ -164,9 +164,14 @@ export class LiveChannel {
     return this.data.confirmation !== undefined;
   }
 
+  /** This node counts on the funding: a block holds it, or the channel is zero-conf and nothing speaks against it. */
+  get isFunded(): boolean {
+    return this.isConfirmed || this.value.announcement === 'trusted';
+  }
+
   /** The channel accepts HTLCs: it is connected, reestablished, in its normal state and not paused. */
   get isUsable(): boolean {
-    return this.lifecycle === 'normal' && this.value.connection === 'online' && !this.isPaused && this.isConfirmed;
+    return this.lifecycle === 'normal' && this.value.connection === 'online' && !this.isPaused && this.isFunded;
   }
 
   /** The channel is quiescent, or on its way there. It is for a minute at most. */

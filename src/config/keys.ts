@@ -225,13 +225,17 @@ export const configSchema = z.strictObject({
     .strictObject({
       minDepth: integer(1, 144)
         .default(3)
-        .describe('Confirmations that a channel needs before use, if a peer opened it'),
+        .describe('Confirmations that a channel needs before use, if a peer opened it; a large one needs at least 6'),
       minFundingSat: amount(1_000n, MAX_SAT).default(20_000n).describe('Smallest channel to accept, in sat'),
-      // BOLT 2, "The open_channel Message": without option_support_large_channel, the funding stays below 2^24 satoshi.
-      maxFundingSat: amount(1_000n, 16_777_215n)
+      maxFundingSat: amount(1_000n, MAX_SAT)
         .default(16_777_215n)
-        .describe('Largest channel to open or accept, in sat'),
-      // BOLT 2, same section: a dust_limit_satoshis below 354 is refused.
+        .describe('Largest channel to open or accept, in sat; more than the default allows large channels'),
+      zeroConfPeers: list(nodeId, 256, '<node id>')
+        .default([])
+        .describe(
+          'Node ids of peers whose channels are used before they confirm; such a peer can take back what it pays',
+        ),
+      // BOLT 2, "The open_channel Message": a dust_limit_satoshis below 354 is refused.
       dustLimitSat: amount(354n, 100_000n)
         .default(354n)
         .describe('Smallest output in our commitment transactions, in sat; smaller amounts go to the fee'),

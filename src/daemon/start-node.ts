@@ -102,6 +102,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       logger,
       events,
       channelPolicy: channelPolicy(config),
+      zeroConfPeers: config.channel.zeroConfPeers,
       ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
       forwardingPolicy: {
         feeBaseMsat: Number(config.policy.feeBaseMsat),

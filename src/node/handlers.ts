@@ -18,6 +18,7 @@ import { StorageError } from '../storage/database.ts';
 import type { StreamListener } from '../streams/streams.ts';
 import { streamEvent } from './api/trade/stream-views.ts';
 import type { BlockHandlers } from './chain/chain-follower.ts';
+import { lacksAlias, newAlias } from './channels/aliases.ts';
 import { watchReserve } from './fees/fee-reserve.ts';
 import { PeerRouter } from './network/peer-router.ts';
 import type { NodeParts } from './node-parts.ts';
@@ -69,13 +70,18 @@ function channelChanged(
   opener.changed(channel);
   accepter.changed(channel);
   endings.changed(channel);
+  parts.trustedFundings.changed(channel);
   backups.changed(channel);
   parts.towers.changed(channel);
   balanceFees.consider(channel);
-  if (lifecycleOf(before) === 'opening' && channel.lifecycle === 'confirming') closingScript.used();
   if (channel.lifecycle !== 'opening' && channel.lifecycle !== 'abandoned') {
+    if (lifecycleOf(before) === 'opening') closingScript.used();
     peers.want(nodeId);
-    announcements.update(channel);
+  }
+  announcements.update(channel);
+  if (lacksAlias(channel)) {
+    const alias = newAlias(channels, parts.options.randomBytes);
+    parts.dispatcher.submit({ to: 'channel', channelIndex: channel.index, event: { type: 'giveAlias', alias } });
   }
   if (channel.isEnded) {
     updates.prune();
@@ -158,6 +164,11 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
       endings.update();
       watchReserve(wallet, alarms);
       funding.watch(feed.height);
+      parts.trustedFundings
+        .watch(feed.height)
+        .catch((error: unknown) =>
+          logger.warn({ err: error }, 'the fundings of zero-conf channels were not looked at'),
+        );
       streamAlarms.update(feed.height);
       peerStreams.blockConnected();
       streamFunder

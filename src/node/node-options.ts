@@ -1,7 +1,7 @@
 import type { ChannelPolicy } from '../../machines/channel/policy.ts';
 import type { UpdateRate } from '../../machines/forwarding/balance-fee.ts';
 import type { PeerTiming } from '../../machines/peer/peer.machine.ts';
-import type { Sat } from '../../protocols/units.ts';
+import type { NodeId, Sat } from '../../protocols/units.ts';
 import type { EventHub } from '../api/events.ts';
 import type { BackupFile } from '../backup/backup-file.ts';
 import type { Chain } from '../chain/chain.ts';
@@ -45,6 +45,8 @@ export interface NodeOptions {
   readonly logger: Logger;
   readonly events: EventHub;
   readonly channelPolicy: ChannelPolicy;
+  /** These peers may use the channels that they open before the funding confirms (default: none). */
+  readonly zeroConfPeers?: readonly NodeId[];
   /** These rules for stream channels replace the chain's usual ones (`marginsOf`). */
   readonly streamMargins?: Partial<StreamMargins>;
   readonly forwardingPolicy: ChosenPolicy;

@@ -38,14 +38,25 @@ export function planRebalancing(
   { self, channels }: OwnNode,
 ): PaymentPlan {
   const { request } = plan.search;
-  const directions = channels.flatMap(({ shortChannelId, peer }) => {
+  const mayReturn = ({ shortChannelId }: LocalChannel): boolean =>
+    to === undefined ? shortChannelId !== from : shortChannelId === to;
+  // A hint names a channel by the peer's alias, which another peer may have chosen as well.
+  const routeHints = (request.routeHints ?? []).filter(([hop]) =>
+    channels.some(
+      (channel) =>
+        mayReturn(channel) &&
+        channel.peer === hop?.nodeId &&
+        (channel.inboundId ?? channel.shortChannelId) === hop.shortChannelId,
+    ),
+  );
+  const directions = channels.flatMap((channel) => {
+    const { shortChannelId, peer } = channel;
     const out = { shortChannelId, direction: directionOf(self, peer) };
     const back = { shortChannelId, direction: directionOf(peer, self) };
     const mayLeave = from === undefined ? shortChannelId !== to : shortChannelId === from;
-    const mayReturn = to === undefined ? shortChannelId !== from : shortChannelId === to;
-    return [...(mayLeave ? [] : [out]), ...(mayReturn ? [] : [back])];
+    return [...(mayLeave ? [] : [out]), ...(mayReturn(channel) ? [] : [back])];
   });
-  const circle: RouteRequest = { ...request, circular: true, exclude: { directions } };
+  const circle: RouteRequest = { ...request, routeHints, circular: true, exclude: { directions } };
   return { ...plan, search: { ...plan.search, maxParts: 1, request: circle } };
 }
 

@@ -8,6 +8,8 @@ import type { Weights } from './weights.ts';
 export interface LocalChannel {
   /** This id distinguishes our channels: the real short channel id or an alias. */
   readonly shortChannelId: bigint;
+  /** Our route hints name the channel by this id (default: `shortChannelId`). */
+  readonly inboundId?: bigint;
   readonly peer: NodeId;
   /** The channel could send this much now: our balance less the reserve, fees and what is in flight. */
   readonly spendableMsat: Msat;

@@ -50,7 +50,12 @@ export function wireMessage(effect: ChannelEffect, data: ChannelData, keys: Wire
       };
     }
     case 'sendReady':
-      return { type: 'channel_ready', channelId, secondPerCommitmentPoint: keys.channel.perCommitmentPoint(1) };
+      return {
+        type: 'channel_ready',
+        channelId,
+        secondPerCommitmentPoint: keys.channel.perCommitmentPoint(1),
+        ...(data.localAlias !== undefined && { shortChannelIdAlias: data.localAlias }),
+      };
     case 'sendClosingSigned': {
       const { parameters, feeSatoshis } = effect.closing;
       const signature = keys.channel.signMutualClose(closingSighash(buildClosing(parameters, feeSatoshis)));

@@ -70,3 +70,8 @@ function attempt<T>(decoder: () => T): T | undefined {
     return undefined;
   }
 }
+
+/** Returns the address of a segwit script of any version. */
+export function segwitAddress([version = 0, , ...program]: Uint8Array, network: Network): string {
+  return address.toBech32(Uint8Array.from(program), version === 0 ? 0 : version - opcodes.OP_RESERVED, network.bech32);
+}

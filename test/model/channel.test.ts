@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { channelMachine } from '../../machines/channel/channel.machine.ts';
 import { effort } from '../harness/effort.ts';
-import { pausedWalkOf, walkOf, type Walk } from './commands.ts';
+import { pausedWalkOf, walkOf, zeroConfWalkOf, type Walk } from './commands.ts';
 import { World } from './world.ts';
 
 /*
@@ -48,6 +48,20 @@ const usual = {
 
 /** Walks that once went wrong, by what was wrong. */
 const regressions: readonly (readonly [string, Walk])[] = [
+  [
+    'a zero-conf channel whose link breaks before both are ready',
+    {
+      settings: { ...usual, begin: 'opening', isZeroConf: true },
+      commands: [
+        { do: 'run', steps: 2 },
+        { do: 'fund' },
+        { do: 'deliver', from: 'alice' },
+        { do: 'deliver', from: 'bob' },
+        { do: 'restart', by: 'bob' },
+        { do: 'look', by: 'bob', isThere: false },
+      ],
+    },
+  ],
   [
     'closing with different dust limits',
     {
@@ -136,6 +150,10 @@ describe('walks of two honest nodes', () => {
 
   it('do so too where they ask for quiescence, and then agree on commitments and initiator', { timeout: 0 }, () => {
     fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
+  });
+
+  it('do so over a zero-conf channel, whose funding comes and goes', { timeout: 0 }, () => {
+    fc.assert(fc.property(zeroConfWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 3), seed: SEED });
   });
 
   it.skipIf(WALKS < ALL_WALKS)('came to every state that honest nodes come to', () => {

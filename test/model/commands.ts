@@ -12,6 +12,8 @@ export type Size = 'msat' | 'dust' | 'trimmed' | 'untrimmed' | 'some' | 'half' |
 export type Command =
   | { readonly do: 'fund' }
   | { readonly do: 'depth'; readonly by: Name; readonly depth: number }
+  /** A look into the mempool for the funding of a zero-conf channel. */
+  | { readonly do: 'look'; readonly by: Name; readonly isThere: boolean }
   | { readonly do: 'add'; readonly by: Name; readonly size: Size; readonly seed: number }
   /**
    * `which` counts, around and around, among the HTLCs that were told as received, decided ones included: a decision
@@ -39,6 +41,7 @@ export interface Settings {
   readonly pushPercent: number;
   readonly feeratePerKw: number;
   readonly announce: boolean;
+  readonly isZeroConf?: boolean;
   /** Whether a close is ever asked for: a walk after it has little left to do. */
   readonly closes: boolean;
   /** Whether both offer `option_quiesce`. */
@@ -105,4 +108,17 @@ export const pausedWalkOf = (length: number): fc.Arbitrary<Walk> =>
   fc.record({
     settings: settings.map((others): Settings => ({ ...others, begin: 'normal', quiesces: true })),
     commands: fc.array(fc.oneof(weighted(14, command), weighted(1, pause)), { maxLength: length, size: 'max' }),
+  });
+
+const look = fc.record({ do: fc.constant('look' as const), by: name, isThere: fc.constantFrom(true, true, false) });
+
+/** Walks of a zero-conf channel whose funding no block holds at first. */
+export const zeroConfWalkOf = (length: number): fc.Arbitrary<Walk> =>
+  fc.record({
+    settings: settings.map((each): Settings => ({
+      ...each,
+      isZeroConf: true,
+      begin: each.begin === 'normal' ? 'unconfirmed' : 'opening',
+    })),
+    commands: fc.array(fc.oneof(weighted(20, command), weighted(1, look)), { maxLength: length, size: 'max' }),
   });

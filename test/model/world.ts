@@ -60,6 +60,7 @@ export class World {
       fundingSatoshis,
       feeratePerKw,
       announce,
+      isZeroConf: settings.isZeroConf,
       policy,
       policies,
       features: this.#features,
@@ -93,6 +94,9 @@ export class World {
         return;
       case 'depth':
         if (this.pair.alice.data.remote !== undefined) this.#send(command.by, fundingDepth(this.pair, command.depth));
+        return;
+      case 'look':
+        this.#send(command.by, { type: command.isThere ? 'fundingSeen' : 'fundingMissing' });
         return;
       case 'add':
         this.#add(command.by, command.size, command.seed);

@@ -76,6 +76,20 @@ export const channelSummary = z
   .object({
     channelId,
     shortChannelId: shortChannelId.optional(),
+    localScidAlias: shortChannelId
+      .optional()
+      .meta({ description: 'Short channel id that we made up: we forward over the channel by it' }),
+    remoteScidAlias: shortChannelId.optional().meta({
+      description: 'Short channel id that the peer made up: it forwards to us by it, so our invoices name it',
+    }),
+    zeroConf: z
+      .enum(['unconfirmed', 'missing', 'confirmed'])
+      .optional()
+      .meta({
+        description:
+          'Only for a channel that is used before it confirms: whether its funding waits for a block, is not even in ' +
+          'the mempool, or is in a block',
+      }),
     nodeId: nodeId.meta({ description: "The peer's node id" }),
     alias: z.string().optional().meta({ description: "The peer's alias" }),
     fundingOutpoint: outpoint
@@ -159,6 +173,14 @@ export const channelDetail = channelSummary
   .extend({
     feeratePerKw: integer(0, 0xffff_ffff),
     fundingConfirmations: count,
+    channelType: z
+      .array(z.string())
+      .optional()
+      .meta({ description: 'Features that make up the channel type (BOLT 2)' }),
+    closeTo: z
+      .object({ local: z.string().optional(), remote: z.string().optional() })
+      .optional()
+      .meta({ description: 'Addresses that the sides promised for a mutual close when the channel was opened' }),
     minimumDepth: count.meta({
       description: 'Confirmations that the funding transaction needs before the channel can be used',
     }),

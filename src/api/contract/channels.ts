@@ -20,6 +20,7 @@ import { method } from '../method.ts';
 import { channelState } from './channel-state.ts';
 import { channelDetail, channelSummary, journalEntry, localPolicy } from './channel-types.ts';
 import { ADDRESS, BOB, CHANNEL, FUNDING_TXID, HASH, OUTPOINT, SCID, SECRET } from './examples.ts';
+import { openingOptions } from './openings.ts';
 
 const exampleSummary = {
   channelId: CHANNEL,
@@ -184,6 +185,7 @@ export const channelsMethods = {
         .boolean()
         .optional()
         .meta({ description: 'Do not announce the channel to the network: others cannot route payments through it' }),
+      ...openingOptions,
       feeratePerKw: feeratePerKw.optional().meta({
         description:
           'Feerate of the funding transaction, in sat per 1,000 weight units (default: an estimate for 6 blocks)',
@@ -192,7 +194,7 @@ export const channelsMethods = {
     output: z.object({ channelId, fundingOutpoint: outpoint, fundingTxid: txid }),
     cli: {
       args: ['nodeId', 'amountSat'],
-      flags: { pushMsat: '--push-msat <msat>', feeratePerKw: '--feerate <feerate>' },
+      flags: { pushMsat: '--push-msat <msat>', feeratePerKw: '--feerate <feerate>', closeTo: '--close-to <address>' },
       example: `runnel open ${BOB} 100000`,
     },
     example: {

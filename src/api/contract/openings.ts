@@ -1,6 +1,17 @@
 /** Opens several channels at once. */
 import { z } from 'zod';
-import { channelId, feeratePerKw, msat, nodeId, nodeRef, outpoint, payeeRule, sat, txid } from '../fields.ts';
+import {
+  bitcoinAddress,
+  channelId,
+  feeratePerKw,
+  msat,
+  nodeId,
+  nodeRef,
+  outpoint,
+  payeeRule,
+  sat,
+  txid,
+} from '../fields.ts';
 import { method } from '../method.ts';
 import { BOB, CAROL, CHANNEL, FUNDING_TXID, OUTPOINT } from './examples.ts';
 
@@ -12,6 +23,17 @@ export const MAX_CHANNELS_AT_ONCE = 100;
 
 const pushMsat = msat.optional();
 const isPrivate = z.boolean().optional();
+
+/** `open` and `open --many` have these options alike. */
+export const openingOptions = {
+  zeroConf: z
+    .boolean()
+    .optional()
+    .meta({ description: 'Use the channel at once, before its funding confirms; the peer must trust this node' }),
+  closeTo: bitcoinAddress.optional().meta({
+    description: 'Address to which a mutual close pays our balance; the peer will refuse any other, even from us',
+  }),
+};
 
 export const openingsMethods = {
   openmany: method({
@@ -39,6 +61,7 @@ export const openingsMethods = {
         .meta({ description: 'Channels to open, one for each peer' }),
       pushMsat: pushMsat.meta({ description: 'Part of the capacity to give to each peer (default: 0)' }),
       private: isPrivate.meta({ description: 'Do not announce the channels to the network' }),
+      ...openingOptions,
       feeratePerKw: feeratePerKw.optional().meta({
         description:
           'Feerate of the funding transaction, in sat per 1,000 weight units (default: an estimate for 6 blocks)',
@@ -51,7 +74,7 @@ export const openingsMethods = {
     cli: {
       verb: 'open --many',
       args: ['channels'],
-      flags: { pushMsat: '--push-msat <msat>', feeratePerKw: '--feerate <feerate>' },
+      flags: { pushMsat: '--push-msat <msat>', feeratePerKw: '--feerate <feerate>', closeTo: '--close-to <address>' },
       example: `runnel open --many ${BOB}=100000 ${CAROL}=200000`,
     },
     example: {

@@ -23,7 +23,7 @@ export function renderChannels({ channels }: Output<'channels'>): string {
   return table(
     ['CHANNEL', 'PEER', 'STATE', 'LINK', 'CAPACITY', 'LOCAL', 'REMOTE', 'SPENDABLE', 'RECEIVABLE', 'HTLCS'],
     channels.map((channel) => [
-      channel.shortChannelId ?? channel.channelId.slice(0, 16),
+      channel.shortChannelId ?? (channel.zeroConf && channel.localScidAlias) ?? channel.channelId.slice(0, 16),
       channel.alias ?? channel.nodeId.slice(0, 12),
       stateOf(channel),
       channel.paused === true ? 'paused' : channel.connection,
@@ -42,7 +42,9 @@ export function renderChannels({ channels }: Output<'channels'>): string {
  * Returns the state of a channel. If the channel is closing, the text also says how, and how far this has come. `(!)`
  * marks a channel that failed or is frozen.
  */
-function stateOf({ state, closing, error }: Output<'channels'>['channels'][number]): string {
+function stateOf({ state, closing, error, zeroConf }: Output<'channels'>['channels'][number]): string {
+  if (state === 'normal' && error === undefined && zeroConf !== undefined && zeroConf !== 'confirmed')
+    return `${state} (funding ${zeroConf})`;
   if (closing === undefined) return error === undefined ? state : `${state} (!)`;
   const { kind, confirmations, confirmationsNeeded } = closing;
   if (confirmations >= confirmationsNeeded) return `${state} (${kind})`;
@@ -77,15 +79,21 @@ export function renderChannel(channel: Channel): string {
     list({
       channel: channel.channelId,
       'short channel id': channel.shortChannelId,
+      'our alias': channel.localScidAlias,
+      "peer's alias": channel.remoteScidAlias,
       peer: `${channel.nodeId}${channel.alias === undefined ? '' : ` (${channel.alias})`}`,
       funding: channel.fundingOutpoint,
       confirmations: `${channel.fundingConfirmations} of ${channel.minimumDepth}`,
+      'zero-conf': channel.zeroConf && `funding ${channel.zeroConf}`,
       state: channel.state,
       statechart: renderState(channel.stateValue),
       link: channel.paused === true ? 'paused for quiescence' : channel.connection,
       error: channel.error,
       'opened by': channel.opener === 'local' ? 'us' : 'the peer',
       announced: channel.announced,
+      type: channel.channelType?.join(', '),
+      'we close to': channel.closeTo?.local,
+      'peer closes to': channel.closeTo?.remote,
       'capacity (sat)': channel.capacitySat,
       'local (sat)': formatMsat(channel.localMsat),
       'remote (sat)': formatMsat(channel.remoteMsat),

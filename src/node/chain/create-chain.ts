@@ -1,3 +1,4 @@
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { Alarms } from '../../alarms/alarms.ts';
 import { ChainAlarms } from '../../alarms/chain-alarms.ts';
 import { persistentChain } from '../../chain/backend.ts';
@@ -18,6 +19,7 @@ import { ChainFollower } from './chain-follower.ts';
 import { Endings } from './endings.ts';
 import { Funding } from './funding.ts';
 import { penaltyScript } from './penalty-script.ts';
+import { TrustedFundings } from './trusted-fundings.ts';
 
 /**
  * The parts of a node that work with its chain: they follow blocks, hold coins, and get transactions into blocks in
@@ -33,6 +35,7 @@ export interface ChainParts {
   readonly feed: ChainFeed;
   readonly follower: ChainFollower;
   readonly funding: Funding;
+  readonly trustedFundings: TrustedFundings;
   readonly sweeper: Sweeper;
   readonly endings: Endings;
   readonly fees: FeeUpdater;
@@ -42,7 +45,16 @@ export interface ChainParts {
 export function createChain(
   options: Pick<
     NodeOptions,
-    'database' | 'signer' | 'chain' | 'chainName' | 'clock' | 'logger' | 'events' | 'addressGap' | 'schedule'
+    | 'database'
+    | 'signer'
+    | 'chain'
+    | 'chainName'
+    | 'clock'
+    | 'logger'
+    | 'events'
+    | 'addressGap'
+    | 'schedule'
+    | 'channelPolicy'
   >,
   {
     channels,
@@ -72,6 +84,9 @@ export function createChain(
   const feed = new ChainFeed({ database, wallet, channels, streams });
   const follower = new ChainFollower({ chain, startChain, clock, dispatcher, feed });
   const sweeper = new Sweeper({ database, chain, wallet, sign: claimSignerOf(signer), alarms, logger });
+  const submit = (channelIndex: number, event: ExternalChannelEvent): void =>
+    dispatcher.submit({ to: 'channel', channelIndex, event });
+  const { irrevocableDepth } = options.channelPolicy;
   return {
     startChain,
     alarms,
@@ -80,13 +95,8 @@ export function createChain(
     closingScript: new SpareScript(wallet, chainName),
     feed,
     follower,
-    funding: new Funding({
-      wallet,
-      chain,
-      alarms,
-      logger,
-      submit: (channelIndex, event) => dispatcher.submit({ to: 'channel', channelIndex, event }),
-    }),
+    funding: new Funding({ wallet, chain, alarms, logger, submit }),
+    trustedFundings: new TrustedFundings({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
     sweeper,
     endings: new Endings({
       channels,

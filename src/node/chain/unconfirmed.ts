@@ -3,7 +3,7 @@ import type { Alarms } from '../../alarms/alarms.ts';
 import { firstOf } from '../../chain/packages.ts';
 
 /** Six hours. A transaction with an estimated feerate is in a block long before that. */
-const PATIENCE_BLOCKS = 36;
+export const PATIENCE_BLOCKS = 36;
 
 /**
  * Raises an alarm for each transaction that no block takes, so that its owner learns of it while there is time to pay

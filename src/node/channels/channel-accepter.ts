@@ -10,6 +10,7 @@ import type { Clock } from '../../runtime/clock.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import type { Turn } from '../../runtime/turn.ts';
 import { OPENING_TIMEOUT_MS } from './channel-opener.ts';
+import { acceptedTerms, typeRefusal } from './opening-terms.ts';
 
 export interface ChannelAccepterOptions {
   readonly channels: ChannelManager;
@@ -21,6 +22,9 @@ export interface ChannelAccepterOptions {
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
   /** A new script of the wallet, to which the channel pays at its end. */
   readonly newScript: () => Uint8Array;
+  readonly newAlias: () => bigint;
+  /** The owner lets these peers use their channels before the funding confirms. */
+  readonly zeroConfPeers: readonly NodeId[];
   readonly blockHeight: () => number;
 }
 
@@ -53,7 +57,8 @@ export class ChannelAccepter {
       turn.dispatch({ to: 'channel', channelIndex: namesake.index, event: { type: 'message', message }, bytes });
       return;
     }
-    const refusal = this.#refusal(nodeId, temporaryChannelId, turn);
+    const isTrusted = this.#options.zeroConfPeers.includes(nodeId);
+    const refusal = typeRefusal(message, isTrusted) ?? this.#refusal(nodeId, temporaryChannelId, turn);
     if (refusal !== undefined) {
       const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: fromString(refusal, 'ascii') });
       turn.afterCommit(() => send(nodeId, [error]));
@@ -66,7 +71,8 @@ export class ChannelAccepter {
       chainHash,
       temporaryChannelId,
       fundingSatoshis: message.fundingSatoshis,
-      features: this.#options.featuresWith(nodeId),
+      ...acceptedTerms(this.#options.featuresWith(nodeId), message, isTrusted),
+      localAlias: this.#options.newAlias(),
       announce: false,
       feeratePerKw: message.feeratePerKw,
       openingFeeratePerKw: message.feeratePerKw,

@@ -2,23 +2,20 @@ import { isFull, spendableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { exceedsDustExposure } from '../../../machines/channel/dust.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/short-ids.ts';
 import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { GossipStore } from '../../gossip/store.ts';
 import type { ChannelDirectory, OwnChannel } from '../../payments/directory.ts';
-import { directionOf } from '../../routing/graph/channel.ts';
 import type { ChannelUpdates } from '../network/channel-updates.ts';
 import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
 
 export interface DirectoryOptions {
-  readonly self: NodeId;
   readonly channels: ChannelManager;
   readonly policies: ForwardingPolicies;
   readonly updates: ChannelUpdates;
   readonly channelPolicy: Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
-  readonly gossip: Pick<GossipStore, 'update' | 'graph'>;
   /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
   readonly blockHeight: () => number;
@@ -31,16 +28,17 @@ export interface DirectoryOptions {
 const sendableMsat = ({ data, htlcs }: LiveChannel): Msat => spendableMsat(negotiated(data), htlcs, 'local');
 
 export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
-  const { self, channels, policies, updates, channelPolicy, gossip, blockHeight, announceUnusable, isChainOld } =
-    options;
+  const { channels, policies, updates, channelPolicy, blockHeight, announceUnusable, isChainOld } = options;
   const view = (channel: LiveChannel): OwnChannel[] => {
     const { data, lifecycle, htlcs } = channel;
-    const { remote, shortChannelId } = data;
-    if (remote === undefined || shortChannelId === undefined) return [];
+    const { remote } = data;
+    // A channel has its alias from the beginning, but is unknown to payers until it is funded.
+    if (remote === undefined || (data.shortChannelId === undefined && !data.localReady)) return [];
     const peer = channel.nodeId;
     const capacityMsat = toMsat(data.fundingSatoshis);
     const allowedMsat = remote.maxHtlcValueInFlightMsat;
-    const theirs = updates.theirs(shortChannelId) ?? gossip.graph.policy(shortChannelId, directionOf(peer, self));
+    const theirs = updates.theirs(channel);
+    const shortChannelId = inboundIdOf(channel);
     return [
       {
         channelIndex: channel.index,
@@ -57,45 +55,46 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         isUsable: channel.isUsable && !channels.isFrozen(channel.index),
         isAnnounced: channel.value.announcement === 'announced',
         receivableMsat: lifecycle === 'normal' ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n,
-        inbound: theirs && {
-          shortChannelId,
-          feeBaseMsat: theirs.feeBaseMsat,
-          feeProportionalMillionths: theirs.feeProportionalMillionths,
-          cltvExpiryDelta: theirs.cltvExpiryDelta,
-        },
+        inbound:
+          shortChannelId === undefined
+            ? undefined
+            : theirs && {
+                shortChannelId,
+                feeBaseMsat: theirs.feeBaseMsat,
+                feeProportionalMillionths: theirs.feeProportionalMillionths,
+                cltvExpiryDelta: theirs.cltvExpiryDelta,
+              },
       },
     ];
   };
   return {
     blockHeight,
     isChainOld,
-    byShortChannelId: (scid) => [...channels.all()].filter(({ data }) => data.shortChannelId === scid).flatMap(view)[0],
+    byShortChannelId: (scid) => [...channels.all()].filter(({ data }) => answersTo(data, scid)).flatMap(view)[0],
     byPeer(peer) {
       const [best] = [...channels.all()]
         .filter(({ nodeId, isUsable }) => nodeId === peer && isUsable)
         .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
       const [channel] = best === undefined ? [] : view(best);
-      return channel && { shortChannelId: best?.data.shortChannelId ?? 0n, channel };
+      return channel && { shortChannelId: (best && ownIdOf(best.data)) ?? 0n, channel };
     },
     hasRouteBlinding: (nodeId) => hasFeature(options.featuresOf(nodeId), 'option_route_blinding'),
     channels: () => [...channels.all()].flatMap(view),
     fullChannels: () =>
       [...channels.all()]
         .filter(({ isUsable, data, htlcs }) => isUsable && isFull(negotiated(data), htlcs, 'local'))
-        .flatMap(({ data }) => data.shortChannelId ?? []),
+        .flatMap(({ data }) => ownIdOf(data) ?? []),
     channelUpdate(channelIndex, scid) {
       const own = channels.get(channelIndex);
       if (own !== undefined && !own.isUsable && !own.isPaused) announceUnusable(own);
-      const channel = gossip.graph.channel(scid);
-      const known = updates.ours(scid) ?? (channel && gossip.update(scid, channel.nodeId1 === self ? 0 : 1));
-      return known ?? new Uint8Array();
+      return (own && updates.ours(own, scid)) ?? new Uint8Array();
     },
     isUnwelcome(channelIndex, htlc) {
       // An old height makes an expired HTLC look valid. Its sender could take the money back after we have paid the
       // next node.
       if (isChainOld()) return true;
       const channel = channels.get(channelIndex);
-      if (channel?.lifecycle !== 'normal' || !channel.isConfirmed) return true;
+      if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;
       return exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat);
     },
     offeredHtlcs: (channelIndex) =>

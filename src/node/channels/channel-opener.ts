@@ -12,6 +12,7 @@ import type { Logger } from '../../logging.ts';
 import type { Clock, RandomBytes } from '../../runtime/clock.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import type { Turn } from '../../runtime/turn.ts';
+import { offeredTerms } from './opening-terms.ts';
 
 export class OpenError extends RunnelError {
   declare readonly code: 'open_failed' | 'open_peer_offline';
@@ -22,6 +23,10 @@ export interface OpenRequest {
   readonly amountSat: Sat;
   readonly pushMsat: Msat;
   readonly announce: boolean;
+  /** The channel is to be used before its funding confirms. The peer must trust this node for that. */
+  readonly isZeroConf?: boolean;
+  /** The peer is told that a mutual close may pay us to this script only. */
+  readonly closeTo?: Uint8Array;
   /** The feerate of the funding transaction. Channels that are opened together have the same. */
   readonly fundingFeeratePerKw: number;
   /** The feerate of the commitment transactions. */
@@ -41,6 +46,7 @@ export interface ChannelOpenerOptions {
   readonly fund: (requests: ReadonlyMap<number, FundRequest>) => void;
   /** A new script of the wallet, to which the channel pays at its end. */
   readonly newScript: () => Uint8Array;
+  readonly newAlias: () => bigint;
   readonly blockHeight: () => number;
   readonly logger: Pick<Logger, 'error'>;
 }
@@ -142,7 +148,8 @@ export class ChannelOpener {
     }
   }
 
-  #create({ nodeId, amountSat, announce, feeratePerKw, fundingFeeratePerKw }: OpenRequest): LiveChannel {
+  #create(request: OpenRequest): LiveChannel {
+    const { nodeId, amountSat, announce, closeTo, feeratePerKw, fundingFeeratePerKw } = request;
     const { channels, randomBytes, chainHash, newScript, blockHeight } = this.#options;
     return channels.create({
       isOpener: true,
@@ -151,11 +158,13 @@ export class ChannelOpener {
       chainHash,
       temporaryChannelId: randomBytes(32),
       fundingSatoshis: amountSat,
-      features: this.#options.featuresWith(nodeId),
+      ...offeredTerms(this.#options.featuresWith(nodeId), request),
+      localAlias: this.#options.newAlias(),
       announce,
       feeratePerKw,
       openingFeeratePerKw: fundingFeeratePerKw,
-      shutdownScript: newScript(),
+      shutdownScript: closeTo ?? newScript(),
+      isScriptPromised: closeTo !== undefined,
     });
   }
 

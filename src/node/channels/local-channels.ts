@@ -1,5 +1,6 @@
 import { affordableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
+import { inboundIdOf, ownIdOf } from '../../../machines/channel/short-ids.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LocalChannel } from '../../routing/route-request.ts';
 
@@ -11,9 +12,11 @@ export function localChannels(channels: Pick<ChannelManager, 'all' | 'isFrozen'>
   return [...channels.all()].flatMap((channel) => {
     const { data, htlcs } = channel;
     const online = channel.isUsable && !channels.isFrozen(channel.index);
-    if (channel.lifecycle !== 'normal' || data.remote === undefined || data.shortChannelId === undefined) return [];
+    const shortChannelId = ownIdOf(data);
+    if (channel.lifecycle !== 'normal' || data.remote === undefined || shortChannelId === undefined) return [];
     return {
-      shortChannelId: data.shortChannelId,
+      shortChannelId,
+      inboundId: inboundIdOf(channel) ?? shortChannelId,
       peer: channel.nodeId,
       spendableMsat: affordableMsat(negotiated(data), htlcs, 'local'),
       htlcMinimumMsat: data.remote.htlcMinimumMsat,

@@ -5,11 +5,11 @@ import type { GossipService } from '../../gossip/gossip-service.ts';
 import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { ChannelUpdates } from './channel-updates.ts';
-import { nodeFeatures } from './features.ts';
+import { nodeFeatures, withLargeChannels } from './features.ts';
 
 export interface AnnouncingOptions extends Pick<
   NodeOptions,
-  'chainHash' | 'clock' | 'signer' | 'profile' | 'network' | 'announcerTimes'
+  'chainHash' | 'clock' | 'signer' | 'profile' | 'network' | 'announcerTimes' | 'channelPolicy'
 > {
   readonly self: NodeId;
   readonly gossip: GossipService;
@@ -41,7 +41,7 @@ export function createAnnouncer(options: AnnouncingOptions): Announcer {
       return {
         alias,
         rgbColor,
-        features: nodeFeatures,
+        features: withLargeChannels(nodeFeatures, options.channelPolicy),
         addresses: addresses.filter(({ host }) => !ANY_HOST.has(host)),
       };
     },
@@ -53,7 +53,8 @@ export function createAnnouncer(options: AnnouncingOptions): Announcer {
     },
     sendToPeer: (peer, message) => {
       updates.noteOurs(message);
-      options.sendToPeer(peer, message);
+      const forPeer = updates.forPeer(peer, message);
+      if (forPeer !== undefined) options.sendToPeer(peer, forPeer);
     },
     ...(announcerTimes && { times: announcerTimes }),
   });

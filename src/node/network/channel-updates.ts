@@ -1,7 +1,13 @@
-import { decodeGossip, isGossip } from '../../../protocols/gossip/gossip-message.ts';
+import { equals } from 'uint8arrays';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { ownIdOf, peersIdOf } from '../../../machines/channel/short-ids.ts';
+import { renamedUpdate } from '../../../protocols/gossip/channel-update.ts';
+import { decodeGossip, isGossip, type Sign } from '../../../protocols/gossip/gossip-message.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { MESSAGE_TYPE_NUMBERS } from '../../../protocols/wire/messages.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
+import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { GossipStore } from '../../gossip/store.ts';
 import { directionOf, type EdgePolicy } from '../../routing/graph/channel.ts';
 import { readVerifiedUpdate } from '../../routing/graph/verified-update.ts';
 import type { Clock } from '../../runtime/clock.ts';
@@ -35,31 +41,46 @@ export interface ChannelUpdatesOptions {
   readonly self: NodeId;
   readonly chainHash: Uint8Array;
   readonly channels: Pick<ChannelManager, 'all' | 'ofPeer'>;
+  readonly gossip: Pick<GossipStore, 'update' | 'graph'>;
+  /** Signs with the node's key. */
+  readonly sign: Sign;
   readonly database: Database;
   readonly clock: Clock;
   readonly onStorageError: (error: StorageError) => void;
 }
 
+type Channel = Pick<LiveChannel, 'data' | 'nodeId'>;
+
+/** A peer's update names a channel by its real id or by the alias that we gave (BOLT 7, "The channel_update Message"). */
+const namesOf = ({ shortChannelId, localAlias }: ChannelData): bigint[] =>
+  [shortChannelId, localAlias].filter((id) => id !== undefined);
+
 /**
  * Keeps those `channel_update`s of our own channels that gossip does not hold. Our latest ones go into failure
  * messages. Those of our peers for private channels go into the route hints of invoices.
  *
- * There is at most one of each kind for every channel. The peers' updates survive a restart, since an invoice may be
+ * There is at most one of each kind for every id of a channel. The peers' updates survive a restart, since an invoice may be
  * made before the peer is back.
  */
 export class ChannelUpdates {
   readonly #self: NodeId;
   readonly #chainHash: Uint8Array;
   readonly #channels: ChannelUpdatesOptions['channels'];
+  readonly #gossip: ChannelUpdatesOptions['gossip'];
+  readonly #sign: Sign;
   readonly #clock: Clock;
   readonly #writes: WriteBehind;
   readonly #ours = new Map<bigint, Uint8Array>();
+  /** Each forward needs our update under the id that its onion names, so the signed copy is kept. */
+  readonly #renamed = new Map<bigint, { readonly original: Uint8Array; readonly copy: Uint8Array }>();
   readonly #theirs = new Map<bigint, EdgePolicy>();
 
-  constructor({ self, chainHash, channels, database, clock, onStorageError }: ChannelUpdatesOptions) {
+  constructor({ self, chainHash, channels, gossip, sign, database, clock, onStorageError }: ChannelUpdatesOptions) {
     this.#self = self;
     this.#chainHash = chainHash;
     this.#channels = channels;
+    this.#gossip = gossip;
+    this.#sign = sign;
     this.#clock = clock;
     database.migrate('channel_updates', migrations);
     this.#writes = new WriteBehind({
@@ -83,6 +104,20 @@ export class ChannelUpdates {
   }
 
   /**
+   * Returns our update of an unannounced channel under the id that its peer knows (BOLT 7, "The channel_update
+   * Message"). Returns undefined if the peer knows none.
+   */
+  forPeer(peer: NodeId, update: Uint8Array): Uint8Array | undefined {
+    const gossip = decodeGossip(update);
+    if (!isGossip(gossip, 'channel_update')) return undefined;
+    const { shortChannelId } = gossip.message;
+    const channel = this.#channels.ofPeer(peer).find(({ data }) => ownIdOf(data) === shortChannelId);
+    const id = channel && peersIdOf(channel.data);
+    if (id === undefined) return undefined;
+    return id === shortChannelId ? update : renamedUpdate(update, id, this.#sign);
+  }
+
+  /**
    * Keeps a `channel_update` that a peer sent directly to us: its policy for a channel with us (BOLT 7). Ignores every
    * other message.
    */
@@ -95,35 +130,55 @@ export class ChannelUpdates {
 
   /** Keeps the message if it is news of one of the peer's channels, and returns the channel's id. */
   #learn(peer: NodeId, message: Uint8Array): bigint | undefined {
-    for (const { data } of this.#channels.ofPeer(peer)) {
-      if (data.shortChannelId === undefined) continue;
-      const edge = { shortChannelId: data.shortChannelId, direction: directionOf(peer, this.#self) };
+    for (const shortChannelId of this.#channels.ofPeer(peer).flatMap(({ data }) => namesOf(data))) {
+      const edge = { shortChannelId, direction: directionOf(peer, this.#self) };
       const policy = readVerifiedUpdate(message, this.#chainHash, peer, edge);
-      if (policy === undefined || this.#latest(data.shortChannelId) >= policy.timestamp) continue;
-      this.#theirs.set(data.shortChannelId, policy);
-      return data.shortChannelId;
+      if (policy === undefined || this.#timeOf(this.#theirs.get(shortChannelId)) >= policy.timestamp) continue;
+      this.#theirs.set(shortChannelId, policy);
+      return shortChannelId;
     }
     return undefined;
   }
 
-  /** The time of the peer's newest update, or -1 if none counts. */
-  #latest(shortChannelId: bigint): number {
-    const timestamp = this.#theirs.get(shortChannelId)?.timestamp ?? -1;
+  /** The time of a peer's update, or -1 if it does not count. */
+  #timeOf(policy: EdgePolicy | undefined): number {
+    const timestamp = policy?.timestamp ?? -1;
     return timestamp * 1000 > this.#clock.now() + MAX_AHEAD_MS ? -1 : timestamp;
   }
 
-  ours(shortChannelId: bigint): Uint8Array | undefined {
-    return this.#ours.get(shortChannelId);
+  /**
+   * Returns our latest update of the channel under the id that an onion named, so that a failure gives away no other id
+   * (BOLT 4, "Failure Messages").
+   */
+  ours({ data, nodeId }: Channel, named: bigint): Uint8Array | undefined {
+    const id = ownIdOf(data);
+    if (id === undefined) return undefined;
+    const original = this.#ours.get(id) ?? this.#gossip.update(id, directionOf(this.#self, nodeId));
+    if (original === undefined || id === named) return original;
+    const known = this.#renamed.get(named);
+    if (known !== undefined && equals(known.original, original)) return known.copy;
+    const copy = renamedUpdate(original, named, this.#sign);
+    this.#renamed.set(named, { original, copy });
+    return copy;
   }
 
-  theirs(shortChannelId: bigint): EdgePolicy | undefined {
-    return this.#theirs.get(shortChannelId);
+  /** Returns the peer's newest policy for the channel, whether it came directly or by gossip. */
+  theirs({ data, nodeId }: Channel): EdgePolicy | undefined {
+    const direction = directionOf(nodeId, this.#self);
+    const { shortChannelId } = data;
+    let newest = shortChannelId === undefined ? undefined : this.#gossip.graph.policy(shortChannelId, direction);
+    for (const id of namesOf(data)) {
+      const policy = this.#theirs.get(id);
+      if (policy !== undefined && this.#timeOf(policy) >= this.#timeOf(newest)) newest = policy;
+    }
+    return newest;
   }
 
   /** Forgets the updates of channels that no longer exist. */
   prune(): void {
-    const known = new Set([...this.#channels.all()].map(({ data }) => data.shortChannelId));
-    for (const scid of this.#ours.keys()) if (!known.has(scid)) this.#ours.delete(scid);
+    const known = new Set([...this.#channels.all()].flatMap(({ data }) => namesOf(data)));
+    for (const kept of [this.#ours, this.#renamed])
+      for (const scid of kept.keys()) if (!known.has(scid)) kept.delete(scid);
     for (const scid of this.#theirs.keys()) {
       if (known.has(scid)) continue;
       this.#theirs.delete(scid);

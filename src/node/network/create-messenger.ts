@@ -18,10 +18,12 @@ export function createMessenger(
     peers,
     network,
     gossip: gossip.store,
-    hasChannel: (nodeId) => channels.ofPeer(nodeId).some(({ isConfirmed }) => isConfirmed),
+    hasChannel: (nodeId) => channels.ofPeer(nodeId).some(({ isFunded }) => isFunded),
     // The real id of an unannounced channel names no peer here: a sender could find out by it who has that channel.
     peerOfChannel: (scid) =>
-      [...channels.all()].find(({ data }) => data.announce && data.shortChannelId === scid)?.nodeId,
+      [...channels.all()].find(
+        ({ data }) => data.localAlias === scid || (data.announce && data.shortChannelId === scid),
+      )?.nodeId,
   });
   const isNeeded = (nodeId: NodeId): boolean =>
     peers.isWanted(nodeId) || chosenPeers.has(nodeId) || channels.ofPeer(nodeId).length > 0;

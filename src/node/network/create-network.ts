@@ -10,6 +10,7 @@ import { Router } from '../../routing/router.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import type { StorageError } from '../../storage/database.ts';
 import type { ChainParts } from '../chain/create-chain.ts';
+import { newAlias } from '../channels/aliases.ts';
 import { Backups } from '../channels/backups.ts';
 import { ChannelAccepter } from '../channels/channel-accepter.ts';
 import { ChannelOpener } from '../channels/channel-opener.ts';
@@ -20,7 +21,7 @@ import { BalanceFees } from '../policies/balance-fees.ts';
 import type { StreamRows } from '../streams/create-streams.ts';
 import { createAnnouncer } from './announcing.ts';
 import { ChannelUpdates } from './channel-updates.ts';
-import { initFeatures, nodeFeatures } from './features.ts';
+import { initFeatures, nodeFeatures, withLargeChannels } from './features.ts';
 import { OwnAnnouncements } from './own-announcements.ts';
 
 /** The node's peers, the network as gossip describes it, and what the node announces of itself. */
@@ -57,7 +58,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     clock,
     logger,
     store: new PeerStore(database),
-    features: initFeatures,
+    features: withLargeChannels(initFeatures, options.channelPolicy),
     chainHash,
     ...(peerTiming && { timing: peerTiming }),
     onForgotten: (nodeId) => chosenPeers.delete(nodeId),
@@ -73,7 +74,16 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     localChannels: () => localChannels(channels),
   });
   const gossip = createGossip(options, { self, graph, router });
-  const updates = new ChannelUpdates({ self, chainHash, channels, database, clock, onStorageError });
+  const updates = new ChannelUpdates({
+    self,
+    chainHash,
+    channels,
+    gossip: gossip.store,
+    sign: (hash) => options.signer.node.signGossip(hash),
+    database,
+    clock,
+    onStorageError,
+  });
   const announcer = createAnnouncer({
     ...options,
     self,
@@ -90,6 +100,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     chainHash,
     featuresWith: (nodeId: NodeId) => peers.channelFeatures(nodeId),
     newScript: () => closingScript.current(),
+    newAlias: () => newAlias(channels, randomBytes),
     blockHeight: () => feed.height,
   };
   return {
@@ -102,7 +113,11 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
       isUp: (nodeId) => peers.isUp(nodeId),
       fund: (requests) => funding.fund(requests),
     }),
-    accepter: new ChannelAccepter({ ...opening, send: (nodeId, messages) => peers.send(nodeId, messages) }),
+    accepter: new ChannelAccepter({
+      ...opening,
+      zeroConfPeers: options.zeroConfPeers ?? [],
+      send: (nodeId, messages) => peers.send(nodeId, messages),
+    }),
     backups: new Backups({
       ...options,
       ...earlier,

@@ -1,4 +1,5 @@
-import { encodeFeatures } from '../../../protocols/wire/features.ts';
+import { LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { combineFeatures, encodeFeatures } from '../../../protocols/wire/features.ts';
 
 /**
  * The features that this node supports (BOLT 9). Those that it cannot work without are required. Anchors are needed as
@@ -6,6 +7,7 @@ import { encodeFeatures } from '../../../protocols/wire/features.ts';
  */
 const spoken = {
   option_data_loss_protect: 'required',
+  option_upfront_shutdown_script: 'optional',
   gossip_queries: 'optional',
   var_onion_optin: 'required',
   gossip_queries_ex: 'optional',
@@ -18,7 +20,15 @@ const spoken = {
   option_onion_messages: 'optional',
   option_quiesce: 'optional',
   option_channel_type: 'optional',
+  option_scid_alias: 'optional',
+  option_zeroconf: 'optional',
 } as const;
+
+/** Adds option_support_large_channel if the owner allows such channels, since the feature invites peers to open one. */
+export const withLargeChannels = (features: Uint8Array, { maxFundingSatoshis }: ChannelPolicy): Uint8Array =>
+  maxFundingSatoshis < LARGE_CHANNEL_SATOSHIS
+    ? features
+    : combineFeatures(features, encodeFeatures({ option_support_large_channel: 'optional' }));
 
 export const initFeatures = encodeFeatures(spoken);
 

@@ -1,6 +1,7 @@
 import { unsignedAnnouncement } from '../../../machines/channel/announcing.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { AnnouncementSignatures, NegotiatedChannel } from '../../../machines/channel/data.ts';
+import { ownIdOf } from '../../../machines/channel/short-ids.ts';
 import { signChannelAnnouncement } from '../../../protocols/gossip/channel-announcement.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toMsat } from '../../../protocols/units.ts';
@@ -23,15 +24,16 @@ export class OwnAnnouncements {
   /** Gives the announcer the present state of the channel. */
   update(channel: LiveChannel): void {
     const { data, lifecycle, index } = channel;
-    if (data.shortChannelId === undefined) return;
+    const id = lifecycle === 'normal' ? ownIdOf(data) : undefined;
     const before = this.#told.get(index);
-    // The id changes when a reorg moves the funding to another block.
-    if (before !== undefined && before !== data.shortChannelId) this.#announcer.removeChannel(before);
-    if (lifecycle === 'normal') this.#told.set(index, data.shortChannelId);
-    else this.#told.delete(index);
-    if (lifecycle === 'normal')
-      this.#announcer.setChannel(this.#announced(channel, negotiated(data), data.shortChannelId));
-    else this.#announcer.removeChannel(data.shortChannelId);
+    // The id changes when the funding of a zero-conf channel confirms, and when a reorg moves a funding.
+    if (before !== undefined && before !== id) this.#announcer.removeChannel(before);
+    if (id === undefined) {
+      this.#told.delete(index);
+      return;
+    }
+    this.#told.set(index, id);
+    this.#announcer.setChannel(this.#announced(channel, negotiated(data), id));
   }
 
   /**
@@ -40,7 +42,8 @@ export class OwnAnnouncements {
    */
   disable(channel: LiveChannel): void {
     this.update(channel);
-    if (channel.data.shortChannelId !== undefined) this.#announcer.disableNow(channel.data.shortChannelId);
+    const id = this.#told.get(channel.index);
+    if (id !== undefined) this.#announcer.disableNow(id);
   }
 
   /** Publishes the channel's announcement, which both peers have signed. */

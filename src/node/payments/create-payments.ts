@@ -90,12 +90,10 @@ export function createPayments(
     chainHash: options.chainHash,
     router,
     directory: channelDirectory({
-      self: nodeId,
       channels,
       policies,
       updates,
       channelPolicy,
-      gossip: gossip.store,
       featuresOf(id) {
         const said = peers.features(id);
         return said.length > 0 ? said : (knownNode(gossip.store, id)?.message.features ?? said);

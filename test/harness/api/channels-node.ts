@@ -52,7 +52,8 @@ function nodeOf(bench: Bench): ChannelsNode {
     funding: { broadcast: async () => {} },
     wallet: bench.wallet,
     gossip: { store: { alias: () => undefined } },
-    graph: { policy: () => undefined, nodeIds: () => [].values() },
+    graph: { nodeIds: () => [].values() },
+    updates: { theirs: () => undefined },
     peers: { list: () => [] },
     chosenPeers: new Set(),
     policies: {

@@ -1,3 +1,4 @@
+import { variedType } from '../../../machines/channel/channel-type.ts';
 import {
   channelAt,
   createChannel,
@@ -33,6 +34,8 @@ export interface PairOptions {
   readonly fundingSatoshis?: bigint;
   readonly feeratePerKw?: number;
   readonly announce?: boolean;
+  /** Both sides use the channel before its funding confirms. */
+  readonly isZeroConf?: boolean | undefined;
   /** The first connection negotiates these features. */
   readonly features?: ChannelData['features'];
 }
@@ -78,6 +81,7 @@ export class Party {
       temporaryChannelId: sha256(new TextEncoder().encode('temporary')),
       fundingSatoshis,
       features: this.#options.features,
+      ...(this.#options.isZeroConf === true && zeroConfTerms(this.name, this.#options)),
       announce: announce && this.name === 'alice',
       feeratePerKw,
       openingFeeratePerKw: 1_000,
@@ -164,6 +168,14 @@ export class Party {
     };
   }
 }
+
+const zeroConfTerms = (name: string, { features = [] }: PairOptions) =>
+  ({
+    ...variedType(['option_zeroconf']),
+    features: [...features, 'option_scid_alias', 'option_zeroconf'],
+    isZeroConf: true,
+    localAlias: name === 'alice' ? 2n ** 64n - 1n : 2n ** 64n - 2n,
+  }) as const;
 
 /** As it comes back from disk. A missing property and an undefined one are the same to the machine. */
 const throughJson = (snapshot: ChannelSnapshot): ChannelSnapshot => decodeJson(encodeJson(snapshot)) as ChannelSnapshot;

@@ -23,11 +23,16 @@ export interface MeshOptions {
   readonly policyOf?: (name: string) => Partial<ChannelPolicy>;
   /** All nodes have these rules for stream channels in place of regtest's. */
   readonly streamMargins?: Partial<StreamMargins>;
+  /** Each node takes zero-conf channels from the nodes that are named for it. */
+  readonly trusts?: Readonly<Record<string, readonly string[]>>;
+  /** Each coin of the wallets has this amount. `faultsOf` knows only the default, `COIN_SAT`. */
+  readonly coinSat?: bigint;
 }
 
 export interface OpenOptions {
   readonly pushMsat?: bigint;
   readonly announce?: boolean;
+  readonly isZeroConf?: boolean;
 }
 
 /** What each node's wallet gets at the start, in as many coins. */
@@ -84,6 +89,8 @@ export class Mesh {
   /** A mesh whose nodes run and have coins. */
   static async create(options: MeshOptions): Promise<Mesh> {
     const mesh = new Mesh(options);
+    for (const [name, trusted] of Object.entries(options.trusts ?? {}))
+      mesh.named(name).zeroConfPeers = trusted.map((peer) => mesh.named(peer).nodeId);
     for (const node of mesh.nodes) node.start();
     await mesh.runFor(100);
     const scripts = mesh.nodes.flatMap(({ node }) =>
@@ -91,7 +98,7 @@ export class Mesh {
         addressToScript(node.wallet.newAddress().address, bitcoinNetwork('regtest')),
       ),
     );
-    mesh.chain.fund(scripts, COIN_SAT);
+    mesh.chain.fund(scripts, options.coinSat ?? COIN_SAT);
     await mesh.everybodySees();
     return mesh;
   }
@@ -188,12 +195,12 @@ export class Mesh {
     a: MeshNode,
     b: MeshNode,
     amountSat: bigint,
-    { pushMsat = 0n, announce = true }: OpenOptions = {},
+    { pushMsat = 0n, announce = true, isZeroConf = false }: OpenOptions = {},
   ): Promise<void> {
     this.trace(() => `${a.name} opens a channel of ${amountSat} sat with ${b.name}`);
     await this.connect(a, b);
     const feerates = { fundingFeeratePerKw: FEERATE_PER_KW, feeratePerKw: FEERATE_PER_KW };
-    await a.node.opener.open([{ nodeId: b.nodeId, amountSat, pushMsat, announce, ...feerates }]);
+    await a.node.opener.open([{ nodeId: b.nodeId, amountSat, pushMsat, announce, isZeroConf, ...feerates }]);
   }
 
   /** Resolves with the payment hash once the payer begins. With `hold`, the payee's owner decides about the payment. */

@@ -45,6 +45,8 @@ export class MeshNode extends MeshProgram<Node> {
   recovery: Recovery | undefined;
   /** What its next process asks for forwarding, other than all do. */
   forwarding: Partial<ChosenPolicy> = {};
+  /** Its next process takes zero-conf channels from these peers. */
+  zeroConfPeers: readonly NodeId[] = [];
   /** What its next process holds back from towers of other people. */
   towerMinGainSat = 0n;
   /** Asked of each message before it leaves, by its type and the peer's id: whether it is lost. */
@@ -108,6 +110,7 @@ export class MeshNode extends MeshProgram<Node> {
       signatures: inlineSignatures,
       events: new EventHub((error) => problem(`${name}: a listener threw ${String(error)}`)),
       channelPolicy: { ...MESH_POLICY, ...this.#world.policyOf(name) },
+      zeroConfPeers: this.zeroConfPeers,
       streamMargins: this.#world.streamMargins,
       forwardingPolicy: { ...MESH_FORWARDING, ...this.forwarding },
       feeUpdateRate: MESH_FEE_UPDATE_RATE,

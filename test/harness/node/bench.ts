@@ -12,6 +12,7 @@ import { defaultJournalLimits, type JournalLimits } from '../../../src/channels/
 import type { LiveChannel } from '../../../src/channels/live-channel.ts';
 import type { Signer } from '../../../src/keys/signer-api.ts';
 import { ChainFeed } from '../../../src/node/chain/chain-feed.ts';
+import { newAlias } from '../../../src/node/channels/aliases.ts';
 import { ChannelAccepter } from '../../../src/node/channels/channel-accepter.ts';
 import { ChannelOpener } from '../../../src/node/channels/channel-opener.ts';
 import { PeerRouter } from '../../../src/node/network/peer-router.ts';
@@ -111,6 +112,7 @@ export class Bench {
       newScript: () => Uint8Array.from([0, 20, ...digest(`address ${this.#addresses++}`).subarray(0, 20)]),
       blockHeight: () => this.blockHeight,
       featuresWith: () => undefined,
+      newAlias: () => newAlias(this.channels, (size) => new Uint8Array(size)),
     };
     this.opener = new ChannelOpener({
       ...opening,
@@ -119,7 +121,7 @@ export class Bench {
       isUp: (nodeId) => this.up.has(nodeId),
       fund: (requests) => this.#leave(`fund ${[...requests.keys()].join(' ')}`),
     });
-    this.accepter = new ChannelAccepter({ ...opening, send });
+    this.accepter = new ChannelAccepter({ ...opening, zeroConfPeers: [], send });
     this.router = new PeerRouter({
       channels: this.channels,
       dispatcher: this.dispatcher,

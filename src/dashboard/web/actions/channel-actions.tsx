@@ -36,7 +36,7 @@ export function OpenChannel({
         label="Capacity in sat"
         inputMode="numeric"
         required
-        hint="From the on-chain wallet; below 16 777 216 sat."
+        hint="From the on-chain wallet; at most channel.max_funding_sat."
       />
       <Field
         name="pushSat"

@@ -8,7 +8,7 @@ import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import { toMsat, type NodeId } from '../../../../protocols/units.ts';
+import { toMsat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { ChannelManager } from '../../../channels/channel-manager.ts';
 import { decodeEntry } from '../../../channels/decoded.ts';
@@ -16,7 +16,7 @@ import { entryText, type ChainedEntry } from '../../../channels/journal.ts';
 import { lifecycleOf } from '../../../channels/live-channel.ts';
 import { settlementOf } from '../../../channels/settlement.ts';
 import type { Towers } from '../../../cover/towers.ts';
-import type { ChannelGraph } from '../../../routing/graph/channel-graph.ts';
+import type { ChannelUpdates } from '../../network/channel-updates.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import type { BalanceFees } from '../../policies/balance-fees.ts';
 import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
@@ -27,6 +27,7 @@ import { whyOf } from '../closing/why.ts';
 import type { EndingParts, OwnChannels } from '../reads.ts';
 import { channelCover } from './channel-cover.ts';
 import { commitmentsOf } from './commitment-views.ts';
+import { aliasesView, termsView } from './opening-views.ts';
 import { aliasOf, type ShownChannel } from './shown-channel.ts';
 
 export type ChannelSummary = Output<'channels'>['channels'][number];
@@ -35,18 +36,17 @@ type JournalEntryView = Output<'journal'>['entries'][number];
 
 /** The parts of a node that the views of forwarding policies use. */
 export interface ChannelPolicies {
-  readonly nodeId: NodeId;
   readonly channels: Pick<ChannelManager, 'get'>;
   readonly policies: Pick<ForwardingPolicies, 'of' | 'stepOf'>;
   readonly balanceFees: Pick<BalanceFees, 'waiting'>;
-  readonly graph: Pick<ChannelGraph, 'policy'>;
 }
 
 /** The parts of a node that the view of one channel uses. */
 export interface ChannelDetails extends EndingParts, ChannelPolicies {
   readonly channels: OwnChannels['channels'];
-  readonly options: Pick<NodeOptions, 'channelPolicy' | 'signer'>;
+  readonly options: Pick<NodeOptions, 'channelPolicy' | 'signer' | 'chainName'>;
   readonly towers: Pick<Towers, 'list'>;
+  readonly updates: Pick<ChannelUpdates, 'theirs'>;
 }
 
 /** The states in which a transaction that ends the channel exists, or may exist. */
@@ -71,6 +71,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   return {
     channelId: hexOf(channelIdOf(data)),
     ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+    ...aliasesView(snapshot),
     nodeId,
     ...(alias !== undefined && { alias }),
     ...(data.funding && { fundingOutpoint: `${displayTxid(data.funding.txid)}:${data.funding.outputIndex}` }),
@@ -131,6 +132,7 @@ export function detailOf(
     feeratePerKw: data.feeratePerKw,
     fundingConfirmations: confirmationsOf(data, node.height),
     minimumDepth: data.minimumDepth,
+    ...termsView(data, node.options.chainName),
     ...(commitments && { commitments }),
     limits: { local: limitsOf(data.local), ...(data.remote && { remote: limitsOf(data.remote) }) },
     policies: policiesOf(node, data, value),
@@ -179,15 +181,11 @@ const limitsOf = (side: SideParameters) => ({
 });
 
 function policiesOf(
-  node: ChannelPolicies,
+  node: ChannelDetails,
   data: ChannelData,
   value: ChannelSnapshot['value'],
 ): ChannelDetail['policies'] {
-  const { shortChannelId } = data;
-  const theirs =
-    shortChannelId === undefined
-      ? undefined
-      : node.graph.policy(shortChannelId, hexOf(data.remoteNodeId) < node.nodeId ? 0 : 1);
+  const theirs = node.updates.theirs({ data, nodeId: hexOf(data.remoteNodeId) });
   return {
     local: localPolicy(node, data, value.connection !== 'online'),
     ...(theirs && {

@@ -26,7 +26,6 @@ type Methods = Pick<NodeApi, 'channels' | 'channel' | 'journal' | 'setpolicy' | 
 /** The parts of a node that these methods use. */
 export interface ChannelsApiParts extends ChannelDetails, CloseParts, KnownNodes {
   readonly channels: OwnChannels['channels'];
-  readonly graph: ChannelDetails['graph'] & KnownNodes['graph'];
   readonly channelStore: ChannelStore;
   readonly options: CloseParts['options'] &
     Pick<NodeOptions, 'signer'> & { readonly chain: Pick<Chain, 'floorFeeratePerKw'> };

@@ -1,8 +1,13 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
+import { isValidShutdownScript } from '../../../../machines/commitment/closing-transaction.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { NodeId } from '../../../../protocols/units.ts';
+import { hasFeature } from '../../../../protocols/wire/features.ts';
 import type { Input, NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { Chain } from '../../../chain/chain.ts';
+import type { PeerManager } from '../../../peers/peer-manager.ts';
+import { addressToScript, bitcoinNetwork } from '../../../wallet/address.ts';
 import type { ChannelOpener } from '../../channels/channel-opener.ts';
 import { commitmentFeerate } from '../../fees/feerates.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
@@ -13,7 +18,8 @@ export const FUNDING_TARGET_BLOCKS = 6;
 /** The parts of a node that these methods use. */
 export interface OpenApiParts extends KnownNodes {
   readonly opener: Pick<ChannelOpener, 'open'>;
-  readonly options: { readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'> };
+  readonly peers: KnownNodes['peers'] & Pick<PeerManager, 'isUp' | 'features'>;
+  readonly options: { readonly chainName: string; readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'> };
 }
 
 /** The API's methods that open channels. */
@@ -23,12 +29,13 @@ export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> 
     options: { chain },
   } = node;
 
-  const openmany = async ({ channels, feeratePerKw, ...common }: Input<'openmany'>) => {
+  const openmany = async ({ channels, feeratePerKw, zeroConf, closeTo, ...common }: Input<'openmany'>) => {
     const wanted = channels.map((channel) => ({ ...channel, nodeId: findPayee(node, channel.nodeId) }));
     const peers = wanted.map(({ nodeId }) => nodeId);
     const twice = peers.find((nodeId, place) => peers.indexOf(nodeId) !== place);
     if (twice !== undefined)
       throw new ApiError('invalid', 'peer_named_twice', `expected one channel for each peer, got two for ${twice}`);
+    const promise = closeTo === undefined ? {} : { closeTo: promisedScript(node, closeTo, peers) };
     const feerates = {
       fundingFeeratePerKw: feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS)),
       feeratePerKw: await commitmentFeerate(chain),
@@ -39,6 +46,8 @@ export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> 
         amountSat,
         pushMsat: pushMsat ?? 0n,
         announce: isPrivate !== true,
+        isZeroConf: zeroConf === true,
+        ...promise,
         ...feerates,
       })),
     );
@@ -61,4 +70,23 @@ export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> 
       return { channelId, fundingTxid, fundingOutpoint };
     },
   };
+}
+
+/** Returns the address's script, if a `shutdown` to these peers may name it (BOLT 2, "Closing Initiation: shutdown"). */
+function promisedScript({ options, peers }: OpenApiParts, address: string, nodeIds: readonly NodeId[]): Uint8Array {
+  const script = addressToScript(address, bitcoinNetwork(options.chainName));
+  if (!isValidShutdownScript(script, { anySegwit: true }))
+    throw new ApiError(
+      'invalid',
+      'invalid_address',
+      `expected a segwit address to close to, got the older kind ${address}`,
+    );
+  const isRefusedBy = (nodeId: NodeId): boolean =>
+    peers.isUp(nodeId) &&
+    !isValidShutdownScript(script, { anySegwit: hasFeature(peers.features(nodeId), 'option_shutdown_anysegwit') });
+  const refusing = nodeIds.find(isRefusedBy);
+  if (refusing === undefined) return script;
+  throw new ApiError('refused', 'open_failed', `${refusing} does not offer option_shutdown_anysegwit`, {
+    hint: 'close to an address of segwit version 0, which has a q after its first 1',
+  });
 }

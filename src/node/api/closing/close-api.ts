@@ -1,3 +1,4 @@
+import { equals } from 'uint8arrays';
 import type { CloseCommand } from '../../../../machines/channel/events.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
@@ -6,7 +7,7 @@ import { ApiError } from '../../../api/errors.ts';
 import type { LiveChannel } from '../../../channels/live-channel.ts';
 import type { Towers } from '../../../cover/towers.ts';
 import type { Dispatcher } from '../../../runtime/dispatcher.ts';
-import { addressToScript, bitcoinNetwork } from '../../../wallet/address.ts';
+import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../wallet/address.ts';
 import { checkFeerate } from '../../../wallet/spender.ts';
 import { closingFeerate } from '../../fees/feerates.ts';
 import type { NodeOptions } from '../../node-options.ts';
@@ -37,11 +38,25 @@ export function closeChannel(node: CloseParts, channel: LiveChannel, options: Cl
   }
   if (options.force === true) return forceClose(node, channel);
   const { address, feeratePerKw } = options;
+  if (address !== undefined) checkPromise(node, channel, address);
   // A mistyped feerate could give the whole balance to miners. Neither the peer nor bitcoind checks that it is too
   // high.
   if (feeratePerKw !== undefined) checkFeerate(feeratePerKw);
   const txid = feeratePerKw === undefined || address !== undefined ? undefined : waitingTxid(node, channel);
   return txid === undefined ? closeTogether(node, channel, options) : payMore(node, channel, txid, feeratePerKw);
+}
+
+/** Throws if the peer was promised another address (BOLT 2, "Closing Initiation: shutdown"). */
+function checkPromise({ options }: CloseParts, { data }: LiveChannel, address: string): void {
+  const network = bitcoinNetwork(options.chainName);
+  const promised = data.local.upfrontShutdownScript;
+  if (promised.length === 0 || equals(promised, addressToScript(address, network))) return;
+  throw new ApiError(
+    'refused',
+    'close_address_promised',
+    `the channel was opened with --close-to ${segwitAddress(promised, network)}, so the peer refuses any other address`,
+    { hint: 'close without an address; `--force` pays to the wallet of this node, after a delay' },
+  );
 }
 
 /** The transaction that ends the channel, if no block holds it yet. */

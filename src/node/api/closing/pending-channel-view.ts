@@ -103,7 +103,9 @@ function textOf(
     case 'normal':
       return 'open';
     case 'abandoned':
-      return 'given up before a funding transaction was made';
+      return data.funding === undefined
+        ? 'given up before a funding transaction was made'
+        : 'given up: its funding never confirmed';
   }
 }
 

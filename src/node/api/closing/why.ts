@@ -81,6 +81,7 @@ function failureSentence(
       return `The funding is not what was agreed on: ${reason}`;
     case 'opening_timed_out':
     case 'funding_timed_out':
+    case 'funding_double_spent':
     case 'funding_unavailable':
     case 'connection_lost':
       return `The channel was given up while it opened: ${reason}`;

@@ -1,3 +1,4 @@
+import { ownIdOf } from '../../../../machines/channel/short-ids.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
@@ -52,8 +53,9 @@ export function routesApi(node: RoutesApiParts): Methods {
     rebalance: async ({ from, to, ...request }, caller) => {
       const scidOf = (ref: string | undefined): bigint | undefined => {
         if (ref === undefined) return undefined;
-        const { shortChannelId } = findChannel(node, ref).snapshot.data;
-        if (shortChannelId === undefined)
+        const { data } = findChannel(node, ref).snapshot;
+        const shortChannelId = ownIdOf(data);
+        if (shortChannelId === undefined || !data.localReady)
           throw new ApiError(
             'refused',
             'channel_not_usable',

@@ -1,5 +1,6 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { idsOf } from '../../../../machines/channel/short-ids.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
@@ -48,7 +49,7 @@ function matchesOf(node: Parts, word: string): readonly ShownChannel[] {
   if (liveByName.length > 0) return liveByName;
   const ended = shownEnded(node);
   // lnd writes a short channel id as one number, whose digits could also begin a channel id.
-  const byNumber = [...live, ...ended].filter(({ snapshot }) => snapshot.data.shortChannelId?.toString() === word);
+  const byNumber = [...live, ...ended].filter(({ snapshot }) => idsOf(snapshot.data).map(String).includes(word));
   const others = [byName(ended), byNumber, withPeer(node, live, word), withPeer(node, ended, word)];
   return others.find(({ length }) => length > 0) ?? [];
 }
@@ -56,7 +57,7 @@ function matchesOf(node: Parts, word: string): readonly ShownChannel[] {
 function isNamed(data: ChannelData, ref: ChannelRef): boolean {
   switch (ref.kind) {
     case 'shortChannelId':
-      return data.shortChannelId !== undefined && formatScid(data.shortChannelId) === ref.shortChannelId;
+      return idsOf(data).map(formatScid).includes(ref.shortChannelId);
     case 'outpoint':
       return (
         data.funding !== undefined &&

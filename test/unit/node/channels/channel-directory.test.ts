@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ChannelManager } from '../../../../src/channels/channel-manager.ts';
 import type { Lifecycle } from '../../../../src/channels/live-channel.ts';
-import type { GossipStore } from '../../../../src/gossip/store.ts';
 import { channelDirectory } from '../../../../src/node/channels/channel-directory.ts';
 import type { ChannelUpdates } from '../../../../src/node/network/channel-updates.ts';
 import type { ForwardingPolicies } from '../../../../src/node/policies/forwarding-policies.ts';
@@ -10,21 +9,19 @@ import { addHtlc, ChannelPair, crossSign, reachNormal } from '../../../harness/c
 /** What the node says of the HTLCs of a channel in that state, which holds 300 sat of dust and 50,000 sat more. */
 function unwelcome(
   lifecycle: Lifecycle,
-  { maxDustHtlcExposureMsat = 1_000_000n, isConfirmed = true, isChainOld = false } = {},
+  { maxDustHtlcExposureMsat = 1_000_000n, isFunded = true, isChainOld = false } = {},
 ): boolean[] {
   const pair = new ChannelPair();
   reachNormal(pair);
   for (const amountMsat of [300_000n, 50_000_000n]) addHtlc(pair.alice, amountMsat);
   crossSign(pair);
   const { data, htlcs } = pair.bob.actor.getSnapshot().context;
-  const channels = { get: (index: number) => (index === 1 ? { data, htlcs, lifecycle, isConfirmed } : undefined) };
+  const channels = { get: (index: number) => (index === 1 ? { data, htlcs, lifecycle, isFunded } : undefined) };
   const directory = channelDirectory({
-    self: '',
     channels: channels as unknown as ChannelManager,
     policies: {} as ForwardingPolicies,
     updates: {} as ChannelUpdates,
     channelPolicy: { maxDustHtlcExposureMsat },
-    gossip: {} as GossipStore,
     featuresOf: () => new Uint8Array(),
     blockHeight: () => 0,
     announceUnusable: () => {},
@@ -46,7 +43,7 @@ describe('received HTLCs that must not go on nor be taken (BOLT 2)', () => {
   });
 
   it('are all while a reorg has taken its funding out of the chain', () => {
-    expect(unwelcome('normal', { isConfirmed: false })).toEqual([true, true]);
+    expect(unwelcome('normal', { isFunded: false })).toEqual([true, true]);
   });
 
   it('are all while the chain stands still: by its old height, one that has expired looks good', () => {

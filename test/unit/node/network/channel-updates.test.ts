@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { signChannelUpdate } from '../../../../protocols/gossip/channel-update.ts';
 import type { ChannelManager } from '../../../../src/channels/channel-manager.ts';
+import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
 import { ChannelUpdates } from '../../../../src/node/network/channel-updates.ts';
+import { ChannelGraph } from '../../../../src/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../../src/routing/graph/channel.ts';
 import { VirtualClock } from '../../../../src/runtime/virtual-clock.ts';
 import { openDatabase } from '../../../../src/storage/database.ts';
@@ -19,9 +21,14 @@ const fields = {
   timestamp: 5,
 };
 
+const channel = {
+  nodeId: bob.nodeId,
+  data: { shortChannelId: scid(100), localAlias: scid(16_300_000) },
+} as LiveChannel;
+
 function setUp() {
   const database = openDatabase({ path: ':memory:' });
-  const channels = [{ data: { shortChannelId: scid(100) } }];
+  const channels = [channel];
   const start = () =>
     new ChannelUpdates({
       self: alice.nodeId,
@@ -30,6 +37,8 @@ function setUp() {
         all: () => channels,
         ofPeer: (peer: string) => (peer === bob.nodeId ? channels : []),
       } as unknown as ChannelManager,
+      gossip: { graph: new ChannelGraph(), update: () => undefined },
+      sign: alice.sign,
       database,
       clock: new VirtualClock(NOW * 1000),
       onStorageError: (error) => {
@@ -40,13 +49,13 @@ function setUp() {
 }
 
 /** What Bob says of his channel with Alice. */
-function update(changed: Partial<typeof fields> = {}): Uint8Array {
+function update(changed: Partial<typeof fields> = {}, shortChannelId = scid(100)): Uint8Array {
   const direction = directionOf(bob.nodeId, alice.nodeId);
   const message = {
     ...fields,
     ...changed,
     chainHash: CHAIN_HASH,
-    shortChannelId: scid(100),
+    shortChannelId,
     direction,
     disabled: false,
     dontForward: true,
@@ -61,7 +70,7 @@ it('remembers how peers forward to us over channels that no gossip tells of, as 
   updates.stop();
 
   const restarted = start();
-  expect(restarted.theirs(scid(100))).toMatchObject(fields);
+  expect(restarted.theirs(channel)).toMatchObject(fields);
   channels.pop();
   restarted.prune();
   restarted.stop();
@@ -75,7 +84,20 @@ it('believes a peer again at once whose clock was two days ahead', () => {
   updates.noteTheirs(bob.nodeId, update({ timestamp: NOW + 2 * 24 * 60 * 60 }));
   updates.noteTheirs(bob.nodeId, update({ timestamp: NOW, feeBaseMsat: 8 }));
   updates.noteTheirs(bob.nodeId, update({ timestamp: NOW - 1 }));
-  expect(updates.theirs(scid(100))).toMatchObject({ timestamp: NOW, feeBaseMsat: 8 });
+  expect(updates.theirs(channel)).toMatchObject({ timestamp: NOW, feeBaseMsat: 8 });
+  updates.stop();
+  database.close();
+});
+
+it('takes the newest update, be it under the real id or our alias, and none under another id', () => {
+  const { database, start } = setUp();
+  const updates = start();
+  updates.noteTheirs(bob.nodeId, update({ timestamp: 6, feeBaseMsat: 1 }, scid(16_300_000)));
+  updates.noteTheirs(bob.nodeId, update({ timestamp: 5, feeBaseMsat: 2 }));
+  expect(updates.theirs(channel)).toMatchObject({ feeBaseMsat: 1 });
+  updates.noteTheirs(bob.nodeId, update({ timestamp: 7, feeBaseMsat: 3 }));
+  updates.noteTheirs(bob.nodeId, update({ timestamp: 8, feeBaseMsat: 4 }, scid(101)));
+  expect(updates.theirs(channel)).toMatchObject({ feeBaseMsat: 3 });
   updates.stop();
   database.close();
 });
