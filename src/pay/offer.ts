@@ -68,6 +68,7 @@ function readOffer(header: string): Offer | undefined {
   const charge = payments.find(({ intent }) => intent === 'charge');
   const invoice = l402?.invoice ?? (charge && readChargeRequest(charge.request).methodDetails.invoice);
   if (invoice === undefined) return undefined;
+  if (/^ln[io]1/i.test(invoice)) throw new Error('expected an invoice of BOLT 11, got a code of BOLT 12');
   const { amountMsat, paymentHash: hash, expiresAtMs } = readInvoiceTerms(invoice);
   const paymentHash = hexOf(hash);
   if (amountMsat === undefined) throw new Error('the invoice names no amount');

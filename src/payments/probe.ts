@@ -20,6 +20,8 @@ export interface ProbeRequest extends Omit<PaymentLimits, 'maxParts'> {
 
 const DEFAULT_MAX_ATTEMPTS = 10;
 const NODE_ID = /^[0-9a-f]{66}$/;
+/** An offer or an invoice of BOLT 12 is always paid over blinded paths. */
+const BOLT12 = /^ln[io]1/i;
 
 /**
  * Plans a probe of the payment, in one part. Its payment hash and payment secret are random, also if an invoice has
@@ -31,17 +33,14 @@ export function planProbe(request: ProbeRequest, payer: Payer, randomBytes: Rand
   const details = { paymentSecret: randomBytes(32) };
   const { target, amountMsat, ...given } = request;
   const limits = { maxAttempts: DEFAULT_MAX_ATTEMPTS, ...given };
+  if (BOLT12.test(target)) throw blinded();
   if (!NODE_ID.test(target)) {
     const asked = planInvoice(
       { ...limits, invoice: target, ...(amountMsat !== undefined && { amountMsat }) },
       payer,
       moment,
     );
-    if (asked.search.request.blindedPaths !== undefined) {
-      const message =
-        'the invoice hides its payee behind blinded paths, where a probe that arrives looks like one that fails';
-      throw new PaymentError('probe_blinded', message);
-    }
+    if (asked.search.request.blindedPaths !== undefined) throw blinded();
     return { ...asked, purpose: 'probe', paymentHash, search: { ...asked.search, maxParts: 1, details } };
   }
   if (amountMsat === undefined) throw new PaymentError('amount_missing', 'expected an amount to test');
@@ -51,3 +50,9 @@ export function planProbe(request: ProbeRequest, payer: Payer, randomBytes: Rand
     isKeysend: false,
   };
 }
+
+const blinded = (): PaymentError =>
+  new PaymentError(
+    'probe_blinded',
+    'the payee is behind blinded paths, where a probe that arrives looks like one that fails',
+  );

@@ -1,8 +1,8 @@
 /** Methods that pay and list payments. */
 import { z } from 'zod';
 import {
-  bolt11,
   channelRef,
+  code,
   count,
   integer,
   msat,
@@ -110,7 +110,7 @@ export const payment = z
       .boolean()
       .optional()
       .meta({ description: 'Present if `pay` sent nothing now, since the invoice was paid before' }),
-    invoice: bolt11.optional(),
+    invoice: z.string().optional().meta({ description: 'Invoice of BOLT 11 or BOLT 12 that is paid' }),
     description: z.string().optional(),
     label: label.optional().meta({ description: 'Name that only you see' }),
     ...withIso({ createdAt: unixSeconds, finishedAt: unixSeconds.optional() }),
@@ -213,7 +213,7 @@ export const paymentsMethods = {
     http: { method: 'POST', path: '/v1/payments' },
     needs: ['pay'],
     input: z.strictObject({
-      invoice: bolt11,
+      invoice: code(['bolt11', 'bolt12Invoice']).meta({ description: 'Invoice of BOLT 11, or of BOLT 12 (lni1…)' }),
       amountMsat: msat.optional().meta({ description: 'Amount to pay, if the invoice names none' }),
       ...limitsOfPayment,
       maxParts,

@@ -114,12 +114,14 @@ function InvoiceField({ client }: { readonly client: NodeClient }) {
 
 function InvoiceFacts({ invoice }: { readonly invoice: Output<'decode'> }) {
   const { amountMsat, payee, description, expired } = invoice;
+  // A key that is made for the invoice alone signs one of BOLT 11 with blinded paths.
+  const isThrowaway = 'routeHints' in invoice && invoice.blindedPaths !== undefined;
   const expiresAt = 'routeHints' in invoice ? invoice.createdAt + invoice.expirySeconds : invoice.expiresAt;
   return (
     <Facts
       pairs={{
         Amount: amountMsat === undefined ? 'up to you' : <Sat msat={msatOf(amountMsat)} />,
-        To: payee === undefined ? 'a hidden node' : <Id of={payee} what="node id" />,
+        To: payee === undefined || isThrowaway ? 'a hidden node' : <Id of={payee} what="node id" />,
         'What for': harmless(description ?? '', 200),
         [expired ? 'Expired' : 'Until']: expiresAt === undefined ? 'no end' : localTime(expiresAt * 1_000),
       }}
