@@ -19,6 +19,7 @@ import { momentsMethods } from './contract/moments.ts';
 import { nodeMethods } from './contract/node.ts';
 import { openingsMethods } from './contract/openings.ts';
 import { overviewMethods } from './contract/overview.ts';
+import { payerProofMethods } from './contract/payer-proof.ts';
 import { paymentsMethods } from './contract/payments.ts';
 import { peersMethods } from './contract/peers.ts';
 import { pendingMethods } from './contract/pending.ts';
@@ -54,6 +55,7 @@ export const contract = {
   ...invoicesMethods,
   ...decodeMethods,
   ...paymentsMethods,
+  ...payerProofMethods,
   ...holdInvoicesMethods,
   ...purchasesMethods,
   ...salesMethods,

@@ -25,7 +25,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
     ],
   ],
   ['Routes and fees', ['route', 'probe', 'probes', 'graph', 'forwards']],
-  ['Signed messages', ['signmessage', 'verifymessage']],
+  ['Signed messages', ['signmessage', 'verifymessage', 'payerproof']],
   ['Backups', ['backup export', 'backup verify']],
   [
     'Watchtowers',

@@ -153,6 +153,7 @@ const renderers: Renderers = {
   sales: renderSales,
   streams: renderStreams,
   streampurse: ({ purse }) => purse,
+  payerproof: ({ proof }) => proof,
   streamproof: ({ proof }) => proof,
   paystream: renderStreamPayment,
   decode: renderCode,

@@ -15,6 +15,7 @@ import { overviewApi } from './overview-api.ts';
 import { decodeApi } from './payments/decode-api.ts';
 import { forwardsApi } from './payments/forwards-api.ts';
 import { holdInvoicesApi } from './payments/hold-invoices-api.ts';
+import { payerProofApi } from './payments/payer-proof-api.ts';
 import { paymentsApi } from './payments/payments-api.ts';
 import { probesApi } from './payments/probes-api.ts';
 import { refundsApi } from './payments/refunds-api.ts';
@@ -54,6 +55,7 @@ export function nodeApi(node: Node): NodeApi {
     ...holdInvoicesApi(node),
     ...purchasesApi(node),
     ...salesApi(node),
+    ...payerProofApi(node),
     ...refundsApi(node),
     ...streamsApi(node),
     ...peerStreamsApi(node),
