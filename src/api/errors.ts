@@ -172,6 +172,14 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
       'choose another port: with --listen for the mesh (such as /ip4/0.0.0.0/tcp/9746), or with --lightning-listen ' +
       'for Lightning peers (such as 0.0.0.0:9745)',
   },
+  {
+    code: /^address_no_resolver$/,
+    hint: 'start the node with --addresses-resolver <IP address of a DNS resolver>, or ask the payee for an invoice',
+  },
+  { code: /^address_unreachable$/, kind: 'unavailable', hint: 'nothing was paid; try again later' },
+  { code: /^address_unknown$/, kind: 'notFound', hint: 'check how the address is spelt' },
+  { code: /^address_forbidden$/, hint: 'if the server is your own, name it in the setting addresses.private_hosts' },
+  { code: /^address_(unproven|bad_answer)$/, hint: 'nothing was paid; ask the payee for an offer or an invoice' },
   { code: /^fee_estimate_unavailable$/, kind: 'unavailable', hint: 'name a feerate with --feerate <feerate>' },
   {
     code: /^backup_not_restored$/,

@@ -4,8 +4,9 @@
  */
 import { z } from 'zod';
 import { DEFAULT_UPDATE_RATE } from '../../machines/forwarding/balance-fee.ts';
-import { fromHostPort } from '../../protocols/gossip/node-address.ts';
+import { fromHostPort, toHostPort } from '../../protocols/gossip/node-address.ts';
 import { TOWER_PORT } from '../../protocols/watchtower/tower-address.ts';
+import { ANCHOR } from '../addresses/dns/trust-anchors.ts';
 import { logLevel } from '../api/contract/node.ts';
 import { isMultiaddr, MAX_SAT, nodeId } from '../api/fields.ts';
 import { defaultJournalLimits } from '../channels/journal.ts';
@@ -72,6 +73,22 @@ const origin = z.string().transform((text, context) => {
   context.issues.push({ code: 'custom', input: text, message });
   return z.NEVER;
 });
+
+/** Accepts the IP address of a resolver, with or without a port. A name would need a resolver itself. */
+const resolver = z.string().transform((text, context) => {
+  const address = [text, `${text}:53`, `[${text}]:53`].map(fromHostPort).find((each) => each !== undefined);
+  if ((address?.type === 'ipv4' || address?.type === 'ipv6') && address.port > 0) return toHostPort(address);
+  context.issues.push({
+    code: 'custom',
+    input: text,
+    message: 'expected an IP address, such as 192.168.1.1 or [::1]:53',
+  });
+  return z.NEVER;
+});
+
+const trustAnchor = z
+  .string()
+  .regex(ANCHOR, { error: 'expected key tag, algorithm, digest type (2 or 4) and digest, with spaces between them' });
 
 const file = z.string().min(1, { error: 'expected a path' });
 
@@ -260,6 +277,22 @@ export const configSchema = z.strictObject({
         .describe('Confirmations that a stream channel needs before it pays this node (default: 3, on regtest 1)'),
     })
     .describe('Terms of stream channels'),
+  addresses: z
+    .strictObject({
+      resolver: resolver
+        .optional()
+        .describe(
+          'DNS resolver through which `pay` looks up name@domain and LNURLs, as IP address or IP address:port ' +
+            '(default: none, and nothing is looked up)',
+        ),
+      privateHosts: list(hostName.toLowerCase(), 64, 'pay.example')
+        .default([])
+        .describe('Servers of LNURL-pay that may be in a private network, by name; no other is asked there'),
+      trustAnchors: list(trustAnchor, 8, '20326 8 2 E06D44B8…')
+        .default([])
+        .describe("Keys of the DNS root, as the data of DS records (default: the Internet's of 2017 and 2024)"),
+    })
+    .describe('Lightning addresses'),
   tower: z
     .strictObject({
       enabled: toggle.describe('Run a watchtower beside the node'),

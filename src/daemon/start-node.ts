@@ -1,6 +1,9 @@
 import { join } from 'node:path';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
+import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { bytesOf, hexOf } from '../../protocols/hex.ts';
+import { AddressResolver } from '../addresses/address-resolver.ts';
+import { ROOT_ANCHORS } from '../addresses/dns/trust-anchors.ts';
 import { EventHub } from '../api/events.ts';
 import type { StartNode } from '../api/facade.ts';
 import { backupFileIn, readBackupFile } from '../backup/backup-file.ts';
@@ -83,6 +86,8 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     const { promise: failed, reject: fail } = Promise.withResolvers<never>();
     // A caller need not wait for `failed`. Without this handler its rejection would end the process.
     failed.catch(() => {});
+    const addresses = addressResolver(config);
+    release.push(() => addresses?.close());
     const started = (node = createNode({
       database,
       signer,
@@ -94,6 +99,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       network,
       towerTransport: new TcpTowerTransport(systemClock),
       towerMinGainSat: config.tower.minGainSat,
+      addresses,
       clock: systemClock,
       signatures: new SignaturePool({
         onProblem: (error) => logger.warn({ err: error }, 'a thread that checks signatures failed'),
@@ -183,6 +189,12 @@ function mindTower({ dataDir }: Config, logger: Logger): void {
     throw new ConfigError([
       `${dataDir} holds a tower and no node: start it with --tower-only, or with --tower to add a node`,
     ]);
+}
+
+function addressResolver({ addresses }: Config): AddressResolver | undefined {
+  const resolver = fromHostPort(addresses.resolver ?? '');
+  const trustAnchors = addresses.trustAnchors.length === 0 ? ROOT_ANCHORS : addresses.trustAnchors;
+  return resolver && new AddressResolver({ ...addresses, resolver, trustAnchors, clock: systemClock });
 }
 
 function channelPolicy({ channel }: Config): ChannelPolicy {

@@ -2,6 +2,7 @@ import type { ChannelPolicy } from '../../machines/channel/policy.ts';
 import type { UpdateRate } from '../../machines/forwarding/balance-fee.ts';
 import type { PeerTiming } from '../../machines/peer/peer.machine.ts';
 import type { NodeId, Sat } from '../../protocols/units.ts';
+import type { Addresses } from '../addresses/address-resolver.ts';
 import type { EventHub } from '../api/events.ts';
 import type { BackupFile } from '../backup/backup-file.ts';
 import type { Chain } from '../chain/chain.ts';
@@ -38,6 +39,8 @@ export interface NodeOptions {
   readonly towerTransport: TowerTransport;
   /** See `CoverOptions.minGainSat` (default 0). */
   readonly towerMinGainSat?: Sat;
+  /** Looks up Lightning addresses and LNURLs. Without it the node pays none. */
+  readonly addresses?: Addresses | undefined;
   readonly clock: Clock;
   /** Checks the signatures of gossip. A daemon uses threads for it. */
   readonly signatures: SignatureChecker;
