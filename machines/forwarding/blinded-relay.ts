@@ -1,4 +1,4 @@
-/** A node inside a blinded path works out by these rules what it sends on (BOLT 4, "`payload` format"). */
+/** These rules say what the nodes of a blinded path send on, and what they ask together (BOLT 4, "`payload` format"). */
 import type { PaymentRelay, RecipientData } from '../../protocols/onion/recipient-data.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { Fees, HtlcTerms } from './rules.ts';
@@ -23,4 +23,20 @@ export function isAllowed({ amountMsat, cltvExpiry }: HtlcTerms, data: Recipient
   if (limits !== undefined && (cltvExpiry > limits.maxCltvExpiry || amountMsat < limits.htlcMinimumMsat)) return false;
   if (allowedFeatures?.some((byte) => byte !== 0)) return false;
   return shortChannelId === undefined || nextNodeId === undefined;
+}
+
+/** Returns what the hops of a path ask together. Both fees are rounded up, so that no hop goes short. */
+export function totalRelay(hops: readonly PaymentRelay[]): PaymentRelay {
+  const perMillion = (value: bigint): bigint => (value + MILLION - 1n) / MILLION;
+  return hops.reduceRight(
+    (after, hop) => {
+      const [rate, rateAfter] = [BigInt(hop.feeProportionalMillionths), BigInt(after.feeProportionalMillionths)];
+      return {
+        feeBaseMsat: hop.feeBaseMsat + perMillion(after.feeBaseMsat * (MILLION + rate)),
+        feeProportionalMillionths: Number(rate + rateAfter + perMillion(rate * rateAfter)),
+        cltvExpiryDelta: hop.cltvExpiryDelta + after.cltvExpiryDelta,
+      };
+    },
+    { feeBaseMsat: 0n, feeProportionalMillionths: 0, cltvExpiryDelta: 0 },
+  );
 }

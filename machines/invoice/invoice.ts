@@ -21,7 +21,10 @@ export interface InvoicePart extends HtlcLocation {
 /** This is all the data of an invoice beside its chart's state: plain data. The payment hub keeps the preimage. */
 export interface InvoiceData {
   readonly paymentHash: Uint8Array;
-  /** Undefined for a payment without an invoice, whose preimage is its secret. */
+  /**
+   * A part must bring this secret, or come over a blinded path that stands for it. Undefined for a payment without an
+   * invoice, whose preimage is its secret.
+   */
   readonly paymentSecret: Uint8Array | undefined;
   /** Undefined where the payer chooses the amount. */
   readonly amountMsat: Msat | undefined;

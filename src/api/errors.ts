@@ -138,6 +138,7 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
   { code: /^paths_unusable$/, kind: 'refused', hint: 'ask the payee for a new invoice' },
   { code: /^parts_required$/, kind: 'invalid' },
   { code: /^probe_blinded$/, kind: 'invalid', hint: 'probe the first node of a path; `runnel decode` shows them' },
+  { code: /^no_blinded_path$/, kind: 'conflict', hint: '`runnel channels` shows which channels are open' },
   {
     code: /^payment_hash_taken$/,
     kind: 'conflict',

@@ -24,6 +24,16 @@ export interface OwnChannel {
    * short channel id is one that the peer knows. Undefined while the peer has not sent its terms.
    */
   readonly inbound: Omit<RouteHint, 'nodeId'> | undefined;
+  /** The peer forwards HTLCs of these sizes to us. Undefined while it has not sent its terms. */
+  readonly inboundLimits: HtlcLimits | undefined;
+}
+
+type HtlcLimits = Pick<ForwardingPolicy, 'htlcMinimumMsat' | 'htlcMaximumMsat'>;
+
+/** The node `from` forwards over a channel on these terms. */
+export interface InboundChannel extends ForwardingPolicy {
+  readonly from: NodeId;
+  readonly shortChannelId: bigint;
 }
 
 /**
@@ -43,6 +53,8 @@ export interface ChannelDirectory {
   byPeer(peer: NodeId): { readonly shortChannelId: bigint; readonly channel: OwnChannel } | undefined;
   /** Tells whether a node has `option_route_blinding`: by its `init` if it is a peer, and otherwise by gossip. */
   hasRouteBlinding(nodeId: NodeId): boolean;
+  /** Returns the announced channels over which payments can come to a node now. */
+  channelsInto(nodeId: NodeId): InboundChannel[];
   channels(): Iterable<OwnChannel>;
   /** Returns the short channel ids of the usable channels that take no HTLC of ours until another one has ended. */
   fullChannels(): readonly bigint[];

@@ -16,6 +16,7 @@ import { RunnelError } from '../../protocols/errors.ts';
  * - `budget_exceeded`: the payment may cost more than its token may spend now
  * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: nothing is known of that hash
  * - `payment_hash_taken`: another invoice has the payment hash
+ * - `no_blinded_path`: an invoice must hide this node, and no peer can begin a blinded path
  * - `label_taken`: another invoice has the label
  * - `preimage_wrong`, `preimage_missing`: the preimage is not that of the hold invoice, or nobody gave it
  * - `chain_old`: the chain has had no block for hours, so an HTLC may have expired
@@ -45,6 +46,7 @@ export type PaymentErrorCode =
   | 'probe_unknown'
   | 'invoice_unknown'
   | 'payment_hash_taken'
+  | 'no_blinded_path'
   | 'label_taken'
   | 'preimage_wrong'
   | 'preimage_missing'

@@ -1,16 +1,22 @@
 import { MIN_BLOCKS_TO_TAKE } from '../../machines/invoice/rules.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
-import { bytesOf } from '../../protocols/hex.ts';
+import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import { bytesOf, hexOf } from '../../protocols/hex.ts';
+import { BLINDED_INVOICE_FEATURES } from '../../protocols/invoice/blinded-paths.ts';
 import { encodeInvoice } from '../../protocols/invoice/encode.ts';
 import type { RouteHint } from '../../protocols/invoice/invoice.ts';
 import type { Currency } from '../../protocols/invoice/prefix.ts';
+import type { PayablePath } from '../../protocols/onion/blinded-path.ts';
 import { MAX_MSAT, toSatFloor, type Msat } from '../../protocols/units.ts';
 import { encodeFeatures } from '../../protocols/wire/features.ts';
 import { formatMsat } from '../amounts.ts';
 import type { NodeSigner } from '../keys/signer-api.ts';
 import type { RandomBytes } from '../runtime/clock.ts';
+import { chooseApproaches } from './blinding/path-choice.ts';
+import { paymentPaths, type PathTerms } from './blinding/payment-paths.ts';
 import type { ChannelDirectory, OwnChannel } from './directory.ts';
 import { PaymentError } from './errors.ts';
+import { secretOfPath } from './onion-reader.ts';
 
 export interface InvoiceRequest {
   /** If left out, the payer chooses the amount. */
@@ -26,6 +32,23 @@ export interface InvoiceRequest {
   readonly tokenId?: number;
   /** The invoice is deleted some time after its expiry, unless it is paid. */
   readonly isTemporary?: boolean;
+  /** The invoice has blinded paths in place of this node's id, and can be paid over these alone. */
+  readonly blind?: boolean;
+  /** No blinded path may begin at this node. The request is refused if no peer can begin one. */
+  readonly mustHide?: boolean;
+  /** Writes the text of an invoice with blinded paths that is not one of BOLT 11. It may throw, and nothing is made. */
+  readonly write?: (terms: BlindedTerms) => string;
+}
+
+/** The text of an invoice with blinded paths must say this. */
+export interface BlindedTerms {
+  readonly paymentHash: Uint8Array;
+  readonly paths: readonly PayablePath[];
+  /** False if no peer can hide this node, so that one of the paths begins at it. */
+  readonly isHidden: boolean;
+  /** The invoice was made at this time, in seconds since 1970. */
+  readonly timestamp: number;
+  readonly expirySeconds: number;
 }
 
 export interface HoldTerms {
@@ -37,7 +60,7 @@ export interface HoldTerms {
 
 export interface InvoiceMakerOptions {
   readonly currency: Currency;
-  readonly signer: Pick<NodeSigner, 'signInvoice'>;
+  readonly signer: Pick<NodeSigner, 'nodeId' | 'signInvoice'>;
   readonly randomBytes: RandomBytes;
   readonly directory: ChannelDirectory;
 }
@@ -49,6 +72,8 @@ export interface MadeInvoice {
   readonly paymentSecret: Uint8Array;
   readonly minFinalCltvExpiryDelta: number;
   readonly expiresAtMs: number;
+  /** Undefined for an invoice without blinded paths. */
+  readonly isHidden: boolean | undefined;
 }
 
 /** The most route hints in an invoice: enough that one of them works, and few enough for a QR code. */
@@ -72,28 +97,59 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
   const { amountMsat, description, descriptionHash, expirySeconds = DEFAULT_EXPIRY_SECONDS, hold } = request;
   if (amountMsat !== undefined) checkAmount(amountMsat);
   const { preimage, paymentHash } = lockOf(hold, randomBytes);
-  const paymentSecret = randomBytes(32);
+  const secret = randomBytes(32);
   const holdBlocks = hold === undefined ? 0 : (hold.blocks ?? DEFAULT_HOLD_BLOCKS);
   const minFinalCltvExpiryDelta = MIN_FINAL_CLTV_EXPIRY_DELTA + holdBlocks;
   const timestamp = Math.floor(nowMs / 1_000);
-  const text = encodeInvoice(
-    {
-      currency,
-      timestamp,
-      paymentHash,
-      paymentSecret,
-      expirySeconds,
-      minFinalCltvExpiryDelta,
-      routeHints: routeHints(directory).map((hint) => [hint]),
-      features: FEATURES,
-      ...(amountMsat === undefined ? {} : { amountMsat }),
-      ...(descriptionHash === undefined ? { description: description ?? '' } : { descriptionHash }),
-      ...(descriptionHash !== undefined && description !== undefined ? { description } : {}),
-    },
-    (hash) => signer.signInvoice(hash),
-  );
-  const expiresAtMs = (timestamp + expirySeconds) * 1_000;
-  return { text, preimage, paymentHash, paymentSecret, minFinalCltvExpiryDelta, expiresAtMs };
+  const made = { preimage, paymentHash, minFinalCltvExpiryDelta, expiresAtMs: (timestamp + expirySeconds) * 1_000 };
+  const fields = {
+    currency,
+    timestamp,
+    paymentHash,
+    expirySeconds,
+    ...(amountMsat === undefined ? {} : { amountMsat }),
+    ...(descriptionHash === undefined ? { description: description ?? '' } : { descriptionHash }),
+    ...(descriptionHash !== undefined && description !== undefined ? { description } : {}),
+  };
+  if (request.blind !== true && request.write === undefined) {
+    const hints = routeHints(directory).map((hint) => [hint]);
+    const text = encodeInvoice(
+      { paymentSecret: secret, minFinalCltvExpiryDelta, routeHints: hints, features: FEATURES, ...fields },
+      (hash) => signer.signInvoice(hash),
+    );
+    return { text, paymentSecret: secret, isHidden: undefined, ...made };
+  }
+  const { paths, isHidden } = blindedPaths(options, request, {
+    pathId: secret,
+    minFinalCltvExpiryDelta,
+    expirySeconds,
+  });
+  // A reader recovers the key from the signature, so a key that is used once signs in place of the node's (bLIP 39).
+  const text =
+    request.write?.({ paymentHash, paths, isHidden, timestamp, expirySeconds }) ??
+    encodeInvoice({ blindedPaths: paths, features: BLINDED_INVOICE_FEATURES, ...fields }, (hash) =>
+      secp256k1.signRecoverable(hash, randomBytes(32)),
+    );
+  // No payer learns this secret, so nobody can pay the invoice outside its paths to try whether it is this node's.
+  return { text, paymentSecret: secretOfPath(secret), isHidden, ...made };
+}
+
+/** Throws `PaymentError` if this node must be hidden and cannot be. */
+function blindedPaths(
+  { signer, directory, randomBytes }: InvoiceMakerOptions,
+  { amountMsat, mustHide = false }: InvoiceRequest,
+  terms: Pick<PathTerms, 'pathId' | 'minFinalCltvExpiryDelta' | 'expirySeconds'>,
+): Pick<BlindedTerms, 'paths' | 'isHidden'> {
+  const self = hexOf(signer.nodeId);
+  const approaches = chooseApproaches(directory, { self, amountMsat, mustHide });
+  if (approaches.length === 0) {
+    const message = 'no blinded path can hide this node: it needs an open channel with a peer that has route blinding';
+    throw new PaymentError('no_blinded_path', message);
+  }
+  return {
+    paths: paymentPaths(approaches, { self, amountMsat, blockHeight: directory.blockHeight(), ...terms }, randomBytes),
+    isHidden: approaches.every(({ channels }) => channels.length > 0),
+  };
 }
 
 /** Returns the payment hash, and its preimage where this node makes it. */

@@ -31,6 +31,7 @@ export function invoiceRecord(stored: StoredInvoice): InvoiceRecord {
     description,
     tokenId,
     isTemporary,
+    isHidden: stored.isHidden,
     customRecords,
     amountMsat,
     isHold,

@@ -27,6 +27,8 @@ export interface StoredInvoice {
   readonly tokenId: number | undefined;
   /** The invoice is deleted `TEMPORARY_KEPT_MS` after its expiry, unless it is paid. */
   readonly isTemporary: boolean;
+  /** Given for an invoice with blinded paths. False if one of them begins at this node, and so names it. */
+  readonly isHidden?: boolean | undefined;
   /** The payer of a spontaneous payment sent these with it. */
   readonly customRecords: readonly RawRecord[];
 }
@@ -50,6 +52,7 @@ interface InvoiceRow {
   readonly paid_ms: number | null;
   readonly token_id: number | null;
   readonly is_temporary: number;
+  readonly is_hidden: number | null;
   readonly custom_records: Uint8Array | null;
 }
 
@@ -158,8 +161,8 @@ export class InvoiceStore {
       this.#database.run(
         `INSERT OR FAIL INTO invoices (state, preimage, total_msat, deadline_ms, received_msat, paid_ms, payment_hash,
            invoice, description, amount_msat, payment_secret, min_final_cltv_expiry_delta, is_hold, created_ms,
-           expires_ms, token_id, is_temporary, custom_records)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+           expires_ms, token_id, is_temporary, is_hidden, custom_records)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
         ...progress,
         data.paymentHash,
         stored.invoice,
@@ -172,6 +175,7 @@ export class InvoiceStore {
         data.expiresAtMs,
         stored.tokenId,
         stored.isTemporary,
+        stored.isHidden,
         customRecords.length === 0 ? undefined : encode(rawTlvStream, customRecords),
       );
     } else {
@@ -277,6 +281,7 @@ function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice 
     createdAtMs: row.created_ms,
     tokenId: row.token_id ?? undefined,
     isTemporary: row.is_temporary === 1,
+    isHidden: row.is_hidden === null ? undefined : row.is_hidden === 1,
     customRecords: row.custom_records === null ? [] : decode(rawTlvStream, row.custom_records),
   };
 }

@@ -73,7 +73,7 @@ export class Invoices {
   /** Makes an invoice. Throws `PaymentError` or `InvoiceError`, and then nothing is made. */
   create(request: InvoiceRequest): InvoiceRecord {
     const nowMs = this.#options.clock.now();
-    const { text, preimage, ...terms } = makeInvoice(this.#options, request, nowMs);
+    const { text, preimage, isHidden, ...terms } = makeInvoice(this.#options, request, nowMs);
     if (preimage === undefined && this.#find(terms.paymentHash) !== undefined) {
       const message = 'another invoice has this payment hash: each invoice needs a hash of its own';
       throw new PaymentError('payment_hash_taken', message, { paymentHash: hashKey(terms.paymentHash) });
@@ -87,6 +87,7 @@ export class Invoices {
         createdAtMs: nowMs,
         tokenId: request.tokenId,
         isTemporary: request.isTemporary === true,
+        isHidden,
         customRecords: [],
       },
     );

@@ -33,7 +33,7 @@ export function newInvoice(
   >,
   rest: Pick<
     StoredInvoice,
-    'preimage' | 'invoice' | 'description' | 'createdAtMs' | 'tokenId' | 'isTemporary' | 'customRecords'
+    'preimage' | 'invoice' | 'description' | 'createdAtMs' | 'tokenId' | 'isTemporary' | 'isHidden' | 'customRecords'
   >,
 ): LiveInvoice {
   const data: InvoiceData = {
@@ -95,6 +95,19 @@ export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoic
 /** Returns the row that is to be saved. */
 export function storedInvoice(live: LiveInvoice): StoredInvoice {
   const { actor, preimage, partSecrets, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = live;
+  const { isHidden } = live;
   const { state, data } = actor;
-  return { state, data, preimage, partSecrets, invoice, description, createdAtMs, tokenId, isTemporary, customRecords };
+  return {
+    state,
+    data,
+    preimage,
+    partSecrets,
+    invoice,
+    description,
+    createdAtMs,
+    tokenId,
+    isTemporary,
+    isHidden,
+    customRecords,
+  };
 }

@@ -44,9 +44,6 @@ export interface ReadOnion {
 
 type Signer = Pick<NodeSigner, 'ecdh' | 'nodeId'>;
 
-/** This node's paths have no more dummy hops than this. Each costs two multiplications, so longer rows are refused. */
-export const MAX_DUMMY_HOPS = 2;
-
 /**
  * Returns the payment secret that a blinded path stands for. The invoice keeps only this hash of its `path_id`, so the
  * secret that an ordinary invoice shows is of no use for making a path (BOLT 4, "Route Blinding").
@@ -80,16 +77,14 @@ function readUnblinded({ payload, next: onion }: PeeledOnion): Instruction {
 
 type Reading = Pick<ReadOnion, 'instruction' | 'lastExpiry'>;
 
-/** Reads this node's hop of a blinded path, and the dummy hops behind it. All faults get the same answer. */
+/** Reads this node's hop of a blinded path, and a dummy hop behind it. All faults get the same answer. */
 function readBlinded(htlc: HtlcDetails, onion: PeeledOnion, keys: Unblinding, signer: Signer): Reading {
   try {
     const first = readHop(htlc, onion, keys, htlc.pathKey === undefined);
     let instruction = first?.instruction;
-    // A path that begins here has no dummy hops: the failures of an invoice would not be masked.
-    for (let left = htlc.pathKey === undefined ? 0 : MAX_DUMMY_HOPS; left > 0; left--) {
-      if (instruction?.type !== 'forward' || instruction.next.to !== hexOf(signer.nodeId)) break;
+    // This node's paths have one dummy hop at most. One that begins here has none: no channel would mask its failures.
+    if (htlc.pathKey !== undefined && instruction?.type === 'forward' && instruction.next.to === hexOf(signer.nodeId))
       instruction = readDummy(instruction.next, htlc.paymentHash, signer);
-    }
     if (first !== undefined && instruction !== undefined) return { instruction, lastExpiry: first.lastExpiry };
   } catch (error) {
     if (!(error instanceof OnionPayloadError || error instanceof OnionError)) throw error;

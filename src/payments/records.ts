@@ -91,6 +91,8 @@ export interface InvoiceRecord {
   /** The token with limits that made the invoice, or undefined for the one that may do all. */
   readonly tokenId: number | undefined;
   readonly isTemporary: boolean;
+  /** Given for an invoice with blinded paths. False if one of them begins at this node, and so names it. */
+  readonly isHidden?: boolean | undefined;
   /** The payer of a spontaneous payment sent these with it. */
   readonly customRecords: readonly RawRecord[];
   readonly amountMsat: Msat | undefined;

@@ -254,4 +254,5 @@ export const paymentsMigrations: readonly Migration[] = [
   },
   totalsMigration,
   { name: 'circuits that begin a blinded path', sql: 'ALTER TABLE circuits ADD COLUMN introduced_onion_hash BLOB;' },
+  { name: 'invoices with blinded paths', sql: 'ALTER TABLE invoices ADD COLUMN is_hidden INTEGER;' },
 ];

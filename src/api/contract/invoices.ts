@@ -24,7 +24,10 @@ export const invoiceStatus = z.enum(['open', 'accepted', 'paid', 'expired', 'can
 export const invoice = z
   .object({
     paymentHash,
-    invoice: bolt11.optional().meta({ description: 'Absent for a payment without an invoice (keysend)' }),
+    invoice: z
+      .string()
+      .optional()
+      .meta({ description: 'Invoice of BOLT 11 or 12; absent for a payment without one (keysend)' }),
     description: z.string().optional(),
     label: label.optional().meta({ description: 'Name that only you see; no two invoices have the same' }),
     amountMsat: msat.optional().meta({ description: 'Absent if the payer chooses the amount' }),
@@ -32,6 +35,14 @@ export const invoice = z
     tokenId: count.optional().meta({ description: 'Token with limits that made it, by its number' }),
     temporary: z.boolean().optional().meta({ description: 'Present and true if it is deleted unless it is paid' }),
     hold: z.boolean().optional().meta({ description: 'Present and true for a hold invoice' }),
+    blind: z
+      .boolean()
+      .optional()
+      .meta({ description: 'Present and true if it can be paid over its blinded paths only' }),
+    hidden: z.boolean().optional().meta({
+      description:
+        'Present with `blind`; false if no peer could hide this node, so that a path begins at it and names it',
+    }),
     heldMsat: msat.optional().meta({ description: 'Amount that a hold invoice holds until it is settled or canceled' }),
     cancelHeight: blockHeight.optional().meta({
       description: 'Block height at which the node cancels the invoice by itself, unless it is settled before',
@@ -70,6 +81,7 @@ export const invoiceTerms = {
   label: label.optional().meta({
     description: 'Name that only you see, such as the number of an order; refused if another invoice has it',
   }),
+  blind: z.boolean().optional().meta({ description: 'Hide this node from the payer behind blinded paths' }),
 };
 export const invoicesMethods = {
   invoice: method({

@@ -16,6 +16,9 @@ const DESCRIPTION_WIDTH = 40;
 export const anyOr = (amountMsat: Msat | undefined): string =>
   amountMsat === undefined ? 'any' : formatMsat(amountMsat);
 
+const NOT_HIDDEN =
+  'NOT hidden: a path begins at this node. Hiding needs a peer that has route blinding and other announced channels';
+
 export function renderInvoice(invoice: Output<'invoice'>): string {
   return list({
     invoice: invoice.invoice,
@@ -25,6 +28,7 @@ export function renderInvoice(invoice: Output<'invoice'>): string {
     label: invoice.label,
     status: invoice.status,
     hold: invoice.hold && 'the node holds the payment until you settle or cancel the invoice',
+    blind: invoice.blind && (invoice.hidden ? 'the payer does not learn which node this is' : NOT_HIDDEN),
     temporary: invoice.temporary && 'deleted an hour after it expired, unless it is paid',
     'received (sat)': invoice.receivedMsat && formatMsat(invoice.receivedMsat),
     'given back (sat)': invoice.refundedMsat && formatMsat(invoice.refundedMsat),

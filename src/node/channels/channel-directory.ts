@@ -8,6 +8,8 @@ import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { ChannelDirectory, OwnChannel } from '../../payments/directory.ts';
+import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
+import { channelsInto } from '../../routing/graph/channels-into.ts';
 import type { ChannelUpdates } from '../network/channel-updates.ts';
 import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
 
@@ -15,6 +17,7 @@ export interface DirectoryOptions {
   readonly channels: ChannelManager;
   readonly policies: ForwardingPolicies;
   readonly updates: ChannelUpdates;
+  readonly graph: ChannelGraph;
   readonly channelPolicy: Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
   /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
@@ -64,6 +67,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
                 feeProportionalMillionths: theirs.feeProportionalMillionths,
                 cltvExpiryDelta: theirs.cltvExpiryDelta,
               },
+        inboundLimits: theirs && { htlcMinimumMsat: theirs.htlcMinimumMsat, htlcMaximumMsat: theirs.htlcMaximumMsat },
       },
     ];
   };
@@ -79,6 +83,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       return channel && { shortChannelId: (best && ownIdOf(best.data)) ?? 0n, channel };
     },
     hasRouteBlinding: (nodeId) => hasFeature(options.featuresOf(nodeId), 'option_route_blinding'),
+    channelsInto: (nodeId) => channelsInto(options.graph, nodeId),
     channels: () => [...channels.all()].flatMap(view),
     fullChannels: () =>
       [...channels.all()]

@@ -94,6 +94,7 @@ export function createPayments(
       policies,
       updates,
       channelPolicy,
+      graph: gossip.store.graph,
       featuresOf(id) {
         const said = peers.features(id);
         return said.length > 0 ? said : (knownNode(gossip.store, id)?.message.features ?? said);

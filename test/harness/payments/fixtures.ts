@@ -10,6 +10,7 @@ import { PaymentHub } from '../../../src/payments/hub.ts';
 import type { PaymentsNotice, UnexpectedEvent } from '../../../src/payments/records.ts';
 import { ChannelGraph } from '../../../src/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../src/routing/graph/channel.ts';
+import { channelsInto } from '../../../src/routing/graph/channels-into.ts';
 import { Liquidity } from '../../../src/routing/liquidity/liquidity.ts';
 import type { LocalChannel } from '../../../src/routing/route-request.ts';
 import { Router } from '../../../src/routing/router.ts';
@@ -212,6 +213,7 @@ export class FakeNode {
       isAnnounced: this.net.graph.channel(scid) !== undefined,
       receivableMsat: 1_000n,
       inbound: { shortChannelId: scid, feeBaseMsat: 1_000, feeProportionalMillionths: 100, cltvExpiryDelta: 40 },
+      inboundLimits: DEFAULT_POLICY,
     });
     return {
       blockHeight: () => this.net.height - this.blocksBehind,
@@ -225,6 +227,7 @@ export class FakeNode {
         return end && { shortChannelId: end.scid, channel: ownChannel(end) };
       },
       hasRouteBlinding: () => true,
+      channelsInto: (nodeId) => channelsInto(this.net.graph, nodeId),
       channels: () => [...this.channels.ends.values()].map(ownChannel),
       channelUpdate: (index, shortChannelId) => {
         const policy = this.policies.get(index) ?? DEFAULT_POLICY;

@@ -4,6 +4,7 @@ import type { Lifecycle } from '../../../../src/channels/live-channel.ts';
 import { channelDirectory } from '../../../../src/node/channels/channel-directory.ts';
 import type { ChannelUpdates } from '../../../../src/node/network/channel-updates.ts';
 import type { ForwardingPolicies } from '../../../../src/node/policies/forwarding-policies.ts';
+import { ChannelGraph } from '../../../../src/routing/graph/channel-graph.ts';
 import { addHtlc, ChannelPair, crossSign, reachNormal } from '../../../harness/channel/pair.ts';
 
 /** What the node says of the HTLCs of a channel in that state, which holds 300 sat of dust and 50,000 sat more. */
@@ -22,6 +23,7 @@ function unwelcome(
     policies: {} as ForwardingPolicies,
     updates: {} as ChannelUpdates,
     channelPolicy: { maxDustHtlcExposureMsat },
+    graph: new ChannelGraph(),
     featuresOf: () => new Uint8Array(),
     blockHeight: () => 0,
     announceUnusable: () => {},
