@@ -2,7 +2,6 @@
 import { z } from 'zod';
 import {
   blockHeight,
-  bolt11,
   channelRef,
   count,
   integer,
