@@ -5,6 +5,7 @@ import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
 import { newAlias } from '../../../../src/node/channels/aliases.ts';
 import { channelDirectory } from '../../../../src/node/channels/channel-directory.ts';
 import type { ChannelDirectory } from '../../../../src/payments/directory.ts';
+import { ChannelGraph } from '../../../../src/routing/graph/channel-graph.ts';
 import { faultsOf, journalFaults } from '../../../harness/mesh/invariants.ts';
 import { apiOf, channelWith, gatherTrio, pays, type Trio } from '../../../harness/opening/trio.ts';
 
@@ -90,6 +91,7 @@ function directoryOf({ node }: Trio['bob']): ChannelDirectory {
     blockHeight: () => node.height,
     announceUnusable: () => {},
     isChainOld: () => false,
+    graph: new ChannelGraph(),
     featuresOf: () => new Uint8Array(),
   };
   return channelDirectory({ channels, policies, updates, channelPolicy: options.channelPolicy, ...still });
