@@ -63,7 +63,12 @@ export type HtlcNotice =
    * The peer gave the preimage of an HTLC that we offered. The notice is sent at once, since nothing can take the
    * preimage back.
    */
-  | { readonly type: 'htlcFulfilled'; readonly htlc: HtlcDetails; readonly paymentPreimage: Uint8Array }
+  | {
+      readonly type: 'htlcFulfilled';
+      readonly htlc: HtlcDetails;
+      readonly paymentPreimage: Uint8Array;
+      readonly attribution?: Uint8Array | undefined;
+    }
   /** The failure of an HTLC that we offered is irrevocable. */
   | {
       readonly type: 'htlcFailed';

@@ -1,4 +1,4 @@
-import { isNegotiated, type FeatureName } from '../../protocols/wire/features.ts';
+import { hasFeature, isNegotiated, type FeatureName } from '../../protocols/wire/features.ts';
 import type { ChannelData } from './data.ts';
 
 /** These features of BOLT 9 change a channel's rules, so its machine must know whether they are negotiated. */
@@ -6,6 +6,7 @@ export const channelFeatures = [
   'option_upfront_shutdown_script',
   'option_support_large_channel',
   'option_quiesce',
+  'option_attribution_data',
   'option_scid_alias',
   'option_zeroconf',
   'option_simple_close',
@@ -18,7 +19,10 @@ export type ChannelFeature = (typeof channelFeatures)[number];
  * field is left out of rows and entries, as in those from before it existed.
  */
 export function negotiatedFeatures(ours: Uint8Array, theirs: Uint8Array): readonly ChannelFeature[] | undefined {
-  const features = channelFeatures.filter((name) => isNegotiated(ours, theirs, name));
+  const features = channelFeatures.filter((name) =>
+    // BOLT 4, "Intermediate nodes": attribution data counts from any peer that sends it, whatever its `init` said.
+    name === 'option_attribution_data' ? hasFeature(ours, name) : isNegotiated(ours, theirs, name),
+  );
   return features.length === 0 ? undefined : features;
 }
 

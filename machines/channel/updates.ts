@@ -1,5 +1,7 @@
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { failureCode as codeOf } from '../../protocols/onion/failures.ts';
+import { attributionData } from '../../protocols/wire/bolt2.ts';
+import { decode, encode } from '../../protocols/wire/codec.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
 import type { HtlcRow } from '../htlc/htlc-table.ts';
 import type { HtlcDetails, HtlcRemoval } from '../htlc/htlc.machine.ts';
@@ -7,6 +9,7 @@ import { channelIdOf, negotiated, type ChannelContext, type Step } from './conte
 import type { ChannelData } from './data.ts';
 import type { ChannelEffect } from './effects.ts';
 import type { AddHtlcCommand } from './events.ts';
+import { hasNegotiated } from './features.ts';
 import { offerViolation } from './update-rules.ts';
 
 type Removal = MessageOf<'update_fulfill_htlc' | 'update_fail_htlc' | 'update_fail_malformed_htlc'>;
@@ -64,11 +67,13 @@ export function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'
  * again on the next connection. A failure counts when it is irrevocable. See BOLT 2, "Removing an HTLC:
  * update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
  */
-export function receiveRemoval({ htlcs }: ChannelContext, message: Removal): Step {
+export function receiveRemoval({ data, htlcs }: ChannelContext, message: Removal): Step {
   const htlc = htlcs.get('offered', message.id);
-  htlcs.remove('offered', message.id, removalOf(message));
+  htlcs.remove('offered', message.id, removalOf(data, message));
   if (htlc === undefined || htlc.removal !== undefined || message.type !== 'update_fulfill_htlc') return {};
-  return { effects: [{ type: 'htlcFulfilled', htlc: htlc.details, paymentPreimage: message.paymentPreimage }] };
+  const { paymentPreimage } = message;
+  const attribution = attributionOf(message);
+  return { effects: [{ type: 'htlcFulfilled', htlc: htlc.details, paymentPreimage, attribution }] };
 }
 
 /**
@@ -84,11 +89,11 @@ export function decideRemoval({ data, htlcs }: ChannelContext, id: bigint, wante
 }
 
 /**
- * Returns the removal that the peer may see. Inside a blinded path all failures look alike, whoever made them and why
- * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
+ * Returns the removal that the peer may see. Inside a blinded path all failures look alike, and no hop tells its hold time (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
  */
 function masked({ pathKey, onionRoutingPacket }: HtlcDetails, removal: HtlcRemoval): HtlcRemoval {
-  if (pathKey === undefined || removal.kind === 'fulfilled') return removal;
+  if (pathKey === undefined) return removal;
+  if (removal.kind === 'fulfilled') return { kind: 'fulfilled', paymentPreimage: removal.paymentPreimage };
   const sha256OfOnion = sha256(onionRoutingPacket);
   return { kind: 'malformed', sha256OfOnion, failureCode: codeOf({ type: 'invalid_onion_blinding', sha256OfOnion }) };
 }
@@ -170,13 +175,20 @@ function addMessage(data: ChannelData, htlc: HtlcDetails): ChannelEffect {
 function removalMessage(data: ChannelData, id: bigint, removal: HtlcRemoval): ChannelEffect {
   const channelId = channelIdOf(data);
   switch (removal.kind) {
-    case 'fulfilled':
+    case 'fulfilled': {
+      const { paymentPreimage } = removal;
       return {
         type: 'send',
-        message: { type: 'update_fulfill_htlc', channelId, id, paymentPreimage: removal.paymentPreimage },
+        message: { type: 'update_fulfill_htlc', channelId, id, paymentPreimage, ...attributionRecord(removal) },
       };
-    case 'failed':
-      return { type: 'send', message: { type: 'update_fail_htlc', channelId, id, reason: removal.reason } };
+    }
+    case 'failed': {
+      const { reason } = removal;
+      return {
+        type: 'send',
+        message: { type: 'update_fail_htlc', channelId, id, reason, ...attributionRecord(removal) },
+      };
+    }
     case 'malformed': {
       const { sha256OfOnion, failureCode } = removal;
       return {
@@ -191,13 +203,25 @@ function feeMessage(data: ChannelData, feeratePerKw: number): ChannelEffect {
   return { type: 'send', message: { type: 'update_fee', channelId: channelIdOf(data), feeratePerKw } };
 }
 
-function removalOf(message: Removal): HtlcRemoval {
+/**
+ * Returns what the HTLC keeps of the peer's removal. The attribution data of a success goes on at once, and that of a
+ * failure must wait until the failure is irrevocable. Journals from before that feature replay without it.
+ */
+function removalOf(data: ChannelData, message: Removal): HtlcRemoval {
   switch (message.type) {
     case 'update_fulfill_htlc':
       return { kind: 'fulfilled', paymentPreimage: message.paymentPreimage };
-    case 'update_fail_htlc':
-      return { kind: 'failed', reason: message.reason };
+    case 'update_fail_htlc': {
+      const attribution = hasNegotiated(data, 'option_attribution_data') ? attributionOf(message) : undefined;
+      return { kind: 'failed', reason: message.reason, ...(attribution && { attribution }) };
+    }
     case 'update_fail_malformed_htlc':
       return { kind: 'malformed', sha256OfOnion: message.sha256OfOnion, failureCode: message.failureCode };
   }
 }
+
+const attributionOf = (message: MessageOf<'update_fulfill_htlc' | 'update_fail_htlc'>): Uint8Array | undefined =>
+  message.attributionData && encode(attributionData, message.attributionData);
+
+const attributionRecord = ({ attribution }: { readonly attribution?: Uint8Array }) =>
+  attribution && { attributionData: decode(attributionData, attribution) };

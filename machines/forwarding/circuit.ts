@@ -62,7 +62,11 @@ export type CircuitEvent =
   | { readonly type: 'htlcOffered'; readonly id: bigint }
   /** The outgoing channel refused the HTLC, or lost the request. No HTLC was sent. */
   | { readonly type: 'htlcRefused'; readonly channelUpdate: Uint8Array }
-  | { readonly type: 'htlcFulfilled'; readonly paymentPreimage: Uint8Array }
+  | {
+      readonly type: 'htlcFulfilled';
+      readonly paymentPreimage: Uint8Array;
+      readonly attribution?: Uint8Array | undefined;
+    }
   | { readonly type: 'htlcFailed'; readonly removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }> }
   /** The outgoing HTLC came to nothing without an answer of the peer: it was withdrawn, or the chain gave it back. */
   | { readonly type: 'htlcReturned'; readonly code: ReturnCode; readonly channelUpdate: Uint8Array }
@@ -76,7 +80,7 @@ export type CircuitEvent =
 
 /**
  * A circuit wants these things done. The payment hub adds what only it knows: references, and the secrets that make
- * error packets.
+ * error packets. `attribution` is the next node's; the incoming channel stores it with the answer, so no circuit does.
  */
 export type CircuitEffect =
   | {
@@ -87,8 +91,12 @@ export type CircuitEffect =
       readonly onionRoutingPacket: Uint8Array;
       readonly pathKey: Uint8Array | undefined;
     }
-  | { readonly type: 'fulfillIncoming'; readonly paymentPreimage: Uint8Array }
-  | { readonly type: 'failIncoming'; readonly failure: CircuitFailure }
+  | {
+      readonly type: 'fulfillIncoming';
+      readonly paymentPreimage: Uint8Array;
+      readonly attribution?: Uint8Array | undefined;
+    }
+  | { readonly type: 'failIncoming'; readonly failure: CircuitFailure; readonly attribution?: Uint8Array | undefined }
   | Unexpected;
 
 export type CircuitActor = ActorRefFrom<typeof forwardingMachine>;

@@ -11,21 +11,21 @@ type EventOf<T extends CircuitEvent['type']> = Extract<CircuitEvent, { type: T }
 const ruleBroken = ({ incoming, outgoing }: CircuitData, { channel, blockHeight, pathKey }: EventOf<'forward'>) =>
   forwardingFailure(incoming, outgoing, channel, blockHeight, pathKey !== undefined);
 
-const fail = (failure: CircuitFailure) => ({
+const fail = (failure: CircuitFailure, attribution?: Uint8Array) => ({
   data: { failure },
-  effects: [{ type: 'failIncoming', failure } as const],
+  effects: [{ type: 'failIncoming', failure, attribution } as const],
 });
 
 const known = (paymentPreimage: Uint8Array) => ({ paymentPreimage, failure: undefined });
 
 /**
- * Returns the failure for the incoming HTLC. An error packet is passed on as it came. If our peer could not read the
+ * Fails the incoming HTLC as the outgoing one failed. An error packet is passed on as it came. If our peer could not read the
  * onion, this node makes the packet for it (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and
  * update_fail_malformed_htlc").
  */
-function failureOf({ removal }: EventOf<'htlcFailed'>): CircuitFailure {
-  if (removal.kind === 'failed') return { by: 'downstream', reason: removal.reason };
-  return { by: 'us', failure: failureFromMalformed(removal.failureCode, removal.sha256OfOnion) };
+function failAsDownstream({ removal }: EventOf<'htlcFailed'>) {
+  if (removal.kind === 'failed') return fail({ by: 'downstream', reason: removal.reason }, removal.attribution);
+  return fail({ by: 'us', failure: failureFromMalformed(removal.failureCode, removal.sha256OfOnion) });
 }
 
 /**
@@ -77,7 +77,7 @@ export const forwardingMachine = setup({
     failTemporarily: step('htlcRefused', (_data, { channelUpdate }) =>
       fail({ by: 'us', failure: channelFailure(channelUpdate) }),
     ),
-    passFailureBack: step('htlcFailed', (_data, event) => fail(failureOf(event))),
+    passFailureBack: step('htlcFailed', (_data, event) => failAsDownstream(event)),
     failReturned: step('htlcReturned', ({ outgoing }, event) => {
       const failed = fail(ownFailure(event));
       if (event.code === 'permanent_channel_failure') return failed;
@@ -86,9 +86,9 @@ export const forwardingMachine = setup({
     }),
     giveUp: always(() => fail({ by: 'us', failure: { type: 'permanent_channel_failure' } })),
     notePreimage: step('htlcFulfilled', (_data, { paymentPreimage }) => ({ data: known(paymentPreimage) })),
-    passPreimageBack: step('htlcFulfilled', (_data, { paymentPreimage }) => ({
+    passPreimageBack: step('htlcFulfilled', (_data, { paymentPreimage, attribution }) => ({
       data: known(paymentPreimage),
-      effects: [{ type: 'fulfillIncoming', paymentPreimage }],
+      effects: [{ type: 'fulfillIncoming', paymentPreimage, attribution }],
     })),
     fulfillAgain: always(({ paymentPreimage }) =>
       paymentPreimage === undefined ? {} : { effects: [{ type: 'fulfillIncoming', paymentPreimage }] },

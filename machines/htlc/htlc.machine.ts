@@ -12,9 +12,10 @@ export interface HtlcDetails {
   readonly pathKey?: Uint8Array;
 }
 
+/** `attribution` is the 920 bytes of BOLT 4's `attribution_data`. It is absent, not undefined, where there is none. */
 export type HtlcRemoval =
-  | { readonly kind: 'fulfilled'; readonly paymentPreimage: Uint8Array }
-  | { readonly kind: 'failed'; readonly reason: Uint8Array }
+  | { readonly kind: 'fulfilled'; readonly paymentPreimage: Uint8Array; readonly attribution?: Uint8Array }
+  | { readonly kind: 'failed'; readonly reason: Uint8Array; readonly attribution?: Uint8Array }
   | { readonly kind: 'malformed'; readonly sha256OfOnion: Uint8Array; readonly failureCode: number };
 
 export interface HtlcContext {

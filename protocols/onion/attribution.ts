@@ -30,7 +30,7 @@ const NO_PACKET = new Uint8Array();
  */
 export function attribute(
   sharedSecret: Uint8Array,
-  heldMs: number,
+  heldMs: number | undefined,
   packet: Uint8Array = NO_PACKET,
   downstream?: Uint8Array,
 ): Uint8Array {
@@ -40,8 +40,8 @@ export function attribute(
     for (let row = 1; row < MAX_HOPS; row++)
       data.set(downstream.subarray(rowAt(row - 1) + WORD, rowAt(row)), rowAt(row));
   }
-  // A clock that was set back must not make a hold time of years.
-  new DataView(data.buffer).setUint32(0, Math.max(0, Math.floor(heldMs / HOLD_TIME_UNIT_MS)));
+  // A hold time of 0 says that the hop does not know it, so a known one is at least 1.
+  if (heldMs !== undefined) new DataView(data.buffer).setUint32(0, Math.max(1, Math.floor(heldMs / HOLD_TIME_UNIT_MS)));
   const um = deriveKey('um', sharedSecret);
   const covered = coveredBytes(packet);
   for (let column = 0; column < MAX_HOPS; column++)

@@ -22,17 +22,17 @@ export type ErrorPacketResult =
   | { readonly readable: false };
 
 /**
- * Makes the `reason` with which the node that shares this secret fails an HTLC, already obfuscated with the secret
- * (BOLT 4, "Returning Errors"). Throws `WireError` for a failure with a value that its field does not allow.
+ * Makes the error packet with which the node that shares this secret fails an HTLC (BOLT 4, "Erring node"). It is yet
+ * to be wrapped, like a packet from downstream. Throws `WireError` for a value that its field does not allow.
  */
-export function createErrorPacket(sharedSecret: Uint8Array, failure: FailureMessage): Uint8Array {
+export function signFailure(sharedSecret: Uint8Array, failure: FailureMessage): Uint8Array {
   const message = encodeFailure(failure);
   const writer = new Writer();
   u16Bytes.write(writer, message);
   u16Bytes.write(writer, new Uint8Array(Math.max(0, PADDED_LENGTH - message.length)));
   const content = writer.finish();
   const hmac = hmacSha256(deriveKey('um', sharedSecret), content);
-  return wrapErrorPacket(sharedSecret, concat([hmac, content]));
+  return concat([hmac, content]);
 }
 
 /**

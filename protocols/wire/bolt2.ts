@@ -19,7 +19,7 @@ import {
 } from './types.ts';
 
 /** The data has 20 hold times, and then 210 HMACs of 4 bytes each (BOLT 4, "Returning Errors"). */
-const attributionData = struct({ htlcHoldTimes: array(u32, 20), truncatedHmacs: bytes(210 * 4) });
+export const attributionData = struct({ htlcHoldTimes: array(u32, 20), truncatedHmacs: bytes(210 * 4) });
 
 const openingRecords = {
   /** The record holds only the scriptpubkey. An empty one commits to no script. */

@@ -137,9 +137,15 @@ const htlcDetails = object<HtlcDetails>({
   pathKey: bytes(33).optional(),
 });
 
+const attribution = bytes(920).optional();
+
 export const htlcRemoval: z.ZodType<HtlcRemoval> = z.union([
-  object<Extract<HtlcRemoval, { kind: 'fulfilled' }>>({ kind: z.literal('fulfilled'), paymentPreimage: hash }),
-  object<Extract<HtlcRemoval, { kind: 'failed' }>>({ kind: z.literal('failed'), reason: message }),
+  object<Extract<HtlcRemoval, { kind: 'fulfilled' }>>({
+    kind: z.literal('fulfilled'),
+    paymentPreimage: hash,
+    attribution,
+  }),
+  object<Extract<HtlcRemoval, { kind: 'failed' }>>({ kind: z.literal('failed'), reason: message, attribution }),
   object<Extract<HtlcRemoval, { kind: 'malformed' }>>({
     kind: z.literal('malformed'),
     sha256OfOnion: hash,

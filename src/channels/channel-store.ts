@@ -77,7 +77,15 @@ export class ChannelStore {
 
   /** Deletes all of a channel. */
   forget(channelIndex: number): void {
-    for (const table of ['htlcs', 'htlc_onions', 'past_htlcs', 'journal', 'journal_checkpoints', 'channels'])
+    for (const table of [
+      'htlcs',
+      'htlc_onions',
+      'htlc_attributions',
+      'past_htlcs',
+      'journal',
+      'journal_checkpoints',
+      'channels',
+    ])
       this.#database.run(`DELETE FROM ${table} WHERE channel_index = ?`, channelIndex);
   }
 

@@ -1,6 +1,6 @@
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { HtlcChange, HtlcRow } from '../../machines/htlc/htlc-table.ts';
-import type { HtlcDetails } from '../../machines/htlc/htlc.machine.ts';
+import type { HtlcDetails, HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
 import type { OutputHtlc } from '../../machines/onchain/output.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
 import { toMsat, type Msat } from '../../protocols/units.ts';
@@ -16,10 +16,13 @@ interface HtlcRecord {
   readonly path_key: Uint8Array | null;
   readonly state: HtlcRow['state'];
   readonly removal: string | null;
+  readonly attribution: Uint8Array | null;
 }
 
 /** The states of HTLCs that nobody has signed, as SQL. */
 const UNSIGNED = "'SENT_ADD_HTLC', 'RCVD_ADD_HTLC'";
+
+const IS_HTLC = 'channel_index = ? AND direction = ? AND id_u64 = ?';
 
 /** The condition takes a channel, a direction, and the first and last id of a run. */
 const IN_RUN = 'channel_index = ? AND direction = ? AND id_u64 BETWEEN ? AND ?';
@@ -32,8 +35,7 @@ interface Move {
 }
 
 /**
- * Stores the HTLCs of channels. An HTLC changes its state in five turns or more, so its onion has a row of its own that
- * is written once, and HTLCs with ids in a row that take the same step share one statement.
+ * Stores the HTLCs of channels. An HTLC changes its state in five turns or more, so its onion and its attribution data have rows of their own that are written once, and HTLCs with ids in a row that take the same step share one statement.
  */
 export class HtlcStore {
   readonly #database: Database;
@@ -44,6 +46,7 @@ export class HtlcStore {
 
   load(channelIndex: number): HtlcRow[] {
     const sql = `SELECT * FROM htlcs JOIN htlc_onions USING (channel_index, direction, id_u64)
+      LEFT JOIN htlc_attributions USING (channel_index, direction, id_u64)
       WHERE channel_index = ? ORDER BY direction, id_u64`;
     return this.#database.all<HtlcRecord>(sql, channelIndex).map((row) => ({
       details: {
@@ -56,16 +59,17 @@ export class HtlcStore {
         ...(row.path_key && { pathKey: row.path_key }),
       },
       state: row.state,
-      removal: row.removal === null ? undefined : (decodeJson(row.removal) as HtlcRow['removal']),
+      removal: removalOf(row),
     }));
   }
 
   save(channel: ChannelData, changes: readonly HtlcChange[]): void {
     const moves = new Map<string, Move>();
     for (const { before, after } of changes) {
-      if (after !== undefined && after.details !== before?.details) this.#add(channel, after);
-      else if (after !== undefined && after.removal !== before?.removal) this.#saveRemoval(channel, after);
-      else if (before !== undefined) {
+      if (after !== undefined && (after.details !== before?.details || after.removal !== before.removal)) {
+        if (after.details !== before?.details) this.#add(channel, after);
+        if (after.removal !== before?.removal) this.#saveRemoval(channel, after, before?.removal);
+      } else if (before !== undefined) {
         const { direction, id } = before.details;
         const name = after?.state ?? direction;
         const move = moves.get(name) ?? { direction, state: after?.state, ids: [] };
@@ -102,14 +106,14 @@ export class HtlcStore {
   }
 
   /** Writes a new HTLC. One that was undone may have left its id to it in the same turn. */
-  #add({ channelIndex, remoteCommitmentNumber }: ChannelData, { details, state, removal }: HtlcRow): void {
+  #add({ channelIndex, remoteCommitmentNumber }: ChannelData, { details, state }: HtlcRow): void {
     const { direction, id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = details;
     const key = [channelIndex, direction, u64(id)];
     this.#database.run(
       `INSERT INTO htlcs (channel_index, direction, id_u64, amount_msat, payment_hash, cltv_expiry, first_commitment,
-         state, removal)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
-       ON CONFLICT DO UPDATE SET state = excluded.state, removal = excluded.removal,
+         state)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?)
+       ON CONFLICT DO UPDATE SET state = excluded.state,
          amount_msat = excluded.amount_msat, payment_hash = excluded.payment_hash, cltv_expiry = excluded.cltv_expiry`,
       ...key,
       amountMsat,
@@ -117,7 +121,6 @@ export class HtlcStore {
       cltvExpiry,
       remoteCommitmentNumber,
       state,
-      removal && encodeJson(removal),
     );
     this.#database.run(
       'INSERT OR REPLACE INTO htlc_onions VALUES (?, ?, ?, ?, ?)',
@@ -127,15 +130,14 @@ export class HtlcStore {
     );
   }
 
-  #saveRemoval({ channelIndex }: ChannelData, { details, state, removal }: HtlcRow): void {
-    this.#database.run(
-      'UPDATE htlcs SET state = ?, removal = ? WHERE channel_index = ? AND direction = ? AND id_u64 = ?',
-      state,
-      removal && encodeJson(removal),
-      channelIndex,
-      details.direction,
-      u64(details.id),
-    );
+  /** Writes how an HTLC ends. The peer's unsigned failure, which is `earlier` then, may be undone or replaced. */
+  #saveRemoval({ channelIndex }: ChannelData, { details, state, removal }: HtlcRow, earlier?: HtlcRemoval): void {
+    const key = [channelIndex, details.direction, u64(details.id)];
+    const text = removal && encodeJson({ ...removal, attribution: undefined });
+    this.#database.run(`UPDATE htlcs SET state = ?, removal = ? WHERE ${IS_HTLC}`, state, text, ...key);
+    if (earlier !== undefined) this.#database.run(`DELETE FROM htlc_attributions WHERE ${IS_HTLC}`, ...key);
+    if (removal !== undefined && removal.kind !== 'malformed' && removal.attribution !== undefined)
+      this.#database.run('INSERT INTO htlc_attributions VALUES (?, ?, ?, ?)', ...key, removal.attribution);
   }
 
   /**
@@ -155,8 +157,14 @@ export class HtlcStore {
       toMsat(remote?.dustLimitSatoshis ?? 0n),
       ...run,
     );
-    for (const table of ['htlcs', 'htlc_onions']) this.#database.run(`DELETE FROM ${table} WHERE ${IN_RUN}`, ...run);
+    for (const table of ['htlcs', 'htlc_onions', 'htlc_attributions'])
+      this.#database.run(`DELETE FROM ${table} WHERE ${IN_RUN}`, ...run);
   }
+}
+
+function removalOf({ removal, attribution }: HtlcRecord): HtlcRemoval | undefined {
+  if (removal === null) return undefined;
+  return { ...(decodeJson(removal) as HtlcRemoval), ...(attribution && { attribution }) };
 }
 
 /** Returns the ids as runs without a gap. */

@@ -110,4 +110,16 @@ export const channelMigrations: readonly Migration[] = [
     `,
   },
   { name: 'path keys of HTLCs', sql: 'ALTER TABLE htlc_onions ADD COLUMN path_key BLOB;' },
+  {
+    name: 'attribution data of HTLCs',
+    sql: `
+      CREATE TABLE htlc_attributions (
+        channel_index INTEGER NOT NULL,
+        direction TEXT NOT NULL,
+        id_u64 INTEGER NOT NULL,
+        attribution BLOB NOT NULL,
+        PRIMARY KEY (channel_index, direction, id_u64)
+      ) STRICT;
+    `,
+  },
 ];

@@ -14,7 +14,6 @@ import type { CircuitState } from '../../machines/forwarding/forwarding.machine.
 import { GIVE_UP_BLOCKS } from '../../machines/forwarding/rules.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
-import { wrapErrorPacket } from '../../protocols/onion/error-packet.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { forwardRecord, type CircuitStore, type StoredCircuit } from './circuit-store.ts';
 import type { ChannelDirectory } from './directory.ts';
@@ -25,6 +24,7 @@ import type { NextHop, ReadOnion } from './onion-reader.ts';
 import { outgoingChannel } from './outgoing-channel.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
+import type { Upstream } from './upstream.ts';
 
 interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'> {
   readonly key: string;
@@ -42,6 +42,7 @@ export interface ForwardRequest extends Pick<ReadOnion, 'sharedSecret' | 'introd
 export interface CircuitsOptions {
   readonly store: CircuitStore;
   readonly presentTurn: PresentTurn;
+  readonly upstream: Upstream;
   readonly maskedFailures: MaskedFailures;
   readonly directory: ChannelDirectory;
   readonly clock: Clock;
@@ -125,9 +126,9 @@ export class Circuits {
     );
   }
 
-  fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array): boolean {
+  fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array, attribution?: Uint8Array): boolean {
     const circuit = this.#byOutgoing.get(htlcKey(htlc)) ?? this.#failedBefore(htlc);
-    return this.#tell(circuit, { type: 'htlcFulfilled', paymentPreimage });
+    return this.#tell(circuit, { type: 'htlcFulfilled', paymentPreimage, attribution });
   }
 
   failed(htlc: HtlcLocation, removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }>): boolean {
@@ -278,7 +279,7 @@ export class Circuits {
   }
 
   #perform(circuit: LiveCircuit, effect: CircuitEffect): void {
-    const { presentTurn, onUnexpected } = this.#options;
+    const { presentTurn, upstream, onUnexpected } = this.#options;
     const { incoming, paymentHash } = circuit.actor.data;
     switch (effect.type) {
       case 'offerHtlc': {
@@ -294,10 +295,10 @@ export class Circuits {
         return;
       }
       case 'fulfillIncoming':
-        presentTurn.removeHtlc(incoming, { kind: 'fulfilled', paymentPreimage: effect.paymentPreimage });
+        upstream.fulfill(incoming, circuit.sharedSecret, effect.paymentPreimage, effect.attribution);
         return;
       case 'failIncoming':
-        this.#fail(circuit, effect.failure);
+        this.#fail(circuit, effect.failure, effect.attribution);
         return;
       case 'unexpected':
         onUnexpected({ actor: 'forwarding', key: circuit.key, state: circuit.actor.state, event: effect.event });
@@ -308,12 +309,16 @@ export class Circuits {
    * BOLT 4, "Returning Errors": a failure of our own gets a new packet, another node's packet gets our layer around it.
    * The introduction node of a blinded path shows neither. Further inside, the incoming channel masks both.
    */
-  #fail({ actor, sharedSecret, introducedOnionHash }: LiveCircuit, failure: CircuitFailure): void {
-    const { presentTurn, maskedFailures } = this.#options;
+  #fail(
+    { actor, sharedSecret, introducedOnionHash }: LiveCircuit,
+    failure: CircuitFailure,
+    attribution?: Uint8Array,
+  ): void {
+    const { upstream, maskedFailures } = this.#options;
     const { incoming } = actor.data;
     if (introducedOnionHash !== undefined) maskedFailures.fail(incoming, sharedSecret, introducedOnionHash);
-    else if (failure.by === 'us') presentTurn.failHtlc(incoming, sharedSecret, failure.failure);
-    else presentTurn.removeHtlc(incoming, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, failure.reason) });
+    else if (failure.by === 'us') upstream.fail(incoming, sharedSecret, failure.failure);
+    else upstream.passFailure(incoming, sharedSecret, failure.reason, attribution);
   }
 
   #channelUpdate({ outgoing: { channelIndex, shortChannelId } }: CircuitData): Uint8Array {

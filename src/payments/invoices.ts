@@ -17,6 +17,7 @@ import type { PresentTurn } from './present-turn.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from './records.ts';
 import { chainOld, notAccepted, preimageFor } from './settling.ts';
 import { Timers } from './timers.ts';
+import type { Upstream } from './upstream.ts';
 
 /** A received HTLC whose onion ends at this node. */
 export interface FinalHtlc {
@@ -29,6 +30,7 @@ export interface FinalHtlc {
 export interface InvoicesOptions extends InvoiceMakerOptions {
   readonly store: InvoiceStore;
   readonly presentTurn: PresentTurn;
+  readonly upstream: Upstream;
   readonly directory: ChannelDirectory;
   readonly clock: Clock;
   /** Runs `work` soon, in a turn of its own. */
@@ -137,7 +139,7 @@ export class Invoices {
 
   /** Takes an HTLC whose payment ends here. It pays an invoice, is a spontaneous payment, or is failed. */
   arrived({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
-    const { presentTurn, directory, clock } = this.#options;
+    const { upstream, directory, clock } = this.#options;
     const { amtToForwardMsat, outgoingCltvValue, paymentData } = payload;
     const { id, amountMsat, cltvExpiry } = htlc;
     const part: InvoicePart = { channelIndex, id, amountMsat, cltvExpiry, amtToForwardMsat };
@@ -145,7 +147,7 @@ export class Invoices {
     const known = this.#find(htlc.paymentHash);
     const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now());
     if (made === undefined) {
-      presentTurn.failHtlc(part, sharedSecret, unknownDetails(part, blockHeight));
+      upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
       return;
     }
     const invoice = known ?? this.#add(made);
@@ -303,15 +305,18 @@ export class Invoices {
   }
 
   #perform(invoice: LiveInvoice, effect: InvoiceEffect): void {
-    const { presentTurn, onUnexpected } = this.#options;
+    const { upstream, onUnexpected } = this.#options;
     switch (effect.type) {
-      case 'fulfillPart':
-        if (invoice.preimage === undefined) throw new Error(`the preimage of invoice ${invoice.key} is not known`);
-        presentTurn.removeHtlc(effect.part, { kind: 'fulfilled', paymentPreimage: invoice.preimage });
+      case 'fulfillPart': {
+        const sharedSecret = invoice.partSecrets.get(htlcKey(effect.part));
+        if (invoice.preimage === undefined || sharedSecret === undefined)
+          throw new Error(`the preimage of invoice ${invoice.key}, or the secret of its part, is not known`);
+        upstream.fulfill(effect.part, sharedSecret, invoice.preimage);
         return;
+      }
       case 'failPart': {
         const sharedSecret = invoice.partSecrets.get(htlcKey(effect.part));
-        if (sharedSecret !== undefined) presentTurn.failHtlc(effect.part, sharedSecret, effect.failure);
+        if (sharedSecret !== undefined) upstream.fail(effect.part, sharedSecret, effect.failure);
         return;
       }
       case 'setTimer':

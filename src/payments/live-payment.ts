@@ -113,3 +113,7 @@ export function parseReference(reference: string): { readonly key: string; reado
   const [, key, number] = REFERENCE.exec(reference) ?? [];
   return key === undefined ? undefined : { key, number: Number(number) };
 }
+
+/** Returns the secrets that the part's onion shares with the hops of its route. */
+export const sharedSecretsOf = ({ payment, part }: LivePart): readonly Uint8Array[] =>
+  payment.partSecrets.get(part.number)?.sharedSecrets ?? [];

@@ -3,9 +3,11 @@ import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import { htlcKey } from './htlc-key.ts';
 import type { PresentTurn } from './present-turn.ts';
 import { Timers } from './timers.ts';
+import type { Upstream } from './upstream.ts';
 
 export interface MaskedFailuresOptions {
   readonly presentTurn: PresentTurn;
+  readonly upstream: Upstream;
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
   /** Runs `work` soon, in a turn of its own. */
@@ -33,10 +35,10 @@ export class MaskedFailures {
 
   /** Fails the HTLC later. The delay begins when the turn is on disk, since a discarded turn has decided nothing. */
   fail(htlc: HtlcLocation, sharedSecret: Uint8Array, sha256OfOnion: Uint8Array): void {
-    const { presentTurn, clock, randomBytes } = this.#options;
+    const { presentTurn, upstream, clock, randomBytes } = this.#options;
     const key = htlcKey(htlc);
     const send = (): void => {
-      presentTurn.failHtlc(htlc, sharedSecret, { type: 'invalid_onion_blinding', sha256OfOnion });
+      upstream.fail(htlc, sharedSecret, { type: 'invalid_onion_blinding', sha256OfOnion });
       presentTurn.afterCommit(() => this.#waiting.delete(key));
     };
     presentTurn.afterCommit(() => {

@@ -19,6 +19,7 @@ import { Payments, type PaymentsOptions } from './payments.ts';
 import { PresentTurn } from './present-turn.ts';
 import { Receiver } from './receiver.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
+import { Upstream } from './upstream.ts';
 
 export interface PaymentActorsOptions
   extends Omit<InvoiceMakerOptions, 'signer'>, Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince'> {
@@ -49,6 +50,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   readonly tips: Tips;
   readonly #options: PaymentActorsOptions;
   readonly #presentTurn = new PresentTurn();
+  readonly #upstream: Upstream;
   readonly #circuits: Circuits;
   readonly #maskedFailures: MaskedFailures;
   readonly #onionsSeen: OnionsSeen;
@@ -59,7 +61,13 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   constructor(options: PaymentActorsOptions) {
     this.#options = options;
     const { stores, labels } = options;
-    const common = { ...options, presentTurn: this.#presentTurn, later: (work: () => void) => this.#later(work) };
+    this.#upstream = new Upstream(this.#presentTurn, options.clock);
+    const common = {
+      ...options,
+      presentTurn: this.#presentTurn,
+      upstream: this.#upstream,
+      later: (work: () => void) => this.#later(work),
+    };
     this.payments = new Payments({
       ...common,
       store: stores.payments,
@@ -86,6 +94,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       circuits: this.#circuits,
       invoices: this.invoices,
       presentTurn: this.#presentTurn,
+      upstream: this.#upstream,
       maskedFailures: this.#maskedFailures,
       directory: options.directory,
     });
@@ -205,7 +214,9 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
         return;
       case 'htlcFulfilled': {
         const htlc = { channelIndex, id: notice.htlc.id };
-        if (!circuits.fulfilled(htlc, notice.paymentPreimage)) payments.fulfilled(htlc, notice.paymentPreimage);
+        const { paymentPreimage, attribution } = notice;
+        if (!circuits.fulfilled(htlc, paymentPreimage, attribution))
+          payments.fulfilled(htlc, paymentPreimage, attribution);
         return;
       }
       case 'htlcFailed': {
@@ -220,6 +231,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       }
       case 'htlcEnded': {
         const htlc = { channelIndex, id: notice.htlc.id };
+        this.#upstream.ended(htlc);
         if (!circuits.ended(htlc, notice.removal)) this.invoices.ended(htlc, notice.removal);
       }
     }

@@ -18,13 +18,21 @@ import {
   livePayment,
   newPayment,
   referenceOf,
+  sharedSecretsOf,
   storedPayment,
   type LivePart,
   type LivePayment,
 } from './live-payment.ts';
 import { LivePayments } from './live-payments.ts';
-import { isUnknownToPayee, notSent, notTaken, readPartFailure, type PartReport } from './part-failure.ts';
 import { makePartOnion } from './part-onion.ts';
+import {
+  isUnknownToPayee,
+  notSent,
+  notTaken,
+  readPartFailure,
+  readPartSuccess,
+  type PartReport,
+} from './part-outcome.ts';
 import { PaymentQueue } from './payment-queue.ts';
 import { noticeOf } from './payment-record.ts';
 import type { PaymentPlan } from './payment-request.ts';
@@ -121,10 +129,10 @@ export class Payments {
     return true;
   }
 
-  fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array): boolean {
+  fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array, attribution?: Uint8Array): boolean {
     const found = this.#live.byHtlc(htlc) ?? this.#failedBefore(htlc, sha256(paymentPreimage));
     if (found === undefined) return false;
-    this.#learn(found, { type: 'settled', route: found.part.route });
+    this.#learn(found, readPartSuccess(found.part.route, sharedSecretsOf(found), attribution));
     this.#send(found.payment, { type: 'htlcFulfilled', part: found.part.number, paymentPreimage });
     return true;
   }
@@ -133,10 +141,9 @@ export class Payments {
     const found = this.#live.byHtlc(htlc);
     if (found === undefined) return false;
     const { payment, part } = found;
-    const { sharedSecrets = [] } = payment.partSecrets.get(part.number) ?? {};
     this.#failed(
       found,
-      readPartFailure(part.route, sharedSecrets, removal, payment.search.request.policyOverrides ?? []),
+      readPartFailure(part.route, sharedSecretsOf(found), removal, payment.search.request.policyOverrides ?? []),
     );
     return true;
   }

@@ -1,8 +1,6 @@
 import type { AddHtlcCommand } from '../../machines/channel/events.ts';
 import type { HtlcLocation } from '../../machines/forwarding/circuit.ts';
 import type { HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
-import { createErrorPacket } from '../../protocols/onion/error-packet.ts';
-import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { Turn } from '../runtime/turn.ts';
 
 /** The turn that is being made now. The payments' actors reach the channels and the node only through it. */
@@ -28,14 +26,6 @@ export class PresentTurn {
   /** Settles or fails an HTLC that we received. */
   removeHtlc({ channelIndex, id }: HtlcLocation, removal: HtlcRemoval): void {
     this.#now().dispatch({ to: 'channel', channelIndex, event: { type: 'removeHtlc', id, removal } });
-  }
-
-  /**
-   * Fails an HTLC for a reason of our own, in an error packet that only the sender can read (BOLT 4, "Returning
-   * Errors").
-   */
-  failHtlc(htlc: HtlcLocation, sharedSecret: Uint8Array, failure: FailureMessage): void {
-    this.removeHtlc(htlc, { kind: 'failed', reason: createErrorPacket(sharedSecret, failure) });
   }
 
   /** Runs `action` once the turn is on disk. */

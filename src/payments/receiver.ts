@@ -12,6 +12,7 @@ import { readOnion, type Instruction, type ReadOnion } from './onion-reader.ts';
 import type { OnionsSeen } from './onions-seen.ts';
 import { outgoingChannel } from './outgoing-channel.ts';
 import type { PresentTurn } from './present-turn.ts';
+import type { Upstream } from './upstream.ts';
 
 export interface ReceiverOptions {
   readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId'>;
@@ -19,6 +20,7 @@ export interface ReceiverOptions {
   readonly circuits: Circuits;
   readonly invoices: Invoices;
   readonly presentTurn: PresentTurn;
+  readonly upstream: Upstream;
   readonly maskedFailures: MaskedFailures;
   readonly directory: ChannelDirectory;
 }
@@ -36,15 +38,16 @@ export class Receiver {
    * decided.
    */
   receive(channelIndex: number, htlc: HtlcDetails): void {
-    const { circuits, invoices, maskedFailures, presentTurn } = this.#options;
+    const { circuits, invoices, maskedFailures, upstream } = this.#options;
     const location = { channelIndex, id: htlc.id };
     if (circuits.received(location) || invoices.received(location) || maskedFailures.has(location)) return;
+    upstream.received(location);
     const onion = this.#read(channelIndex, htlc);
     if (onion === undefined) return;
     const failure = this.#open(channelIndex, htlc, onion);
     if (failure === undefined) return;
     const { sharedSecret, introducedOnionHash } = onion;
-    if (introducedOnionHash === undefined) presentTurn.failHtlc(location, sharedSecret, failure);
+    if (introducedOnionHash === undefined) upstream.fail(location, sharedSecret, failure);
     else maskedFailures.fail(location, sharedSecret, introducedOnionHash);
   }
 

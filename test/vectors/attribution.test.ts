@@ -85,9 +85,10 @@ describe('attribution data', () => {
     );
   });
 
-  it('says nothing if it is noise, and no time below zero', () => {
+  it('says nothing if it is noise, and 0 only for a time that is unknown', () => {
     const secrets = secretsOf(1);
     expect(readHoldTimes(secrets, new Uint8Array(ATTRIBUTION_LENGTH))).toEqual([]);
-    expect(readHoldTimes(secrets, attribute(secrets[0]!, -5_000))).toEqual([0]);
+    expect(readHoldTimes(secrets, attribute(secrets[0]!, -5_000))).toEqual([100]);
+    expect(readHoldTimes(secrets, attribute(secrets[0]!, undefined))).toEqual([0]);
   });
 });

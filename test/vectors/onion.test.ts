@@ -4,11 +4,12 @@ import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it } from 'vitest';
 import { hmacSha256, sha256 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
-import { createErrorPacket, readErrorPacket, wrapErrorPacket } from '../../protocols/onion/error-packet.ts';
+import { readErrorPacket, wrapErrorPacket } from '../../protocols/onion/error-packet.ts';
 import { decodeFailure } from '../../protocols/onion/failures.ts';
 import { deriveKey } from '../../protocols/onion/keys.ts';
 import { decodeFinalPayload, decodeForwardPayload, encodePayload } from '../../protocols/onion/payload.ts';
 import { createOnion, peelOnion } from '../../protocols/onion/sphinx.ts';
+import { createErrorPacket } from '../harness/payments/error-packet.ts';
 import errorVector from './data/bolt04/onion-error-test.json' with { type: 'json' };
 import vector from './data/bolt04/onion-test.json' with { type: 'json' };
 

@@ -69,9 +69,10 @@ export const failure = z
 
 export const learnt = z
   .object({
-    kind: z.enum(['carried', 'settled', 'failed', 'nodeFailed', 'policy', 'excluded']).meta({
+    kind: z.enum(['carried', 'settled', 'failed', 'nodeFailed', 'held', 'policy', 'excluded']).meta({
       description:
         '`carried`, `settled` and `failed`: what a channel did with the amount. `nodeFailed`: a node failed. ' +
+        '`held`: the node at `fromNodeId` held the HTLC up. ' +
         '`policy`: a node sent newer terms. `excluded`: this payment no longer uses the channel or node',
     }),
     shortChannelId: shortChannelId.optional(),
@@ -80,6 +81,9 @@ export const learnt = z
     nodeId: nodeId.optional().meta({ description: 'Node concerned, if it is not about a channel' }),
     blindedPath: count.optional().meta({ description: 'Index of the blinded path concerned, if it is about one' }),
     amountMsat: msat.optional(),
+    heldMs: count
+      .optional()
+      .meta({ description: 'How long the node held the HTLC up, by the times that the hops signed' }),
     text: z.string().meta({ description: 'The same in words' }),
   })
   .meta({

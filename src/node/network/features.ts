@@ -19,6 +19,7 @@ const spoken = {
   option_shutdown_anysegwit: 'optional',
   option_onion_messages: 'optional',
   option_quiesce: 'optional',
+  option_attribution_data: 'optional',
   option_channel_type: 'optional',
   option_scid_alias: 'optional',
   option_zeroconf: 'optional',

@@ -9,10 +9,10 @@ import type { FailureDetails, Liquidity } from './liquidity.ts';
  */
 export interface Finding {
   /**
-   * `carried`, `settled`, `failed` and `nodeFailed` changed the liquidity estimates, for all payments. `policy` (newer
+   * `carried`, `settled`, `failed`, `nodeFailed` and `held` changed the liquidity estimates, for all payments. `policy` (newer
    * than gossip's) and `excluded` concern only the next attempts of the same payment.
    */
-  readonly kind: 'carried' | 'settled' | 'failed' | 'nodeFailed' | 'policy' | 'excluded';
+  readonly kind: 'carried' | 'settled' | 'failed' | 'nodeFailed' | 'held' | 'policy' | 'excluded';
   readonly shortChannelId?: bigint;
   /** Our own end of our own channel is not named. */
   readonly fromNodeId?: NodeId;
@@ -22,6 +22,8 @@ export interface Finding {
   readonly blindedPath?: number;
   /** A failure with 1 msat holds for any amount. */
   readonly amountMsat?: Msat;
+  /** The node at `fromNodeId` held the HTLC up for so long. */
+  readonly heldMs?: number;
   /** The node called the failure permanent. */
   readonly isPermanent?: true;
   /** Other channels or nodes are suspected of the same failure. */
@@ -82,6 +84,12 @@ export class FindingRecorder {
       ...(lasts === 'permanently' && { isPermanent: true }),
       ...(certainty < 1 && { isSuspicion: true }),
     });
+  }
+
+  /** Without a certainty the delay may be that of any later node, and nothing is held against the channel. */
+  held(edge: RouteEdge, heldMs: number, certainty: number | undefined): void {
+    if (certainty !== undefined) this.#liquidity.suspected(edge, certainty);
+    this.findings.push({ kind: 'held', ...ends(edge), heldMs, ...(certainty === undefined && { isSuspicion: true }) });
   }
 
   nodeFailed(nodeId: NodeId, details: FailureDetails): void {

@@ -8,28 +8,34 @@ import { readVerifiedUpdate } from '../graph/verified-update.ts';
 import { htlcsOf } from '../hop-payloads.ts';
 import type { ExcludedDirection, Exclusions, PolicyOverride, RouteRequest } from '../route-request.ts';
 import { ends, FindingRecorder, type Finding, type LearningContext, type RouteEdge } from './findings.ts';
+import { blameDelays } from './hold-times.ts';
 import type { FailureDetails } from './liquidity.ts';
 import { heightAhead } from './payee-height.ts';
 
 /** The attempt to send one HTLC along a route had one of these outcomes. */
-export type AttemptOutcome =
+export type AttemptOutcome = {
+  /** The first hops of the route signed these hold times, and what they passed on (`readHoldTimes`). */
+  readonly heldMs?: readonly number[] | undefined;
+} &
   /** The preimage came back. */
-  | { readonly type: 'settled'; readonly route: Route }
-  /** The node `route.hops[hopIndex]` answered with a failure. */
-  | {
-      readonly type: 'failed';
-      readonly route: Route;
-      readonly hopIndex: number;
-      readonly failure: FailureMessage;
-      /** The request that gave the route had these overrides. */
-      readonly policyOverrides?: readonly PolicyOverride[];
-    }
-  /** A failure came back that no hop's key can read. One of the hops garbled it, and nobody knows which. */
-  | { readonly type: 'unreadable'; readonly route: Route }
-  /** Our peer, at which the route's blinded path begins, gave the HTLC back as malformed: it failed in that path. */
-  | { readonly type: 'failed_blinded'; readonly route: Route }
-  /** The HTLC could not be offered to the first hop. */
-  | { readonly type: 'not_sent'; readonly route: Route };
+  (
+    | { readonly type: 'settled'; readonly route: Route }
+    /** The node `route.hops[hopIndex]` answered with a failure. */
+    | {
+        readonly type: 'failed';
+        readonly route: Route;
+        readonly hopIndex: number;
+        readonly failure: FailureMessage;
+        /** The request that gave the route had these overrides. */
+        readonly policyOverrides?: readonly PolicyOverride[];
+      }
+    /** A failure came back that no hop's key can read. One of the hops garbled it. */
+    | { readonly type: 'unreadable'; readonly route: Route }
+    /** Our peer, at which the route's blinded path begins, gave the HTLC back as malformed: it failed in that path. */
+    | { readonly type: 'failed_blinded'; readonly route: Route }
+    /** The HTLC could not be offered to the first hop. */
+    | { readonly type: 'not_sent'; readonly route: Route }
+  );
 
 /** The outcome of an attempt means this for the rest of the same payment. */
 export interface RetryAdvice {
@@ -89,6 +95,7 @@ export function interpretOutcome(context: LearningContext, outcome: AttemptOutco
   const recorder = new FindingRecorder(context);
   const edges = edgesOf(outcome.route);
   const verdict = judge(context, recorder, edges, outcome);
+  blameDelays(recorder, edges, outcome.heldMs ?? [], outcome.type === 'failed' ? outcome.hopIndex : edges.length);
   return { ...verdict, findings: [...recorder.findings, ...exclusionsAsFindings(verdict, edges)] };
 }
 
@@ -105,7 +112,7 @@ function judge(
     case 'not_sent':
       return { retry: true, exclude: { channels: outcome.route.hops.slice(0, 1).map((hop) => hop.shortChannelId) } };
     case 'unreadable':
-      return edges.length === 0 ? fromBlindedPath(outcome.route) : fromUnreadable(recorder, edges);
+      return fromUnreadable(recorder, edges, outcome);
     case 'failed_blinded':
       return fromBlindedPath(outcome.route);
     case 'failed':
@@ -226,7 +233,23 @@ function fromForwarder(
   return { retry: true, exclude: perm ? exclude : excludeAmount };
 }
 
-function fromUnreadable(recorder: FindingRecorder, edges: readonly RouteEdge[]): Verdict {
+/**
+ * The last hop whose attribution data is right, or the hop after it, garbled the failure (BOLT 4, "Origin node").
+ * Without such data every channel is suspected.
+ */
+function fromUnreadable(
+  recorder: FindingRecorder,
+  edges: readonly RouteEdge[],
+  { route, heldMs = [] }: AttemptOutcome,
+): Verdict {
+  const lastSigner = heldMs.length - 1;
+  if (Math.max(lastSigner, 0) >= edges.length) return fromBlindedPath(route);
+  const blamed = edges[lastSigner];
+  if (blamed !== undefined) {
+    for (const edge of edges.slice(0, lastSigner)) recorder.carried(edge);
+    recorder.failed(blamed);
+    return { retry: true, exclude: { directions: [bare(blamed)] } };
+  }
   for (const edge of edges) recorder.failed(edge, { certainty: 0.5 });
   // The last channel may be the payee's only one, so it is spared as long as others can be suspected.
   const suspects = edges.length > 1 ? edges.slice(0, -1) : edges;

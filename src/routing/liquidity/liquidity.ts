@@ -165,6 +165,13 @@ export class Liquidity {
     });
   }
 
+  /** The direction is suspected of failing, unless it is trusted less already. */
+  suspected(edge: ChannelDirection, certainty: number): void {
+    const failure = this.boundsOf(edge)?.failure;
+    if (failure === undefined || this.#shareLeft(failure.at, failure.halfLifeMs) < certainty)
+      this.failed(edge, { certainty });
+  }
+
   /** The node said that it fails, or did what no sound node does. */
   nodeFailed(nodeId: NodeId, details: FailureDetails = {}): void {
     const failure = this.#failureOf(details);

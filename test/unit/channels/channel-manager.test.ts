@@ -32,7 +32,7 @@ function expectReplay({ store }: Bench, index: number): void {
   expect(states(replayed.snapshot.htlcs)).toBe(states(row.htlcs));
 }
 
-const tables = ['channels', 'htlcs', 'htlc_onions', 'journal', 'channel_indexes'];
+const tables = ['channels', 'htlcs', 'htlc_onions', 'htlc_attributions', 'journal', 'channel_indexes'];
 /** All that is on disk of channels, as a hash. */
 function onDisk({ database }: Bench): string {
   const rows = tables.map((table) => database.all(`SELECT * FROM ${table}`));

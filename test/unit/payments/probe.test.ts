@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
-import { createErrorPacket } from '../../../protocols/onion/error-packet.ts';
 import type { FailureMessage } from '../../../protocols/onion/failures.ts';
 import { peelOnion } from '../../../protocols/onion/sphinx.ts';
-import { isUnknownToPayee } from '../../../src/payments/part-failure.ts';
+import { isUnknownToPayee } from '../../../src/payments/part-outcome.ts';
 import type { ProbeRequest } from '../../../src/payments/probe.ts';
+import { createErrorPacket } from '../../harness/payments/error-packet.ts';
 import { FakeNet, fates, finish, hex, quietly, revive, run, type FakeNode } from '../../harness/payments/fixtures.ts';
 
 const BALANCE = 100_000_000n;

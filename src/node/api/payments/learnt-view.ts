@@ -11,7 +11,7 @@ export type NodeName = (nodeId: NodeId) => string;
 
 /** The API's view of what the router has learnt from an attempt. */
 export function learntView(learnt: Finding, nameOf: NodeName): LearntView {
-  const { kind, shortChannelId, fromNodeId, toNodeId, nodeId, blindedPath, amountMsat } = learnt;
+  const { kind, shortChannelId, fromNodeId, toNodeId, nodeId, blindedPath, amountMsat, heldMs } = learnt;
   return {
     kind,
     ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
@@ -20,12 +20,13 @@ export function learntView(learnt: Finding, nameOf: NodeName): LearntView {
     ...(nodeId !== undefined && { nodeId }),
     ...(blindedPath !== undefined && { blindedPath }),
     ...(amountMsat !== undefined && { amountMsat }),
+    ...(heldMs !== undefined && { heldMs }),
     text: textOf(learnt, nameOf),
   };
 }
 
 function textOf(learnt: Finding, nameOf: NodeName): string {
-  const { kind, nodeId, blindedPath, amountMsat = 0n, isPermanent, isSuspicion } = learnt;
+  const { kind, nodeId, fromNodeId = '', blindedPath, amountMsat = 0n, heldMs = 0, isPermanent, isSuspicion } = learnt;
   if (blindedPath !== undefined) return `this payment avoids blinded path ${blindedPath + 1}, or sends less over it`;
   const where = nodeId === undefined ? channelName(learnt, nameOf) : `node ${nameOf(nodeId)}`;
   switch (kind) {
@@ -45,6 +46,12 @@ function textOf(learnt: Finding, nameOf: NodeName): string {
     }
     case 'nodeFailed':
       return `${where} does not forward${isPermanent === true ? ', and says that this will not change' : ' for now'}`;
+    case 'held': {
+      const delay = `held the HTLC for ${(heldMs / 1_000).toFixed(1)} s`;
+      return isSuspicion === true
+        ? `${nameOf(fromNodeId)} or a node after it ${delay}`
+        : `${nameOf(fromNodeId)} ${delay}, so later payments trust ${where} less`;
+    }
     case 'policy':
       return `${where} asks for more than it announced: this payment uses its newer policy`;
     case 'excluded':

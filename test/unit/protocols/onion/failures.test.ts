@@ -4,7 +4,7 @@ import { fromString } from 'uint8arrays/from-string';
 import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it } from 'vitest';
 import { hmacSha256 } from '../../../../protocols/crypto/hash.ts';
-import { createErrorPacket, readErrorPacket, wrapErrorPacket } from '../../../../protocols/onion/error-packet.ts';
+import { readErrorPacket, wrapErrorPacket } from '../../../../protocols/onion/error-packet.ts';
 import {
   decodeFailure,
   encodeFailure,
@@ -14,6 +14,7 @@ import {
 } from '../../../../protocols/onion/failures.ts';
 import { deriveKey } from '../../../../protocols/onion/keys.ts';
 import { WireError } from '../../../../protocols/wire/errors.ts';
+import { createErrorPacket } from '../../../harness/payments/error-packet.ts';
 
 const hex = (value: Uint8Array) => toString(value, 'hex');
 const hash = new Uint8Array(32).fill(0xab);

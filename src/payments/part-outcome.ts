@@ -2,6 +2,7 @@ import type { ReturnCode } from '../../machines/channel/effects.ts';
 import type { HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
 import type { PaymentFailure } from '../../machines/payment/payment.ts';
 import type { Route } from '../../machines/payment/route.ts';
+import { readHoldTimes } from '../../protocols/onion/attribution.ts';
 import { readErrorPacket } from '../../protocols/onion/error-packet.ts';
 import {
   failureCode,
@@ -32,17 +33,25 @@ export function readPartFailure(
   if (removal.kind === 'malformed')
     return fromOurPeer(route, failureFromMalformed(removal.failureCode, removal.sha256OfOnion));
   const read = readErrorPacket(sharedSecrets, removal.reason);
-  if (!read.readable) {
-    const message = 'a failure came back that cannot be read: a node of the route has garbled it';
-    return { outcome: { type: 'unreadable', route }, failure: { code: 'unreadable_failure', message } };
-  }
+  const heldMs = removal.attribution && readHoldTimes(sharedSecrets, removal.attribution, removal.reason);
+  if (!read.readable) return { outcome: { type: 'unreadable', route, heldMs }, failure: garbled(route, heldMs) };
   const { hopIndex, failure } = read;
   return {
-    outcome: { type: 'failed', route, hopIndex, failure, policyOverrides },
+    outcome: { type: 'failed', route, hopIndex, failure, policyOverrides, heldMs },
     failure: isInBlindedPath(route, hopIndex, failure)
       ? inBlindedPath(route, failure)
       : describe(route, hopIndex, failure),
   };
+}
+
+/** Reads the hold times of a part that was paid. A route of one hop has no channel that could be blamed. */
+export function readPartSuccess(
+  route: Route,
+  sharedSecrets: readonly Uint8Array[],
+  attribution?: Uint8Array,
+): AttemptOutcome {
+  const heldMs = attribution && route.hops.length > 1 ? readHoldTimes(sharedSecrets, attribution) : undefined;
+  return { type: 'settled', route, heldMs };
 }
 
 /** Reports that the HTLC was never sent: our own channel refused or lost it. */
@@ -106,6 +115,18 @@ function inBlindedPath(route: Route, failure: FailureMessage): PaymentFailure {
   const { nodeId } = nodeAt(route, route.hops.length - 1);
   const number = (route.blindedPath?.index ?? 0) + 1;
   return { code, message: `blinded path ${number}, which begins at ${nodeId}, says ${code}`, nodeId };
+}
+
+/** Names the last hop that signed what it passed on, if there is one. */
+function garbled(route: Route, heldMs: readonly number[] = []): PaymentFailure {
+  const said = (who: string): PaymentFailure => ({
+    code: 'unreadable_failure',
+    message: `a failure came back that cannot be read: ${who} has garbled it`,
+  });
+  if (heldMs.length === 0) return said('a node of the route');
+  const hop = Math.min(heldMs.length, route.hops.length);
+  const { nodeId } = nodeAt(route, hop - 1);
+  return withChannel(route, hop, { nodeId, ...said(`hop ${hop} (${nodeId}) or a node after it`) });
 }
 
 function describe(route: Route, hopIndex: number, failure: FailureMessage): PaymentFailure {
