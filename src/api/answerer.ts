@@ -43,13 +43,13 @@ export class Answerer {
     if (error !== undefined || problems.length > 0) {
       throw invalidRequest([...problems, ...(error === undefined ? [] : problemsOf(error))]);
     }
-    const call = this.#api[name] as (input: unknown, caller: Token | undefined) => Promise<unknown>;
+    const call = this.#api[name] as (input: unknown, caller: Token | undefined, hangup: Hangup) => Promise<unknown>;
     const look = awaited[name];
     const { timeoutSeconds = PAY_TIMEOUT_SECONDS } = input as { timeoutSeconds?: number };
     const output = await (look === undefined
-      ? call(input, caller)
+      ? call(input, caller, hangup)
       : this.#waiters.settled({
-          begin: () => call(input, caller) as Promise<Underway>,
+          begin: () => call(input, caller, hangup) as Promise<Underway>,
           look: (paymentHash) => look(this.#api, paymentHash),
           timeoutMs: timeoutSeconds * 1_000 + PAY_GRACE_MS,
           hangup,

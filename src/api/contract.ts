@@ -17,6 +17,7 @@ import { labelsMethods } from './contract/labels.ts';
 import { messagesMethods } from './contract/messages.ts';
 import { momentsMethods } from './contract/moments.ts';
 import { nodeMethods } from './contract/node.ts';
+import { offersMethods } from './contract/offers.ts';
 import { openingsMethods } from './contract/openings.ts';
 import { overviewMethods } from './contract/overview.ts';
 import { payerProofMethods } from './contract/payer-proof.ts';
@@ -35,6 +36,7 @@ import { tokensMethods } from './contract/tokens.ts';
 import { towerMethods } from './contract/tower.ts';
 import { towersMethods } from './contract/towers.ts';
 import { walletMethods } from './contract/wallet.ts';
+import type { Hangup } from './hangup.ts';
 
 /** The methods in the order in which the OpenAPI description lists them. */
 export const contract = {
@@ -57,6 +59,7 @@ export const contract = {
   ...paymentsMethods,
   ...payerProofMethods,
   ...holdInvoicesMethods,
+  ...offersMethods,
   ...purchasesMethods,
   ...salesMethods,
   ...refundsMethods,
@@ -87,10 +90,10 @@ export type Output<Name extends MethodName> = z.output<Contract[Name]['output']>
 
 /**
  * The whole API with one function for each method, as the server answers it. `caller` is the token with limits that
- * asks. It is undefined for the token that may do all.
+ * asks. It is undefined for the token that may do all. `hangup` tells when nobody waits for the answer any more.
  */
 export type Api = {
-  [Name in MethodName]: (input: Input<Name>, caller?: Token) => Promise<Output<Name>>;
+  [Name in MethodName]: (input: Input<Name>, caller?: Token, hangup?: Hangup) => Promise<Output<Name>>;
 };
 
 /** The part of the API that a daemon's tower implements. */

@@ -154,6 +154,26 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
     kind: 'invalid',
     hint: 'ask the payer for an invoice; the payment hash alone names the one that is given back',
   },
+  { code: /^offer_unknown$/, kind: 'notFound', hint: '`runnel offers` shows the offers of this node' },
+  { code: /^payout_unknown$/, kind: 'notFound', hint: '`runnel payouts` shows the payouts of this node' },
+  { code: /^offer_invalid$/, kind: 'invalid', hint: 'for example: `runnel offer 1000 coffee`' },
+  { code: /^payout_paid$/, kind: 'conflict' },
+  { code: /^code_own$/, kind: 'invalid', hint: 'use the code on another node' },
+  { code: /^cannot_hide$/, hint: 'open a channel to such a peer, or let the code name this node with --public' },
+  {
+    code: /^request_(unreachable|unanswered)$/,
+    kind: 'unavailable',
+    hint: 'the other node must be online: try again later, or first `runnel connect` to it or to a node near it',
+  },
+  {
+    code: /^request_(refused|invalid_answer)$/,
+    hint: 'ask whoever gave you the code for a new one, or try again later',
+  },
+  {
+    code: /^idempotency_key_taken$/,
+    kind: 'conflict',
+    hint: 'repeat the first call as it was, or choose another key for another payment',
+  },
   { code: /^(refund_exceeds|return_invoice_used)$/, kind: 'conflict' },
   { code: /^label_taken$/, kind: 'conflict', hint: '`runnel invoices --label <label>` shows the other invoice' },
   {

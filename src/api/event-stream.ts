@@ -64,10 +64,11 @@ export class EventStream implements Stream {
   }
 }
 
-/** A token that may not read hears only of the payments and purchases that it made. */
+/** A token that may not read hears only of the payments, purchases and payouts that it made. */
 function isHeard(event: NodeEvent, { types, caller }: Interest): boolean {
   if (!types.has(event.type)) return false;
-  if (event.type !== 'payment' && event.type !== 'probe' && event.type !== 'purchase') return true;
+  if (event.type !== 'payment' && event.type !== 'probe' && event.type !== 'purchase' && event.type !== 'payout')
+    return true;
   return isAllowed(caller, ['read']) || event.tokenId === caller?.id;
 }
 

@@ -3,6 +3,8 @@ import { z } from 'zod';
 import { channelState, connectionState } from './contract/channel-state.ts';
 import { invoiceStatus } from './contract/invoices.ts';
 import { label } from './contract/labels.ts';
+import { offerId, payoutId, requestFacts } from './contract/offer-fields.ts';
+import { offerStatus, offerSums, payoutProgress, payoutStatus } from './contract/offers.ts';
 import { paymentStatus, tokenId } from './contract/payments.ts';
 import { outputKind, outputState } from './contract/pending-types.ts';
 import { probeStatus } from './contract/probes.ts';
@@ -116,10 +118,24 @@ export const eventSchemas = {
     status: invoiceStatus,
     receivedMsat: msat.optional(),
     records,
+    ...requestFacts,
     heldMsat: msat.optional().meta({ description: 'Amount that a hold invoice holds until it is settled or canceled' }),
     cancelHeight: blockHeight
       .optional()
       .meta({ description: 'Block height at which the node cancels the hold invoice by itself' }),
+  }),
+  offer: event('offer', 'An offer was made, paid, disabled or expired', {
+    offerId,
+    label: label.optional(),
+    status: offerStatus,
+    ...offerSums,
+  }),
+  payout: event('payout', 'A payout was made, or its status changed', {
+    payoutId,
+    label: label.optional(),
+    tokenId,
+    status: payoutStatus,
+    ...payoutProgress,
   }),
   purchase: event('purchase', 'The payment of a purchase by HTTP ended, or its payer noted what is left of it', {
     paymentHash,
@@ -161,6 +177,8 @@ export const heardBy: Readonly<Record<EventType, readonly Right[]>> = {
   alarm: ['read'],
   backup: ['read'],
   invoice: ['read', 'invoice'],
+  offer: ['read', 'invoice'],
+  payout: ['read', 'pay'],
   purchase: ['read', 'pay'],
   stream: ['read'],
   streampayment: ['read', 'invoice'],
@@ -180,6 +198,8 @@ export const eventSchema = z
     eventSchemas.alarm,
     eventSchemas.backup,
     eventSchemas.invoice,
+    eventSchemas.offer,
+    eventSchemas.payout,
     eventSchemas.purchase,
     eventSchemas.stream,
     eventSchemas.streampayment,

@@ -224,6 +224,17 @@ export const code = (kinds: readonly CodeKind[], maxLength = MAX_TEXT_LENGTH) =>
 /** BOLT 11 sets no limit on the length of an invoice. This one is far above what wallets make. */
 export const bolt11 = code(['bolt11'], 7_089).meta({ description: 'BOLT 11 invoice' });
 
+/** Names an offer or a payout of this node: by its code, or by its id or the first digits of that. */
+export const codeRef = (kind: 'offer' | 'request') =>
+  z
+    .string()
+    .overwrite((text) => (/ln[or]1/i.test(text) ? codeIn(text, [kind]) : pastedId(text)))
+    .max(MAX_TEXT_LENGTH)
+    .refine((text) => /^[0-9a-f]{4,64}$/.test(text) || kindOf(text) === kind, {
+      error: `expected an id in hex, its first 4 or more digits, or the code (${kind === 'offer' ? 'lno1' : 'lnr1'}…)`,
+    })
+    .meta({ description: 'Id, its first 4 or more digits, or the code itself' });
+
 export const bitcoinAddress = z
   .string()
   .overwrite(addressIn)

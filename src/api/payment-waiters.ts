@@ -46,6 +46,8 @@ export class PaymentWaiters {
   /** Returns the payment or probe after its end, or in its present state when the time is up or the caller is gone. */
   async settled({ begin, look, timeoutMs, hangup }: Wait): Promise<Underway> {
     const ends = this.#recentEnds;
+    // The time counts from the call, since the invoice of an offer may take long to come.
+    const deadlineMs = this.#clock.now() + timeoutMs;
     const begun = await begin();
     if (begun.status !== 'inFlight' || this.#closed || hangup.hasHappened) return begun;
     const { paymentHash } = begun;
@@ -55,7 +57,7 @@ export class PaymentWaiters {
     });
     const waiters = this.#waiting.get(paymentHash) ?? new Set();
     this.#waiting.set(paymentHash, waiters.add(stop));
-    const cancelTimer = this.#clock.setTimer(timeoutMs, stop);
+    const cancelTimer = this.#clock.setTimer(Math.max(0, deadlineMs - this.#clock.now()), stop);
     hangup.listeners.add(stop);
     try {
       // The payment may have ended before this call was registered. A recent end may also be that of an earlier try.

@@ -10,6 +10,7 @@ import { checkFee } from './fee-check.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress, followChannel, followInvoice, followPayment, showing, type Progress } from './follow.ts';
 import type { Surroundings } from './main.ts';
+import { isInvoice, payOnce } from './pay-once.ts';
 import { renderEvidence } from './render/payments.ts';
 import { render } from './render/render.ts';
 import { invitationAdvice } from './render/tower.ts';
@@ -130,6 +131,8 @@ async function runPayment(
   if (name === 'keysend') {
     return followPayment(client, progress, undefined, () => client.keysend(input as Input<'keysend'>));
   }
+  if (name === 'pay' && !isInvoice((input as Input<'pay'>).invoice))
+    return followPayment(client, progress, undefined, () => payOnce(client, input as Input<'pay'>));
   const { paymentHash } = await client.decode({ invoice: (input as Input<'pay' | 'refund'>).invoice });
   return followPayment(client, progress, paymentHash, () =>
     name === 'refund' ? client.refund(input as Input<'refund'>) : client.pay(input as Input<'pay'>),

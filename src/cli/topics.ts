@@ -11,6 +11,10 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ['Being paid', ['invoice', 'invoices', 'holdinvoice', 'settleinvoice', 'cancelinvoice', 'refund']],
   ['Paying', ['decode', 'pay', 'keysend', 'payments', 'payment', 'label', 'rebalance', 'tip', 'tips', 'canceltips']],
   [
+    'Offers and payouts',
+    ['offer', 'offers', 'disableoffer', 'fetchinvoice', 'payout', 'payouts', 'cancelpayout', 'sendinvoice'],
+  ],
+  [
     'Buying and selling by HTTP',
     [
       'fetch',

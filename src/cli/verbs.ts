@@ -121,7 +121,8 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
   const fields = Object.entries(spec.input.shape)
     .map(([key, schema]) => ({ key, field: fieldOf(schema) }))
     .filter(({ field }) => field.type !== 'object');
-  const read = (key: string, field: Field) => (text: string) => fromText(field, spec.cli.flags?.[key] ?? '', text);
+  const read = (key: string, field: Field) => (text: string) =>
+    (name === 'offer' && key === 'amountMsat' ? priceFromText : fromText)(field, spec.cli.flags?.[key] ?? '', text);
 
   for (const key of spec.cli.args) {
     const field = fields.find((candidate) => candidate.key === key)?.field;
@@ -157,6 +158,7 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
   });
 
   if (payingVerbs.has(name)) command.option('--yes', 'Do not ask about a fee above a tenth of the amount');
+  if (name === 'offer') command.option('--description <description>', 'The same as the argument');
   if (name === 'addtower') command.option('--yes', 'Do not ask whether the tower is really yours');
   if (canPrintCsv(name)) command.option('--csv', 'Print all entries as CSV, for spreadsheets and bookkeeping');
   if (explainingVerbs.has(name)) command.option('--why', 'If it failed, show what was reported and what was ruled out');
@@ -228,6 +230,15 @@ function fromText(field: Field, flags: string, text: string): unknown {
     if (!(error instanceof InputError)) throw error;
     throw new InvalidArgumentError(`${capitalized(error.message)}.`);
   }
+}
+
+/** Reads the amount of an offer. As in Core Lightning, `any` leaves it to the payer, so that a description can follow. */
+function priceFromText(field: Field, flags: string, text: string): unknown {
+  if (/^any$/i.test(text.trim())) return undefined;
+  if (/[0-9]/.test(text)) return fromText(field, flags, text);
+  throw new InvalidArgumentError(
+    'Expected an amount in sat, or `any` to let the payer choose. The description follows it.',
+  );
 }
 
 /** Returns the feerate in sat per 1,000 weight units. Throws if it is malformed or out of bounds. */

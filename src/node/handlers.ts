@@ -111,7 +111,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
   return {
     channels,
     payments,
-    others: [feed, streams, backups, parts.towers.revoked],
+    others: [parts.offers, feed, streams, backups, parts.towers.revoked],
     onDiscarded(error) {
       logger.error({ err: error }, 'a turn was discarded: nothing of it was written or sent');
       for (const channelIndex of channels.takeReloaded())

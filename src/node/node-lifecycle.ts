@@ -87,6 +87,7 @@ export class NodeLifecycle {
     parts.announcer.stop();
     parts.balanceFees.stop();
     parts.payments.stop();
+    parts.offers.stop();
     parts.dispatcher.stop();
     await Promise.all([parts.towers.stop(), parts.sweeper.stop()]);
     await parts.options.network.stop();

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../protocols/units.ts';
 import type { Towers } from '../cover/towers.ts';
+import type { OfferHub } from '../offers/offer-hub.ts';
 import type { Messenger } from '../onion-messages/messenger.ts';
 import type { PaymentHub } from '../payments/hub.ts';
 import type { Dispatcher } from '../runtime/dispatcher.ts';
@@ -19,6 +20,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly messenger: Messenger;
   readonly tokens: TokenStore;
   readonly payments: PaymentHub;
+  readonly offers: OfferHub;
   readonly sales: Sales;
   readonly towers: Towers;
 }

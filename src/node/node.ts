@@ -11,6 +11,7 @@ import { createNetwork } from './network/create-network.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodeParts } from './node-parts.ts';
+import { createOffers } from './payments/create-offers.ts';
 import { createPayments } from './payments/create-payments.ts';
 import { createPeerStreams } from './streams/create-peer-streams.ts';
 import { createStreams, loadStreams } from './streams/create-streams.ts';
@@ -48,6 +49,7 @@ export function createNode(options: NodeOptions): Node {
     messenger,
     tokens,
     payments,
+    offers: createOffers(options, { payments, messenger, ...channels }),
     sales,
     towers: createTowers(options, { dispatcher, ...channels, ...chain }),
     ...streams,

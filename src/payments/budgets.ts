@@ -64,6 +64,11 @@ export class Budgets {
     this.#require(tokenId, neededMsat, 'the stream channel');
   }
 
+  /** Throws as `check` does if a payout could not be paid now. Its payment is checked again when it begins. */
+  checkPayout(tokenId: number, neededMsat: Msat): void {
+    this.#require(tokenId, neededMsat, 'the payout');
+  }
+
   /**
    * Throws `PaymentError` `budget_exceeded` if the purchase may cost more than its payer allows for a day. A purchase
    * counts as a payment does against the budget of a token, so no 24 hours have more purchases than allowed.

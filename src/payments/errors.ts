@@ -17,6 +17,7 @@ import { RunnelError } from '../../protocols/errors.ts';
  * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: nothing is known of that hash
  * - `payment_hash_taken`: another invoice has the payment hash
  * - `no_blinded_path`: an invoice must hide this node, and no peer can begin a blinded path
+ * - `idempotency_key_taken`: the key has led to a payment with other terms
  * - `label_taken`: another invoice has the label
  * - `preimage_wrong`, `preimage_missing`: the preimage is not that of the hold invoice, or nobody gave it
  * - `chain_old`: the chain has had no block for hours, so an HTLC may have expired
@@ -47,6 +48,7 @@ export type PaymentErrorCode =
   | 'invoice_unknown'
   | 'payment_hash_taken'
   | 'no_blinded_path'
+  | 'idempotency_key_taken'
   | 'label_taken'
   | 'preimage_wrong'
   | 'preimage_missing'

@@ -7,9 +7,11 @@ import type { Tip } from '../tips/tip-store.ts';
 import type { TipRequest } from '../tips/tips.ts';
 import type { Token } from '../tokens/token.ts';
 import { Purchases } from '../trade/purchases.ts';
+import type { PaymentsDesk } from './desk.ts';
 import type { InvoiceRequest } from './invoice-maker.ts';
 import { expiryMs } from './payable.ts';
 import { PaymentActors, type PaymentActorsOptions } from './payment-actors.ts';
+import type { PaymentKey } from './payment-keys.ts';
 import {
   planInvoice,
   planKeysend,
@@ -41,6 +43,7 @@ interface Label {
  */
 export class PaymentHub extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
   readonly purchases: Purchases;
+  readonly desk: PaymentsDesk;
   readonly #options: PaymentHubOptions;
   readonly #payer: Payer;
   readonly #refunds: Refunds;
@@ -71,6 +74,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
         options.publish(this.complete(notice));
       },
     });
+    this.desk = this.#actors.desk((request) => planInvoice(request, this.#payer, this.#actors.moment()));
   }
 
   /** Must be called once the channels are loaded. */
@@ -127,18 +131,33 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
 
   /**
    * Begins to pay an invoice. Resolves with the payment as it is then, in most cases in flight. An invoice that is paid
-   * already is not paid again. `tokenId` names the token with limits whose budget pays. Rejects with `InvoiceError`,
+   * already is not paid again, and neither is a second one with the same `key`.
+   * `tokenId` names the token with limits whose budget pays. Rejects with `InvoiceError`,
    * `OfferError`, `PaymentError` or `TokenError`, and then nothing is sent.
    */
   async pay(
-    { label, purchase, ...request }: PayRequest & Label & Pick<PaymentPlan, 'purchase'>,
+    {
+      label,
+      purchase,
+      key,
+      ...request
+    }: PayRequest & Label & Pick<PaymentPlan, 'purchase'> & { readonly key?: PaymentKey },
     tokenId?: number,
   ): Promise<PaymentRecord> {
-    const plan = (): PaymentPlan => ({
-      purchase,
-      ...planInvoice(request, this.#payer, this.#actors.moment()),
-    });
-    return this.getPayment(await this.#begin(plan, tokenId, label));
+    const once = (): Uint8Array => {
+      const earlier = key && this.#standingOf(key);
+      if (earlier !== undefined) return earlier;
+      const paymentHash = this.#pay({ purchase, ...this.desk.plan(request) }, tokenId, label);
+      if (key !== undefined) this.#actors.keys.set(key, paymentHash);
+      return paymentHash;
+    };
+    return this.getPayment(await this.#actors.begin(once));
+  }
+
+  /** Returns the payment of an idempotency key, unless there is none or it has failed. Throws `PaymentError`. */
+  paymentOfKey(key: PaymentKey): PaymentRecord | undefined {
+    const paymentHash = this.#standingOf(key);
+    return paymentHash && this.getPayment(paymentHash);
   }
 
   /** Begins to pay a node that made no invoice (bLIP 3). Resolves and rejects as `pay` does. */
@@ -254,18 +273,26 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
 
   /** Begins the payment in a turn, and resolves with its payment hash once that is on disk. */
   #begin(plan: () => PaymentPlan, tokenId: number | undefined, label?: string): Promise<Uint8Array> {
-    return this.#actors.begin(() => {
-      const planned = plan();
-      try {
-        this.#actors.payments.pay({ tokenId, ...planned });
-      } catch (error) {
-        if (planned.search.request.circular === true) this.#actors.invoices.withdraw(planned.paymentHash);
-        throw error;
-      }
-      if (label !== undefined && !this.#isPaidByOther(planned.paymentHash, tokenId))
-        this.labels.set('payment', planned.paymentHash, label);
-      return planned.paymentHash;
-    });
+    return this.#actors.begin(() => this.#pay(plan(), tokenId, label));
+  }
+
+  #pay(planned: PaymentPlan, tokenId: number | undefined, label: string | undefined): Uint8Array {
+    try {
+      this.#actors.payments.pay({ tokenId, ...planned });
+    } catch (error) {
+      if (planned.search.request.circular === true) this.#actors.invoices.withdraw(planned.paymentHash);
+      throw error;
+    }
+    if (label !== undefined && !this.#isPaidByOther(planned.paymentHash, tokenId))
+      this.labels.set('payment', planned.paymentHash, label);
+    return planned.paymentHash;
+  }
+
+  /** Returns the hash of a key's payment if that is in flight or has succeeded. */
+  #standingOf(key: PaymentKey): Uint8Array | undefined {
+    const paymentHash = this.#actors.keys.paymentOf(key);
+    const state = paymentHash && this.#actors.payments.stateOf(paymentHash);
+    return state === undefined || state === 'failed' ? undefined : paymentHash;
   }
 
   /** Tells whether the payment succeeded before, and a token with limits did not make it. So it must not change it. */

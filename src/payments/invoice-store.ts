@@ -68,6 +68,11 @@ interface PartRow {
 /** Stands for a preimage that is not known, since the column must have a value. */
 const NOT_KNOWN = new Uint8Array();
 
+export interface InvoiceQuery extends Page {
+  readonly status?: InvoiceStatus;
+  readonly offerId?: string;
+}
+
 export interface InvoiceList {
   readonly total: number;
   readonly invoices: readonly InvoiceRecord[];
@@ -96,6 +101,9 @@ export const TEMPORARY_KEPT_MS = 3_600_000;
 const PAID_OVER_CHANNEL = `EXISTS (
   SELECT 1 FROM invoice_channels c WHERE c.channel_index = ? AND c.created_ms = invoices.created_ms
     AND c.payment_hash = invoices.payment_hash)`;
+
+/** The table is that of `src/offers`. */
+const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices WHERE offer_id = ?)';
 
 export class InvoiceStore {
   readonly #database: Database;
@@ -206,10 +214,11 @@ export class InvoiceStore {
     }
   }
 
-  list({ status, ...page }: Page & { readonly status?: InvoiceStatus } = {}): InvoiceList {
+  list({ status, offerId, ...page }: InvoiceQuery = {}): InvoiceList {
     const conditions: Condition[] = status === undefined ? [] : [[WHERE[status]]];
     if (page.channelIndex !== undefined) conditions.push([PAID_OVER_CHANNEL, page.channelIndex]);
-    const totals = page.channelIndex === undefined ? 'invoice_totals' : undefined;
+    if (offerId !== undefined) conditions.push([OF_OFFER, offerId]);
+    const totals = page.channelIndex === undefined && offerId === undefined ? 'invoice_totals' : undefined;
     const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
     // The parts say how much a hold invoice holds, and for how long. Other records do not show them.
     const stored = rows.map((row) => (row.state === 'held' ? this.#fromRow(row) : fromRows(row, [])));

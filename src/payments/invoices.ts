@@ -5,6 +5,7 @@ import { unknownDetails } from '../../machines/invoice/rules.ts';
 import type { FinalPayload } from '../../protocols/onion/payload.ts';
 import { BoundedMap } from '../runtime/bounded-map.ts';
 import type { Clock } from '../runtime/clock.ts';
+import { isBolt12, type PaymentsListener } from './desk.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { PaymentError } from './errors.ts';
 import { htlcKey } from './htlc-key.ts';
@@ -38,6 +39,7 @@ export interface InvoicesOptions extends InvoiceMakerOptions {
   readonly publish: (notice: PaymentsNotice) => void;
   /** Deletes what is kept of an invoice elsewhere. It runs in the turn that deletes the invoice. */
   readonly onDeleted: (paymentHash: Uint8Array) => void;
+  readonly onReceived: PaymentsListener['received'];
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
@@ -137,6 +139,19 @@ export class Invoices {
     if (invoice !== undefined && !isPaid(invoice)) this.cancel(paymentHash);
   }
 
+  /** Returns an invoice as it is in the present turn. */
+  get(paymentHash: Uint8Array): InvoiceRecord | undefined {
+    const invoice = this.#find(paymentHash);
+    return invoice && invoiceRecord(storedInvoice(invoice));
+  }
+
+  /** Deletes an invoice of an earlier turn now, unless a payment has come for it. */
+  discard(paymentHash: Uint8Array): void {
+    const invoice = this.#find(paymentHash);
+    if (invoice?.actor.state === 'open') this.cancel(paymentHash);
+    if (invoice?.actor.state === 'cancelled' || invoice?.actor.state === 'expired') this.#remove(paymentHash);
+  }
+
   /** Takes an HTLC whose payment ends here. It pays an invoice, is a spontaneous payment, or is failed. */
   arrived({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
     const { upstream, directory, clock } = this.#options;
@@ -188,7 +203,6 @@ export class Invoices {
 
   persist(): void {
     const { store } = this.#options;
-    for (const paymentHash of this.#outdated.splice(0)) store.delete(paymentHash);
     for (const invoice of this.#touched) {
       const { actor, key, savedParts } = invoice;
       if (actor.isChanged) {
@@ -199,6 +213,7 @@ export class Invoices {
       if (actor.state === 'open') this.#recent.set(key, invoice);
     }
     this.#touched.clear();
+    for (const paymentHash of this.#outdated.splice(0)) store.delete(paymentHash);
   }
 
   reset(): void {
@@ -273,8 +288,12 @@ export class Invoices {
 
   #send(invoice: LiveInvoice, event: InvoiceEvent): void {
     this.#touch(invoice);
+    const { receivedMsat: beforeMsat = 0n, paymentHash } = invoice.actor.data;
     for (const effect of invoice.actor.send(event)) this.#perform(invoice, effect);
     this.#indexParts(invoice);
+    const { receivedMsat = 0n } = invoice.actor.data;
+    if (receivedMsat !== beforeMsat && isBolt12(invoice.invoice))
+      this.#options.onReceived(paymentHash, beforeMsat, receivedMsat);
   }
 
   #touch(invoice: LiveInvoice): void {

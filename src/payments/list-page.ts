@@ -26,6 +26,8 @@ const positions = {
   circuits: 'rowid',
   purchases: 'rowid',
   sales: 'good',
+  offers: 'rowid',
+  payouts: 'rowid',
 } as const;
 
 /**

@@ -17,6 +17,10 @@ export class LivePayments {
     return this.#byKey.values();
   }
 
+  get(key: string): LivePayment | undefined {
+    return this.#byKey.get(key);
+  }
+
   has(key: string): boolean {
     return this.#byKey.has(key);
   }

@@ -8,11 +8,13 @@ import { Tips } from '../tips/tips.ts';
 import type { TokenStore } from '../tokens/token-store.ts';
 import type { Purchases } from '../trade/purchases.ts';
 import { Circuits } from './circuits.ts';
+import type { PaymentsDesk, PaymentsListener } from './desk.ts';
 import type { InvoiceMakerOptions } from './invoice-maker.ts';
 import { Invoices } from './invoices.ts';
 import type { Labels } from './labels.ts';
 import { MaskedFailures } from './masked-failures.ts';
 import { OnionsSeen } from './onions-seen.ts';
+import { PaymentKeys } from './payment-keys.ts';
 import { planKeysend, type Moment } from './payment-request.ts';
 import type { PaymentStores } from './payments-reader.ts';
 import { Payments, type PaymentsOptions } from './payments.ts';
@@ -48,6 +50,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   readonly payments: Payments;
   readonly invoices: Invoices;
   readonly tips: Tips;
+  readonly keys: PaymentKeys;
   readonly #options: PaymentActorsOptions;
   readonly #presentTurn = new PresentTurn();
   readonly #upstream: Upstream;
@@ -57,6 +60,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   readonly #receiver: Receiver;
   /** The latest turn that the actors took part in. */
   #turn: Turn | undefined;
+  #listener: PaymentsListener | undefined;
 
   constructor(options: PaymentActorsOptions) {
     this.#options = options;
@@ -71,6 +75,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.payments = new Payments({
       ...common,
       store: stores.payments,
+      onEnded: (paymentHash, problem) => this.#listener?.ended(paymentHash, problem),
       onRebalancingFailed: (paymentHash) => this.invoices.withdraw(paymentHash),
     });
     this.#maskedFailures = new MaskedFailures(common);
@@ -78,6 +83,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.invoices = new Invoices({
       ...common,
       store: stores.invoices,
+      onReceived: (paymentHash, beforeMsat, nowMsat) => this.#listener?.received(paymentHash, beforeMsat, nowMsat),
       onDeleted: (paymentHash) => labels.set('invoice', paymentHash, undefined),
     });
     this.tips = new Tips({
@@ -87,6 +93,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       plan: (request) => planKeysend(request, options.randomBytes, this.moment()),
       pay: (plan) => this.payments.pay(plan),
     });
+    this.keys = new PaymentKeys(options.database);
     this.#onionsSeen = new OnionsSeen(options.database);
     this.#receiver = new Receiver({
       signer: options.signer,
@@ -157,6 +164,19 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     return this.#options.inTurn((turn) => this.#within(turn, work), { mayWait: true });
   }
 
+  /** Returns the way to the actors for another part of the node. */
+  desk(plan: PaymentsDesk['plan']): PaymentsDesk {
+    return {
+      command: (work) => this.command(work),
+      begin: (work) => this.begin(work),
+      listen: (listener) => void (this.#listener = listener),
+      afterCommit: (action) => this.#presentTurn.afterCommit(action),
+      plan,
+      invoices: this.invoices,
+      payments: this.payments,
+    };
+  }
+
   /** Returns the time and the block height at which a payment is planned now. */
   moment(): Moment {
     return { nowMs: this.#options.clock.now(), blockHeight: this.#options.directory.blockHeight() };
@@ -168,7 +188,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   }
 
   get #stored(): readonly { persist(): void; reset(): void }[] {
-    return [this.#onionsSeen, this.#circuits, this.invoices, this.payments, this.tips, this.#options.labels];
+    return [this.#onionsSeen, this.#circuits, this.invoices, this.payments, this.tips, this.keys, this.#options.labels];
   }
 
   /**

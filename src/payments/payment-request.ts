@@ -86,7 +86,7 @@ export interface Moment {
   readonly blockHeight: number;
 }
 
-const DEFAULT_TIMEOUT_SECONDS = 60;
+export const DEFAULT_TIMEOUT_SECONDS = 60;
 const DEFAULT_MAX_ATTEMPTS = 100;
 const DEFAULT_MAX_PARTS = 16;
 const MIN_DEFAULT_FEE_MSAT = 5_000n;

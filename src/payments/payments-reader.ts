@@ -4,7 +4,7 @@ import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-st
 import { PaymentError } from './errors.ts';
 import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
 import { invoiceRecord } from './invoice-record.ts';
-import { hashKey, InvoiceStore, type InvoiceList } from './invoice-store.ts';
+import { hashKey, InvoiceStore, type InvoiceList, type InvoiceQuery } from './invoice-store.ts';
 import { Labels, type Labelled } from './labels.ts';
 import { paymentRecord, probeRecord } from './payment-record.ts';
 import {
@@ -17,7 +17,6 @@ import {
 import type {
   ForwardStatus,
   InvoiceRecord,
-  InvoiceStatus,
   Page,
   PaymentRecord,
   PaymentsNotice,
@@ -90,7 +89,7 @@ export class PaymentsReader {
     return this.stores.payments.listProbes(query);
   }
 
-  listInvoices(query?: Page & { readonly status?: InvoiceStatus }): InvoiceList {
+  listInvoices(query?: InvoiceQuery): InvoiceList {
     const { invoices, ...page } = this.stores.invoices.list(query);
     return { ...page, invoices: invoices.map((invoice) => this.completeInvoice(invoice)) };
   }

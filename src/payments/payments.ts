@@ -10,6 +10,7 @@ import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import type { TokenStore } from '../tokens/token-store.ts';
 import type { Purchases } from '../trade/purchases.ts';
 import { Budgets, type BudgetsOptions } from './budgets.ts';
+import { isBolt12, type PaymentsListener } from './desk.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { PaymentError } from './errors.ts';
 import { htlcKey } from './htlc-key.ts';
@@ -56,6 +57,7 @@ export interface PaymentsOptions {
   readonly later: (work: () => void) => void;
   /** Hears that a rebalancing payment has failed. It may hear so more than once. */
   readonly onRebalancingFailed: (paymentHash: Uint8Array) => void;
+  readonly onEnded: PaymentsListener['ended'];
   readonly publish: (notice: PaymentsNotice) => void;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
@@ -89,6 +91,11 @@ export class Payments {
   /** Returns a payment that the latest turn with payments wrote. The API asks for these at once, to answer its calls. */
   justWritten(paymentHash: Uint8Array): StoredPayment | undefined {
     return this.#written.get(hashKey(paymentHash));
+  }
+
+  /** Returns the state of a payment as it is in the present turn, or undefined if none has the payment hash. */
+  stateOf(paymentHash: Uint8Array): StoredPayment['state'] | undefined {
+    return this.#live.get(hashKey(paymentHash))?.actor.state ?? this.#options.store.get(paymentHash)?.state;
   }
 
   /**
@@ -240,11 +247,20 @@ export class Payments {
 
   #send(payment: LivePayment, event: PaymentEvent): void {
     this.#touch(payment);
-    for (const effect of payment.actor.send(event)) this.#perform(payment, effect);
+    const before = payment.actor.state;
+    const effects = payment.actor.send(event);
+    if (payment.actor.state !== before) this.#tellEnd(payment);
+    for (const effect of effects) this.#perform(payment, effect);
     this.#live.index(payment);
     const { state, data } = payment.actor;
     if (state === 'failed' && payment.search.request.circular === true)
       this.#options.onRebalancingFailed(data.paymentHash);
+  }
+
+  #tellEnd({ actor: { state, data }, invoice }: LivePayment): void {
+    if (!isBolt12(invoice)) return;
+    if (state === 'succeeded') this.#options.onEnded(data.paymentHash, undefined);
+    if (state === 'failed') this.#options.onEnded(data.paymentHash, data.failure?.message ?? 'the payment failed');
   }
 
   #touch(payment: LivePayment): void {

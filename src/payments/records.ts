@@ -165,8 +165,8 @@ export interface LossNotice {
  * fault.
  */
 export interface UnexpectedEvent {
-  readonly actor: 'payment' | 'invoice' | 'forwarding' | 'tip';
-  /** The payment hash, the HTLC or, for a tip, the payee. */
+  readonly actor: 'payment' | 'invoice' | 'forwarding' | 'tip' | 'offer' | 'payout';
+  /** The payment hash, the HTLC, the payee of a tip, or the id of an offer or a payout. */
   readonly key: string;
   readonly state: string;
   readonly event: string;

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import {
   blockHeight,
   channelRef,
+  codeRef,
   count,
   integer,
   msat,
@@ -16,6 +17,7 @@ import { method } from '../method.ts';
 import { HASH, INVOICE } from './examples.ts';
 import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
+import { requestFacts } from './offer-fields.ts';
 import { records } from './records.ts';
 
 export const invoiceStatus = z.enum(['open', 'accepted', 'paid', 'expired', 'canceled']).meta({ id: 'InvoiceStatus' });
@@ -53,6 +55,7 @@ export const invoice = z
     }),
     preimage: preimage.optional().meta({ description: 'Present once the invoice is paid' }),
     records,
+    ...requestFacts,
   })
   .meta({ id: 'Invoice' });
 
@@ -113,6 +116,7 @@ export const invoicesMethods = {
       label: label.optional().meta({ description: 'Only the invoice with this label' }),
       status: invoiceStatus.optional().meta({ description: 'Only invoices with this status' }),
       channel: channelRef.optional().meta({ description: 'Only invoices that were paid over this channel' }),
+      offer: codeRef('offer').optional().meta({ description: 'Only invoices of this offer: its id, or its code' }),
       ...history,
     }),
     output: z.object({ total: count, invoices: z.array(invoice), ...pageEnd }),

@@ -20,6 +20,7 @@ import { method } from '../method.ts';
 import { ALICE, BOB, HASH, INVOICE, PREIMAGE, SCID } from './examples.ts';
 import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
+import { payerFlags, payerTerms, requestFacts } from './offer-fields.ts';
 import { purchaseTerms } from './purchase-terms.ts';
 import { recordsToSend } from './records.ts';
 
@@ -116,6 +117,7 @@ export const payment = z
       .meta({ description: 'Present if `pay` sent nothing now, since the invoice was paid before' }),
     invoice: z.string().optional().meta({ description: 'Invoice of BOLT 11 or BOLT 12 that is paid' }),
     description: z.string().optional(),
+    ...requestFacts,
     label: label.optional().meta({ description: 'Name that only you see' }),
     ...withIso({ createdAt: unixSeconds, finishedAt: unixSeconds.optional() }),
     preimage: preimage.optional().meta({ description: 'Proof of payment; present once the payment succeeded' }),
@@ -208,20 +210,31 @@ const paymentLabel = label.optional().meta({ description: 'Name for the payment 
 
 export const paymentsMethods = {
   pay: method({
-    summary: 'Pay an invoice',
+    summary: 'Pay an invoice or an offer',
     description:
       'Waits until the payment succeeds or fails. An invoice that is already paid is never paid twice: the earlier ' +
       'payment is shown.\n\n' +
+      'For an offer (lno1…) the node asks for a new invoice, so each call is a payment of its own. Calls with the same ' +
+      'idempotency key pay once.\n\n' +
       'If the time is up while a part is still in flight, the payment goes on. `runnel payment <payment hash>` ' +
       'shows how it ends.',
     http: { method: 'POST', path: '/v1/payments' },
     needs: ['pay'],
     input: z.strictObject({
-      invoice: code(['bolt11', 'bolt12Invoice']).meta({ description: 'Invoice of BOLT 11, or of BOLT 12 (lni1…)' }),
-      amountMsat: msat.optional().meta({ description: 'Amount to pay, if the invoice names none' }),
+      invoice: code(['bolt11', 'bolt12Invoice', 'offer']).meta({
+        description: 'Invoice of BOLT 11 or BOLT 12, or offer (lno1…)',
+      }),
+      amountMsat: msat
+        .optional()
+        .meta({ description: 'Amount to pay, if the invoice names none; for an offer, that of all items together' }),
+      ...payerTerms,
       ...limitsOfPayment,
       maxParts,
       label: paymentLabel,
+      idempotencyKey: label.optional().meta({
+        description:
+          'Your name for this one payment. A call that repeats it pays nothing, unless the payment has failed',
+      }),
       purchase: purchaseTerms.optional().meta({
         description: 'What the payment buys by HTTP. `GET /v1/purchases` lists it, with its challenge',
       }),
@@ -229,7 +242,7 @@ export const paymentsMethods = {
     output: payment,
     cli: {
       args: ['invoice'],
-      flags: { amountMsat: '--amount <sat>', ...limitFlags },
+      flags: { amountMsat: '--amount <sat>', idempotencyKey: '--idempotency-key <key>', ...payerFlags, ...limitFlags },
       example: `runnel pay ${INVOICE} --max-fee 10`,
     },
     example: { input: { invoice: INVOICE, maxFeeMsat: '10000' }, output: examplePayment },

@@ -33,6 +33,16 @@ const values: Readonly<Record<string, Values>> = {
       txid,
       label ?? kind,
     ]),
+  'offer-id': async (client, signal) =>
+    (await client.offers({ limit: 20 }, signal)).offers.map(({ offerId, label, description, status }) => [
+      offerId,
+      label ?? description ?? `${status} offer`,
+    ]),
+  'payout-id': async (client, signal) =>
+    (await client.payouts({ limit: 20 }, signal)).payouts.map(({ payoutId, label, description, status }) => [
+      payoutId,
+      label ?? description ?? `${status} payout`,
+    ]),
   'payment-hash': async (client, signal) => [
     ...(await client.payments({ limit: 20 }, signal)).payments.map(
       ({ paymentHash, label, description, status }): Suggestion => [

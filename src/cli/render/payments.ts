@@ -8,10 +8,12 @@ import { cut, harmless, list, paragraph, section, table, time } from '../text.ts
 type Payment = Output<'payment'>;
 
 /** The first digits of a payment hash. They are enough for `runnel payment`. */
-const SHOWN_DIGITS = 16;
+export const SHOWN_DIGITS = 16;
+/** So many digits tell the offers and the payers of a list apart. */
+const SHORT_DIGITS = 8;
 /** Strangers write aliases and descriptions. Longer ones are cut, so that each payment stays on one line. */
 const ALIAS_WIDTH = 20;
-const DESCRIPTION_WIDTH = 40;
+export const DESCRIPTION_WIDTH = 40;
 
 export const anyOr = (amountMsat: Msat | undefined): string =>
   amountMsat === undefined ? 'any' : formatMsat(amountMsat);
@@ -19,12 +21,23 @@ export const anyOr = (amountMsat: Msat | undefined): string =>
 const NOT_HIDDEN =
   'NOT hidden: a path begins at this node. Hiding needs a peer that has route blinding and other announced channels';
 
+/** Returns the lines for what an invoice of BOLT 12 repeats of its request. */
+export const requestLines = (facts: Output<'invoice' | 'payment' | 'fetchinvoice'>) => ({
+  'offer id': facts.offerId,
+  'payout id': facts.payoutId,
+  issuer: facts.issuer,
+  quantity: facts.quantity,
+  "payer's note": facts.payerNote,
+  "payer's key": facts.payerKey,
+});
+
 export function renderInvoice(invoice: Output<'invoice'>): string {
   return list({
     invoice: invoice.invoice,
     'payment hash': invoice.paymentHash,
     'amount (sat)': anyOr(invoice.amountMsat),
     description: invoice.description,
+    ...requestLines(invoice),
     label: invoice.label,
     status: invoice.status,
     hold: invoice.hold && 'the node holds the payment until you settle or cancel the invoice',
@@ -41,6 +54,7 @@ export function renderInvoice(invoice: Output<'invoice'>): string {
 }
 
 export function renderInvoices({ invoices, total }: Output<'invoices'>): string {
+  const hasRequests = invoices.some(({ offerId }) => offerId !== undefined);
   const rows = invoices.map((invoice) => [
     invoice.paymentHash.slice(0, SHOWN_DIGITS),
     invoice.cancelHeight === undefined ? invoice.status : `${invoice.status} until block ${invoice.cancelHeight}`,
@@ -49,8 +63,13 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     time(invoice.createdAt),
     cut(invoice.description ?? '', DESCRIPTION_WIDTH),
     invoice.label,
+    invoice.offerId?.slice(0, SHORT_DIGITS),
+    invoice.quantity,
+    invoice.payerKey?.slice(0, SHORT_DIGITS),
+    invoice.payerNote && cut(invoice.payerNote, DESCRIPTION_WIDTH),
   ]);
   const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
+  if (hasRequests) titles.push('OFFER', 'QUANTITY', 'PAYER', 'NOTE');
   return withTotal(
     table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.'),
     rows.length,
@@ -73,6 +92,7 @@ function withAttempts(payment: Payment, failure?: string): string {
     'amount (sat)': formatMsat(payment.amountMsat),
     'fee (sat)': formatMsat(payment.feeMsat),
     description: payment.description,
+    ...requestLines(payment),
     label: payment.label,
     'refund of': payment.refundOf,
     'made by token': payment.tokenId,

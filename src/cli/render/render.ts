@@ -17,6 +17,7 @@ import {
 import { renderCode } from './codes.ts';
 import { renderSignature, renderSigner } from './messages.ts';
 import { renderMoment } from './moment.ts';
+import { renderCollected, renderFetched, renderOffer, renderOffers, renderPayout, renderPayouts } from './offers.ts';
 import { renderForwards, renderOverview } from './overview.ts';
 import {
   renderInvoice,
@@ -149,6 +150,14 @@ const renderers: Renderers = {
   holdinvoice: renderInvoice,
   settleinvoice: renderInvoice,
   cancelinvoice: renderInvoice,
+  offer: renderOffer,
+  offers: renderOffers,
+  disableoffer: renderOffer,
+  fetchinvoice: renderFetched,
+  payout: renderPayout,
+  payouts: renderPayouts,
+  cancelpayout: renderPayout,
+  sendinvoice: renderCollected,
   purchases: renderPurchases,
   sales: renderSales,
   streams: renderStreams,

@@ -15,6 +15,8 @@ import { overviewApi } from './overview-api.ts';
 import { decodeApi } from './payments/decode-api.ts';
 import { forwardsApi } from './payments/forwards-api.ts';
 import { holdInvoicesApi } from './payments/hold-invoices-api.ts';
+import { offersApi } from './payments/offers-api.ts';
+import { payApi } from './payments/pay-api.ts';
 import { payerProofApi } from './payments/payer-proof-api.ts';
 import { paymentsApi } from './payments/payments-api.ts';
 import { probesApi } from './payments/probes-api.ts';
@@ -52,6 +54,8 @@ export function nodeApi(node: Node): NodeApi {
     ...messagesApi(node),
     ...decodeApi(node),
     ...paymentsApi(node),
+    ...payApi(node),
+    ...offersApi(node),
     ...holdInvoicesApi(node),
     ...purchasesApi(node),
     ...salesApi(node),

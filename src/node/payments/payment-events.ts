@@ -8,6 +8,7 @@ import { attemptFailureText, failureText } from '../api/payments/failure-text.ts
 import type { NodeName } from '../api/payments/learnt-view.ts';
 import { failedHopOf } from '../api/payments/payment-views.ts';
 import { recordsView } from '../api/payments/record-views.ts';
+import { requestFactsOf } from '../api/payments/request-facts.ts';
 
 /** The text of the alarm about money that is lost or at risk. */
 export const lossMessage = ({ paymentHash, amountMsat, reason, isCertain }: LossNotice): string =>
@@ -50,6 +51,7 @@ export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: No
         status,
         ...(receivedMsat !== undefined && { receivedMsat }),
         ...recordsView(customRecords),
+        ...requestFactsOf(notice.invoice.invoice),
         ...(held && { heldMsat: held.amountMsat, cancelHeight: held.cancelHeight }),
       };
     }

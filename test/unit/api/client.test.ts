@@ -74,6 +74,8 @@ const samples: readonly NodeEvent[] = [
   },
   { type: 'probe', ...time, paymentHash: hash, status: 'arrived', amountMsat: 2n, attempt: 3 },
   { type: 'invoice', ...time, paymentHash: hash, status: 'paid', receivedMsat: 5n },
+  { type: 'offer', ...time, offerId: hash, status: 'active', uses: 1, receivedMsat: 5n },
+  { type: 'payout', ...time, payoutId: hash, status: 'paid', paymentHash: hash },
   {
     type: 'purchase',
     ...time,

@@ -77,6 +77,8 @@ export function InvoiceAndPay(props: {
 }
 
 export function PayInvoice({ client }: { readonly client: NodeClient }) {
+  // Whoever submits the form again after a lost answer must not pay an offer twice. So a key lasts until an answer comes.
+  const unanswered = useRef(new Map<string, string>());
   return (
     <FormAction
       title="Pay an invoice"
@@ -85,11 +87,27 @@ export function PayInvoice({ client }: { readonly client: NodeClient }) {
       act={async (fields) => {
         const amountMsat = optionalMsat(fields, 'amountSat');
         const invoice = (fields.invoice ?? '').trim();
-        return outcomeOf(await client.call('pay', { invoice, ...(amountMsat !== undefined && { amountMsat }) }));
+        const terms = {
+          invoice,
+          ...(amountMsat !== undefined && { amountMsat }),
+          ...(fields.quantity?.trim() && { quantity: Number(fields.quantity) }),
+          ...(fields.payerNote && { payerNote: fields.payerNote }),
+        };
+        const name = JSON.stringify(terms);
+        const idempotencyKey = unanswered.current.get(name) ?? crypto.getRandomValues(new Uint32Array(4)).join('-');
+        unanswered.current.set(name, idempotencyKey);
+        const payment = await client.call('pay', { ...terms, idempotencyKey });
+        if (payment.status !== 'inFlight') unanswered.current.delete(name);
+        return outcomeOf(payment);
       }}
     >
       <InvoiceField client={client} />
-      <Field name="amountSat" label="Amount in sat" inputMode="decimal" hint="Only for an invoice that names none." />
+      <Field
+        name="amountSat"
+        label="Amount in sat"
+        inputMode="decimal"
+        hint="Only for an invoice or offer that names none."
+      />
     </FormAction>
   );
 }
@@ -106,8 +124,28 @@ function InvoiceField({ client }: { readonly client: NodeClient }) {
   };
   return (
     <>
-      <Field name="invoice" label="Invoice" required hint="It begins with ln." onText={(text) => void decode(text)} />
+      <Field
+        name="invoice"
+        label="Invoice"
+        required
+        hint="It begins with ln. An offer (lno1…) works too."
+        onText={(text) => void decode(text)}
+      />
       {read.value !== undefined && <InvoiceFacts invoice={read.value} />}
+      {read.value?.kind === 'offer' && <OfferFields offer={read.value} />}
+    </>
+  );
+}
+
+/** Shows the fields that a payer may add to an offer. */
+function OfferFields({ offer: { quantityMax } }: { readonly offer: { readonly quantityMax?: string | undefined } }) {
+  const hint = `The amount above is for one item.${quantityMax === '0' ? '' : ` At most ${quantityMax}.`}`;
+  return (
+    <>
+      {quantityMax !== undefined && (
+        <Field name="quantity" label="Quantity" value="1" inputMode="numeric" hint={hint} />
+      )}
+      <Field name="payerNote" label="Note" hint="The issuer of the offer sees it." />
     </>
   );
 }

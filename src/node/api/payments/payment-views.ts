@@ -9,6 +9,7 @@ import type { NodeNames } from '../reads.ts';
 import { attemptFailureText, failureText } from './failure-text.ts';
 import { learntView, type NodeName } from './learnt-view.ts';
 import { recordsView } from './record-views.ts';
+import { requestFactsOf } from './request-facts.ts';
 
 type PaymentView = Output<'payment'>;
 type RouteView = PaymentView['attempts'][number]['route'];
@@ -53,15 +54,20 @@ export function invoiceView(invoice: InvoiceRecord): Output<'invoice'> {
     ...(refundedMsat !== undefined && { refundedMsat }),
     ...(preimage && { preimage: hexOf(preimage) }),
     ...recordsView(customRecords),
+    ...requestFactsOf(text),
   };
 }
 
 export function paymentView(payment: PaymentRecord, node: NodeNames): PaymentView {
   const nameOf: NodeName = (nodeId) => nodeName(node, nodeId);
   const { status, feeMsat, isKeysend, isBlinded, refundOf, preimage, attempts, label } = payment;
+  const asked = requestFactsOf(payment.invoice);
+  // The invoice repeats the code of its payout, with which a reader could take the money while that is not paid.
+  const isSecret = asked.payoutId !== undefined && status !== 'succeeded';
   return {
     status,
-    ...paymentFacts(payment, node),
+    ...paymentFacts(isSecret ? { ...payment, invoice: undefined } : payment, node),
+    ...asked,
     feeMsat,
     keysend: isKeysend,
     ...(isBlinded && { blinded: true }),
@@ -150,7 +156,7 @@ export function routeView({
   };
 }
 
-const seconds = (milliseconds: number): number => Math.floor(milliseconds / 1_000);
+export const seconds = (milliseconds: number): number => Math.floor(milliseconds / 1_000);
 
 /** Removes the properties that are undefined, so that the callee's defaults apply. */
 export function defined<T extends object>(value: T): { [K in keyof T]: Exclude<T[K], undefined> } {

@@ -2,17 +2,19 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { isAllowed } from '../../../api/rights.ts';
+import type { OfferHub } from '../../../offers/offer-hub.ts';
 import type { PaymentHub } from '../../../payments/hub.ts';
 import type { PaymentRecord } from '../../../payments/records.ts';
 import type { Token } from '../../../tokens/token.ts';
 import type { OwnChannels } from '../reads.ts';
+import { findCode } from '../refs/find-code.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 import { pageOf } from './list-query.ts';
 import { defined, invoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
 
-type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'pay' | 'keysend' | 'payments' | 'payment' | 'label'>;
+type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'keysend' | 'payments' | 'payment' | 'label'>;
 type PaymentView = Output<'payment'>;
 
 /** A token that may pay or refund, and not read, sees only the payments that it made. */
@@ -24,6 +26,7 @@ const notOwn = (paymentHash: string): ApiError =>
 /** The parts of a node that these methods use. */
 export interface PaymentsApiParts extends KnownNodes, OwnChannels {
   readonly channels: OwnChannels['channels'];
+  readonly offers: Pick<OfferHub, 'offers'>;
   readonly payments: Pick<
     PaymentHub,
     | 'createInvoice'
@@ -32,7 +35,6 @@ export interface PaymentsApiParts extends KnownNodes, OwnChannels {
     | 'keysend'
     | 'listInvoices'
     | 'listPayments'
-    | 'pay'
     | 'invoiceLabelled'
     | 'setLabel'
     | 'searchHashes'
@@ -46,7 +48,7 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
   return {
     invoice: async ({ temporary: isTemporary = false, ...terms }, caller) =>
       invoiceView(await payments.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms }))),
-    invoices: async ({ paymentHash, label, status, ...query }, caller) => {
+    invoices: async ({ paymentHash, label, status, offer, ...query }, caller) => {
       if (label !== undefined) {
         const invoice = payments.invoiceLabelled(label);
         return invoice === undefined ? { total: 0, invoices: [] } : { total: 1, invoices: [invoiceView(invoice)] };
@@ -56,6 +58,7 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
       const { total, invoices, next } = payments.listInvoices({
         ...pageOf(node, query, caller),
         ...(status && { status }),
+        ...(offer !== undefined && { offerId: findCode(node.offers.offers.store, 'offer', offer).id }),
       });
       return { total, invoices: invoices.map(invoiceView), ...(next !== undefined && { next }) };
     },
@@ -63,11 +66,6 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
       const found = findHash(payments, ['payment', 'invoice'], digits);
       await payments.setLabel(found, label === '' ? undefined : label);
       return { paymentHash: hexOf(found), ...(label !== '' && { label }) };
-    },
-    pay: async (input, caller) => {
-      const payment = await payments.pay(defined(input), caller?.id);
-      // A payment that begins now is in flight at first.
-      return { ...view(payment), ...(payment.status === 'succeeded' && { alreadyPaid: true }) };
     },
     keysend: async ({ nodeId, records = [], ...input }, caller) => {
       const request = { ...defined(input), nodeId: findPayee(node, nodeId), customRecords: records.map(readRecord) };

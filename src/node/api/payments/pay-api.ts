@@ -1,0 +1,71 @@
+import { fromString } from 'uint8arrays';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { writeBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
+import { readOffer, type Offer } from '../../../../protocols/offer/offer.ts';
+import type { Input, NodeApi } from '../../../api/contract.ts';
+import { ApiError } from '../../../api/errors.ts';
+import type { FetchTerms } from '../../../offers/fetch-invoice.ts';
+import type { OfferHub } from '../../../offers/offer-hub.ts';
+import type { PaymentHub } from '../../../payments/hub.ts';
+import type { PaymentKey } from '../../../payments/payment-keys.ts';
+import { DEFAULT_TIMEOUT_SECONDS } from '../../../payments/payment-request.ts';
+import type { PaymentRecord } from '../../../payments/records.ts';
+import type { NodeOptions } from '../../node-options.ts';
+import type { NodeNames } from '../reads.ts';
+import { defined, paymentView } from './payment-views.ts';
+
+/** The parts of a node that this method uses. */
+export interface PayApiParts extends NodeNames {
+  readonly options: Pick<NodeOptions, 'clock'>;
+  readonly payments: Pick<PaymentHub, 'pay' | 'paymentOfKey'>;
+  readonly offers: Pick<OfferHub, 'fetchInvoice'>;
+}
+
+/** The API's method that pays an invoice, or asks for the invoice of an offer and pays that. */
+export function payApi(node: PayApiParts): Pick<NodeApi, 'pay'> {
+  // A payment that begins now is in flight at first.
+  const view = (payment: PaymentRecord) => ({
+    ...paymentView(payment, node),
+    ...(payment.status === 'succeeded' && { alreadyPaid: true }),
+  });
+  return {
+    pay: async (input, caller, hangup) => {
+      const { quantity, payerNote, idempotencyKey, ...request } = input;
+      const key = idempotencyKey === undefined ? undefined : keyOf(idempotencyKey, input, caller?.id);
+      const earlier = key && node.payments.paymentOfKey(key);
+      if (earlier !== undefined) return view(earlier);
+      const asked = await invoiceToPay(node, request.invoice, { ...request, quantity, payerNote, hangup });
+      return view(await node.payments.pay(defined({ key, ...request, ...asked }), caller?.id));
+    },
+  };
+}
+
+/** The limits of fee and time are no terms of a key: a payer may raise them when it tries again. */
+function keyOf(
+  key: string,
+  { invoice, amountMsat, quantity = 1, payerNote }: Input<'pay'>,
+  tokenId?: number,
+): PaymentKey {
+  const terms = JSON.stringify([invoice, amountMsat?.toString(), quantity, payerNote]);
+  return { key, tokenId, terms: sha256(fromString(terms)) };
+}
+
+/** Returns the invoice that a code is or leads to, and the time that is left to pay it. */
+async function invoiceToPay(node: PayApiParts, code: string, terms: FetchTerms) {
+  if (code.startsWith('lno1')) return invoiceOfOffer(node, readOffer(code), terms);
+  if (terms.quantity === undefined && terms.payerNote === undefined) return { invoice: code };
+  throw new ApiError('invalid', 'invalid_request', 'only an offer takes a quantity or a note, and this is an invoice');
+}
+
+async function invoiceOfOffer({ offers, options: { clock } }: PayApiParts, offer: Offer, terms: FetchTerms) {
+  // The issuer converts the price as it likes. Nobody would see that amount before it is paid.
+  if (offer.offerCurrency !== undefined && terms.amountMsat === undefined) {
+    const hint =
+      '`runnel fetchinvoice <offer>` shows what the issuer asks now; pay that invoice, or name --amount <sat>';
+    throw new ApiError('invalid', 'amount_missing', "the offer's price is in another currency than bitcoin", { hint });
+  }
+  const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS } = terms;
+  const deadlineMs = clock.now() + timeoutSeconds * 1_000;
+  const invoice = writeBolt12Invoice(await offers.fetchInvoice(offer, terms));
+  return { invoice, timeoutSeconds: Math.max(1, Math.round((deadlineMs - clock.now()) / 1_000)) };
+}

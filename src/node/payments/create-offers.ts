@@ -1,0 +1,28 @@
+import { OfferHub } from '../../offers/offer-hub.ts';
+import type { Messenger } from '../../onion-messages/messenger.ts';
+import type { PaymentHub } from '../../payments/hub.ts';
+import { offerEvent, payoutEvent } from '../api/payments/offer-views.ts';
+import type { ChannelParts } from '../channels/create-channels.ts';
+import type { NodeOptions } from '../node-options.ts';
+
+type Earlier = { readonly payments: PaymentHub; readonly messenger: Messenger } & Pick<ChannelParts, 'channels'>;
+
+/** Makes the part for offers and payouts (BOLT 12). */
+export function createOffers(options: NodeOptions, { payments, messenger, channels }: Earlier): OfferHub {
+  const { database, clock, randomBytes, signer, chainHash, events, logger } = options;
+  return new OfferHub({
+    database,
+    desk: payments.desk,
+    messenger,
+    signer: signer.offers,
+    clock,
+    randomBytes,
+    chainHash,
+    logger,
+    isAnnounced: () =>
+      [...channels.all()].some(({ lifecycle, value }) => lifecycle === 'normal' && value.announcement === 'announced'),
+    publishOffer: (offer) => events.publish(offerEvent(offer, clock.now())),
+    publishPayout: (payout) => events.publish(payoutEvent(payout, clock.now())),
+    onUnexpected: (unexpected) => logger.warn({ ...unexpected }, 'an actor got an event that it does not handle'),
+  });
+}
