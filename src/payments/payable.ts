@@ -3,7 +3,14 @@ import { hexOf } from '../../protocols/hex.ts';
 import { decodeInvoice } from '../../protocols/invoice/decode.ts';
 import type { Invoice, RouteHint } from '../../protocols/invoice/invoice.ts';
 import type { Currency } from '../../protocols/invoice/prefix.ts';
-import { checkInvoice, invoiceExpiresAtMs, multiPart, readBolt12Invoice } from '../../protocols/offer/invoice.ts';
+import { requestOf } from '../../protocols/offer/invoice-request.ts';
+import {
+  checkAnswer,
+  checkInvoice,
+  invoiceExpiresAtMs,
+  multiPart,
+  readBolt12Invoice,
+} from '../../protocols/offer/invoice.ts';
 import type { PayablePath } from '../../protocols/onion/blinded-path.ts';
 import type { Msat, NodeId } from '../../protocols/units.ts';
 import { hasFeature } from '../../protocols/wire/features.ts';
@@ -82,10 +89,14 @@ const namedPayee = ({ paymentSecret, paymentMetadata, minFinalCltvExpiryDelta, r
 
 const hintHop = ({ nodeId, ...hop }: RouteHint): RouteHintHop => ({ nodeId: hexOf(nodeId), ...hop });
 
-/** The rules are those of BOLT 12, "Invoices". Whoever asked for the invoice has checked that it is the answer. */
+/**
+ * The rules are those of BOLT 12, "Invoices". A pasted invoice answers no request that this node knows, but it must
+ * have the issuer and the amount of the request that it repeats.
+ */
 function ofBolt12(text: string, { chainHash }: PayerNetwork, nowMs: number): Payable {
   const invoice = readBolt12Invoice(text);
   checkInvoice(invoice, { chainHash, nowMs });
+  checkAnswer(invoice, requestOf(invoice));
   const paths = invoice.invoiceBlindedPay.flatMap((payInfo, index) => {
     const path = invoice.invoicePaths[index];
     return path === undefined ? [] : [{ path, payInfo }];
