@@ -229,10 +229,10 @@ function paymentFaults(mesh: Mesh): string[] {
   const paid = new Map<string, string>();
   for (const { payer, payment } of paymentsOf(mesh)) {
     const hash = hexOf(payment.paymentHash);
-    const payee = mesh.nodes.find(({ nodeId }) => nodeId === payment.payee);
-    const invoice = payee?.node.payments
-      .listInvoices(ALL)
-      .invoices.find(({ paymentHash }) => equals(paymentHash, payment.paymentHash));
+    const invoiceOf = ({ node }: MeshNode) =>
+      node.payments.listInvoices(ALL).invoices.find(({ paymentHash }) => equals(paymentHash, payment.paymentHash));
+    const payee = mesh.nodes.find((each) => (payment.isBlinded ? invoiceOf(each) : each.nodeId === payment.payee));
+    const invoice = payee && invoiceOf(payee);
     const name = `${payer.name}'s payment ${hash.slice(0, 8)} to ${payee?.name}`;
     const isPaid = invoice?.status === 'paid';
     if (payment.status === 'inFlight') faults.push(`${name} has not ended`);
@@ -243,18 +243,21 @@ function paymentFaults(mesh: Mesh): string[] {
     paid.set(hash, payer.name);
     if (payment.preimage === undefined || !equals(sha256(payment.preimage), payment.paymentHash))
       faults.push(`${name} has a wrong preimage`);
-    if (invoice?.receivedMsat !== payment.amountMsat)
+    // The hops of a blinded path round in the payee's favour.
+    const surplusMsat = (invoice?.receivedMsat ?? 0n) - payment.amountMsat;
+    if (payment.isBlinded ? surplusMsat < 0n : surplusMsat !== 0n)
       faults.push(`${name}: ${payment.amountMsat} msat sent, ${invoice?.receivedMsat} received`);
     const forwarded = mesh.nodes.flatMap(
       ({ node }) => node.payments.listForwards({ ...ALL, status: 'settled' }).forwards,
     );
     const ours = forwarded.filter(({ paymentHash }) => equals(paymentHash, payment.paymentHash));
     const earnedMsat = sum(ours.map(({ feeMsat }) => feeMsat));
-    if (earnedMsat !== payment.feeMsat)
+    if (earnedMsat + surplusMsat !== payment.feeMsat)
       faults.push(`${name} cost ${payment.feeMsat} msat in fees, and forwarders earned ${earnedMsat}`);
     const parts = payment.attempts.filter(({ status }) => status === 'succeeded');
     const forwards = parts.reduce((count, { route }) => count + route.hops.length - 1, 0);
-    if (forwards !== ours.length)
+    const hidden = parts.reduce((count, { route }) => count + (route.blindedPath?.hiddenHops ?? 0), 0);
+    if (ours.length < forwards || ours.length > forwards + hidden)
       faults.push(`${name} was to be forwarded ${forwards} times, and was ${ours.length} times`);
     const arrived = sum(parts.map(({ route }) => route.amountMsat));
     if (arrived !== payment.amountMsat)
