@@ -14,6 +14,7 @@ import { graphMethods } from './contract/graph.ts';
 import { holdInvoicesMethods } from './contract/hold-invoices.ts';
 import { invoicesMethods } from './contract/invoices.ts';
 import { labelsMethods } from './contract/labels.ts';
+import { mailMethods } from './contract/mail.ts';
 import { messagesMethods } from './contract/messages.ts';
 import { momentsMethods } from './contract/moments.ts';
 import { nodeMethods } from './contract/node.ts';
@@ -70,6 +71,7 @@ export const contract = {
   ...routesMethods,
   ...forwardsMethods,
   ...graphMethods,
+  ...mailMethods,
   ...messagesMethods,
   ...tokensMethods,
 };

@@ -230,6 +230,7 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
     kind: 'unavailable',
     hint: 'connect to a node that passes onion messages on: `runnel connect <node id>@<host>:<port>`',
   },
+  { code: /^message_not_hidden$/, hint: 'open a channel to another public node, or send without `--way hidden`' },
   { code: /^message_peer_busy$/, kind: 'unavailable', hint: 'try again in a moment' },
   { code: /^(message_too_large|message_bad_path)$/, kind: 'invalid' },
   { code: /^backup_of_another_network$/, hint: 'choose the network of the backup with --network' },

@@ -7,7 +7,7 @@ import { eventSchemas, eventTypes, heardBy, type EventType, type NodeEvent, type
 import type { LimitedTokens } from './guard.ts';
 import type { Stream } from './http-server.ts';
 import { outputJson } from './output-json.ts';
-import { isAllowed, requireRight } from './rights.ts';
+import { isAllowed, mayUseTopic, requireRight } from './rights.ts';
 import { SocketClients } from './socket-clients.ts';
 
 /** A client asked for these types of events, with this token. */
@@ -64,9 +64,10 @@ export class EventStream implements Stream {
   }
 }
 
-/** A token that may not read hears only of the payments, purchases and payouts that it made. */
+/** A token that may not read hears only of the payments, purchases and payouts that it made. Mail goes by topic. */
 function isHeard(event: NodeEvent, { types, caller }: Interest): boolean {
   if (!types.has(event.type)) return false;
+  if (event.type === 'message') return mayUseTopic(caller, event.topic);
   if (event.type !== 'payment' && event.type !== 'probe' && event.type !== 'purchase' && event.type !== 'payout')
     return true;
   return isAllowed(caller, ['read']) || event.tokenId === caller?.id;

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { channelState, connectionState } from './contract/channel-state.ts';
 import { invoiceStatus } from './contract/invoices.ts';
 import { label } from './contract/labels.ts';
+import { messageNumber } from './contract/mail.ts';
 import { offerId, payoutId, requestFacts } from './contract/offer-fields.ts';
 import { offerStatus, offerSums, payoutProgress, payoutStatus } from './contract/offers.ts';
 import { paymentStatus, tokenId } from './contract/payments.ts';
@@ -157,6 +158,12 @@ export const eventSchemas = {
     }),
     message: z.string().optional().meta({ description: 'Text that the payer has added' }),
   }),
+  // Strangers choose how much they write. With that text in it, an event could overrun a stream, and would be logged.
+  message: event('message', 'A message arrived in the inbox, from which the method `inbox` reads it', {
+    number: messageNumber,
+    topic: z.string(),
+    bytes: count.meta({ description: 'Length of the message' }),
+  }),
   sale: event('sale', 'A paywall reported what it sold by HTTP since its last report', { shop, ...sold }),
 } as const;
 
@@ -182,6 +189,7 @@ export const heardBy: Readonly<Record<EventType, readonly Right[]>> = {
   purchase: ['read', 'pay'],
   stream: ['read'],
   streampayment: ['read', 'invoice'],
+  message: ['message'],
   sale: ['read', 'invoice'],
 };
 
@@ -203,6 +211,7 @@ export const eventSchema = z
     eventSchemas.purchase,
     eventSchemas.stream,
     eventSchemas.streampayment,
+    eventSchemas.message,
     eventSchemas.sale,
   ])
   .meta({ id: 'Event' });

@@ -2,7 +2,7 @@ import type { Token } from '../tokens/token.ts';
 import { ApiError } from './errors.ts';
 
 /** The rights that a token with limits can have. The token in the file `api-token` may do all. */
-export const rights = ['read', 'invoice', 'pay', 'refund'] as const;
+export const rights = ['read', 'invoice', 'pay', 'refund', 'message'] as const;
 export type Right = (typeof rights)[number];
 
 /** The rights of which a token needs one, or `all` if only the token that may do all suffices. */
@@ -15,6 +15,10 @@ export const needsText = (needs: Needs): string =>
 /** Tells whether a caller has one of the rights. The token that may do all is no `Token`. */
 export const isAllowed = (caller: Token | undefined, needs: Needs): boolean =>
   caller === undefined || (needs !== 'all' && needs.some((right) => caller.can.includes(right)));
+
+/** Tells whether a caller may send and read the mail of a topic. */
+export const mayUseTopic = (caller: Token | undefined, topic: string): boolean =>
+  caller === undefined || caller.topics?.includes(topic) === true;
 
 /** Throws `ApiError` `right_missing` unless the caller has one of the rights that `what` needs. */
 export function requireRight(caller: Token | undefined, needs: Needs, what: string): void {

@@ -27,7 +27,7 @@ Exit status:
   2  wrong arguments
   3  no node answers
   4  no access: the token is missing, wrong, not readable or not allowed to do this; or the certificate is not trusted
-  5  not known yet: the payment or probe is still in flight
+  5  not known yet: the payment or probe is still in flight, or no receipt came for the message
   6  internal error of the node, or the answer did not come from a Runnel node`;
 
 const statusOfKind: Readonly<Record<ErrorKind, ExitStatus>> = {

@@ -9,6 +9,7 @@ import { exitStatus, NotDoneError } from './exit.ts';
 import { checkFee } from './fee-check.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress, followChannel, followInvoice, followPayment, showing, type Progress } from './follow.ts';
+import { checkDelivery, followInbox, NOT_HIDDEN } from './mail.ts';
 import type { Surroundings } from './main.ts';
 import { isInvoice, payOnce } from './pay-once.ts';
 import { renderEvidence } from './render/payments.ts';
@@ -69,6 +70,8 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     const found = await followInvoice(client, progress, paymentHash);
     print('invoices', found);
     checkInvoice(found);
+  } else if (call.waiting !== undefined && call.name === 'inbox') {
+    await followInbox(client, call.input as Input<'inbox'>, settings.json, settings.surroundings.out);
   } else if (call.csv === true && canPrintCsv(call.name)) {
     if (settings.json)
       throw new UsageError('--csv and --json are two formats: choose one', `runnel ${call.name} --csv`);
@@ -93,6 +96,9 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       else settings.surroundings.err(`written to ${harmless(call.out)}\n`);
     } else print(call.name, output);
     if (call.name === 'verifymessage') checkSignature(output as Output<'verifymessage'>);
+    if (call.name === 'message' || call.name === 'reply') checkDelivery(output as Output<'message'>);
+    if (call.name === 'mailaddress' && !settings.json && !(output as Output<'mailaddress'>).hidden)
+      settings.surroundings.err(NOT_HIDDEN);
     if (call.name === 'checktowers') checkTowers(output as Output<'checktowers'>);
     if (call.name === 'towerinvite' && !settings.json && settings.surroundings.terminal !== undefined)
       settings.surroundings.err(invitationAdvice(output as Output<'towerinvite'>));

@@ -29,6 +29,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
     ],
   ],
   ['Routes and fees', ['route', 'probe', 'probes', 'graph', 'forwards']],
+  ['Private messages', ['message', 'inbox', 'reply', 'clearinbox', 'mailaddress']],
   ['Signed messages', ['signmessage', 'verifymessage', 'payerproof']],
   ['Backups', ['backup export', 'backup verify']],
   [

@@ -27,6 +27,7 @@ const waitingVerbs: Partial<Record<VerbName, readonly { flag: string; waiting: W
     { flag: '--wait', waiting: 'reached', help: 'Wait until the closing transaction is in a block' },
     { flag: '--wait-resolved', waiting: 'resolved', help: 'Wait until all money is back and 100 blocks confirm it' },
   ],
+  inbox: [{ flag: '--follow', waiting: 'resolved', help: 'Go on printing messages as they arrive, until Ctrl-C' }],
   invoices: [
     {
       flag: '--wait',

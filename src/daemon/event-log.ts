@@ -3,7 +3,7 @@ import type { NodeEvent } from '../api/events.ts';
 import type { Logger } from '../logging.ts';
 
 /** These events come often, and so are logged at level `debug` only. The event `payment` has what a purchase cost. */
-const DETAILS: ReadonlySet<NodeEvent['type']> = new Set(['block', 'htlc', 'purchase', 'sale']);
+const DETAILS: ReadonlySet<NodeEvent['type']> = new Set(['block', 'htlc', 'message', 'purchase', 'sale']);
 
 /** A node may make a thousand payments a second. Of those that go well, so many events a second are logged at `info`. */
 const ROUTINE_EVENTS_A_SECOND = 20;

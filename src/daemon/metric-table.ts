@@ -4,6 +4,7 @@ import { channelState } from '../api/contract/channel-state.ts';
 import type { ChannelStore } from '../channels/channel-store.ts';
 import type { GossipService } from '../gossip/gossip-service.ts';
 import { overviewOf, type OverviewApiParts } from '../node/api/overview-api.ts';
+import type { Messenger } from '../onion-messages/messenger.ts';
 import type { PaymentHub } from '../payments/hub.ts';
 import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import { streamTotals } from '../streams/money.ts';
@@ -18,6 +19,7 @@ export interface Measurable extends OverviewApiParts {
   readonly graph: Pick<ChannelGraph, 'nodeCount' | 'channelCount'>;
   readonly gossip: OverviewApiParts['gossip'] & Pick<GossipService, 'tally'>;
   readonly payments: OverviewApiParts['payments'] & Pick<PaymentHub, 'purchases'>;
+  readonly messenger: Pick<Messenger, 'counts'>;
   readonly sales: Pick<Sales, 'total'>;
 }
 
@@ -34,6 +36,7 @@ export function factsOf(node: Measurable) {
     journalEntries: all.reduce((sum, index) => sum + (node.channelStore.journalHead(index)?.length ?? 0), 0),
     graph: { nodes: node.graph.nodeCount, channels: node.graph.channelCount },
     gossip: node.gossip.tally,
+    onionMessages: node.messenger.counts,
     bought: node.payments.purchases.total(),
     sold: node.sales.total(),
     streams: streamTotals(node.streams.all()),
@@ -73,6 +76,13 @@ export const metrics: readonly Metric<Facts>[] = [
     type: 'counter',
     label: 'way',
     read: ({ gossip }) => ({ broadcast: gossip.broadcastBytes, sync: gossip.syncBytes }),
+  },
+  {
+    name: 'runnel_onion_messages_total',
+    help: 'Onion messages that came to the node, by what became of them',
+    type: 'counter',
+    label: 'outcome',
+    read: ({ onionMessages }) => onionMessages,
   },
   {
     name: 'runnel_channels',

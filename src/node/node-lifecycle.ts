@@ -83,6 +83,7 @@ export class NodeLifecycle {
     parts.accepter.stop();
     parts.peerStreams.stop(reason);
     parts.messenger.stop(reason);
+    parts.mail.stop();
     parts.peers.stop();
     parts.announcer.stop();
     parts.balanceFees.stop();

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../protocols/units.ts';
 import type { Towers } from '../cover/towers.ts';
+import type { Mail } from '../mail/mail.ts';
 import type { OfferHub } from '../offers/offer-hub.ts';
 import type { Messenger } from '../onion-messages/messenger.ts';
 import type { PaymentHub } from '../payments/hub.ts';
@@ -18,6 +19,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly nodeId: NodeId;
   readonly dispatcher: Dispatcher;
   readonly messenger: Messenger;
+  readonly mail: Mail;
   readonly tokens: TokenStore;
   readonly payments: PaymentHub;
   readonly offers: OfferHub;

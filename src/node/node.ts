@@ -6,6 +6,7 @@ import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
+import { createMail } from './network/create-mail.ts';
 import { createMessenger } from './network/create-messenger.ts';
 import { createNetwork } from './network/create-network.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
@@ -47,6 +48,7 @@ export function createNode(options: NodeOptions): Node {
     ...chain,
     ...network,
     messenger,
+    mail: createMail(options, { messenger, tokens }),
     tokens,
     payments,
     offers: createOffers(options, { payments, messenger, ...channels }),

@@ -6,7 +6,7 @@ import type { NodeSigner } from '../keys/signer-api.ts';
 import type { Logger } from '../logging.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import type { Dialler } from './dialler.ts';
-import { OnionMessageError } from './errors.ts';
+import { noDestination, OnionMessageError } from './errors.ts';
 import { OwnPaths, type LastingPathOptions } from './own-paths.ts';
 import { Questions, sentOf, type Asked, type AskOptions } from './questions.ts';
 import { Relay, type Fate } from './relay.ts';
@@ -56,12 +56,21 @@ export class Messenger {
     return this.#relay.counts;
   }
 
-  /** Sends a message without a reply path. */
-  async send(to: Destination, content: Content, options: SendOptions = {}): Promise<Sent> {
-    this.#stopping.signal.throwIfAborted();
-    const way = await this.#sender.wayTo(to, options);
-    this.#sender.send(way, content);
-    return sentOf(way);
+  /** Sends a message without a reply path. Of several destinations it takes the first that it can reach. */
+  async send(to: Destination | readonly Destination[], content: Content, options: SendOptions = {}): Promise<Sent> {
+    let failure = noDestination();
+    for (const destination of [to].flat()) {
+      this.#stopping.signal.throwIfAborted();
+      try {
+        const way = await this.#sender.wayTo(destination, options);
+        this.#sender.send(way, content);
+        return sentOf(way);
+      } catch (error) {
+        if (!(error instanceof OnionMessageError)) throw error;
+        failure = error;
+      }
+    }
+    throw failure;
   }
 
   /** Sends a message with a reply path, and waits for the answer: see `Questions.ask`. */

@@ -1,7 +1,7 @@
 import { hexOf } from '../../protocols/hex.ts';
 import type { BlindedPath } from '../../protocols/onion/blinded-path.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
-import { OnionMessageError } from './errors.ts';
+import { noDestination, OnionMessageError } from './errors.ts';
 import type { OwnPaths } from './own-paths.ts';
 import type { Sender, Way } from './sender.ts';
 import type { Content, Destination, Purpose, Received, SendOptions, Sent } from './types.ts';
@@ -72,7 +72,7 @@ export class Questions {
     const tried: Way[] = [];
     const keys: string[] = [];
     const state: { answered?: Asked<T>; wake?: () => void } = {};
-    let failure = new OnionMessageError('message_no_way', 'expected a destination for the message, got none');
+    let failure = noDestination();
     const checkWanted = (): void => {
       stopping.throwIfAborted();
       signal?.throwIfAborted();

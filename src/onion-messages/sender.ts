@@ -42,7 +42,7 @@ export class Sender {
   /** Finds a way that differs from those that were `tried`, as far as it can. Throws `OnionMessageError`. */
   async wayTo(to: Destination, options: SendOptions, tried: readonly Way[] = []): Promise<Way> {
     const { around, dialler } = this.#options;
-    const { hide = false, hiddenBehind } = options;
+    const { mustHide = false, hide = mustHide, hiddenBehind } = options;
     const { target, rest, named } = this.#resolve(to);
     if (hiddenBehind !== undefined && target !== hiddenBehind && !around.graph.hasNode(named)) {
       const message = 'the reply path begins at a node that is not public: a reply would show which node this is';
@@ -55,6 +55,10 @@ export class Sender {
     const mayConnect = (options.mayConnect ?? true) && hiddenBehind === undefined;
     // A message that is to hide repeats its way where there is no other. Any other one tries a connection first.
     const hops = this.#hopsTo(target, hide, before) ?? (hide || !mayConnect ? last?.hops : undefined);
+    if (mustHide && (hops === undefined || hops.length === 0)) {
+      const message = `no way for onion messages leads to ${target} through other nodes, so the sender would show`;
+      throw new OnionMessageError('message_not_hidden', message, { nodeId: target });
+    }
     if (hops !== undefined)
       return { target, rest, hops, connected: dialler.use(hops[0] ?? target) && hops.length === 0 };
     if (!mayConnect)

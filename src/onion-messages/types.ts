@@ -19,6 +19,8 @@ export interface Purpose {
 export interface SendOptions {
   /** Whether the message takes a detour, so that there are nodes in between (default: the shortest way). */
   readonly hide?: boolean;
+  /** Whether the message stays unsent if no node lies in between (default: no). */
+  readonly mustHide?: boolean;
   /** Whether the node connects to the destination or introduction node if it finds no way there (default: yes). */
   readonly mayConnect?: boolean;
   /**

@@ -32,6 +32,8 @@ interface TokenRow {
   readonly can: string;
   readonly budget_msat: Msat | null;
   readonly budget_per: Period | null;
+  /** The topics, with commas between them. */
+  readonly topics: string | null;
   readonly created_ms: number;
   readonly expires_ms: number | null;
   readonly revoked_ms: number | null;
@@ -54,6 +56,7 @@ const migrations: readonly Migration[] = [
       ) STRICT;
     `,
   },
+  { name: 'topics of mail', sql: 'ALTER TABLE tokens ADD COLUMN topics TEXT' },
 ];
 
 export interface TokenStoreOptions {
@@ -85,7 +88,7 @@ export class TokenStore {
   /** Makes a token. Its secret is not shown again. Throws `TokenError` `token_name_taken`. */
   create(limits: NewToken): { readonly token: Token; readonly secret: string } {
     const { database, clock, randomBytes } = this.#options;
-    const { can, budget, expiresAtMs } = limits;
+    const { can, budget, topics, expiresAtMs } = limits;
     // Rows are never deleted.
     const id = this.#byId.size + 1;
     const name = limits.name ?? `${can.join('-')}-${id}`;
@@ -94,14 +97,15 @@ export class TokenStore {
     }
     const secret = hexOf(randomBytes(32));
     database.run(
-      `INSERT INTO tokens (id, name, secret_hash, can, budget_msat, budget_per, created_ms, expires_ms)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
+      `INSERT INTO tokens (id, name, secret_hash, can, budget_msat, budget_per, topics, created_ms, expires_ms)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       id,
       name,
       hashOf(secret),
       can.join(','),
       budget?.amountMsat,
       budget?.per,
+      topics?.join(','),
       clock.now(),
       expiresAtMs,
     );
@@ -173,6 +177,7 @@ function fromRow(row: TokenRow): Token {
     name: row.name,
     can: row.can.split(',') as Right[],
     budget: amountMsat === null || per === null ? undefined : { amountMsat, per },
+    ...(row.topics !== null && { topics: row.topics.split(',') }),
     createdAtMs: row.created_ms,
     expiresAtMs: row.expires_ms ?? undefined,
     revokedAtMs: row.revoked_ms ?? undefined,

@@ -26,6 +26,8 @@ export interface TokenLimits {
   readonly can: readonly Right[];
   /** The fees count too. Only a token that may pay has a budget. */
   readonly budget: Budget | undefined;
+  /** The topics whose mail the token sends and reads. Only a token that may `message` has some. */
+  readonly topics?: readonly string[] | undefined;
   readonly expiresAtMs: number | undefined;
 }
 

@@ -5,6 +5,7 @@ import { count, hash32, integer, msat, sat, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { rights } from '../rights.ts';
+import { topic } from './mail.ts';
 
 const period = z.enum(Object.keys(periodsMs) as [Period, ...Period[]]);
 
@@ -30,6 +31,7 @@ const token = z
     name: z.string(),
     can: z.array(z.enum(rights)),
     budget: budget.optional(),
+    topics: z.array(z.string()).optional().meta({ description: 'Topics whose mail it sends and reads' }),
     ...withIso({ createdAt: unixSeconds, expiresAt: unixSeconds.optional() }),
     expired: z.boolean(),
   })
@@ -48,10 +50,10 @@ export const tokensMethods = {
   createtoken: method({
     summary: 'Make a token with limits, for a program that should not have the whole node',
     description:
-      '`read` sees everything and changes nothing. `invoice` makes invoices and sees how they are paid, and nothing ' +
+      '`read` sees everything but mail, and changes nothing. `invoice` makes invoices and sees how they are paid, and nothing ' +
       'else. `pay` pays within a budget, and sees its own payments. `refund` gives back what invoices received that ' +
-      'the same token made, and no more. The answer is the only place where the token itself is shown: the node keeps ' +
-      'a hash of it.\n\n' +
+      'the same token made, and no more. `message` sends and reads the mail of its topics. The answer is the only ' +
+      'place where the token itself is shown: the node keeps a hash of it.\n\n' +
       'A payment counts against the budget from its start, with the highest fee that it may cost. What it did not ' +
       'cost comes back when it ends. It counts until the period after its end is over: `--per day` means any 24 ' +
       'hours, not a calendar day.',
@@ -65,11 +67,17 @@ export const tokensMethods = {
         can: z
           .array(z.enum(rights))
           .min(1)
-          .meta({ description: 'Rights, with commas between them: read, invoice, pay, refund' }),
+          .meta({ description: 'Rights, with commas between them: read, invoice, pay, refund, message' }),
         budgetSat: sat
           .optional()
           .meta({ description: 'Most that the token may spend in the period, fees included; needed with `pay`' }),
         per: period.optional().meta({ description: 'Period of the budget (default: total)' }),
+        topics: z
+          .array(topic)
+          .min(1)
+          .max(32)
+          .optional()
+          .meta({ description: 'Topics of its mail, with commas between them; needed with `message`' }),
         expirySeconds: integer(1, 3_153_600_000)
           .optional()
           .meta({ description: 'Time until the token expires, such as 30d, 12h or seconds (default: never)' }),
@@ -81,6 +89,10 @@ export const tokensMethods = {
       .refine(({ can }) => !can.includes('refund') || can.includes('invoice'), {
         error: 'expected `invoice` beside `refund`, since a token refunds only invoices that it made',
         path: ['can'],
+      })
+      .refine(({ can, topics }) => can.includes('message') === (topics !== undefined), {
+        error: 'needed for a token that may message, and only for that',
+        path: ['topics'],
       })
       .refine(({ budgetSat, per }) => per === undefined || budgetSat !== undefined, {
         error: 'expected together with a budget',

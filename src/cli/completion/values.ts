@@ -28,6 +28,7 @@ const values: Readonly<Record<string, Values>> = {
   from: channels,
   to: channels,
   'node-id': peers,
+  recipient: peers,
   txid: async (client, signal) =>
     (await client.transactions({ limit: 20 }, signal)).transactions.map(({ txid, kind, label }) => [
       txid,

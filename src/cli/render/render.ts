@@ -15,6 +15,7 @@ import {
   renderQuiescent,
 } from './channels.ts';
 import { renderCode } from './codes.ts';
+import { renderCleared, renderInbox, renderSent } from './mail.ts';
 import { renderSignature, renderSigner } from './messages.ts';
 import { renderMoment } from './moment.ts';
 import { renderCollected, renderFetched, renderOffer, renderOffers, renderPayout, renderPayouts } from './offers.ts';
@@ -171,6 +172,11 @@ const renderers: Renderers = {
   rebalance: renderOutcome,
   refund: renderRefund,
   tip: renderTips,
+  message: renderSent,
+  reply: renderSent,
+  inbox: renderInbox,
+  clearinbox: renderCleared,
+  mailaddress: ({ address }) => address,
   tips: renderTips,
   canceltips: renderTips,
   payments: renderPayments,

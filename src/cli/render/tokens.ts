@@ -6,10 +6,10 @@ import { table, time } from '../text.ts';
 export function renderTokens({ tokens }: Output<'tokens'>): string {
   return table(
     ['NO.', 'NAME', 'CAN', 'BUDGET (SAT)', 'PER', 'LEFT (SAT)', 'EXPIRES'],
-    tokens.map(({ id, name, can, budget, expiresAt, expired }) => [
+    tokens.map(({ id, name, can, budget, topics, expiresAt, expired }) => [
       id,
       name,
-      can.join(', '),
+      can.map((right) => (right === 'message' ? `message (${topics?.join(' ')})` : right)).join(', '),
       budget?.budgetSat,
       budget?.per,
       budget && formatMsat(budget.leftMsat),

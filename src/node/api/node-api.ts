@@ -10,6 +10,7 @@ import { pendingApi } from './closing/pending-api.ts';
 import { feeEstimatesApi } from './fee-estimates-api.ts';
 import { graphApi } from './graph-api.ts';
 import { infoApi } from './info-api.ts';
+import { mailApi } from './mail-api.ts';
 import { messagesApi } from './messages-api.ts';
 import { overviewApi } from './overview-api.ts';
 import { decodeApi } from './payments/decode-api.ts';
@@ -51,6 +52,7 @@ export function nodeApi(node: Node): NodeApi {
     ...backupApi(node),
     ...towersApi(node),
     ...graphApi(node),
+    ...mailApi(node),
     ...messagesApi(node),
     ...decodeApi(node),
     ...paymentsApi(node),

@@ -18,11 +18,12 @@ export interface TokensApiParts {
 export function tokensApi(node: TokensApiParts): Pick<NodeApi, 'createtoken' | 'tokens' | 'showtoken' | 'revoketoken'> {
   const { tokens, options } = node;
   return {
-    createtoken: async ({ name, can, budgetSat, per = 'total', expirySeconds }) => {
+    createtoken: async ({ name, can, budgetSat, per = 'total', topics, expirySeconds }) => {
       const { token, secret } = tokens.create({
         name,
         can: [...new Set(can)],
         budget: budgetSat === undefined ? undefined : { amountMsat: toMsat(budgetSat), per },
+        topics: topics && [...new Set(topics)],
         expiresAtMs: expirySeconds === undefined ? undefined : options.clock.now() + expirySeconds * 1_000,
       });
       return { ...tokenView(node, token), token: secret };
@@ -34,12 +35,13 @@ export function tokensApi(node: TokensApiParts): Pick<NodeApi, 'createtoken' | '
 }
 
 function tokenView({ payments, options }: TokensApiParts, token: Token): TokenView {
-  const { id, name, can, budget, createdAtMs, expiresAtMs } = token;
+  const { id, name, can, budget, topics, createdAtMs, expiresAtMs } = token;
   return {
     id,
     name,
     can: [...can],
     ...(budget && { budget: budgetView(budget, payments.spentMsat(token)) }),
+    ...(topics && { topics: [...topics] }),
     createdAt: Math.floor(createdAtMs / 1_000),
     ...(expiresAtMs !== undefined && { expiresAt: Math.floor(expiresAtMs / 1_000) }),
     expired: expiresAtMs !== undefined && options.clock.now() >= expiresAtMs,

@@ -89,6 +89,7 @@ const samples: readonly NodeEvent[] = [
     spentMsat: 4n,
     leftMsat: 6n,
   },
+  { type: 'message', ...time, number: 3, topic: 'chat', bytes: 5 },
   { type: 'sale', ...time, shop: 'quotes', requests: 2, amountMsat: 5n },
   { type: 'stream', ...time, channel: `${hash}:0`, role: 'payee', state: 'open', capacitySat: 20_000n, paidMsat: 5n },
   { type: 'streampayment', ...time, channel: `${hash}:0`, nodeId, amountMsat: 5n, totalMsat: 6n, message: 'hello' },

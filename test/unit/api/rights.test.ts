@@ -104,6 +104,25 @@ describe('a token with limits', () => {
     all.close();
   });
 
+  it('hears of the mail of its topics, and of none if it can only read', async () => {
+    const reader = await holding('read');
+    const limits = {
+      name: 'chess',
+      can: ['message'],
+      topics: ['chess'],
+      budget: undefined,
+      expiresAtMs: undefined,
+    } as const;
+    const own = await createClient({ url: server?.url ?? '', token: fake.tokens.create(limits).secret }).events();
+    const rest = await createClient({ url: server?.url ?? '', token: reader.secret }).events();
+    const mail = (topic: string): NodeEvent => ({ type: 'message', ...time, number: 1, topic, bytes: 2 });
+    for (const event of [mail('chat'), block, mail('chess')]) fake.events.publish(event);
+    expect((await own.next()).value).toEqual(mail('chess'));
+    expect((await rest.next()).value).toEqual(block);
+    own.close();
+    rest.close();
+  });
+
   it('leaves the streams of other tokens alone, however many it opens', async () => {
     const { secret } = await holding('invoice');
     const [greedy, owner] = [secret, TOKEN].map((token) => createClient({ url: server?.url ?? '', token }));

@@ -20,7 +20,7 @@ function recordView({ type, value }: RawRecord): NonNullable<RecordsView['record
 }
 
 /** Returns the text that the bytes are in UTF-8. Undefined if they are no text, or have control characters. */
-function textOf(value: Uint8Array): string | undefined {
+export function textOf(value: Uint8Array): string | undefined {
   try {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(value);
     return text === '' || /[^\P{Cc}\t\r\n]/u.test(text) ? undefined : text;

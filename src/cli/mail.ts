@@ -1,0 +1,48 @@
+/** Does what the verbs for mail need beyond one call. */
+import { z } from 'zod';
+import type { Client, Input, Output } from '../api/client.ts';
+import { contract } from '../api/contract.ts';
+import { exitStatus, NotDoneError } from './exit.ts';
+import { renderReceived } from './render/mail.ts';
+import { json } from './text.ts';
+
+/** Prints the inbox, and then each new message, until the connection ends. As JSON, each message is one line. */
+export async function followInbox(
+  client: Client,
+  input: Input<'inbox'>,
+  asJson: boolean,
+  out: (text: string) => void,
+): Promise<never> {
+  const schema = contract.inbox.output.shape.messages.element;
+  const events = await client.events(['message']);
+  try {
+    for (let query = input; ;) {
+      const { messages } = await client.inbox(query);
+      for (const message of messages)
+        out(`${asJson ? json(z.encode(schema, message)).replace(/\n */g, '') : renderReceived(message)}\n`);
+      const after = messages.at(-1)?.number ?? query.after ?? 0;
+      query = { ...input, after };
+      // The inbox is asked again until it has nothing more. The events of what it gave meanwhile are passed over.
+      for (let isNew = messages.length > 0; !isNew;) {
+        const { value } = await events.next();
+        isNew = value?.type === 'message' && value.number > after;
+      }
+    }
+  } finally {
+    events.close();
+  }
+}
+
+/** Throws if a receipt was asked for and none came, so that a script can rely on the exit status. */
+export function checkDelivery({ delivery }: Output<'message'>): void {
+  if (delivery !== 'unconfirmed') return;
+  throw new NotDoneError(
+    exitStatus.inFlight,
+    'message_unconfirmed',
+    'it is not known whether the message arrived',
+    'the recipient or a node on the way may be away; only Runnel nodes keep and confirm messages',
+  );
+}
+
+export const NOT_HIDDEN =
+  'This address shows the id of this node: it has no channel with a public peer that passes onion messages on.\n';

@@ -1,0 +1,23 @@
+import { DEFAULT_TOPIC } from '../../../protocols/mail/letter.ts';
+import { Inbox } from '../../mail/inbox.ts';
+import { Mail } from '../../mail/mail.ts';
+import type { Messenger } from '../../onion-messages/messenger.ts';
+import type { TokenStore } from '../../tokens/token-store.ts';
+import type { NodeOptions } from '../node-options.ts';
+
+export function createMail(
+  { database, clock, randomBytes, logger, events }: NodeOptions,
+  { messenger, tokens }: { readonly messenger: Messenger; readonly tokens: TokenStore },
+): Mail {
+  const isInUse = (topic: string): boolean =>
+    topic === DEFAULT_TOPIC || tokens.list().some(({ topics }) => topics?.includes(topic));
+  return new Mail({
+    messenger,
+    inbox: new Inbox(database, isInUse),
+    clock,
+    randomBytes,
+    logger,
+    onLetter: ({ number, topic, body }) =>
+      events.publish({ type: 'message', timeMs: clock.now(), number, topic, bytes: body.length }),
+  });
+}
