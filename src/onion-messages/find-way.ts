@@ -21,10 +21,16 @@ const HIDING_HOPS = 2;
 /** A detour has at most so many nodes in between, since each one more may lose the message. */
 const MAX_DETOUR_HOPS = 5;
 
+/** These marks say that the search has not reached a node yet, or need not reach it again. */
+const NEVER = -1;
+const ENOUGH = -2;
+
 /** A node that the search has reached, with the next one on its way to the target. */
 interface Step {
   readonly node: number;
   readonly next: Step | undefined;
+  /** That way reaches the target from this node. */
+  readonly last?: number;
 }
 
 /**
@@ -37,8 +43,10 @@ export function findWay({ graph, target, peers, mayPass, hide, chance }: WayRequ
   const entries = new Set([...peers].flatMap((peer) => graph.nodeIndex(peer) ?? []));
   if ((best !== undefined && !hide) || start === undefined || entries.size === 0) return best;
 
-  const isSeen = new Uint8Array(graph.nodeSlots);
-  isSeen[start] = 1;
+  // A detour must avoid the peer through which the shortest way goes. So a node is reached twice, by ways whose last
+  // nodes differ. The array has that node of the first way.
+  const reached = new Int32Array(graph.nodeSlots).fill(NEVER);
+  reached[start] = ENOUGH;
   let level: Step[] = [{ node: start, next: undefined }];
   for (let hops = 1; level.length > 0 && hops <= (best === undefined ? MAX_HOPS : MAX_DETOUR_HOPS); hops++) {
     const further: Step[] = [];
@@ -50,9 +58,11 @@ export function findWay({ graph, target, peers, mayPass, hide, chance }: WayRequ
           if (!hide || hops >= HIDING_HOPS) return way;
           if (best === undefined || best.length === 0) best = way;
         }
-        if (isSeen[node] === 1) continue;
-        isSeen[node] = 1;
-        if (mayPass(graph.nodeId(node))) further.push({ node, next: step });
+        const { last = node } = step;
+        if (reached[node] === ENOUGH || reached[node] === last || leadsThrough(step, node)) continue;
+        const isOpen = mayPass(graph.nodeId(node));
+        reached[node] = isOpen && hide && reached[node] === NEVER ? last : ENOUGH;
+        if (isOpen) further.push({ node, next: step, last });
       }
     }
     level = further;
