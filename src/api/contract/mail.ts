@@ -160,7 +160,7 @@ export const mailMethods = {
         .meta({ description: `Maximum number of messages to list (default: ${DEFAULT_INBOX_LIMIT})` }),
     }),
     output: z.object({ messages: z.array(received) }),
-    cli: { args: [], example: 'runnel inbox --follow' },
+    cli: { args: [], example: 'runnel inbox --topic chat' },
     example: {
       input: { after: 11 },
       output: {
