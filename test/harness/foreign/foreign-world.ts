@@ -97,6 +97,23 @@ export class ForeignWorld {
     else rmSync(this.#folder, { recursive: true, force: true });
   }
 
+  /** Starts a further node of another implementation on the same chain, without coins. It ends with the world. */
+  startForeign({ name, path, start }: ForeignProgram): Promise<ForeignNode> {
+    const process = new ForeignProcess({
+      group: this.#group,
+      name,
+      program: path!,
+      folder: this.#folder,
+      extraArgs: [],
+    });
+    return start({ process, chain: this.bitcoind.ofForeign.chain });
+  }
+
+  /** Starts a further Runnel node in the same way. */
+  startRunnel(name: string): Promise<NodeProcess> {
+    return startRunnel(this.#group, this.#folder, this.bitcoind.ofRunnel.chain, name);
+  }
+
   get runnel(): NodeProcess {
     return this.#runnel;
   }
@@ -341,12 +358,17 @@ function replaceFolder(from: string, to: string): void {
   cpSync(from, to, { recursive: true });
 }
 
-async function startRunnel(group: ProcessGroup, folder: string, chain: ChainProcess): Promise<NodeProcess> {
+async function startRunnel(
+  group: ProcessGroup,
+  folder: string,
+  chain: ChainProcess,
+  name = 'runnel',
+): Promise<NodeProcess> {
   const [port = 0, lightningPort = 0] = await freePorts(2);
   return NodeProcess.start(group, {
-    name: 'runnel',
-    dataDir: join(folder, 'runnel'),
-    logPath: join(folder, 'runnel.log'),
+    name,
+    dataDir: join(folder, name),
+    logPath: join(folder, `${name}.log`),
     port,
     lightningPort,
     apiPort: 0,

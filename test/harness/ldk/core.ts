@@ -7,6 +7,7 @@ import type { BlockRef } from '../../../src/chain/chain.ts';
 import type { LdkChain, RawBlock } from './chain-sync.ts';
 import { unwrap } from './library.ts';
 import type { LdkLog } from './log.ts';
+import { LdkMessages } from './messages.ts';
 import type { LdkStore } from './store.ts';
 import type { LdkWallet } from './wallet.ts';
 
@@ -35,6 +36,7 @@ export class LdkCore {
   readonly monitors: ldk.ChainMonitor;
   readonly graph: ldk.NetworkGraph;
   readonly manager: ldk.ChannelManager;
+  readonly messages: LdkMessages;
   readonly peers: ldk.PeerManager;
   readonly bumper: ldk.BumpTransactionEventHandler;
   readonly #world: LdkWorld;
@@ -78,6 +80,7 @@ export class LdkCore {
         : unwrap('the graph', ldk.NetworkGraph.constructor_read(store.graph, logger));
     this.#restored = store.monitors.map((bytes) => this.#readMonitor(bytes));
     this.manager = store.manager === undefined ? this.#newManager(tip, now) : this.#readManager(store.manager);
+    this.messages = new LdkMessages({ keys: this.keys, manager: this.manager, graph: this.graph, logger });
     this.peers = this.#newPeers(now);
     const wallet = this.#hold(ldk.Wallet.constructor_new(world.wallet.source, logger));
     const signer = this.keys.as_SignerProvider();
@@ -221,7 +224,7 @@ export class LdkCore {
     return ldk.PeerManager.constructor_new(
       this.manager.as_ChannelMessageHandler(),
       gossip.as_RoutingMessageHandler(),
-      ignored.as_OnionMessageHandler(),
+      this.messages.messenger.as_OnionMessageHandler(),
       ignored.as_CustomMessageHandler(),
       now,
       new Uint8Array(randomBytes(32)),

@@ -14,6 +14,7 @@ import { LdkEvents, type ClosedChannel } from './events.ts';
 import { hex, loadLdk, optional, present, unwrap, userChannelId } from './library.ts';
 import { LdkLife } from './life.ts';
 import { LdkLog } from './log.ts';
+import type { LdkMessages } from './messages.ts';
 import {
   LdkPayments,
   type Claimable,
@@ -74,6 +75,11 @@ export class LdkNode {
 
   get nodeId(): string {
     return hex(this.#life.core.manager.get_our_node_id());
+  }
+
+  /** The onion messages of its present life. */
+  get messages(): LdkMessages {
+    return this.#live().messages;
   }
 
   get isStopped(): boolean {
