@@ -44,9 +44,14 @@ export class Sender {
     const { around, dialler } = this.#options;
     const { mustHide = false, hide = mustHide, hiddenBehind } = options;
     const { target, rest, named } = this.#resolve(to);
-    if (hiddenBehind !== undefined && target !== hiddenBehind && !around.graph.hasNode(named)) {
-      const message = 'the reply path begins at a node that is not public: a reply would show which node this is';
-      throw new OnionMessageError('message_no_way', message);
+    if (hiddenBehind !== undefined && target !== hiddenBehind) {
+      if (!around.graph.hasNode(named)) {
+        const message = 'the reply path begins at a node that is not public: a reply would show which node this is';
+        throw new OnionMessageError('message_no_way', message);
+      }
+      // A path that begins here is forwarded like anybody's message. A search would get further than others do.
+      if (named === around.self && typeof to !== 'string')
+        return { target: named, rest: to, hops: [], connected: false };
     }
     if (target === around.self) return { target, rest, hops: [], connected: false };
     this.#requireFeature(target);
@@ -139,13 +144,8 @@ export class Sender {
 
   #firstNodeOf({ firstNode }: BlindedPath): NodeId {
     if (firstNode instanceof Uint8Array) return hexOf(firstNode);
-    const { graph, self } = this.#options.around;
-    const channel = graph.channel(firstNode.shortChannelId);
-    // The graph has an own channel only some blocks after the peer may have begun to name it.
-    const peer = channel === undefined ? this.#options.around.nextNode(firstNode.shortChannelId) : undefined;
-    const ends = channel === undefined ? peer && [self, peer].sort() : [channel.nodeId1, channel.nodeId2];
-    const nodeId = ends?.[firstNode.direction];
-    if (nodeId !== undefined) return nodeId;
+    const channel = this.#options.around.graph.channel(firstNode.shortChannelId);
+    if (channel !== undefined) return firstNode.direction === 0 ? channel.nodeId1 : channel.nodeId2;
     throw new OnionMessageError(
       'message_bad_path',
       'the blinded path begins at a channel that this node does not know',

@@ -16,7 +16,7 @@ export interface SurroundingsOptions {
   readonly peers: Pick<PeerManager, 'isUp' | 'features' | 'list' | 'send'>;
   readonly network: Pick<Network, 'queuedBytes'>;
   readonly gossip: Pick<GossipStore, 'graph' | 'nodeAnnouncement' | 'nodeTimestamp'>;
-  /** Returns whether a block holds the funding of a channel with the peer, which so has cost something. */
+  /** Returns whether the peer has a channel that is funded in a block, or trusted without one. */
   readonly hasChannel: (nodeId: NodeId) => boolean;
   /** Returns the peer of an own channel, by its announced short channel id or by an alias that this node gave it. */
   readonly peerOfChannel: (shortChannelId: bigint) => NodeId | undefined;

@@ -132,7 +132,7 @@ export const mailMethods = {
       })
       .refine(hasOneBody, oneBody),
     output: posted,
-    cli: { args: ['recipient', 'text'], flags, example: `runnel message ${BOB} 'Lunch at noon?'` },
+    cli: { args: ['recipient', 'text'], flags, example: `runnel message ${BOB} hello` },
     example: { input: { recipient: BOB, text: 'Lunch at noon?' }, output: examplePosted },
   }),
   reply: method({
@@ -144,7 +144,7 @@ export const mailMethods = {
     needs: ['message'],
     input: z.strictObject({ number: messageNumber, ...letter }).refine(hasOneBody, oneBody),
     output: posted,
-    cli: { args: ['number', 'text'], flags, example: "runnel reply 12 'See you there'" },
+    cli: { args: ['number', 'text'], flags, example: 'runnel reply 12 thanks' },
     example: { input: { number: 12, text: 'See you there' }, output: examplePosted },
   }),
   inbox: method({

@@ -124,14 +124,16 @@ describe('a blinded path', () => {
     });
   });
 
-  it('leads nowhere with a forged path id, an unannounced channel, or too many dummy hops', async () => {
+  it("leads nowhere with a forged path id, an unannounced channel's real id, or too many dummy hops", async () => {
     const dummies = (count: number) => Array.from({ length: count }, (): [string, RecipientData] => ['c', next('c')]);
     await send('a', pathOf(['c', { pathId: new Uint8Array(20).fill(1) }]), 'forged');
     await send('a', pathOf(['c', { pathId: new Uint8Array() }]), 'empty');
     await send('a', pathOf(['c', { shortChannelId: scidOf('c', 'p') }], ['p', {}]), 'probe');
+    const alias = node('c').channels.ofPeer(id('p'))[0]!.data.localAlias!;
+    await send('a', pathOf(['c', { shortChannelId: alias }], ['p', {}]), 'by its alias');
     await send('a', pathOf(...dummies(MAX_DUMMY_HOPS + 1), ['c', {}]), 'circles');
     await send('a', pathOf(...dummies(MAX_DUMMY_HOPS), ['c', {}]), 'fine');
-    expect(texts()).toEqual(['c: fine']);
+    expect(texts()).toEqual(['p: by its alias', 'c: fine']);
   });
 
   it('does not give its node away by a reply that only that node could deliver', async () => {
@@ -143,9 +145,11 @@ describe('a blinded path', () => {
       mesh.outcome(node('c').messenger.reply({ ...message, replyPath }, note('yes')));
     for (const name of ['p', 's'])
       await expect(reply(hidden!, pathOf([name, {}]))).rejects.toMatchObject({ code: 'message_no_way' });
+    await reply(hidden!, pathOf(['c', next('a')], ['a', {}]));
+    await reply(hidden!, pathOf(['c', next('p')], ['p', {}]));
     await reply(open!, pathOf(['p', {}]));
     await mesh.runFor(500);
-    expect(texts()).toEqual(['p: yes']);
+    expect(texts()).toEqual(['p: yes', 'p: yes']);
   });
 });
 
