@@ -32,7 +32,11 @@ export const payoutMachine = setup({
       data: { paymentHash, tries: tries + 1, problem: undefined },
       effects: [{ type: 'pay' }],
     })),
-    noteFailure: step('failed', (_, { problem }) => ({ data: { problem }, effects: [{ type: 'reportFailure' }] })),
+    forgetPayment: always(() => ({ data: { paymentHash: undefined } })),
+    noteFailure: step(['failed', 'notBegun'], (_, { problem }) => ({
+      data: { problem },
+      effects: [{ type: 'reportFailure' }],
+    })),
     refuseBusy: refuse('another invoice for this request is being paid'),
     refusePaid: refuse('another invoice for this request is paid'),
     refuseCanceled: refuse('the request is no longer available'),
@@ -60,6 +64,10 @@ export const payoutMachine = setup({
         failed: [
           { guard: 'wasLastTry', target: 'canceled', actions: 'noteFailure' },
           { target: 'open', actions: 'noteFailure' },
+        ],
+        notBegun: [
+          { guard: 'wasLastTry', target: 'canceled', actions: ['forgetPayment', 'noteFailure'] },
+          { target: 'open', actions: ['forgetPayment', 'noteFailure'] },
         ],
         cancel: 'canceling',
       },

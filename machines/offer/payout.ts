@@ -13,14 +13,16 @@ export interface PayoutData {
 export type PayoutEvent =
   /** A valid invoice for the payout has come, by a way on which the node may take it. */
   | { readonly type: 'invoiced'; readonly paymentHash: Uint8Array }
-  /** The payment of the invoice that was tried last has ended, or could not begin. */
+  /** The payment of the invoice that was tried last has ended. */
   | { readonly type: 'paid' }
   | { readonly type: 'failed'; readonly problem: string }
+  /** The payment could not begin. Its payment hash is then free for other payments, and says nothing of this payout. */
+  | { readonly type: 'notBegun'; readonly problem: string }
   | { readonly type: 'cancel' }
   | { readonly type: 'expire' };
 
 export type PayoutEffect =
-  /** The node is to begin the invoice's payment in this turn. If it cannot, the answer is `failed`. */
+  /** The node is to begin the invoice's payment in this turn. If it cannot, the answer is `notBegun`. */
   | { readonly type: 'pay' }
   /** The node is to answer the invoice that has just come with an `invoice_error`. */
   | { readonly type: 'refuse'; readonly reason: string }

@@ -153,7 +153,9 @@ export class Payouts {
     const payout = this.actors.get(id);
     if (payout === undefined) return;
     // The payee chooses the payment hash. That of another payment would tie the payout to it, or replace its record.
-    if (!wasTried(payout, paymentHash) && this.#node.desk.payments.stateOf(paymentHash) !== undefined)
+    const known = this.#node.desk.payments.stateOf(paymentHash);
+    const isOwn = wasTried(payout, paymentHash) && (known === 'failed' || payout.state !== 'open');
+    if (known !== undefined && !isOwn)
       return this.#refuse(message, 'the payment hash was used before: send a new invoice');
     for (const effect of this.#send(id, { type: 'invoiced', paymentHash })) {
       if (effect.type === 'refuse') this.#refuse(message, effect.reason);
@@ -168,7 +170,8 @@ export class Payouts {
       desk.payments.pay({ tokenId, ...desk.plan({ invoice: writeBolt12Invoice(invoice), maxFeeMsat }) });
     } catch (error) {
       if (!(error instanceof RunnelError) || error instanceof StorageError) throw error;
-      this.ended(invoice.invoicePaymentHash, error.message);
+      this.#send(id, { type: 'notBegun', problem: error.message });
+      this.#senders.delete(id);
     }
   }
 

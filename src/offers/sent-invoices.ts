@@ -50,6 +50,9 @@ export class SentInvoices {
       return { paymentHash, wasPaidBefore: false };
     } catch (error) {
       if (!(error instanceof OffersError)) throw error;
+      // The payer refuses this invoice if it has meanwhile paid that of an earlier call.
+      const paid = await desk.command(() => this.#paidFor(request));
+      if (paid !== undefined) return { paymentHash: paid.paymentHash, wasPaidBefore: paid.invoice !== invoice };
       const message = `${error.message}. The invoice ${hexOf(paymentHash).slice(0, 16)} is not paid so far`;
       throw new OffersError(error.code, message, { paymentHash: hexOf(paymentHash) });
     } finally {
@@ -62,9 +65,13 @@ export class SentInvoices {
     this.#waiting.get(hexOf(paymentHash))?.answered();
   }
 
+  #paidFor(request: InvoiceRequest): InvoiceRecord | undefined {
+    return this.#invoices.forRequest(request).find(({ status }) => status === 'paid');
+  }
+
   /** BOLT 12 forbids to send an earlier invoice for such a request, so only a paid one takes the place of a new one. */
   #invoiceFor(request: InvoiceRequest, tokenId: number | undefined): InvoiceRecord {
-    const paid = this.#invoices.forRequest(request).find(({ status }) => status === 'paid');
+    const paid = this.#paidFor(request);
     if (paid !== undefined) return paid;
     const { isAnnounced, randomBytes } = this.#node;
     const amountMsat = checkRefund(request, contextOf(this.#node));

@@ -94,6 +94,9 @@ export const tables: { readonly [Verb in CsvVerb]: (input: Input<Verb>) => Table
         label: ({ label }) => label,
         payment_hash: ({ paymentHash }) => paymentHash,
         refunded_msat: ({ refundedMsat }) => refundedMsat,
+        offer_id: ({ offerId }) => offerId,
+        quantity: ({ quantity }) => quantity,
+        payer_note: ({ payerNote }) => payerNote,
       },
     ),
   forwards: () =>

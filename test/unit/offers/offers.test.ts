@@ -171,6 +171,16 @@ describe('the payer of an offer', () => {
     expect(await shown(shop, offerId)).toMatchObject({ uses: 1 });
   });
 
+  it('is shown the payment of its key in place of an error, if another call has paid meanwhile', async () => {
+    const { offer } = await api(shop).offer({ ...coffee, singleUse: true });
+    const input = { invoice: offer, idempotencyKey: 'order 2' };
+    let sent = 0;
+    ann.loses = (type) => type === 'onion_message' && ++sent === 1;
+    const slow = nodeApi(ann.node).pay(input);
+    const { paymentHash } = await paid(mesh, ann, input);
+    expect(await mesh.outcome(slow)).toMatchObject({ paymentHash, alreadyPaid: true });
+  });
+
   it('keeps to the budget of its token, which has keys of its own', async () => {
     const { offer, offerId } = await api(shop).offer(coffee);
     const budget = { amountMsat: 1_500_000n, per: 'day' } as const;

@@ -52,7 +52,7 @@ describe('a payout', () => {
 
   it('pays one of those who ask at the same time', async () => {
     const { request = '' } = await api(shop).payout(terms);
-    const calls = [ann, ann, hermit].map(({ node }) => nodeApi(node).sendinvoice({ request }));
+    const calls = [ann, mesh.named('h'), hermit].map(({ node }) => nodeApi(node).sendinvoice({ request }));
     const results = await mesh.outcome(Promise.allSettled(calls));
     await mesh.settle();
     expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected', 'rejected']);

@@ -61,11 +61,16 @@ const made = async (wish = {}): Promise<Offer> =>
 const HASH = /^[0-9a-f]{64}$/;
 
 /** Makes an invoice of the stranger for a request, and signs it after any changes. */
-async function invoiceFor(request: InvoiceRequest, changes: Partial<Bolt12Invoice> = {}): Promise<Content> {
+async function invoiceFor(
+  request: InvoiceRequest,
+  changes: Partial<Bolt12Invoice> = {},
+  isHeld = false,
+): Promise<Content> {
   const amountMsat = request.invreqAmountMsat ?? coffee.amountMsat;
   let value: Uint8Array = new Uint8Array();
   await stranger.node.payments.createInvoice({
     amountMsat,
+    ...(isHeld && { hold: {} }),
     write({ paymentHash, paths, timestamp: createdAt }) {
       const fields = {
         ...makeInvoice(request, { paymentHash, paths, createdAt, amountMsat, nodeId: key }, sign),
@@ -206,5 +211,27 @@ describe('the maker of a payout', () => {
       [],
       [{ status: 'open', tries: 0 }],
     ]);
+  });
+
+  it('pays no second invoice while one is in flight, whatever another payout is told about its payment hash', async () => {
+    const api = apiOf(mesh, shop);
+    const [large, small] = [await api.payout(coffee), await api.payout({ ...coffee, amountMsat: 1n })];
+    const [forLarge, forSmall] = [readInvoiceRequest(large.request!), readInvoiceRequest(small.request!)];
+    const held = await mesh.outcome(invoiceFor(forLarge, {}, true));
+    const { invoicePaymentHash, invoiceBlindedPay } = decodeBolt12Invoice(held.value);
+    // No payment begins for an invoice whose only path begins at an unknown channel, so its hash stays free.
+    const invoicePaths = decodeBolt12Invoice(held.value).invoicePaths.map((path) => ({
+      ...path,
+      firstNode: { shortChannelId: 1n, direction: 0 as const },
+    }));
+    const twin = await mesh.outcome(invoiceFor(forSmall, { invoicePaymentHash, invoicePaths, invoiceBlindedPay }));
+    expect(await answerTo(shop.nodeId, twin)).toBe('the payment has failed');
+    expect(await answerTo(shop.nodeId, held)).toBe('silence');
+    expect(await answerTo(shop.nodeId, twin)).toMatch(/used before/);
+    expect(await answerTo(shop.nodeId, await mesh.outcome(invoiceFor(forLarge)))).toMatch(/is being paid/);
+    expect(await api.cancelpayout({ payoutId: large.payoutId })).toMatchObject({ status: 'canceling' });
+    await mesh.outcome(stranger.node.payments.settleInvoice(invoicePaymentHash));
+    await mesh.settle();
+    expect((await api.payouts({ limit: 2 })).payouts.map(({ status }) => status)).toEqual(['open', 'paid']);
   });
 });

@@ -34,8 +34,15 @@ export function payApi(node: PayApiParts): Pick<NodeApi, 'pay'> {
       const key = idempotencyKey === undefined ? undefined : keyOf(idempotencyKey, input, caller?.id);
       const earlier = key && node.payments.paymentOfKey(key);
       if (earlier !== undefined) return view(earlier);
-      const asked = await invoiceToPay(node, request.invoice, { ...request, quantity, payerNote, hangup });
-      return view(await node.payments.pay(defined({ key, ...request, ...asked }), caller?.id));
+      try {
+        const asked = await invoiceToPay(node, request.invoice, { ...request, quantity, payerNote, hangup });
+        return view(await node.payments.pay(defined({ key, ...request, ...asked }), caller?.id));
+      } catch (error) {
+        // Another call with the key may have paid meanwhile. An error would then say wrongly that nothing is paid.
+        const meanwhile = key && node.payments.paymentOfKey(key);
+        if (meanwhile === undefined) throw error;
+        return view(meanwhile);
+      }
     },
   };
 }
