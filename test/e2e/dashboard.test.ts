@@ -372,6 +372,33 @@ describeInBrowser("a node's dashboard", () => {
     expect(fake.calls.filter(({ name }) => name === 'pay')).toMatchObject([{ input: { amountMsat: 1_500_250n } }]);
   });
 
+  it('pays an offer, and repeats its key after a call that has failed', async () => {
+    await server.close();
+    const offer = { kind: 'offer', networks: ['regtest'], amountMsat: 1_000n, quantityMax: 5n, description: HOSTILE };
+    let calls = 0;
+    await startNode({
+      ...hostile,
+      decode: async () =>
+        ({ ...offer, expired: false, fallbackAddresses: [], blindedPaths: [], unknownFields: [] }) as never,
+      pay: async () => {
+        if (++calls === 1) throw new ApiError('unavailable', 'node_stopping', 'the node is stopping');
+        return exampleOutput('pay');
+      },
+    });
+    await open();
+    await visitor.clicks('button', 'Pay an invoice');
+    await visitor.fills('Invoice', contract.offer.example.output.offer);
+    await visitor.fills('Quantity', '3');
+    await visitor.fills('Note', 'with milk');
+    await visitor.find('button', /^Pay$/).click();
+    await visitor.sees('the node is stopping');
+    await visitor.find('button', /^Pay$/).click();
+    await visitor.sees(/paid, for a fee/);
+    const [first, second] = fake.calls.filter(({ name }) => name === 'pay').map(({ input }) => input);
+    expect(first).toMatchObject({ quantity: 3, payerNote: 'with milk', idempotencyKey: expect.any(String) });
+    expect(second).toEqual(first);
+  });
+
   it('adds up what was sold and bought, by as many routes as there are, and follows both', async () => {
     await server.close();
     let requests = 5;
