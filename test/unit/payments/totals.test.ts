@@ -50,7 +50,10 @@ function apply(database: Database, { id, state, atMs }: Change): void {
     state.invoice,
   );
   database.run(
-    `INSERT INTO circuits VALUES (0, ?, ?, ?, ?, 1, 1, 1, 1, 100, 1, x'', x'', NULL, NULL, 1, ?)
+    `INSERT INTO circuits (incoming_channel, incoming_htlc_u64, payment_hash, state, incoming_msat, incoming_expiry,
+       outgoing_scid_u64, outgoing_channel, outgoing_htlc_u64, outgoing_msat, outgoing_expiry, shared_secret, onion_hash,
+       created_ms, finished_ms)
+     VALUES (0, ?, ?, ?, ?, 1, 1, 1, 1, 100, 1, x'', x'', 1, ?)
      ${orUpdate}, finished_ms = excluded.finished_ms`,
     id,
     hash,
