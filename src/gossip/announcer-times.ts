@@ -11,6 +11,11 @@ export interface AnnouncerTimes {
    */
   readonly disableNowIntervalMs: number;
   /**
+   * The first update of an unannounced channel goes to the peer again after this time. lnd drops an update under its
+   * alias that comes right after channel_ready, and without one its invoices have no hint for the channel.
+   */
+  readonly repeatFirstMs: number;
+  /**
    * Updates are repeated after this time. It is well below the two weeks after which other nodes consider a channel
    * abandoned.
    */
@@ -21,5 +26,6 @@ export const defaultAnnouncerTimes: AnnouncerTimes = {
   disableDelayMs: 5 * 60_000,
   enableDelayMs: 5_000,
   disableNowIntervalMs: 2 * 60_000,
+  repeatFirstMs: 10_000,
   refreshMs: 7 * 24 * 60 * 60_000,
 };

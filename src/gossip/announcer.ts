@@ -261,6 +261,7 @@ export class Announcer {
       { ...policy, chainHash, shortChannelId: channel.shortChannelId, direction, dontForward: !channel.announced },
       sign,
     ).raw;
+    const isFirstToPeer = !channel.announced && entry.timestamp === 0;
     const latestTimestamp = Math.max(entry.latestTimestamp, policy.timestamp);
     Object.assign(entry, {
       told: policy,
@@ -270,7 +271,9 @@ export class Announcer {
     });
     if (channel.announced) publish(message);
     else sendToPeer(channel.peer, message);
-    if (this.#channels.get(channel.shortChannelId) === entry) this.#recheck(entry);
+    if (this.#channels.get(channel.shortChannelId) !== entry) return;
+    if (isFirstToPeer) this.#later(entry, this.#times.repeatFirstMs);
+    else this.#recheck(entry);
   }
 
   /**

@@ -76,6 +76,13 @@ describe('a channel that is announced', () => {
     expect(peer).toHaveLength(1);
   });
 
+  it('is told to the peer once more soon after, which may have been too busy for it', async () => {
+    const { announcer, clock, peer } = setUp();
+    announcer.setChannel(channel({ announced: false }));
+    await clock.run({ untilMs: clock.now() + 600_000 });
+    expect(peer.map(([, message]) => message)).toMatchObject([{ timestamp: START }, { timestamp: START + 10 }]);
+  });
+
   it('is the same announcement whichever side makes it, and accepted by who checks it', async () => {
     const messages: Uint8Array[] = [];
     for (const keys of [alice, bob]) {
