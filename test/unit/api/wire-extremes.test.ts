@@ -73,7 +73,7 @@ describe('at the ends of the types on the wire', () => {
     await start({ channel: async () => detail });
     await fc.assert(
       fc.asyncProperty(limits, update, u32, async (theirs, message, feeratePerKw) => {
-        Object.assign(node.graph, { policy: () => policyOf(message) });
+        Object.assign(node.updates, { theirs: () => policyOf(message) });
         const remote = { ...data.remote!, ...theirs };
         detail = detailOf(
           node,

@@ -1,12 +1,25 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
+import { negotiated } from '../../../../machines/channel/context.ts';
+import { localCommitment } from '../../../../machines/channel/requests.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import { signedCommitment } from '../../../../src/runtime/channel-wire.ts';
 import { sampled } from '../../../harness/effort.ts';
 import { mineOnly } from '../../../harness/mesh/adversity.ts';
 import { faultsOf, journalFaults } from '../../../harness/mesh/invariants.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../harness/mesh/mesh.ts';
 import type { MeshNode } from '../../../harness/mesh/node.ts';
-import { alarmsOf, apiOf, channelWith, gatherTrio, openToBob, pays, type Trio } from '../../../harness/opening/trio.ts';
+import {
+  alarmsOf,
+  apiOf,
+  channelWith,
+  endOfPayment,
+  gatherTrio,
+  openToBob,
+  pays,
+  type Trio,
+} from '../../../harness/opening/trio.ts';
+import { MeshTower } from '../../../harness/towers/mesh-tower.ts';
 
 async function opened(seed: string, announce = true): Promise<Trio> {
   const trio = await gatherTrio(seed);
@@ -70,6 +83,40 @@ describe('a zero-conf channel', () => {
     expect(channelWith(bob, alice).data.shortChannelId).not.toBe(first);
     expect(await pays(mesh, carol, alice)).toBe('succeeded');
     expect([...faultsOf(mesh), ...journalFaults(mesh)]).toEqual([]);
+  });
+
+  it.each([true, false])('ends blinded paths, before and after its first block (announced: %s)', async (announce) => {
+    const { mesh, alice, carol } = await opened(`blinded ${announce}`, announce);
+    for (const blocks of [0, 6]) {
+      const terms = { amountMsat: 3_000_000n, description: '', blind: true, mustHide: true };
+      const { invoice } = await mesh.outcome(alice.node.payments.createInvoice(terms));
+      if (blocks > 0) await mesh.mine(blocks);
+      const begun = carol.node.payments.pay({ invoice: invoice! }).then(({ paymentHash }) => paymentHash);
+      expect(await endOfPayment(mesh, carol, begun)).toMatchObject({ status: 'succeeded' });
+    }
+  });
+
+  it('is watched by a tower from its first payment on', async () => {
+    const { mesh, alice, bob } = await opened('tower');
+    const attic = await MeshTower.create(mesh, 'attic', 100);
+    await attic.watchFor(bob);
+    const { data, htlcs, keys } = channelWith(alice, bob);
+    const request = localCommitment(
+      negotiated(data),
+      htlcs,
+      (number) => keys.channel.perCommitmentPoint(number),
+      'latest',
+    );
+    const old = signedCommitment(request, data.localSignatures!.signature, keys);
+    const funding = Transaction.fromBuffer(data.fundingTransaction!);
+    expect(await pays(mesh, alice, bob)).toBe('succeeded');
+    await mesh.runFor(5_000);
+    for (const node of [alice, bob]) node.crash();
+    await mineOnly(mesh, [funding, old]);
+    await mesh.mine(1);
+    await mesh.runFor(1_000);
+    expect(attic.tower.own.breaches()).toMatchObject([{ txid: old.getId() }]);
+    expect(attic.broadcasts.size).toBeGreaterThan(0);
   });
 
   it('is refused to a peer that is not trusted, with the reason', async () => {
