@@ -59,7 +59,7 @@ export class Sender {
     const last = before.at(-1);
     const mayConnect = (options.mayConnect ?? true) && hiddenBehind === undefined;
     // A message that is to hide repeats its way where there is no other. Any other one tries a connection first.
-    const hops = this.#hopsTo(target, hide, before) ?? (hide || !mayConnect ? last?.hops : undefined);
+    const hops = this.#hopsTo(target, { hide, hiddenBehind }, before) ?? (hide || !mayConnect ? last?.hops : undefined);
     if (mustHide && (hops === undefined || hops.length === 0)) {
       const message = `no way for onion messages leads to ${target} through other nodes, so the sender would show`;
       throw new OnionMessageError('message_not_hidden', message, { nodeId: target });
@@ -98,13 +98,17 @@ export class Sender {
    * Searches from the peers with channels first. Other peers allow this node fewer messages or none, and may be gone
    * before an answer comes.
    */
-  #hopsTo(target: NodeId, hide: boolean, before: readonly Way[]): NodeId[] | undefined {
+  #hopsTo(target: NodeId, { hide = false, hiddenBehind }: SendOptions, before: readonly Way[]): NodeId[] | undefined {
     const { around, randomBytes } = this.#options;
     const { graph, self, hasChannel } = around;
     const avoided = new Set([self, ...before.flatMap(({ hops }) => hops)]);
     const mayPass = (nodeId: NodeId): boolean => !avoided.has(nodeId) && around.takesMessages(nodeId) === true;
     const avoidsDirect = before.some(({ hops }) => hide || hops.length === 0);
-    const all = around.peers().filter((peer) => around.isConnected(peer) && !(avoidsDirect && peer === target));
+    // Anybody can connect to the nodes that he suspects. Only the hidden one would answer over that connection.
+    const isSafe = (peer: NodeId): boolean => hiddenBehind === undefined || peer === hiddenBehind || hasChannel(peer);
+    const all = around
+      .peers()
+      .filter((peer) => around.isConnected(peer) && isSafe(peer) && !(avoidsDirect && peer === target));
     const [high = 0, low = 0] = randomBytes(2);
     const from = (peers: readonly NodeId[]): NodeId[] | undefined =>
       findWay({ graph, target, peers: new Set(peers), mayPass, hide, chance: high * 256 + low });

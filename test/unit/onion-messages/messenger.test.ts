@@ -150,6 +150,12 @@ describe('a blinded path', () => {
     await reply(open!, pathOf(['p', {}]));
     await mesh.runFor(500);
     expect(texts()).toEqual(['p: yes', 'p: yes']);
+
+    await mesh.outcome(mesh.connect(mesh.named('a'), mesh.named('c')));
+    await mesh.runFor(500);
+    expect((await reply(open!, pathOf(['a', {}]))).hops).toEqual([]);
+    expect((await reply(hidden!, pathOf(['a', {}]))).hops).toEqual([id('b')]);
+    await mesh.outcome(node('a').peers.disconnect(id('c'), 'the test is over'));
   });
 });
 
