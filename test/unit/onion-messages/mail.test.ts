@@ -164,3 +164,17 @@ it('ignores letters that are damaged', async () => {
   await mesh.runFor(1_000);
   expect(await inbox('b')).toMatchObject([{ text: 'whole', topic: 'chat' }]);
 });
+
+it('takes the same ways at the same times with the same seed', async () => {
+  const play = async (): Promise<unknown> => {
+    const square = await meshOf('ab ac bd cd', 'replay');
+    const [a, d] = [nodeApi(square.named('a').node), nodeApi(square.named('d').node)];
+    const { address } = await d.mailaddress({ paths: 2 });
+    const sent = [];
+    for (const recipient of [address, square.named('d').nodeId])
+      sent.push(await square.outcome(a.message({ recipient, text: 'x' })));
+    expect(sent).toMatchObject([{ delivery: 'arrived' }, { delivery: 'arrived' }]);
+    return { address, sent, story: square.story() };
+  };
+  expect(await play()).toEqual(await play());
+});
