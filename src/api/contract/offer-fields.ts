@@ -28,6 +28,6 @@ export const payerTerms = {
   quantity: integer(1, 1_000_000_000)
     .optional()
     .meta({ description: 'Number of items, if the offer sells several (default: 1)' }),
-  payerNote: shownText(500).optional().meta({ description: 'Text that the issuer of the offer sees' }),
+  payerNote: shownText(500).optional().meta({ description: 'Text that the payee of an offer or an address sees' }),
 };
 export const payerFlags = { payerNote: '--note <text>' };

@@ -28,8 +28,8 @@ export const payerProofMethods = {
   payerproof: method({
     summary: 'Make a proof that this node paid an offer, which anyone can check',
     description:
-      "The proof (lnp1…) always shows the payment hash, its preimage, the network, the payee's key, and a key that this " +
-      'node made for this payment alone. It hides all that you do not choose. `runnel decode` checks it.',
+      "The proof (lnp1…) always shows the payment hash, its preimage, the network, the payee's key, and the key with " +
+      'which this node asked for the invoice. It hides all that you do not choose. `runnel decode` checks it.',
     http: { method: 'POST', path: '/v1/payments/{paymentHash}/proof' },
     needs: ['pay'],
     input: z.strictObject({

@@ -210,19 +210,20 @@ const paymentLabel = label.optional().meta({ description: 'Name for the payment 
 
 export const paymentsMethods = {
   pay: method({
-    summary: 'Pay an invoice or an offer',
+    summary: 'Pay an invoice, an offer or a Lightning address',
     description:
       'Waits until the payment succeeds or fails. An invoice that is already paid is never paid twice: the earlier ' +
       'payment is shown.\n\n' +
       'For an offer (lno1…) the node asks for a new invoice, so each call is a payment of its own. Calls with the same ' +
       'idempotency key pay once.\n\n' +
+      'The same holds for a Lightning address or an LNURL. These need an amount, and the setting addresses.resolver.\n\n' +
       'If the time is up while a part is still in flight, the payment goes on. `runnel payment <payment hash>` ' +
       'shows how it ends.',
     http: { method: 'POST', path: '/v1/payments' },
     needs: ['pay'],
     input: z.strictObject({
-      invoice: code(['bolt11', 'bolt12Invoice', 'offer']).meta({
-        description: 'Invoice of BOLT 11 or BOLT 12, or offer (lno1…)',
+      invoice: code(['bolt11', 'bolt12Invoice', 'offer', 'address', 'lnurl']).meta({
+        description: 'Invoice of BOLT 11 or BOLT 12, offer (lno1…), Lightning address (name@domain) or LNURL',
       }),
       amountMsat: msat
         .optional()

@@ -2,26 +2,31 @@ import { fromString } from 'uint8arrays';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { writeBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
 import { readOffer, type Offer } from '../../../../protocols/offer/offer.ts';
+import { noAddresses } from '../../../addresses/address-resolver.ts';
+import { formatMsat } from '../../../amounts.ts';
 import type { Input, NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
+import { kindOf } from '../../../input/payment-code.ts';
+import { OffersError } from '../../../offers/errors.ts';
 import type { FetchTerms } from '../../../offers/fetch-invoice.ts';
 import type { OfferHub } from '../../../offers/offer-hub.ts';
 import type { PaymentHub } from '../../../payments/hub.ts';
 import type { PaymentKey } from '../../../payments/payment-keys.ts';
 import { DEFAULT_TIMEOUT_SECONDS } from '../../../payments/payment-request.ts';
 import type { PaymentRecord } from '../../../payments/records.ts';
+import type { Clock } from '../../../runtime/clock.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import type { NodeNames } from '../reads.ts';
 import { defined, paymentView } from './payment-views.ts';
 
 /** The parts of a node that this method uses. */
 export interface PayApiParts extends NodeNames {
-  readonly options: Pick<NodeOptions, 'clock'>;
+  readonly options: Pick<NodeOptions, 'addresses' | 'clock'>;
   readonly payments: Pick<PaymentHub, 'pay' | 'paymentOfKey'>;
   readonly offers: Pick<OfferHub, 'fetchInvoice'>;
 }
 
-/** The API's method that pays an invoice, or asks for the invoice of an offer and pays that. */
+/** The API's method that pays an invoice, or asks for the invoice of an offer or an address and pays that. */
 export function payApi(node: PayApiParts): Pick<NodeApi, 'pay'> {
   // A payment that begins now is in flight at first.
   const view = (payment: PaymentRecord) => ({
@@ -59,9 +64,28 @@ function keyOf(
 
 /** Returns the invoice that a code is or leads to, and the time that is left to pay it. */
 async function invoiceToPay(node: PayApiParts, code: string, terms: FetchTerms) {
-  if (code.startsWith('lno1')) return invoiceOfOffer(node, readOffer(code), terms);
+  const kind = kindOf(code);
+  if (kind === 'offer') return invoiceOfOffer(node, readOffer(code), terms);
+  if (kind === 'address' || kind === 'lnurl') return invoiceOfAddress(node, code, terms);
   if (terms.quantity === undefined && terms.payerNote === undefined) return { invoice: code };
   throw new ApiError('invalid', 'invalid_request', 'only an offer takes a quantity or a note, and this is an invoice');
+}
+
+async function invoiceOfAddress(node: PayApiParts, code: string, terms: FetchTerms) {
+  const { addresses = noAddresses, clock } = node.options;
+  if ((terms.quantity ?? 1) !== 1) throw new ApiError('invalid', 'invalid_request', 'an address takes no quantity');
+  const secondsLeft = countdown(clock, terms);
+  const found = await addresses.resolve(code, terms);
+  if (terms.hangup?.hasHappened === true) throw new OffersError('request_abandoned', 'the caller has hung up');
+  if ('invoice' in found) return { invoice: found.invoice, timeoutSeconds: secondsLeft() };
+  const offer = readOffer(found.offer);
+  // The domain can put any price into its record, and nobody would see that before it is paid.
+  if (terms.amountMsat === undefined) {
+    const priceMsat = offer.offerCurrency === undefined ? offer.offerAmount : undefined;
+    const price = priceMsat === undefined ? '' : `, and this one asks for ${formatMsat(priceMsat)} sat or more`;
+    throw new ApiError('invalid', 'amount_missing', `an address needs an amount${price}`);
+  }
+  return invoiceOfOffer(node, offer, { ...terms, bip353Name: found.bip353Name, timeoutSeconds: secondsLeft() });
 }
 
 async function invoiceOfOffer({ offers, options: { clock } }: PayApiParts, offer: Offer, terms: FetchTerms) {
@@ -71,8 +95,13 @@ async function invoiceOfOffer({ offers, options: { clock } }: PayApiParts, offer
       '`runnel fetchinvoice <offer>` shows what the issuer asks now; pay that invoice, or name --amount <sat>';
     throw new ApiError('invalid', 'amount_missing', "the offer's price is in another currency than bitcoin", { hint });
   }
-  const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS } = terms;
-  const deadlineMs = clock.now() + timeoutSeconds * 1_000;
+  const secondsLeft = countdown(clock, terms);
   const invoice = writeBolt12Invoice(await offers.fetchInvoice(offer, terms));
-  return { invoice, timeoutSeconds: Math.max(1, Math.round((deadlineMs - clock.now()) / 1_000)) };
+  return { invoice, timeoutSeconds: secondsLeft() };
+}
+
+/** Returns a function that tells how much of the caller's time is left, and at least a second. */
+function countdown(clock: Clock, { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS }: FetchTerms): () => number {
+  const deadlineMs = clock.now() + timeoutSeconds * 1_000;
+  return () => Math.max(1, Math.round((deadlineMs - clock.now()) / 1_000));
 }

@@ -32,7 +32,7 @@ it('only the payer makes a proof, and only with the preimage', () => {
   expect(refusal(() => writePayerProof(invoice, guess, payer.sign))).toBe('bolt12_bad_proof');
 });
 
-it("a payer who signs the invoice himself cannot show another's offer", () => {
+it("a payer who signs an invoice of their own cannot show another's offer", () => {
   const forged = { ...invoice, invoiceNodeId: stranger.id };
   const signature = stranger.sign(signatureHash('invoice', merkleRoot(invoiceForm.records(forged))));
   const prove = () => writePayerProof({ ...forged, signature }, { preimage, shown: [22n] }, payer.sign);
@@ -57,7 +57,7 @@ describe('a proof that the payer has changed and signed again', () => {
 
   it.each<[string, bigint, (old: number[]) => number[] | undefined, string]>([
     ['a higher amount', 170n, (old) => [1, ...old], 'signature of the invoice'],
-    ['a description of his own', 10n, () => [0x41], 'lacks hashes'],
+    ['a made-up description', 10n, () => [0x41], 'lacks hashes'],
     ['the metadata', 0n, () => [1], 'shows invreq_metadata'],
     ['no preimage', 1001n, () => undefined, 'has no proof_preimage'],
     ['a marker of zero', 1002n, (old) => [0, ...old], 'marker 0'],
