@@ -9,6 +9,8 @@ export const ALL_CHANNELS = new Uint8Array(32);
 /** BOLT 1 has these messages for setup and control. */
 export const bolt1Messages = {
   warning: message(1, { channelId: bytes32, data: u16Bytes }),
+  peer_storage: message(7, { blob: u16Bytes }),
+  peer_storage_retrieval: message(9, { blob: u16Bytes }),
   init: message(
     16,
     { globalfeatures: u16Bytes, features: u16Bytes },

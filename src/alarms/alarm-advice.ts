@@ -27,6 +27,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'if the peer opened the channel, ask it to broadcast the funding again, and take it out of channel.zero_conf_peers if it does not; a funding of your own is offered to the chain with each block',
   backup_outdated:
     "make room on the data folder's disk and check its permissions: the node then writes the backup by itself",
+  restore_failed:
+    'use a bitcoind that has all blocks since the channels opened, and restart the node: it has kept the copy, and tries again',
   money_lost: 'see `runnel forwards` and the log, and report it: no fault of a peer should cause this',
   stream_late:
     'keep the node and bitcoind running: the node raises the fee; `runnel streams` shows the channel, and `runnel bumpfee <txid>` pays more at once',

@@ -13,6 +13,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `peer_cheated`: a peer broadcast a commitment that it had revoked;
  * - `state_lost`: this node has lost the latest state of a channel, and the peer must close it;
  * - `backup_outdated`: the channel backup could not be written, and lacks the latest channels;
+ * - `restore_failed`: a peer returned a backup with lost channels, and they could not be restored;
  * - `funding_lost`: a transaction that this node cannot explain spent a channel's funding, or a reorg removed the
  *   funding for good;
  * - `funding_missing`: the funding of a zero-conf channel is in no block and not in the mempool;
@@ -42,6 +43,7 @@ export type AlarmCode =
   | 'funding_lost'
   | 'funding_missing'
   | 'backup_outdated'
+  | 'restore_failed'
   | 'money_lost'
   | 'stream_late'
   | 'stream_lost'

@@ -23,6 +23,7 @@ import { openingsMethods } from './contract/openings.ts';
 import { overviewMethods } from './contract/overview.ts';
 import { payerProofMethods } from './contract/payer-proof.ts';
 import { paymentsMethods } from './contract/payments.ts';
+import { peerBackupsMethods } from './contract/peer-backups.ts';
 import { peersMethods } from './contract/peers.ts';
 import { pendingMethods } from './contract/pending.ts';
 import { probesMethods } from './contract/probes.ts';
@@ -53,6 +54,7 @@ export const contract = {
   ...auditMethods,
   ...pendingMethods,
   ...backupMethods,
+  ...peerBackupsMethods,
   ...towersMethods,
   ...towerMethods,
   ...invoicesMethods,

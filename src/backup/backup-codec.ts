@@ -18,8 +18,8 @@ export const MAX_BACKUP_BYTES = 32 * 1024 * 1024;
  */
 const VERSIONS = { plain: 1, withStreams: 2 } as const;
 const LATEST = VERSIONS.withStreams;
-const NONCE_BYTES = 24;
-const TAG_BYTES = 16;
+export const NONCE_BYTES = 24;
+export const TAG_BYTES = 16;
 /** A backup is a header, which is authenticated but not encrypted, and a part that only the seed can decrypt. */
 const FORMAT = /^(runnel-channel-backup v([1-9][0-9]{0,8}) ([a-z0-9]{1,16}) ([0-9a-f]{16})) ([A-Za-z0-9+/]+={0,2})$/;
 

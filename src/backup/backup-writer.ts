@@ -7,12 +7,10 @@ import { MAX_REORG_DEPTH } from '../chain/follower.ts';
 import type { Lifecycle, LiveChannel } from '../channels/live-channel.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import type { BackupStream } from '../streams/backup.ts';
-import { decodeBackup, encodeBackup, type BackupOwner } from './backup-codec.ts';
+import { decodeBackup, encodeBackup, NONCE_BYTES, type BackupOwner } from './backup-codec.ts';
 import { MAX_ADDRESSES, type BackupChannel, type BackupContent } from './backup-content.ts';
 import type { BackupFile } from './backup-file.ts';
 import { BackupError } from './errors.ts';
-
-const NONCE_BYTES = 24;
 
 /** What identifies a channel of any kind in a backup. */
 export type KnownInBackup = Pick<BackupChannel, 'channelIndex' | 'funding'>;
@@ -32,6 +30,8 @@ export interface BackupWriterOptions {
   readonly addressesOf: (nodeId: NodeId) => readonly string[];
   /** No block below this height has a transaction of the wallet. */
   readonly walletHeight: () => number;
+  /** Called when the content has changed, with or without a file. */
+  readonly onChanged?: () => void;
   /** Called after a new backup is on disk. The callback must not throw. */
   readonly onWritten: (numChannels: number) => void;
   /** Called if the backup could not be written. The writer will try again. */
@@ -118,37 +118,15 @@ export class BackupWriter {
   /** Returns a backup of the channels as they are now. */
   current(): { readonly text: string; readonly numChannels: number } {
     const { owner, randomBytes } = this.#options;
-    const content = this.#content();
+    const content = this.content();
     const text = encodeBackup(content, owner, randomBytes(NONCE_BYTES));
     // The new text is read back at once. Otherwise a broken backup would be discovered only when somebody needs it.
     decodeBackup(text, owner);
     return { text, numChannels: content.channels.length };
   }
 
-  #demand(): void {
-    this.#isDue = true;
-    this.#hasFailed = false;
-  }
-
-  #write(): void {
-    const { file, onWritten, onProblem } = this.#options;
-    if (file === undefined) return;
-    let numChannels: number;
-    try {
-      const current = this.current();
-      file.write(current.text);
-      numChannels = current.numChannels;
-    } catch (error) {
-      // The next turns do not try again, since the disk may stay as it is for long. `retry` does.
-      this.#hasFailed = true;
-      onProblem(error);
-      return;
-    }
-    this.#isDue = false;
-    onWritten(numChannels);
-  }
-
-  #content(): BackupContent {
+  /** Returns what a backup holds now. */
+  content(): BackupContent {
     const { owner, clock, channels, walletHeight, nextChannelIndex } = this.#options;
     const streams = this.#options.streams();
     const listed = [...channels()].flatMap((channel): BackupChannel[] => {
@@ -169,6 +147,30 @@ export class BackupWriter {
       channels: listed,
       ...(streams.length > 0 && { streams }),
     };
+  }
+
+  #demand(): void {
+    this.#options.onChanged?.();
+    this.#isDue = true;
+    this.#hasFailed = false;
+  }
+
+  #write(): void {
+    const { file, onWritten, onProblem } = this.#options;
+    if (file === undefined) return;
+    let numChannels: number;
+    try {
+      const current = this.current();
+      file.write(current.text);
+      numChannels = current.numChannels;
+    } catch (error) {
+      // The next turns do not try again, since the disk may stay as it is for long. `retry` does.
+      this.#hasFailed = true;
+      onProblem(error);
+      return;
+    }
+    this.#isDue = false;
+    onWritten(numChannels);
   }
 
   #addressesOf(nodeId: NodeId): string[] {

@@ -1,5 +1,6 @@
 import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../machines/channel/data.ts';
+import type { StaticChannel } from '../../machines/channel/recovering.ts';
 import type { ChannelSigner } from '../keys/signer-api.ts';
 import type { BackupStream } from '../streams/backup.ts';
 import type { BackupChannel, BackupContent } from './backup-content.ts';
@@ -73,3 +74,6 @@ function requireOwnKeys(channel: BackupChannel, signer: PublicKeys): void {
     { channelIndex },
   );
 }
+
+/** Returns a channel of a backup without its peer's addresses, which belong in no channel's row or journal. */
+export const withoutAddresses = ({ addresses: _addresses, ...channel }: BackupChannel): StaticChannel => channel;

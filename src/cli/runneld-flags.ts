@@ -22,6 +22,7 @@ Configuration:
 
 After the loss of a data folder, restore the wallet and the money in the channels from the seed and the last backup:
   $ runneld --restore-seed words.txt --restore-backup channel.backup
+Without the backup, start with the seed alone and connect to a peer of your channels: it may hold a copy.
 
 Signals:
   SIGINT, SIGTERM  stop in order; a second one ends the process at once

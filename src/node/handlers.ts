@@ -72,6 +72,7 @@ function channelChanged(
   endings.changed(channel);
   parts.trustedFundings.changed(channel);
   backups.changed(channel);
+  parts.peerStorage.channelChanged(channel, before);
   parts.towers.changed(channel);
   balanceFees.consider(channel);
   if (channel.lifecycle !== 'opening' && channel.lifecycle !== 'abandoned') {
@@ -155,6 +156,7 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
       events.publish({ type: 'block', timeMs: clock.now(), height: block.height, hash: block.hash });
       funding.blockConnected(block);
       backups.blockConnected();
+      parts.peerStorage.held.review();
       gossip
         .blockConnected(block)
         .catch((error: unknown) => logger.warn({ err: error }, 'gossip could not process a block'));
@@ -204,7 +206,9 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     },
     onStream: (nodeId, message) => peerStreams.message(nodeId, message),
     onOnionMessage: (nodeId, message) => parts.messenger.receive(nodeId, message),
+    storage: parts.peerStorage,
     onPeer(nodeId, isUp) {
+      parts.peerStorage.peerChanged(nodeId, isUp);
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });
       peerStreams.peerChanged(nodeId, isUp);
       if (isUp) backups.peerConnected(nodeId);

@@ -60,6 +60,7 @@ export class NodeLifecycle {
     signal.throwIfAborted();
     for (const { index: channelIndex } of channels.all())
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
+    this.#parts.peerStorage.restorer.start();
     await network.start(networkHandlers(this.#parts));
     // `stop` may have run while the network started, and could not stop it yet.
     if (signal.aborted) await network.stop();
@@ -84,6 +85,7 @@ export class NodeLifecycle {
     parts.peerStreams.stop(reason);
     parts.messenger.stop(reason);
     parts.mail.stop();
+    parts.peerStorage.stop();
     parts.peers.stop();
     parts.announcer.stop();
     parts.balanceFees.stop();

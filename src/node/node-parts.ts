@@ -7,6 +7,7 @@ import type { PaymentHub } from '../payments/hub.ts';
 import type { Dispatcher } from '../runtime/dispatcher.ts';
 import type { TokenStore } from '../tokens/token-store.ts';
 import type { Sales } from '../trade/sales.ts';
+import type { PeerStorage } from './backup/peer-storage.ts';
 import type { ChainParts } from './chain/create-chain.ts';
 import type { ChannelParts } from './channels/create-channels.ts';
 import type { NetworkParts } from './network/create-network.ts';
@@ -24,5 +25,6 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly payments: PaymentHub;
   readonly offers: OfferHub;
   readonly sales: Sales;
+  readonly peerStorage: PeerStorage;
   readonly towers: Towers;
 }

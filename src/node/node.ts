@@ -2,6 +2,7 @@ import { hexOf } from '../../protocols/hex.ts';
 import { Dispatcher } from '../runtime/dispatcher.ts';
 import { TokenStore } from '../tokens/token-store.ts';
 import { Sales } from '../trade/sales.ts';
+import { PeerStorage } from './backup/peer-storage.ts';
 import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
@@ -53,6 +54,7 @@ export function createNode(options: NodeOptions): Node {
     payments,
     offers: createOffers(options, { payments, messenger, ...channels }),
     sales,
+    peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }),
     towers: createTowers(options, { dispatcher, ...channels, ...chain }),
     ...streams,
     ...peerStreams,

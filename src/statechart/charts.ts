@@ -17,6 +17,7 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   request: async () => (await import('../../machines/offer/request.machine.ts')).requestMachine,
   payout: async () => (await import('../../machines/offer/payout.machine.ts')).payoutMachine,
   peer: async () => (await import('../../machines/peer/peer.machine.ts')).peerMachine,
+  'peer-copy': async () => (await import('../../machines/backup/peer-copy.machine.ts')).peerCopyMachine,
   credit: async () => (await import('../../machines/credit/credit.machine.ts')).creditMachine,
   tip: async () => (await import('../../machines/tip/tip.machine.ts')).tipMachine,
   'stream-payer': async () => (await import('../../machines/stream/stream-payer.machine.ts')).streamPayerMachine,

@@ -10,6 +10,7 @@ export const chartTitles = {
   request: 'Request for an invoice or a payment',
   payout: 'Payout',
   peer: 'Peer',
+  'peer-copy': 'Copy of the backup at a peer',
   credit: 'Credit of a paywall',
   tip: 'Tip',
   'stream-payer': 'Stream channel of its payer',

@@ -70,9 +70,9 @@ export class Streams {
     if (write !== undefined) this.#writes.push(write);
   }
 
-  blockConnected({ height, transactions }: Block): void {
-    const news = newsOf(this.#live.values(), transactions);
-    for (const stream of this.all()) {
+  blockConnected({ height, transactions }: Pick<Block, 'height' | 'transactions'>, streams = this.all()): void {
+    const news = newsOf(streams, transactions);
+    for (const stream of streams) {
       const its = news.get(stream) ?? {};
       const { steps } = this;
       this.put(

@@ -1,6 +1,6 @@
 /** Renders backups for people. */
 import type { Output } from '../../api/contract.ts';
-import { list, table, time } from '../text.ts';
+import { harmless, list, table, time } from '../text.ts';
 
 export function renderBackup({ createdAt, nodeId, network, scanFromHeight, channels }: Output<'verifybackup'>): string {
   const about = list({ 'node id': nodeId, network, 'made at': time(createdAt), 'scan from block': scanFromHeight });
@@ -16,4 +16,40 @@ export function renderBackup({ createdAt, nodeId, network, scanFromHeight, chann
     rows,
     'It has no channels.',
   )}`;
+}
+
+type PeerBackups = Output<'peerbackups'>;
+
+const nameOf = ({ alias, nodeId }: { readonly alias?: string | undefined; readonly nodeId: string }): string =>
+  alias === undefined ? nodeId.slice(0, 12) : harmless(alias);
+
+export function renderPeerBackups({ copies, restores, awaitsCopy, blockHeight, numHeld }: PeerBackups): string {
+  const rows = copies.map((copy) => [
+    nameOf(copy),
+    copy.state,
+    copy.numChannels,
+    copy.numLeftOut,
+    time(copy.createdAt),
+    copy.createdAt === undefined ? undefined : (time(copy.returnedAt) ?? 'not yet'),
+  ]);
+  const none = awaitsCopy
+    ? 'This seed is not new, and no peer has returned a backup yet. If it had channels, `runnel connect` to their peers.'
+    : 'No peer holds a copy of the backup: peers store one once they have a channel with this node.';
+  return [
+    ...restores.map((restore) => renderRestore(restore, blockHeight)),
+    table(['PEER', 'COPY', 'CHANNELS', 'LEFT OUT', 'MADE AT', 'SHOWN BY PEER'], rows, none),
+    `This node stores the backups of ${numHeld === 1 ? '1 peer' : `${numHeld} peers`}.`,
+  ].join('\n\n');
+}
+
+function renderRestore(restore: PeerBackups['restores'][number], blockHeight: number): string {
+  const { state, numChannels, foundAt, scannedHeight, error = '' } = restore;
+  const outcomes = {
+    waiting: 'Their restore waits for its turn.',
+    scanning: `The node reads old blocks for them: it is at ${scannedHeight} of ${blockHeight}.`,
+    failed: `The restore failed: ${harmless(error)}. A restart tries again.`,
+    done: 'The restore is done: `runnel pending` shows what is still to come back.',
+  };
+  const channels = numChannels === 1 ? '1 lost channel' : `${numChannels} lost channels`;
+  return `${nameOf(restore)} returned a copy with ${channels} at ${time(foundAt)}.\n${outcomes[state]}`;
 }

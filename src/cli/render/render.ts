@@ -5,7 +5,7 @@ import type { Output, VerbName } from '../../api/contract.ts';
 import { isMultiaddr } from '../../api/fields.ts';
 import { harmless, list, section, table, time } from '../text.ts';
 import { renderExport } from './audit.ts';
-import { renderBackup } from './backup.ts';
+import { renderBackup, renderPeerBackups } from './backup.ts';
 import {
   renderChannel,
   renderChannels,
@@ -138,6 +138,7 @@ const renderers: Renderers = {
   pending: renderPending,
   exportbackup: ({ backup }) => backup.trimEnd(),
   verifybackup: renderBackup,
+  peerbackups: renderPeerBackups,
   towers: renderTowers,
   addtower: renderAdded,
   checktowers: renderChecks,

@@ -24,6 +24,7 @@ import { probesApi } from './payments/probes-api.ts';
 import { refundsApi } from './payments/refunds-api.ts';
 import { routesApi } from './payments/routes-api.ts';
 import { tipsApi } from './payments/tips-api.ts';
+import { peerBackupsApi } from './peer-backups-api.ts';
 import { peersApi } from './peers-api.ts';
 import { tokensApi } from './tokens-api.ts';
 import { towersApi } from './towers-api.ts';
@@ -50,6 +51,7 @@ export function nodeApi(node: Node): NodeApi {
     ...auditApi(node),
     ...pendingApi(node),
     ...backupApi(node),
+    ...peerBackupsApi(node),
     ...towersApi(node),
     ...graphApi(node),
     ...mailApi(node),

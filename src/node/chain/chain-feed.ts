@@ -14,7 +14,7 @@ import { BlockWatch } from './block-watch.ts';
  * BOLT 2, "The `channel_ready` Message": after so many blocks the accepter of a channel forgets a funding that never
  * confirmed.
  */
-const FUNDING_TIMEOUT_BLOCKS = 2_016;
+export const FUNDING_TIMEOUT_BLOCKS = 2_016;
 
 /**
  * Takes the chain's events into turns. What a block changes in channels, in the wallet and in the node's position in
@@ -115,6 +115,36 @@ export class ChainFeed {
     else this.#disconnected(event.block, event.below, turn);
   }
 
+  /**
+   * Tells these channels what a block means for them. `placed` has its transactions by their places in it, at least
+   * those that concern the channels. Must be called within a turn.
+   */
+  tellChannels(
+    channels: readonly LiveChannel[],
+    height: number,
+    placed: Iterable<[number, Transaction]>,
+    turn: Turn,
+  ): void {
+    const watch = new BlockWatch(channels);
+    const confirmed = new Set<LiveChannel>();
+    for (const [transactionIndex, transaction] of placed) {
+      for (const channel of watch.fundingsSpentBy(transaction)) this.#fundingSpent(channel, transaction, height, turn);
+      watch.noteSpends(transaction);
+      for (const { channel, output } of watch.fundingsMadeBy(transaction)) {
+        const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
+        tell(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
+        confirmed.add(channel);
+      }
+    }
+    for (const channel of channels) {
+      if (!confirmed.has(channel)) this.#deepen(channel, height, turn);
+      const transactions = watch.relevantTo(channel);
+      if (transactions === undefined && !isConcerned(channel)) continue;
+      const missed = this.isCatchingUp ? ({ wasMissed: true } as const) : {};
+      tell(channel, { type: 'blockConnected', height, transactions: transactions ?? [], ...missed }, turn);
+    }
+  }
+
   persist(): void {
     if (this.#rewound !== undefined) this.#wallet.rewindTo(this.#rewound);
     if (this.#frozenAt !== this.#savedFrozenAt) this.#saveFrozenAt();
@@ -153,29 +183,7 @@ export class ChainFeed {
 
   #connected(block: Block, turn: Turn): void {
     this.#tip = { height: block.height, hash: block.hash };
-    const watch = new BlockWatch(this.#channels.all());
-    const confirmed = new Set<LiveChannel>();
-    for (const [transactionIndex, transaction] of block.transactions.entries()) {
-      for (const channel of watch.fundingsSpentBy(transaction))
-        this.#fundingSpent(channel, transaction, block.height, turn);
-      watch.noteSpends(transaction);
-      for (const { channel, output } of watch.fundingsMadeBy(transaction)) {
-        const place = { blockHeight: block.height, transactionIndex, amountSat: output.value, script: output.script };
-        tell(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
-        confirmed.add(channel);
-      }
-    }
-    for (const channel of this.#channels.all()) {
-      if (!confirmed.has(channel)) this.#deepen(channel, block.height, turn);
-      const transactions = watch.relevantTo(channel);
-      if (transactions === undefined && !isConcerned(channel)) continue;
-      const missed = this.isCatchingUp ? ({ wasMissed: true } as const) : {};
-      tell(
-        channel,
-        { type: 'blockConnected', height: block.height, transactions: transactions ?? [], ...missed },
-        turn,
-      );
-    }
+    this.tellChannels([...this.#channels.all()], block.height, block.transactions.entries(), turn);
     this.#streams.blockConnected(block);
     turn.dispatch({ to: 'payments', event: { type: 'blockHeight', height: block.height } });
   }

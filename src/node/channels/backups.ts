@@ -6,8 +6,9 @@ import { decodeBackup, type BackupOwner } from '../../backup/backup-codec.ts';
 import type { BackupChannel, BackupContent } from '../../backup/backup-content.ts';
 import type { BackupFile } from '../../backup/backup-file.ts';
 import { BackupWriter, channelIdIn, type KnownInBackup } from '../../backup/backup-writer.ts';
+import { numChannelsIn } from '../../backup/copy-codec.ts';
 import { BackupError } from '../../backup/errors.ts';
-import { isSame, planRestore, type KnownChannels, type RestorePlan } from '../../backup/restore.ts';
+import { isSame, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from '../../backup/restore.ts';
 import type { Chain } from '../../chain/chain.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
@@ -72,20 +73,22 @@ const ALARM_KEY = 'backup';
 /** Keeps the node's channel backup, exports it, checks a given one, and restores from it. */
 export class Backups {
   readonly #options: BackupsOptions;
-  readonly #owner: BackupOwner;
+  readonly owner: BackupOwner;
   readonly #writer: BackupWriter;
   /** The height at the first start. The wallet has no coins below it. */
   #firstHeight = 0;
   /** The channels that this process has restored, whose peers must still be found. */
   #restored: readonly BackupChannel[] = [];
+  #hasHadChannels = false;
+  #onChange: () => void = () => {};
 
   constructor(options: BackupsOptions) {
     const { signer, chainName, clock, randomBytes, events, logger, channels, wallet, feed } = options;
     this.#options = options;
-    this.#owner = { network: chainName, nodeId: signer.node.nodeId, cipher: signer.backup };
+    this.owner = { network: chainName, nodeId: signer.node.nodeId, cipher: signer.backup };
     this.#writer = new BackupWriter({
       file: options.file,
-      owner: this.#owner,
+      owner: this.owner,
       clock,
       randomBytes,
       channels: () => channels.all(),
@@ -93,6 +96,7 @@ export class Backups {
       nextChannelIndex: () => channels.nextIndex,
       addressesOf: (nodeId) => this.#addressesOf(nodeId),
       walletHeight: () => wallet.firstHeight() ?? feed.tip?.height ?? this.#firstHeight,
+      onChanged: () => this.#onChange(),
       onWritten: (numChannels) => {
         options.alarms.clear('backup_outdated', ALARM_KEY);
         events.publish({ type: 'backup', timeMs: clock.now(), numChannels });
@@ -113,7 +117,7 @@ export class Backups {
    */
   async start({ backup, scanFromHeight, seed }: Recovery): Promise<void> {
     const { logger, feed } = this.#options;
-    if (backup !== undefined) await this.#restore(decodeBackup(backup, this.#owner));
+    if (backup !== undefined) await this.#restore(decodeBackup(backup, this.owner));
     else if (scanFromHeight !== undefined) await this.#beginAnew(scanFromHeight);
     // A user who restores a seed wants all its coins, so the whole chain is searched.
     else if (feed.tip === undefined && seed !== undefined) await this.#beginAnew(seed === 'restored' ? 0 : undefined);
@@ -124,9 +128,9 @@ export class Backups {
   }
 
   /** Connects to the peers of restored channels at the addresses in the backup. */
-  async reachPeers(): Promise<void> {
+  async reachPeers(restored = this.#restored): Promise<void> {
     const peers = this.#options.peers;
-    for (const { remoteNodeId, addresses } of this.#restored) {
+    for (const { remoteNodeId, addresses } of restored) {
       for (const address of addresses) {
         try {
           await peers.connect(hexOf(remoteNodeId), address);
@@ -138,6 +142,39 @@ export class Backups {
     }
   }
 
+  /** Stores where the peers of restored channels may be found, also after a restart. */
+  suggestAddresses(restored: readonly BackupChannel[]): void {
+    for (const { remoteNodeId, addresses } of restored) {
+      if (addresses[0] !== undefined) this.#options.peers.suggestAddress(hexOf(remoteNodeId), addresses[0]);
+    }
+  }
+
+  /** The node began with an old seed and without a backup, and has had no channel since. */
+  get isPastUnknown(): boolean {
+    const { channels } = this.#options;
+    if (this.#hasHadChannels || channels.nextIndex < UNKNOWN_PAST_BASE) return false;
+    this.#hasHadChannels = channels.known().length > 0;
+    return !this.#hasHadChannels;
+  }
+
+  /** Sets the one listener that hears when the backup's content has changed. */
+  onChange(listener: () => void): void {
+    this.#onChange = listener;
+  }
+
+  content(): BackupContent {
+    return this.#writer.content();
+  }
+
+  /** Plans a restore from a peer's copy. Such a copy comes with each connection, so live channels cost no check. */
+  planFor(content: BackupContent, isIgnored: (channelIndex: number) => boolean): RestorePlan {
+    const { channels, streams, signer } = this.#options;
+    const mayBeLost = ({ channelIndex }: KnownInBackup): boolean =>
+      (channels.get(channelIndex) ?? streams.get(channelIndex)) === undefined && !isIgnored(channelIndex);
+    const others = { channels: content.channels.filter(mayBeLost), streams: (content.streams ?? []).filter(mayBeLost) };
+    return planRestore({ ...content, ...others }, numChannelsIn(others) === 0 ? [] : this.#known(), signer);
+  }
+
   /** The present backup. */
   current(): { readonly text: string; readonly numChannels: number } {
     return this.#writer.current();
@@ -145,7 +182,7 @@ export class Backups {
 
   /** The content of a backup, and what a restore of it would do here. Throws `BackupError` if it cannot be restored. */
   verify(text: string): { readonly content: BackupContent; readonly plan: RestorePlan } {
-    const content = decodeBackup(text, this.#owner);
+    const content = decodeBackup(text, this.owner);
     return { content, plan: this.#plan(content) };
   }
 
@@ -177,7 +214,7 @@ export class Backups {
   reset(): void {}
 
   async #restore(content: BackupContent): Promise<void> {
-    const { channels, streams, signer, chainHash, feed, dispatcher, peers, logger } = this.#options;
+    const { channels, streams, signer, chainHash, feed, dispatcher, logger } = this.#options;
     const { restored, refused, streams: restoredStreams, scanFromHeight, nextChannelIndex } = this.#plan(content);
     for (const channel of refused)
       logger.warn(
@@ -188,14 +225,9 @@ export class Backups {
     if (restored.length + restoredStreams.length === 0 && (hasChannels || feed.tip !== undefined)) return;
     this.#requireUnused();
     const from = await this.#blockBefore(scanFromHeight);
-    for (const {
-      remoteNodeId,
-      addresses: [address],
-    } of restored) {
-      if (address !== undefined) peers.suggestAddress(hexOf(remoteNodeId), address);
-    }
+    this.suggestAddresses(restored);
     await dispatcher.inTurn((turn) => {
-      channels.recover(restored, chainHash, nextChannelIndex, turn);
+      channels.recover(restored.map(withoutAddresses), chainHash, nextChannelIndex, turn);
       for (const stream of restoredStreams) streams.put(fromBackup(stream, signer.streams));
       feed.rewindTo(from);
     });
@@ -230,6 +262,7 @@ export class Backups {
         'the seed is not new, but its earlier coins and channels are not restored: see --rescan-from and --restore-backup',
       );
     else logger.info({ fromHeight: scanFromHeight }, "searching the chain for the wallet's coins");
+    logger.info('if this seed had channels, `runnel connect` to one of their peers: it may hold a copy of the backup');
   }
 
   /**

@@ -20,6 +20,7 @@ const spoken = {
   option_onion_messages: 'optional',
   option_quiesce: 'optional',
   option_attribution_data: 'optional',
+  option_provide_storage: 'optional',
   option_channel_type: 'optional',
   option_scid_alias: 'optional',
   option_zeroconf: 'optional',

@@ -12,6 +12,7 @@ import type { Clock } from '../../runtime/clock.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import { RateLimiter } from '../../runtime/rate-limiter.ts';
 import type { Turn } from '../../runtime/turn.ts';
+import type { PeerStorage } from '../backup/peer-storage.ts';
 import type { ChannelAccepter } from '../channels/channel-accepter.ts';
 import type { ChannelOpener } from '../channels/channel-opener.ts';
 
@@ -29,6 +30,7 @@ export interface PeerRouterOptions {
   readonly onGossip: (nodeId: NodeId, bytes: Uint8Array) => void;
   readonly onStream: (nodeId: NodeId, message: StreamMessage) => void;
   readonly onOnionMessage: (nodeId: NodeId, message: MessageOf<'onion_message'>) => void;
+  readonly storage: Pick<PeerStorage, 'message' | 'mayBeLost'>;
   readonly onPeer: (nodeId: NodeId, isUp: boolean) => void;
 }
 
@@ -94,6 +96,10 @@ export class PeerRouter implements PeerHandlers {
       case 'onion_message':
         this.#options.onOnionMessage(nodeId, message);
         return;
+      case 'peer_storage':
+      case 'peer_storage_retrieval':
+        this.#options.storage.message(nodeId, message);
+        return;
       case 'open_channel':
         this.#options.dispatcher.run((turn) => this.#options.accepter.accept(nodeId, message, bytes, turn));
         return;
@@ -141,6 +147,7 @@ export class PeerRouter implements PeerHandlers {
    * `error` whose id is all zeros would mean every channel, so that case gets a warning.
    */
   #refuseUnknown(nodeId: NodeId, channelId: Uint8Array, turn: Turn): void {
+    if (this.#options.storage.mayBeLost(channelId)) return;
     const type = equals(channelId, ALL_CHANNELS) ? 'warning' : 'error';
     const refusal = encodeMessage({ type, channelId, data: fromString('unknown channel', 'ascii') });
     turn.afterCommit(() => this.#options.send(nodeId, [refusal]));

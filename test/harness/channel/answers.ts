@@ -132,7 +132,7 @@ export function closingSigned(party: Party, feeSatoshis: bigint, feeRange?: FeeR
   };
 }
 
-type Bolt1 = 'init' | 'ping' | 'pong';
+type Bolt1 = 'init' | 'ping' | 'pong' | 'peer_storage' | 'peer_storage_retrieval';
 type Gossip =
   | 'channel_announcement'
   | 'node_announcement'

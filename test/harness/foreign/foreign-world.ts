@@ -238,8 +238,8 @@ export class ForeignWorld {
     else replaceFolder(this.#keptRunnelData, this.runnel.options.dataDir);
   }
 
-  /** Brings a side that is stopped back with nothing but its seed and its backup of the channels. */
-  async restore(side: Side): Promise<void> {
+  /** Brings a side that is stopped back with nothing but its seed and its backup. Runnel can do without the latter. */
+  async restore(side: Side, { hasBackup = true } = {}): Promise<void> {
     if (side === 'foreign') return this.foreign.restore();
     const { dataDir, flags = [], ...options } = this.runnel.options;
     const restoredDir = `${dataDir}-restored-${++this.#numRestores}`;
@@ -253,7 +253,7 @@ export class ForeignWorld {
     this.#runnel = await NodeProcess.start(this.#group, {
       ...options,
       dataDir: restoredDir,
-      flags: [...flags, '--restore-seed', words, '--restore-backup', backup],
+      flags: [...flags, '--restore-seed', words, ...(hasBackup ? ['--restore-backup', backup] : [])],
     });
   }
 

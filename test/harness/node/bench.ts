@@ -123,6 +123,7 @@ export class Bench {
     });
     this.accepter = new ChannelAccepter({ ...opening, zeroConfPeers: [], send });
     this.router = new PeerRouter({
+      storage: { message: () => {}, mayBeLost: () => false },
       channels: this.channels,
       dispatcher: this.dispatcher,
       opener: this.opener,

@@ -77,6 +77,8 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
   init: message('init', { globalfeatures: data, features: data }, { networks: few(bytes32), remoteAddr: data }),
   error: message('error', { channelId: bytes32, data }, {}),
   ping: message('ping', { numPongBytes: u16, ignored: data }, {}),
+  peer_storage: message('peer_storage', { blob: data }, {}),
+  peer_storage_retrieval: message('peer_storage_retrieval', { blob: data }, {}),
   pong: message('pong', { ignored: data }, {}),
   open_channel: message(
     'open_channel',
