@@ -79,6 +79,17 @@ describe('a node with the data folder of a released version', () => {
     expect(JSON.parse(compared.stdout)).toMatchObject({ agrees: true });
   });
 
+  it('gives its channels aliases, of which their peers hear', async () => {
+    await vi.waitFor(async () => {
+      const [ours] = (await nodeNamed('alice').client.channels({ state: 'normal' })).channels;
+      const peer = cluster.nodes.find(({ id }) => id === ours?.nodeId)!;
+      expect(await peer.client.channel({ channel: ours?.localScidAlias ?? '' })).toMatchObject({
+        remoteScidAlias: ours?.localScidAlias,
+        localScidAlias: ours?.remoteScidAlias,
+      });
+    }, WAITING);
+  });
+
   it('verifies the journals that the released version wrote', async () => {
     const { client, options } = nodeNamed('alice');
     const { channels } = await client.channels();

@@ -48,13 +48,14 @@ const paymentStatus: Readonly<Record<string, ForeignPayment['status']>> = { SUCC
 export class Lnd implements ForeignNode {
   readonly process: ForeignProcess;
   readonly address: string;
+  /** The URL of its REST API. */
+  readonly api: string;
   readonly hasWholeBackup = false;
   readonly isPaidOnceRestored = true;
   readonly relaysFirstUpdate = true;
   readonly hasToRemoteAsCoin = false;
   readonly simulatedPeer = 'lnd';
   readonly #args: readonly string[];
-  readonly #api: string;
   #nodeId = '';
   /** Its words are all that its owner has on paper. */
   #seed: readonly string[] = [];
@@ -68,7 +69,7 @@ export class Lnd implements ForeignNode {
   ) {
     this.process = process;
     this.address = `127.0.0.1:${port}`;
-    this.#api = `http://127.0.0.1:${restPort}`;
+    this.api = `http://127.0.0.1:${restPort}`;
     const passwordFile = `${process.dataDir}.password`;
     writeFileSync(passwordFile, PASSWORD);
     this.#args = [
@@ -319,7 +320,7 @@ export class Lnd implements ForeignNode {
 
   async #fetch(method: string, path: string, body?: object): Promise<Response> {
     const signal = AbortSignal.timeout(ANSWER_TIMEOUT_MS);
-    const response = await fetch(`${this.#api}${path}`, {
+    const response = await fetch(`${this.api}${path}`, {
       method,
       signal,
       ...(body && { body: JSON.stringify(body) }),

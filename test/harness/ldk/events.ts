@@ -26,6 +26,8 @@ export class LdkEvents {
   /** Those whose funding has been negotiated. */
   readonly pending: PendingChannel[] = [];
   readonly forwarded: { readonly feeMsat: bigint; readonly outboundMsat: bigint }[] = [];
+  /** It takes zero-conf channels from the nodes with these ids. */
+  readonly trusted = new Set<string>();
   /** Sends outputs of ended channels to the wallet; not yet in a block. */
   readonly #sweeps = new Map<string, Transaction>();
   readonly #world: LdkWorld;
@@ -68,7 +70,10 @@ export class LdkEvents {
   }
 
   #accept(core: LdkCore, { temporary_channel_id, counterparty_node_id }: ldk.Event_OpenChannelRequest): void {
-    const result = core.manager.accept_inbound_channel(temporary_channel_id, counterparty_node_id, userChannelId());
+    const accept = this.trusted.has(hex(counterparty_node_id))
+      ? 'accept_inbound_channel_from_trusted_peer_0conf'
+      : 'accept_inbound_channel';
+    const result = core.manager[accept](temporary_channel_id, counterparty_node_id, userChannelId());
     if (!result.is_ok())
       this.#world.log.add(`no channel accepted: ${errorText((result as ldk.Result_NoneAPIErrorZ_Err).err)}`);
   }

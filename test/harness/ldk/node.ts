@@ -131,6 +131,11 @@ export class LdkNode {
     return this.channels().find((channel) => channel.channelId === channelId)!;
   }
 
+  /** From now on it takes zero-conf channels from that node. */
+  trust(nodeId: string): void {
+    this.#events.trusted.add(nodeId);
+  }
+
   channels(): LdkChannel[] {
     return this.#live().manager.list_channels().map(channelOf);
   }
