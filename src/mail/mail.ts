@@ -107,8 +107,7 @@ export class Mail {
       hiddenBehind,
     });
     if (!isStored || replyPath === undefined) return;
-    const how = { hide: hiddenBehind !== undefined, mayConnect: false };
-    await this.#options.messenger.reply(message, { type: RECEIPT_TYPE, value: id }, how);
+    await this.#options.messenger.reply(message, { type: RECEIPT_TYPE, value: id }, { mayConnect: false });
   }
 
   #store(letter: Arrived): Promise<boolean> {

@@ -59,7 +59,13 @@ export class Sender {
     const last = before.at(-1);
     const mayConnect = (options.mayConnect ?? true) && hiddenBehind === undefined;
     // A message that is to hide repeats its way where there is no other. Any other one tries a connection first.
-    const hops = this.#hopsTo(target, { hide, hiddenBehind }, before) ?? (hide || !mayConnect ? last?.hops : undefined);
+    // A detour may reach a path's first node from its second, and lnd sends no message back where it came from. So a
+    // later try may go straight to that first node, which is not the recipient.
+    const staysAround = mustHide || (hide && rest.hops.length === 1);
+    const avoidsDirect = before.some(({ hops }) => staysAround || hops.length === 0);
+    const hops =
+      this.#hopsTo(target, { hide, hiddenBehind }, before, avoidsDirect) ??
+      (hide || !mayConnect ? last?.hops : undefined);
     if (mustHide && (hops === undefined || hops.length === 0)) {
       const message = `no way for onion messages leads to ${target} through other nodes, so the sender would show`;
       throw new OnionMessageError('message_not_hidden', message, { nodeId: target });
@@ -98,12 +104,16 @@ export class Sender {
    * Searches from the peers with channels first. Other peers allow this node fewer messages or none, and may be gone
    * before an answer comes.
    */
-  #hopsTo(target: NodeId, { hide = false, hiddenBehind }: SendOptions, before: readonly Way[]): NodeId[] | undefined {
+  #hopsTo(
+    target: NodeId,
+    { hide = false, hiddenBehind }: SendOptions,
+    before: readonly Way[],
+    avoidsDirect: boolean,
+  ): NodeId[] | undefined {
     const { around, randomBytes } = this.#options;
     const { graph, self, hasChannel } = around;
     const avoided = new Set([self, ...before.flatMap(({ hops }) => hops)]);
     const mayPass = (nodeId: NodeId): boolean => !avoided.has(nodeId) && around.takesMessages(nodeId) === true;
-    const avoidsDirect = before.some(({ hops }) => hide || hops.length === 0);
     // Anybody can connect to the nodes that he suspects. Only the hidden one would answer over that connection.
     const isSafe = (peer: NodeId): boolean => hiddenBehind === undefined || peer === hiddenBehind || hasChannel(peer);
     const all = around

@@ -51,7 +51,7 @@ const letter = {
     .meta({
       description:
         '`detour` (default) goes through other nodes where the graph has them, `hidden` fails where it has none, ' +
-        '`shortest` takes the fewest hops',
+        '`shortest` takes the fewest hops, and is the default of a reply to somebody who knows this node',
     }),
   timeoutSeconds: integer(1, 120)
     .optional()

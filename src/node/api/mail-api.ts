@@ -74,7 +74,11 @@ export function mailApi(node: MailApiParts): MailMethods {
           hint: 'if you know who wrote it, use `runnel message`',
         });
       }
-      return post([entry.replyPath], entry, letter);
+      // The sender knows this node unless a path hid it. A detour would then only be a further chance to lose the reply.
+      return post([entry.replyPath], entry, {
+        ...letter,
+        way: letter.way ?? (entry.hiddenBehind === undefined ? 'shortest' : 'detour'),
+      });
     },
     inbox: async ({ topic, after, limit = DEFAULT_INBOX_LIMIT }, caller) => ({
       messages: mail.inbox.list({ topics: chosenTopics(topic, caller), after }, limit).map(entryView),

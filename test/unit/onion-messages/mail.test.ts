@@ -49,6 +49,7 @@ describe('a message', () => {
 
     await restart('a');
     const answer = await reply('c', { number: got!.number, hex: '00ff' });
+    expect(answer).toMatchObject({ delivery: 'arrived', hops: [] });
     const [back] = await inbox('a');
     expect(back).toMatchObject({ hex: '00ff', via: 'reply', inReplyTo: sent.messageId });
     expect(await reply('a', { number: back!.number, text: 'again' })).toMatchObject({ delivery: 'arrived' });

@@ -172,6 +172,13 @@ describe('a question', () => {
     expect(node('a').peers.isUp(id('c'))).toBe(false);
   });
 
+  it('goes straight to the first node of a path once the detours there have failed, unless it must hide', async () => {
+    const path = pathOf(['b', next('c')], ['c', {}]);
+    mesh.named('e').loses = (type) => type === 'onion_message';
+    expect(await ask('a', [path], { hide: true })).toEqual({ answer: 'c here', hops: '', connected: false });
+    expect(await ask('a', [path], { mustHide: true })).toMatchObject({ answer: undefined, hops: 'edc' });
+  });
+
   it('passes over a destination that it cannot reach', async () => {
     expect((await ask('a', [id('s'), id('d')], { mayConnect: false })).answer).toBe('d here');
   });
