@@ -1,11 +1,20 @@
+import { matchesState } from 'xstate';
 import type { ChannelStateValue } from './channel.ts';
 import type { ChannelData } from './data.ts';
+import { closesOf } from './simple-closes.ts';
 
 /**
  * A peer owes these messages at once, and only the peer can hold them up. `closing_signed` is not among them, since a
- * peer's owner may take time over the fee.
+ * peer's owner may take time over the fee. Without the peer's `closing_complete`, the opener pays for the close itself.
  */
-export const promptAnswers = ['channel_reestablish', 'revoke_and_ack', 'commitment_signed', 'shutdown'] as const;
+export const promptAnswers = [
+  'channel_reestablish',
+  'revoke_and_ack',
+  'commitment_signed',
+  'shutdown',
+  'closing_complete',
+  'closing_sig',
+] as const;
 export type PromptAnswer = (typeof promptAnswers)[number];
 
 /**
@@ -21,11 +30,15 @@ export function awaitedAnswers(
   if (connection !== 'online') return {};
   const isShutdownSent =
     typeof lifecycle === 'object' && 'shuttingDown' in lifecycle && lifecycle.shuttingDown === 'sent';
+  const signing = typeof lifecycle === 'object' && 'signingClose' in lifecycle ? lifecycle.signingClose : undefined;
+  const isProposed = signing === 'proposed' || matchesState({ closing: { simple: 'proposed' } }, lifecycle);
   const takesUpdates = lifecycle === 'normal' || (typeof lifecycle === 'object' && 'shuttingDown' in lifecycle);
   return {
     ...(takesUpdates && typeof remoteCommitment === 'object' && { revoke_and_ack: data.remoteRevocations }),
     ...(localCommitment === 'outdated' && { commitment_signed: data.localCommitmentNumber }),
     // lnd before 0.18 drops a shutdown that comes while HTLCs are pending, and waits for another.
-    ...(isShutdownSent && !hasHtlcs && { shutdown: 0 }),
+    ...(((isShutdownSent && !hasHtlcs) || signing === 'resuming') && { shutdown: 0 }),
+    ...(signing === 'ready' && data.isOpener && data.simpleClose?.pays !== true && { closing_complete: 0 }),
+    ...(isProposed && { closing_sig: closesOf(data, 'local').length }),
   };
 }

@@ -7,6 +7,7 @@ import { confirming, opening } from './chart-opening.ts';
 import { negotiatingClose, normal, shuttingDown } from './chart-operation.ts';
 import { online, wrongFunding } from './chart-parts.ts';
 import { quiescence } from './chart-quiescence.ts';
+import { signingClose } from './chart-simple-close.ts';
 import { channelContext, channelSetup } from './implementations.ts';
 
 /**
@@ -83,6 +84,7 @@ export const channelMachine = channelSetup.createMachine({
         normal,
         shuttingDown,
         negotiatingClose,
+        signingClose,
         failed,
         fallenBehind,
         closing,

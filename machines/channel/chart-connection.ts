@@ -1,4 +1,4 @@
-import { and, stateIn } from 'xstate';
+import { and, not, stateIn } from 'xstate';
 import { refuse } from './chart-parts.ts';
 import { channelSetup } from './implementations.ts';
 
@@ -17,7 +17,7 @@ const refusals = {
  * failed to send (BOLT 2, "Message Retransmission"). So its HTLCs are settled long before a deadline at which the
  * channel would have to be closed for them.
  */
-const overdue = { answerOverdue: { actions: ['hangUp', 'dropConnection'] } } as const;
+const overdue = { answerOverdue: { guard: not('isProposalOverdue'), actions: ['hangUp', 'dropConnection'] } } as const;
 
 export const connection = channelSetup.createStateConfig({
   description:

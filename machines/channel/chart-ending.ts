@@ -1,4 +1,6 @@
+import { and } from 'xstate';
 import { redundantReady, repeatedShutdown } from './chart-parts.ts';
+import { simple } from './chart-simple-close.ts';
 import { channelSetup } from './implementations.ts';
 
 /** This node broadcasts its commitment. Later failures change nothing. */
@@ -45,7 +47,16 @@ export const closing = channelSetup.createStateConfig({
   initial: 'mutual',
   on: {
     ...resolution,
-    fail: {},
+    // The fee of a mutual close may be too low for any block. Then our commitment may take its place, since its fee can
+    // be raised.
+    fail: [
+      {
+        guard: and(['isMutual', 'replacesMutualClose']),
+        target: 'failed',
+        actions: ['noteFailure', 'sendError', 'broadcastCommitment'],
+      },
+      {},
+    ],
     fallBehind: {},
     removeHtlc: { actions: ['rememberRemoval', 'tellPreimage'] },
     restored: { actions: ['rebroadcastFunding', 'repeatOutcomes'] },
@@ -58,18 +69,24 @@ export const closing = channelSetup.createStateConfig({
         ...repeatedShutdown,
         ...redundantReady,
         closing_signed: {},
-        // The fee of the mutual close may be too low for any block. Then our commitment may take its place, since its
-        // fee can be raised.
-        fail: {
-          guard: 'replacesMutualClose',
-          target: '#channel.lifecycle.failed',
-          actions: ['noteFailure', 'sendError', 'broadcastCommitment'],
-        },
+        closing_complete: {},
+        closing_sig: {},
         restored: { actions: ['rebroadcastFunding', 'rebroadcastClosing'] },
-        reestablished: { actions: ['sendShutdown', 'repeatClosingSigned'] },
-        fundingSpent: { guard: 'isMutualClose', actions: 'noteSpend' },
+        reestablished: [
+          { guard: 'closesSimply', actions: 'sendShutdown' },
+          { actions: ['sendShutdown', 'repeatClosingSigned'] },
+        ],
+        fundingSpent: [
+          {
+            guard: and(['isMutualClose', 'isUnspent', 'hasSimpleClose']),
+            target: 'simple',
+            actions: ['noteSpend', 'broadcastSpend'],
+          },
+          { guard: 'isMutualClose', actions: 'noteSpend' },
+        ],
       },
     },
+    simple,
     local: {
       description:
         'A block holds the commitment of this node. This node gets its balance after a delay, and settles HTLCs with ' +

@@ -80,7 +80,7 @@ export const confirming = channelSetup.createStateConfig({
     ...lateAlias,
     ...closingEstimate,
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
-    close: { target: 'shuttingDown.requested', actions: 'noteClose' },
+    close: { target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer'] },
   },
   states: {
     depth: {

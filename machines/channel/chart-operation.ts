@@ -34,7 +34,7 @@ export const normal = channelSetup.createStateConfig({
     reestablished: { actions: 'tellUsable' },
     disconnected: { guard: online, actions: 'tellUnusable' },
     dropConnection: { guard: online, actions: 'tellUnusable' },
-    close: { target: 'shuttingDown.requested', actions: ['noteClose', 'tellUnusable'] },
+    close: { target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer', 'tellUnusable'] },
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: ['receiveShutdown', 'tellUnusable'] }],
   },
 });
@@ -51,7 +51,7 @@ export const shuttingDown = channelSetup.createStateConfig({
     ...lateReady,
     ...closingEstimate,
     ...refusedFeerate,
-    close: { guard: 'mayChangeFee', actions: 'noteClosingFeerate' },
+    close: { guard: 'mayChangeFee', actions: ['noteClosingFeerate', 'volunteer'] },
   },
   states: {
     requested: {
@@ -81,7 +81,10 @@ export const shuttingDown = channelSetup.createStateConfig({
       description:
         'Both sides sent shutdown. The last HTLCs have to be settled before a fee is agreed on. ' +
         '(BOLT 2, "Closing Initiation: shutdown")',
-      always: { guard: and([online, 'isDrained']), target: '#channel.lifecycle.negotiatingClose' },
+      always: [
+        { guard: and([online, 'isDrained', 'closesSimply']), target: '#channel.lifecycle.signingClose' },
+        { guard: and([online, 'isDrained']), target: '#channel.lifecycle.negotiatingClose' },
+      ],
       on: { ...repeatedShutdown, ...earlyClosing, reestablished: { actions: 'sendShutdown' } },
     },
   },
@@ -104,7 +107,10 @@ export const negotiatingClose = channelSetup.createStateConfig({
       closingEstimate.closingFeerate,
     ],
     warning: { guard: 'refusesFee', actions: 'noteRefusedFee' },
-    reestablished: { actions: ['sendShutdown', 'openNegotiation'] },
+    reestablished: [
+      { guard: 'closesSimply', target: 'signingClose.resuming', actions: ['restartSigning', 'sendShutdown'] },
+      { actions: ['sendShutdown', 'openNegotiation'] },
+    ],
     closing_signed: [
       refuse,
       { guard: 'agreesOnFee', target: 'closing.mutual', actions: 'agreeOnFee' },

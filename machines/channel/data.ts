@@ -1,5 +1,6 @@
 import type { Msat, Sat, Txid } from '../../protocols/units.ts';
 import type { SecretStore } from '../commitment/secrets.ts';
+import type { CloseTerms, ClosingVariant } from '../commitment/simple-closing-transaction.ts';
 import type { Side } from '../htlc/htlc-states.ts';
 import type { HtlcRemoval, HtlcState } from '../htlc/htlc.machine.ts';
 import type { OutputRow } from '../onchain/output.ts';
@@ -179,6 +180,8 @@ export interface ChannelData {
   readonly closing: ClosingNegotiation;
   /** Both sides agreed on this fee, and the peer signed it. After a restart the mutual close is broadcast again. */
   readonly agreedClosing: AgreedClosing | undefined;
+  /** Absent unless the channel began to close by `option_simple_close`. */
+  readonly simpleClose?: SimpleClose | undefined;
   readonly fundingSpend: FundingSpend | undefined;
   /** The commitment stays here after a reorg removed it, since it may come back. */
   readonly ending: EndingCommitment | undefined;
@@ -192,6 +195,27 @@ export interface ChannelData {
 export interface AgreedClosing {
   readonly feeSatoshis: Sat;
   readonly remoteSignature: Uint8Array;
+}
+
+/** Both sides signed this closing transaction. Our own signature follows from it. */
+export interface SignedClose {
+  readonly terms: CloseTerms;
+  readonly variant: ClosingVariant;
+  readonly remoteSignature: Uint8Array;
+}
+
+/** A close has come this far (BOLT 2, "Closing Negotiation: closing_complete and closing_sig"). */
+export interface SimpleClose {
+  /** This node pays for a closing transaction of its own, at the feerate of `ChannelData.closing`. */
+  readonly pays?: true | undefined;
+  /** The peer's closing_sig must repeat these terms of our closing_complete. */
+  readonly proposal?: CloseTerms | undefined;
+  /** The oldest close comes first. Any of them may confirm. */
+  readonly signed?: readonly SignedClose[] | undefined;
+  /** The peer named these scripts before its present one. A transaction that we signed may pay to them. */
+  readonly formerScripts?: readonly Uint8Array[] | undefined;
+  /** On the present connection the peer got a signature that it had got before. */
+  readonly hasRepeated?: true | undefined;
 }
 
 /**

@@ -1,7 +1,8 @@
 import type { Sat } from '../../protocols/units.ts';
 import type { Message, MessageOf } from '../../protocols/wire/messages.ts';
+import type { CloseTerms, ClosingVariant } from '../commitment/simple-closing-transaction.ts';
 import type { HtlcDetails, HtlcRemoval } from '../htlc/htlc.machine.ts';
-import type { AnnouncementSignatures, ChannelFailure } from './data.ts';
+import type { AnnouncementSignatures, ChannelFailure, SignedClose } from './data.ts';
 import type { ClosingRequest, CommitmentRequest } from './requests.ts';
 
 /**
@@ -20,6 +21,8 @@ export type ChannelEffect =
   | { readonly type: 'sendReady' }
   | { readonly type: 'sendReestablish'; readonly message: MessageOf<'channel_reestablish'> }
   | { readonly type: 'sendClosingSigned'; readonly closing: ClosingRequest; readonly feeRange: FeeRange | undefined }
+  /** The closer's signatures go into closing_complete, the closee's into closing_sig. */
+  | { readonly type: 'sendCloseSignatures'; readonly terms: CloseTerms; readonly variants: readonly ClosingVariant[] }
   | { readonly type: 'sendAnnouncementSignatures'; readonly shortChannelId: bigint }
   | { readonly type: 'disconnect'; readonly reason: string }
   | {
@@ -32,6 +35,7 @@ export type ChannelEffect =
   | { readonly type: 'broadcastFunding'; readonly transaction: Uint8Array }
   /** The peer signed the mutual close. The signer adds our signature. */
   | { readonly type: 'broadcastClosing'; readonly closing: ClosingRequest; readonly remoteSignature: Uint8Array }
+  | { readonly type: 'broadcastSimpleClose'; readonly close: SignedClose }
   | {
       readonly type: 'broadcastCommitment';
       readonly commitment: CommitmentRequest;

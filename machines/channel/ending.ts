@@ -1,5 +1,6 @@
 import { fromString } from 'uint8arrays';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
+import { withRemoteScript } from './closing.ts';
 import { channelIdOf, negotiated, type ChannelContext, type Step } from './context.ts';
 import type { ChannelData, ChannelFailure } from './data.ts';
 import type { ChannelEffect } from './effects.ts';
@@ -20,8 +21,8 @@ export function sendShutdown({ data }: ChannelContext): Step {
   };
 }
 
-export function receiveShutdown(_context: ChannelContext, message: MessageOf<'shutdown'>): Step {
-  return { data: { remoteShutdownScript: message.scriptpubkey } };
+export function receiveShutdown({ data }: ChannelContext, message: MessageOf<'shutdown'>): Step {
+  return { data: withRemoteScript(data, message.scriptpubkey) };
 }
 
 /**

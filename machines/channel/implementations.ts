@@ -42,6 +42,7 @@ import { hasFallenBehind, isAwaitingRevocation } from './reestablish.ts';
 import { noteRefusedFeerate, refusesFeerate } from './refused-feerate.ts';
 import * as resolving from './resolving.ts';
 import { askToClose, repeatNotices, resume, sendReestablish } from './resuming.ts';
+import * as simple from './simple-closing.ts';
 import { always, step, tell } from './stepping.ts';
 import { mayProposeFeerate, offerViolation, repeatsAdd } from './update-rules.ts';
 import * as updates from './updates.ts';
@@ -73,8 +74,14 @@ export const channelSetup = setup({
       event.type === 'message' && mayPrecedeReestablish(event.message.type, context.environment.policy),
     hasFallenBehind: ({ context, event }) =>
       event.type === 'channel_reestablish' && hasFallenBehind(context.data, event, context.environment.localPoint),
-    isPastUpdates: or([stateIn({ lifecycle: 'negotiatingClose' }), stateIn({ lifecycle: { closing: 'mutual' } })]),
+    isPastUpdates: or([
+      stateIn({ lifecycle: 'negotiatingClose' }),
+      stateIn({ lifecycle: 'signingClose' }),
+      stateIn({ lifecycle: { closing: 'mutual' } }),
+      stateIn({ lifecycle: { closing: 'simple' } }),
+    ]),
     revokedLast: stateIn({ remoteCommitment: { awaitingRevocation: 'revokedLast' } }),
+    isMutual: or([stateIn({ lifecycle: { closing: 'mutual' } }), stateIn({ lifecycle: { closing: 'simple' } })]),
     isClosing: stateIn({ lifecycle: 'closing' }),
     isSettledTogether: and([
       stateIn({ lifecycle: { closing: 'mutual' } }),
@@ -158,6 +165,11 @@ export const channelSetup = setup({
     followsEstimate: ({ context, event }) =>
       event.type === 'closingFeerate' && negotiating.followsEstimate(context, event.feeratePerKw),
     refusesFee: ({ context, event }) => event.type === 'warning' && negotiating.refusesFee(context, event),
+    closesSimply: ({ context }) => hasNegotiated(context.data, 'option_simple_close'),
+    owesClose: ({ context }) => simple.dueTerms(context.data) !== undefined,
+    asksTooOften: ({ context, event }) => event.type === 'closing_complete' && simple.asksTooOften(context.data, event),
+    isProposalOverdue: ({ event }) => event.type === 'answerOverdue' && event.message === 'closing_complete',
+    hasSimpleClose: ({ context }) => context.data.simpleClose?.signed !== undefined,
     replacesMutualClose: ({ context: { data }, event }) =>
       event.type === 'fail' &&
       event.failure.code === FORCED &&
@@ -341,6 +353,12 @@ export const channelSetup = setup({
     agreeOnFee: step('closing_signed', negotiating.agreeOnFee),
     repeatClosingSigned: always((context) => negotiating.repeatClosing(context, 'peer')),
     rebroadcastClosing: always((context) => negotiating.repeatClosing(context, 'chain')),
+    volunteer: always(simple.volunteer),
+    proposeClose: always(simple.proposeClose),
+    signClose: step('closing_complete', simple.signClose),
+    completeClose: step('closing_sig', simple.completeClose),
+    restartSigning: always(simple.restartSigning),
+    rebroadcastCloses: always(simple.rebroadcastCloses),
     noteOutdated: always((_context, event) => ({ data: { failure: failureOf(event) } })),
     noteFailure: step(['fail', 'fallBehind'], (_context, event) => ({
       data: { failure: event.failure },

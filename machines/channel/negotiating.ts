@@ -7,6 +7,7 @@ import { channelIdOf, negotiated, type ChannelContext, type ChannelEnvironment, 
 import type { ChannelData } from './data.ts';
 import { warning } from './ending.ts';
 import type { CloseCommand } from './events.ts';
+import { hasNegotiated } from './features.ts';
 
 /**
  * The opener begins with the fee that it prefers and the range that it would accept (BOLT 2, "Legacy Closing
@@ -19,27 +20,29 @@ export function openNegotiation({ data, environment }: ChannelContext): Step {
   return proposeFee(data, environment, closingRules(environment.policy).idealFee(negotiated(data)));
 }
 
+/** Tells whether this node names a closing fee: as the opener, or since it asked for a simple close. */
+export const namesClosingFee = ({ isOpener, simpleClose }: ChannelData): boolean =>
+  isOpener || simpleClose?.pays === true;
+
 /**
- * Tells whether the opener may change to another feerate. While the peer may still accept an offer, the opener may
- * raise it but not take it back. BOLT 2 has the opener fail a channel whose peer answers with a fee outside the last
- * range.
+ * Tells whether this node may change to another feerate. While the peer may still accept an offer, this node may raise
+ * it but not take it back. BOLT 2 has the opener fail a channel whose peer answers with a fee outside the last range.
  */
-export function mayChangeClosingFeerate(
-  { data: { isOpener, closing } }: ChannelContext,
-  feeratePerKw: number,
-): boolean {
+export function mayChangeClosingFeerate({ data }: Pick<ChannelContext, 'data'>, feeratePerKw: number): boolean {
+  const { closing } = data;
+  const mayPay = data.isOpener || hasNegotiated(data, 'option_simple_close');
   const isOffered = closing.localFeeSatoshis !== undefined && closing.refusedFeeratePerKw !== closing.feeratePerKw;
-  return isOpener && (!isOffered || feeratePerKw > closing.feeratePerKw);
+  return mayPay && (!isOffered || feeratePerKw > closing.feeratePerKw);
 }
 
-/** Tells whether the opener changes to today's estimate, or tries again what the peer refused before. */
+/** Tells whether this node changes to today's estimate, or tries again what the peer refused before. */
 export function followsEstimate(context: ChannelContext, feeratePerKw: number): boolean {
   const { feeratePerKw: present, refusedFeeratePerKw, isChosen = false } = context.data.closing;
   if (feeratePerKw === present) return feeratePerKw === refusedFeeratePerKw;
   return !isChosen && mayChangeClosingFeerate(context, feeratePerKw);
 }
 
-/** Notes the feerate that the opener uses from now on. */
+/** Notes the feerate that this node uses from now on. */
 export const noteClosingFeerate = (
   { data: { closing } }: ChannelContext,
   { feeratePerKw, isChosen = closing.isChosen }: Pick<CloseCommand, 'feeratePerKw' | 'isChosen'>,
@@ -47,7 +50,7 @@ export const noteClosingFeerate = (
 
 /** Tells whether a warning is the peer's answer to the fee that we proposed. */
 export const refusesFee = ({ data }: ChannelContext, { channelId }: MessageOf<'warning'>): boolean =>
-  data.isOpener &&
+  namesClosingFee(data) &&
   data.closing.localFeeSatoshis !== undefined &&
   data.closing.refusedFeeratePerKw !== data.closing.feeratePerKw &&
   equals(channelId, channelIdOf(data));

@@ -9,13 +9,14 @@ import { insertSecret, secretIndex } from '../commitment/secrets.ts';
 import { verifyCommitmentSignatures } from '../commitment/signatures.ts';
 import { announcementViolation } from './announcing.ts';
 import { closingRules } from './closing-fees.ts';
-import { shutdownViolation } from './closing.ts';
+import { remoteScriptViolation } from './closing.ts';
 import { channelIdOf, negotiated, type ChannelContext } from './context.ts';
 import { acceptChannelViolation, openChannelViolation } from './opening-rules.ts';
 import { withFunding } from './opening.ts';
 import { stfuViolation } from './quiescence.ts';
 import { reestablishViolation } from './reestablish.ts';
 import { localCommitment, type CommitmentRequest } from './requests.ts';
+import { closingCompleteViolation, closingSigViolation } from './simple-close-rules.ts';
 import { addViolation, feeUpdateViolation, removalViolation, revocationViolation } from './update-rules.ts';
 import { ChannelViolation, must, type Verdict } from './violation.ts';
 
@@ -41,8 +42,10 @@ const rules: Rules = {
   revoke_and_ack: ({ data }, message) =>
     revocationViolation(negotiated(data), message) ?? secretChainViolation(data, message),
   stfu: stfuViolation,
-  shutdown: ({ data }, message) => shutdownViolation(negotiated(data), message),
+  shutdown: ({ data }, message) => remoteScriptViolation(negotiated(data), message.scriptpubkey),
   closing_signed: closingViolation,
+  closing_complete: ({ data }, message) => closingCompleteViolation(negotiated(data), message),
+  closing_sig: ({ data }, message) => closingSigViolation(negotiated(data), message),
   channel_reestablish: ({ data, environment }, message) => reestablishViolation(data, message, environment.localPoint),
   announcement_signatures: ({ data }, message) => announcementViolation(negotiated(data), message),
 };

@@ -178,14 +178,15 @@ function spendingOf({ funding }: ChannelData, bytes: Uint8Array): Transaction | 
   return spends ? transaction : undefined;
 }
 
-/** Tells whether a transaction is a mutual close. It pays only to the scripts of the two shutdowns. */
+/** Tells whether a transaction is a mutual close. It pays only to scripts that the two sides have named. */
 export function isMutualClose(
-  { isRecovered, localShutdownScript, remoteShutdownScript }: ChannelData,
+  { isRecovered, localShutdownScript, remoteShutdownScript, simpleClose }: ChannelData,
   { outs }: Transaction,
 ): boolean {
   // The agreed scripts are lost with the channel's state. But both sides signed this transaction, and it is no
   // commitment, so it is the mutual close.
   if (isRecovered) return true;
   if (remoteShutdownScript === undefined) return false;
-  return outs.every(({ script }) => equals(script, localShutdownScript) || equals(script, remoteShutdownScript));
+  const named = [localShutdownScript, remoteShutdownScript, ...(simpleClose?.formerScripts ?? [])];
+  return outs.every(({ script }) => named.some((each) => equals(script, each)));
 }

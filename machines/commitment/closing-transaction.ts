@@ -10,16 +10,20 @@ import { fundingScript } from './scripts.ts';
 import { transactionHash, witnessSighash } from './transaction-hash.ts';
 
 /** A closing needs these facts of a channel without HTLCs. "Local" is the node that builds the transaction. */
-export interface ClosingParameters {
+export interface ClosingFunds {
   /** 32 bytes in internal order, as in `funding_created`. */
   readonly fundingTxid: Txid;
   readonly fundingOutputIndex: number;
   readonly fundingSatoshis: Sat;
   readonly localFundingPubkey: Uint8Array;
   readonly remoteFundingPubkey: Uint8Array;
-  readonly localIsOpener: boolean;
   readonly localMsat: Msat;
   readonly remoteMsat: Msat;
+}
+
+/** The transaction that `closing_signed` signs needs these facts as well. */
+export interface ClosingParameters extends ClosingFunds {
+  readonly localIsOpener: boolean;
   /** The two `shutdown` messages named these scripts. */
   readonly localScriptpubkey: Uint8Array;
   readonly remoteScriptpubkey: Uint8Array;
@@ -37,7 +41,7 @@ export interface ClosingOutput {
 }
 
 export interface BuiltClosing {
-  readonly parameters: ClosingParameters;
+  readonly parameters: ClosingFunds;
   readonly transaction: Transaction;
   /** 32 bytes in internal order. */
   readonly txid: Txid;
@@ -94,24 +98,33 @@ export function buildClosing(parameters: ClosingParameters, feeSatoshis: Sat, om
       amountSat: toSatFloor(remoteMsat) - (localIsOpener ? 0n : feeSatoshis),
       scriptPubkey: parameters.remoteScriptpubkey,
     },
-  ]
-    .filter(({ payee, amountSat }) => payee !== omit && amountSat >= parameters.dustLimitSatoshis)
-    .sort(compareOutputs)
-    .map((output, index) => ({ ...output, index }));
+  ].filter(({ payee, amountSat }) => payee !== omit && amountSat >= parameters.dustLimitSatoshis);
   if (outputs.length === 0) {
     throw new CommitmentError('close_without_outputs', 'no output of the closing transaction reaches the dust limit', {
       dustLimitSatoshis: parameters.dustLimitSatoshis,
       omit,
     });
   }
+  return assembleClosing(parameters, outputs, SEQUENCE_FINAL, 0);
+}
+
+/** Makes the transaction that spends the funding output to these outputs (BOLT 3, "Transaction Output Ordering"). */
+export function assembleClosing(
+  parameters: ClosingFunds,
+  unordered: readonly Omit<ClosingOutput, 'index'>[],
+  sequence: number,
+  locktime: number,
+): BuiltClosing {
+  const outputs = unordered.toSorted(compareOutputs).map((output, index) => ({ ...output, index }));
   const transaction = new Transaction();
   transaction.version = 2;
+  transaction.locktime = locktime;
   transaction.ins = [
     {
       hash: parameters.fundingTxid,
       index: parameters.fundingOutputIndex,
       script: new Uint8Array(),
-      sequence: SEQUENCE_FINAL,
+      sequence,
       witness: [],
     },
   ];
@@ -124,7 +137,7 @@ export function buildClosing(parameters: ClosingParameters, feeSatoshis: Sat, om
     transaction,
     txid: transactionHash(transaction),
     outputs,
-    feeSatoshis: outputs.reduce((left, { amountSat }) => left - amountSat, fundingSatoshis),
+    feeSatoshis: outputs.reduce((left, { amountSat }) => left - amountSat, parameters.fundingSatoshis),
   };
 }
 

@@ -28,6 +28,21 @@ const openingRecords = {
   channelType: record(1, restBytes),
 };
 
+/** `closing_sig` repeats these fields of the `closing_complete` that it answers. */
+const closeTerms = {
+  channelId: bytes32,
+  closerScriptpubkey: u16Bytes,
+  closeeScriptpubkey: u16Bytes,
+  feeSatoshis: satoshis,
+  locktime: u32,
+};
+
+const closeSignatures = {
+  closerOutputOnly: record(1, signature),
+  closeeOutputOnly: record(2, signature),
+  closerAndCloseeOutputs: record(3, signature),
+};
+
 /** BOLT 2 has these messages for the life of a channel, with establishment v1 and the legacy closing negotiation. */
 export const bolt2Messages = {
   open_channel: message(
@@ -95,6 +110,8 @@ export const bolt2Messages = {
     { channelId: bytes32, feeSatoshis: satoshis, signature },
     { feeRange: record(1, struct({ minFeeSatoshis: limitSatoshis, maxFeeSatoshis: limitSatoshis })) },
   ),
+  closing_complete: message(40, closeTerms, closeSignatures),
+  closing_sig: message(41, closeTerms, closeSignatures),
   update_add_htlc: message(
     128,
     {

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
+import { MAX_FORMER_SCRIPTS } from '../../machines/channel/closing.ts';
 import type {
   AgreedClosing,
   AnnouncementSignatures,
@@ -19,11 +20,15 @@ import type {
   HeldRemoval,
   ReplacedCommitment,
   SideParameters,
+  SignedClose,
+  SimpleClose,
 } from '../../machines/channel/data.ts';
 import { channelFeatures } from '../../machines/channel/features.ts';
 import type { ChannelPolicy } from '../../machines/channel/policy.ts';
+import { MAX_CLOSES } from '../../machines/channel/simple-closes.ts';
 import { MAX_COMMITMENT_NUMBER } from '../../machines/commitment/commitment-number.ts';
 import type { StoredSecret } from '../../machines/commitment/secrets.ts';
+import { closingVariants, type CloseTerms } from '../../machines/commitment/simple-closing-transaction.ts';
 import { htlcStates } from '../../machines/htlc/htlc-states.ts';
 import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
@@ -205,6 +210,25 @@ const outputRow = object<OutputRow>({
 /** BOLT 3, "Efficient Per-commitment Secret Storage": there are at most 49 secrets. */
 export const secretStore = z.array(object<StoredSecret>({ index: commitmentNumber, secret: hash })).max(49);
 
+const closeTerms = object<CloseTerms>({
+  closer: side,
+  closerScriptpubkey: script,
+  closeeScriptpubkey: script,
+  feeSatoshis: amount,
+  locktime: z.int().min(0).max(0xffff_ffff),
+});
+
+const simpleClose = object<SimpleClose>({
+  pays: z.literal(true).optional(),
+  proposal: closeTerms.optional(),
+  signed: z
+    .array(object<SignedClose>({ terms: closeTerms, variant: z.enum(closingVariants), remoteSignature: signature }))
+    .max(2 * MAX_CLOSES)
+    .optional(),
+  formerScripts: z.array(script).max(MAX_FORMER_SCRIPTS).optional(),
+  hasRepeated: z.literal(true).optional(),
+});
+
 export const channelData = object<ChannelData>({
   channelIndex: count,
   isOpener: z.boolean(),
@@ -281,6 +305,7 @@ export const channelData = object<ChannelData>({
     remoteFeeSatoshis: amount.optional(),
   }),
   agreedClosing: object<AgreedClosing>({ feeSatoshis: amount, remoteSignature: signature }).optional(),
+  simpleClose: simpleClose.optional(),
   fundingSpend: object<FundingSpend>({ transaction, blockHeight: count }).optional(),
   ending: object<EndingCommitment>({
     txid: hash,

@@ -3,6 +3,7 @@ import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import { closingRequest } from '../../machines/channel/closing.ts';
 import { negotiated } from '../../machines/channel/context.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
+import { isSignedByPeer } from '../../machines/channel/simple-close-rules.ts';
 import { revokedNumberOf } from '../../machines/channel/spending.ts';
 import { closingSignedByRemote } from '../../machines/commitment/closing-transaction.ts';
 import { isSettled, isStateOf } from '../../machines/htlc/htlc-states.ts';
@@ -48,6 +49,8 @@ function expectLive({ details, state, removal }: HtlcRow, { nextLocalHtlcId, nex
 }
 
 function expectAgreedClosing(data: ChannelData): void {
+  if (data.simpleClose?.signed?.some((close) => !isSignedByPeer(negotiated(data), close)))
+    throw unproven('the peer has not signed one of its closing transactions');
   if (data.agreedClosing === undefined) return;
   const { feeSatoshis, remoteSignature } = data.agreedClosing;
   closingSignedByRemote(

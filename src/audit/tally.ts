@@ -73,6 +73,8 @@ export class Tally {
       if (type === 'closing_signed') counts.closingSignaturesByUs += 1;
       if (type === 'announcement_signatures') counts.gossipSignatures += 2;
     }
+    for (const effect of effects)
+      if (effect.type === 'sendCloseSignatures') counts.closingSignaturesByUs += effect.variants.length;
     if (effects.some(({ type }) => type === 'announceChannel')) counts.gossipSignatures += 2;
     if (entry.event.type === 'message' && sent.some(({ type }) => type === 'warning' || type === 'error'))
       counts.refusedMessages += 1;
@@ -80,7 +82,8 @@ export class Tally {
     if (data.localCommitmentNumber !== before.localCommitmentNumber) counts.revocationSecretsOfOurs += 1;
     counts.revocationSecretsOfPeers += data.remoteRevocations - before.remoteRevocations;
     const hasPeerSigned =
-      data.agreedClosing !== before.agreedClosing ||
+      data.agreedClosing?.feeSatoshis !== before.agreedClosing?.feeSatoshis ||
+      data.simpleClose?.signed?.length !== before.simpleClose?.signed?.length ||
       (data.closing.remoteFeeSatoshis ?? before.closing.remoteFeeSatoshis) !== before.closing.remoteFeeSatoshis;
     if (hasPeerSigned) counts.closingSignaturesByPeer += 1;
   }

@@ -4,7 +4,7 @@ import type { AnnouncementSignatures } from '../../machines/channel/data.ts';
 import type { ChannelEffect, ChannelNotice, HtlcNotice } from '../../machines/channel/effects.ts';
 import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import type { NodeId } from '../../protocols/units.ts';
-import { signedClosing, signedCommitment } from '../runtime/channel-wire.ts';
+import { signedClosing, signedCommitment, signedSimpleClose } from '../runtime/channel-wire.ts';
 import type { Turn } from '../runtime/turn.ts';
 import type { LiveChannel } from './live-channel.ts';
 
@@ -89,6 +89,11 @@ export class ChannelOutbox {
         // The chart repeats this after each restart, also for a transaction that a block holds by now.
         if (channel.data.fundingSpend !== undefined) return;
         const transaction = signedClosing(effect.closing, effect.remoteSignature, keys);
+        turn.afterCommit(() => world.broadcastEnding(transaction));
+        return;
+      }
+      case 'broadcastSimpleClose': {
+        const transaction = signedSimpleClose(channel.data, effect.close, keys);
         turn.afterCommit(() => world.broadcastEnding(transaction));
         return;
       }

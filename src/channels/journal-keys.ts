@@ -10,6 +10,7 @@ import {
   secretIndex,
   type SecretStore,
 } from '../../machines/commitment/secrets.ts';
+import { closingVariants } from '../../machines/commitment/simple-closing-transaction.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { RunnelError } from '../../protocols/errors.ts';
 import { decodeMessage, type Message, type MessageOf } from '../../protocols/wire/messages.ts';
@@ -76,7 +77,7 @@ export class JournalKeys {
         perCommitmentPoint: (number) => this.#pointSent(number),
         perCommitmentSecret: (number) => this.#secretSent(number),
         signRemoteCommitment: (commitment) => this.#commitmentSigned(commitment),
-        signMutualClose: (hash) => this.#signed(this.#sent('closing_signed').signature, hash, this.#fundingPubkey),
+        signMutualClose: (hash) => this.#closeSigned(hash),
         signChannelAnnouncement: (hash) => this.#signed(announcement().bitcoinSignature, hash, this.#fundingPubkey),
       },
     };
@@ -115,6 +116,18 @@ export class JournalKeys {
       signature: this.#signed(sent.signature, sighash, this.#fundingPubkey),
       htlcSignatures: htlcSighashes.map((hash, index) => this.#signed(htlcSignatures[index], hash, htlcPubkey)),
     };
+  }
+
+  /** A `closing_complete` may have several signatures. The comparison of its bytes shows that each is in its place. */
+  #closeSigned(hash: Uint8Array): Uint8Array {
+    const sent = this.#sent('closing_signed', 'closing_complete', 'closing_sig');
+    const signature =
+      sent.type === 'closing_signed'
+        ? sent.signature
+        : closingVariants
+            .map((variant) => sent[variant])
+            .find((each) => each !== undefined && secp256k1.verify(each, hash, this.#fundingPubkey));
+    return this.#signed(signature, hash, this.#fundingPubkey);
   }
 
   #signed(signature: Uint8Array | undefined, hash: Uint8Array, publicKey: Uint8Array | undefined): Uint8Array {

@@ -7,7 +7,6 @@ import {
   type ChannelSnapshot,
   type ChannelStateValue,
 } from '../../machines/channel/channel.ts';
-import { closingRequest } from '../../machines/channel/closing.ts';
 import { negotiated, type ChannelEnvironment } from '../../machines/channel/context.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
@@ -23,7 +22,7 @@ import { RunnelError } from '../../protocols/errors.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import { encodeMessage, type MessageOf } from '../../protocols/wire/messages.ts';
-import { signedClosing, signedCommitment, wireMessage, type ChannelKeys } from '../runtime/channel-wire.ts';
+import { signedCommitment, signedMutualClose, wireMessage, type ChannelKeys } from '../runtime/channel-wire.ts';
 import type { PaidTransaction } from '../wallet/types.ts';
 import { pointsOf, repeatedSignature } from './checkpoint.ts';
 import {
@@ -72,6 +71,7 @@ export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
   'sendRevocation',
   'sendReady',
   'sendClosingSigned',
+  'sendCloseSignatures',
   'sendAnnouncementSignatures',
 ]);
 
@@ -218,15 +218,11 @@ export class LiveChannel {
       data,
       value: { lifecycle },
     } = this;
-    const isMutual = typeof lifecycle === 'object' && 'closing' in lifecycle && lifecycle.closing === 'mutual';
-    if (!isMutual || !this.isConfirmed || data.fundingSpend !== undefined || data.agreedClosing === undefined)
-      return undefined;
-    const { feeSatoshis, remoteSignature } = data.agreedClosing;
-    const transaction = signedClosing(
-      closingRequest(negotiated(data), feeSatoshis, 'remote'),
-      remoteSignature,
-      this.keys,
-    );
+    const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
+    const isMutual = ending === 'mutual' || (typeof ending === 'object' && 'simple' in ending);
+    if (!isMutual || !this.isConfirmed || data.fundingSpend !== undefined) return undefined;
+    const transaction = signedMutualClose(data, this.keys);
+    if (transaction === undefined) return undefined;
     const paidSat = transaction.outs.reduce((sum, { value }) => sum + value, 0n);
     return { transaction, feeSat: data.fundingSatoshis - paidSat };
   }

@@ -217,6 +217,7 @@ const CLOSING_TOGETHER: ReadonlySet<string> = new Set([
   'normal',
   'shuttingDown',
   'negotiatingClose',
+  'signingClose',
   'closing',
   'closed',
 ]);

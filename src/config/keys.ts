@@ -144,6 +144,7 @@ export const configSchema = z.strictObject({
         .describe('Milliseconds between two batches of gossip to Lightning peers'),
     })
     .describe('Lightning peers'),
+  legacyClose: toggle.describe('Do not offer option_simple_close: the opener of a channel pays for its mutual close'),
   apiPort: integer(0, 65_535).default(9737).describe('Port of the API on 127.0.0.1; 0 takes any free port'),
   apiOrigins: list(origin, 64, ORIGIN_EXAMPLE)
     .default([])

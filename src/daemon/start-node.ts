@@ -110,6 +110,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       channelPolicy: channelPolicy(config),
       zeroConfPeers: config.channel.zeroConfPeers,
       ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
+      legacyClose: config.legacyClose,
       forwardingPolicy: {
         feeBaseMsat: Number(config.policy.feeBaseMsat),
         feeProportionalMillionths: config.policy.feePpm,

@@ -50,6 +50,8 @@ export interface NodeOptions {
   readonly channelPolicy: ChannelPolicy;
   /** These peers may use the channels that they open before the funding confirms (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
+  /** The node does not offer `option_simple_close`, so the opener pays for each mutual close. */
+  readonly legacyClose?: boolean;
   /** These rules for stream channels replace the chain's usual ones (`marginsOf`). */
   readonly streamMargins?: Partial<StreamMargins>;
   readonly forwardingPolicy: ChosenPolicy;

@@ -1,9 +1,11 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { unsignedAnnouncement } from '../../machines/channel/announcing.ts';
+import { closingRequest } from '../../machines/channel/closing.ts';
 import { channelIdOf, negotiated } from '../../machines/channel/context.ts';
-import type { ChannelData } from '../../machines/channel/data.ts';
+import type { ChannelData, SignedClose } from '../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
 import { fundingOf, type ClosingRequest, type CommitmentRequest } from '../../machines/channel/requests.ts';
+import { leadingClose, simpleClosing } from '../../machines/channel/simple-closes.ts';
 import {
   closingSighash,
   closingSignedByRemote,
@@ -67,6 +69,16 @@ export function wireMessage(effect: ChannelEffect, data: ChannelData, keys: Wire
         ...(effect.feeRange && { feeRange: effect.feeRange }),
       };
     }
+    case 'sendCloseSignatures': {
+      const { terms, variants } = effect;
+      const { closer, ...fields } = terms;
+      const signatures = variants.map((variant) => [
+        variant,
+        keys.channel.signMutualClose(closingSighash(simpleClosing(data, { terms, variant }))),
+      ]);
+      const type = closer === 'local' ? 'closing_complete' : 'closing_sig';
+      return { type, channelId, ...fields, ...Object.fromEntries(signatures) };
+    }
     case 'sendAnnouncementSignatures': {
       const { shortChannelId } = effect;
       const hash = channelAnnouncementHash(unsignedAnnouncement(negotiated(data), shortChannelId));
@@ -122,6 +134,21 @@ export function signedClosing(
 ): Transaction {
   const built = closingSignedByRemote(parameters, feeSatoshis, remoteSignature);
   return completeClosing(built, keys.channel.signMutualClose(closingSighash(built)), remoteSignature);
+}
+
+/** Returns a close of `option_simple_close` with both signatures (BOLT 3, "Closing Transaction"). */
+export function signedSimpleClose(data: ChannelData, close: SignedClose, keys: ChannelKeys): Transaction {
+  const built = simpleClosing(data, close);
+  return completeClosing(built, keys.channel.signMutualClose(closingSighash(built)), close.remoteSignature);
+}
+
+/** Returns the mutual close that is expected to confirm, if both sides have signed one. */
+export function signedMutualClose(data: ChannelData, keys: ChannelKeys): Transaction | undefined {
+  const { agreedClosing: agreed } = data;
+  if (agreed !== undefined)
+    return signedClosing(closingRequest(negotiated(data), agreed.feeSatoshis, 'remote'), agreed.remoteSignature, keys);
+  const close = leadingClose(data);
+  return close && signedSimpleClose(data, close, keys);
 }
 
 /** Returns our latest commitment with both signatures, for a forced close. The signer refuses a revoked one. */

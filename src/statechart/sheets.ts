@@ -5,7 +5,7 @@
 import type { Chart, ChartState, ChartTransition } from './model.ts';
 
 /** A reader can still take in this many states at once. */
-const MOST_STATES = 12;
+const MOST_STATES = 11;
 
 export interface Sheet {
   readonly top: ChartState;
@@ -108,6 +108,10 @@ function sheetOf(chart: Chart, top: ChartState, mostStates: number): Sheet {
           : !isBelow(source, top.id) && !isBelow(target, top.id)
       )
         return [];
+      // A line between the inside of a closed state and another sheet is drawn on those two, and would only widen this one.
+      const passesThrough = (inner: string, outer: string): boolean =>
+        closed.some(({ id }) => isBelow(inner, id)) && !isWithin(outer, top.id);
+      if (!isInwards && (passesThrough(source, target) || passesThrough(target, source))) return [];
       const ends = { source: isInwards ? source : boxOf(source, 'from'), target: boxOf(target, 'to') };
       // Transitions inside a closed state are drawn on its own sheet.
       if (ends.source === ends.target && source !== target) return [];

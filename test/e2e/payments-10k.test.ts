@@ -87,7 +87,7 @@ describe(`${PAYMENTS} payments in one channel between two processes`, () => {
       const closing = Transaction.fromHex(raw);
       const feeSat = await agreedFee(after.channelId);
 
-      // BOLT 3, "Legacy Closing Transaction": amounts are rounded down to whole satoshis, and the opener pays the fee.
+      // BOLT 3, "Closing Transaction": amounts are rounded down to whole satoshis, and the closer pays the fee.
       const expected = [after.localMsat / 1_000n - feeSat, after.remoteMsat / 1_000n];
       expect(closing.outs.map(({ value }) => value).toSorted(ascending)).toEqual(expected.toSorted(ascending));
       expect(feeSat).toBeGreaterThan(0n);
@@ -111,13 +111,13 @@ describe(`${PAYMENTS} payments in one channel between two processes`, () => {
   );
 });
 
-/** The fee of the last `closing_signed` that Bob sent: with it the two agreed. */
+/** The fee of the `closing_sig` with which Bob signed Alice's close. */
 async function agreedFee(channel: string): Promise<bigint> {
   const { total } = await alice.client.journal({ channel, limit: 1 });
   const { entries } = await alice.client.journal({ channel, from: Math.max(0, total - 100) });
-  const last = entries.findLast(({ event, wire }) => event === 'closing_signed' && wire !== undefined);
+  const last = entries.findLast(({ event, wire }) => event === 'closing_sig' && wire !== undefined);
   const message = decodeMessage(fromString(last!.wire!, 'hex'));
-  if (message.type !== 'closing_signed') throw new TypeError(`expected a closing_signed, got ${message.type}`);
+  if (message.type !== 'closing_sig') throw new TypeError(`expected a closing_sig, got ${message.type}`);
   return message.feeSatoshis;
 }
 

@@ -13,6 +13,7 @@ import {
   awayFor,
   drain,
   faultsAtTheEnd,
+  legacyTrial,
   mineAbove,
   mineOnly,
   mineUntil,
@@ -117,7 +118,7 @@ describe('a mempool at its limit', () => {
     }));
 });
 
-describe('a mutual close that its mempool has dropped', () => {
+describe('a legacy close that its mempool has dropped', () => {
   it.each([
     ['bumpfee', (node: Node, txid: string) => raiseFee(node, txid, 4_000)],
     [
@@ -125,7 +126,7 @@ describe('a mutual close that its mempool has dropped', () => {
       (node: Node, _: string, channel: LiveChannel) => closeChannel(node, channel, { feeratePerKw: 4_000 }),
     ],
   ])('is in the next block once %s pays for it', (_, pay) =>
-    trial('a dropped close', async (pair) => {
+    legacyTrial('a dropped close', async (pair) => {
       const { mesh, opener, accepter, alarms } = pair;
       await tell(mesh, opener, accepter, { type: 'close', scriptpubkey: undefined, feeratePerKw: 253 });
       await quiet(mesh);
@@ -157,9 +158,9 @@ describe('a mutual close that its mempool has dropped', () => {
   );
 });
 
-describe('a mutual close that pays another wallet', () => {
+describe('a legacy close that pays another wallet', () => {
   it('gives way to our commitment, whose fee can be raised', () =>
-    trial('a close to elsewhere', async (pair) => {
+    legacyTrial('a close to elsewhere', async (pair) => {
       const { mesh, opener, accepter } = pair;
       const elsewhere = Uint8Array.of(0, 20, ...new Uint8Array(20).fill(7));
       await tell(mesh, opener, accepter, { type: 'close', scriptpubkey: elsewhere, feeratePerKw: 253 });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { channelMachine } from '../../machines/channel/channel.machine.ts';
 import { effort } from '../harness/effort.ts';
-import { pausedWalkOf, walkOf, zeroConfWalkOf, type Walk } from './commands.ts';
+import { closingWalkOf, pausedWalkOf, walkOf, zeroConfWalkOf, type Walk } from './commands.ts';
 import { World } from './world.ts';
 
 /*
@@ -18,6 +18,7 @@ const ALL_WALKS = 40;
 const WALKS = effort('RUNNEL_MODEL_WALKS', { quick: 15, thorough: ALL_WALKS });
 const SEED = Number(process.env['RUNNEL_MODEL_SEED'] ?? 1);
 const MOVES = 500;
+const CLOSING_MOVES = 80;
 
 /** States that honest nodes on a bad link never come to, and why. The hostile tests do. */
 const unreachable: Readonly<Record<string, string>> = {
@@ -154,6 +155,10 @@ describe('walks of two honest nodes', () => {
 
   it('do so over a zero-conf channel, whose funding comes and goes', { timeout: 0 }, () => {
     fc.assert(fc.property(zeroConfWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 3), seed: SEED });
+  });
+
+  it('end with a close that both know on chain, whichever side pays for it and raises its fee', { timeout: 0 }, () => {
+    fc.assert(fc.property(closingWalkOf(CLOSING_MOVES), replay), { numRuns: 2 * WALKS, seed: SEED });
   });
 
   it.skipIf(WALKS < ALL_WALKS)('came to every state that honest nodes come to', () => {

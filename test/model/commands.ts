@@ -46,6 +46,8 @@ export interface Settings {
   readonly closes: boolean;
   /** Whether both offer `option_quiesce`. */
   readonly quiesces?: boolean;
+  /** Each connection in turn negotiates option_simple_close or not. Default: none does. */
+  readonly simpleClose?: readonly boolean[];
   readonly aliceDustLimitSatoshis: bigint;
   readonly bobDustLimitSatoshis: bigint;
   readonly maxAcceptedHtlcs: number;
@@ -121,4 +123,21 @@ export const zeroConfWalkOf = (length: number): fc.Arbitrary<Walk> =>
       begin: each.begin === 'normal' ? 'unconfirmed' : 'opening',
     })),
     commands: fc.array(fc.oneof(weighted(20, command), weighted(1, look)), { maxLength: length, size: 'max' }),
+  });
+
+const closingCommand: fc.Arbitrary<Command> = fc.oneof(
+  weighted(12, fc.record({ do: fc.constant('deliver' as const), from: name })),
+  weighted(4, fc.record({ do: fc.constant('connect' as const), first: name })),
+  weighted(3, fc.record({ do: fc.constant('close' as const), by: name, feeratePerKw: feerate })),
+  weighted(1, fc.record({ do: fc.constantFrom('cut' as const, 'restart' as const), by: name })),
+  weighted(4, command),
+);
+
+/** Walks that close soon and raise the fee often, with option_simple_close on all connections or on some. */
+export const closingWalkOf = (length: number): fc.Arbitrary<Walk> =>
+  fc.record({
+    settings: fc
+      .tuple(settings, fc.constantFrom([true], [true], [true, false], [false, true, true]))
+      .map(([others, simpleClose]): Settings => ({ ...others, begin: 'normal', closes: true, simpleClose })),
+    commands: fc.array(closingCommand, { minLength: length / 2, maxLength: length, size: 'max' }),
   });

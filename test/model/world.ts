@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
 import { channelReserve, defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
@@ -16,6 +17,7 @@ import {
   reachNormal,
   type Party,
 } from '../harness/channel/pair.ts';
+import { expectCloses } from './closes.ts';
 import type { Command, Name, Settings, Size } from './commands.ts';
 import { expectEnding } from './endings.ts';
 import { Invariants } from './invariants.ts';
@@ -39,6 +41,7 @@ export class World {
   readonly #pushMsat: bigint;
   readonly #wire: Record<Name, Uint8Array[]> = { alice: [], bob: [] };
   #linkUp = true;
+  #connections = 0;
   /** Who takes the link to be up. */
   readonly #aware: Record<Name, boolean> = { alice: true, bob: true };
   /** The opening came to nothing. */
@@ -76,7 +79,9 @@ export class World {
     if (settings.begin === 'opening') this.#send('alice', { type: 'open', pushMsat: this.#pushMsat });
   }
 
-  get #features() {
+  get #features(): ChannelData['features'] {
+    const { simpleClose = [false] } = this.#settings;
+    if (simpleClose[this.#connections % simpleClose.length]) return ['option_simple_close'];
     return this.#settings.quiesces === true ? (['option_quiesce'] as const) : undefined;
   }
 
@@ -165,7 +170,8 @@ export class World {
     this.#drain();
     this.#expectBalances();
     if (this.pair.alice.state('lifecycle') === 'normal') this.#payOnceMore();
-    else this.#expectClosed();
+    else if (this.#settings.simpleClose === undefined) this.#expectClosed();
+    else this.#expectClosedSimply();
   }
 
   /** A pause that is left alone becomes a quiescence of both, and its timeout ends it. */
@@ -255,6 +261,24 @@ export class World {
     }
   }
 
+  /** Each close that either side broadcast is right, and both follow the last of them to its end. */
+  #expectClosedSimply(): void {
+    const { alice, bob } = this.pair;
+    // The two may go by different feerates, so the opener may wait in vain for a peer that cannot pay.
+    this.#send('alice', { type: 'answerOverdue', message: 'closing_complete' });
+    this.#settle();
+    if (this.#settings.simpleClose?.every(Boolean))
+      for (const name of names) assert.equal(this.pair[name].state('lifecycle'), 'closing.simple.ready');
+    const last = [...expectCloses(alice, bob), ...expectCloses(bob, alice)].at(-1);
+    assert.ok(last !== undefined, 'nobody has broadcast a close');
+    for (const name of names) {
+      const party = this.pair[name];
+      this.#send(name, { type: 'fundingSpent', transaction: last.toBuffer(), blockHeight: 200, depth: 1 });
+      this.#send(name, { type: 'blockConnected', height: 199 + party.policy.irrevocableDepth, transactions: [] });
+      assert.equal(party.state('lifecycle'), 'closed');
+    }
+  }
+
   /** The link is lost and comes back. Who knows a block with the mutual close speaks of the channel only when asked. */
   #reconnect(): void {
     this.apply({ do: 'cut', by: 'alice' });
@@ -296,6 +320,7 @@ export class World {
       this.#wire[name] = [];
       this.#aware[name] = true;
     }
+    this.#connections += 1;
     for (const name of [first, otherOf(first)]) this.#send(name, { type: 'connected', features: this.#features });
   }
 

@@ -9,6 +9,7 @@ export const channelState = z
     'normal',
     'shuttingDown',
     'negotiatingClose',
+    'signingClose',
     'failed',
     'fallenBehind',
     'closing',

@@ -322,11 +322,13 @@ export const channelsMethods = {
     description:
       'Starts a mutual close and returns. The close completes once the peer is online and no HTLC is in flight; ' +
       'our money is then in the wallet at once. --wait returns once the closing transaction is in a block.\n\n' +
+      'If the peer has option_simple_close, the side that asks for the close pays its fee. Otherwise the side that ' +
+      'opened the channel does.\n\n' +
       'With --force the node closes the channel without the peer, by its own commitment transaction. This costs ' +
       'more, and our money stays locked for a number of blocks that was agreed on when the channel was opened ' +
       '(often 144, a day).\n\n' +
       'A channel that is closing already: with --feerate, `close` raises the fee. While both sides still ' +
-      'negotiate, it makes a new offer, if this node opened the channel. While the closing transaction waits for a ' +
+      'negotiate, it makes a new offer, if this node can pay the fee. While the closing transaction waits for a ' +
       'block, it works like `bumpfee`.',
     http: { method: 'POST', path: '/v1/channels/{channel}/close' },
     needs: 'all',

@@ -252,8 +252,9 @@ export const walletMethods = {
     description:
       'A withdrawal is replaced by one that pays a higher fee, taken from its change (or, after --all, from the ' +
       'amount sent). So are transactions that merge coins, or collect money from a closed channel.\n\n' +
-      'The transactions that fund or close a channel cannot be replaced. For these the node makes a second ' +
-      'transaction, which spends an output of the first and pays for both.',
+      'A mutual close is replaced by one whose whole fee this node pays, if the peer has option_simple_close and ' +
+      'signs it. For other transactions that fund or close a channel the node makes a second transaction, which ' +
+      'spends an output of the first and pays for both.',
     http: { method: 'POST', path: '/v1/wallet/bumpfee' },
     needs: 'all',
     input: z.strictObject({

@@ -80,8 +80,11 @@ export function renderPendingBody(channel: PendingChannel): string {
   return parts.join('\n\n');
 }
 
-function renderFee({ feeSat, feeratePerKw }: NonNullable<PendingChannel['closing']>): string | undefined {
+function renderFee({ feeSat, ownFeeSat, feeratePerKw }: NonNullable<PendingChannel['closing']>): string | undefined {
   if (feeSat === undefined) return undefined;
+  if (ownFeeSat === 0n) return `${feeSat} sat, paid by the peer`;
+  if (ownFeeSat !== undefined)
+    return `${feeSat} sat, ${ownFeeSat === feeSat ? '' : `of which ${ownFeeSat} sat are `}paid by us`;
   return `${feeSat} sat${feeratePerKw === undefined ? '' : ` (${perVbyte(feeratePerKw)})`}`;
 }
 

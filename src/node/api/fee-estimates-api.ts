@@ -1,3 +1,5 @@
+import { hasNegotiated } from '../../../machines/channel/features.ts';
+import { termsAt } from '../../../machines/channel/simple-closes.ts';
 import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
 import { minOf, toSatFloor, type DisplayTxid } from '../../../protocols/units.ts';
 import type { Input, NodeApi, Output } from '../../api/contract.ts';
@@ -10,6 +12,7 @@ import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
 import { waitingTxid, type CloseParts } from './closing/close-api.ts';
 import { forcedCost, ownCommitment } from './closing/pending-api.ts';
 import { BUMP_TARGET_BLOCKS } from './closing/raise-fee.ts';
+import { replacementOf } from './closing/replace-close.ts';
 import { findLiveChannel } from './refs/find-channel.ts';
 import { findWaitingTransaction } from './refs/find-transaction.ts';
 import { WITHDRAW_TARGET_BLOCKS } from './wallet-api.ts';
@@ -73,6 +76,9 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const sweep = await sweeper.estimateRaise(txid, feerate);
     if (sweep !== undefined) return sweep;
     const amountSat = wallet.amountOf(txid);
+    const replacement = replacementOf(node, txid, feerate);
+    if (replacement !== undefined)
+      return { feeSat: replacement.terms.feeSatoshis, amountSat: toSatFloor(replacement.channel.data.toLocalMsat) };
     return { feeSat: wallet.rehearse(() => wallet.bumpTransaction(txid, feerate)).feeSat, amountSat };
   };
 
@@ -84,10 +90,12 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const amountSat = toSatFloor(data.toLocalMsat);
     const own = force === true ? ownCommitment(channel) : undefined;
     if (own !== undefined) return { feeSat: forcedCost(channel, own).feeSat, amountSat };
+    const feerate = feeratePerKw ?? (await closingFeerate(chain));
+    if (hasNegotiated(data, 'option_simple_close'))
+      return { feeSat: termsAt(data, 'local', feerate)?.feeSatoshis ?? 0n, amountSat };
     // The opener alone pays for the mutual close: BOLT 2, "Legacy Closing Negotiation: closing_signed".
     if (!data.isOpener) return { feeSat: 0n, amountSat };
     const { localShutdownScript: script, toRemoteMsat, local } = data;
-    const feerate = feeratePerKw ?? (await closingFeerate(chain));
     const isPeerPaid = toSatFloor(toRemoteMsat) >= local.dustLimitSatoshis;
     const scripts = [script, ...(isPeerPaid ? [data.remoteShutdownScript ?? script] : [])];
     return { feeSat: minOf(closingFee(feerate, scripts), amountSat), amountSat };

@@ -121,7 +121,18 @@ export class Funding {
    */
   broadcastEnding(transaction: Transaction): void {
     this.#endings.set(transaction.getId(), { transaction, offersLeft: MAX_OFFERS, isPayable: false });
-    this.#offer([transaction]);
+    this.#offer([transaction], 'warn', () => this.#forgetReplaced(transaction));
+  }
+
+  /** The chain has taken this ending. Earlier ones that spend the same funding are neither offered nor alarmed of. */
+  #forgetReplaced(taken: Transaction): void {
+    const spent = new Set(taken.ins.map(outpointOf));
+    const takenTxid = taken.getId();
+    if (!this.#endings.has(takenTxid)) return;
+    for (const [txid, { transaction }] of this.#endings) {
+      if (txid === takenTxid) return;
+      if (transaction.ins.some((input) => spent.has(outpointOf(input)))) this.#endings.delete(txid);
+    }
   }
 
   /**
@@ -173,11 +184,14 @@ export class Funding {
   }
 
   /** Only the first refusal is a warning: a refused transaction is mostly refused again with each block. */
-  #offer(transactions: readonly Transaction[], level: 'warn' | 'debug' = 'warn'): void {
+  #offer(transactions: readonly Transaction[], level: 'warn' | 'debug', onTaken = (): void => {}): void {
     const { logger } = this.#options;
     const txids = transactions.map((transaction) => transaction.getId());
     this.#submit(transactions).then(
-      () => this.#keep(txids),
+      () => {
+        this.#keep(txids);
+        onTaken();
+      },
       (error: unknown) => {
         const isRefusal = error instanceof BroadcastRejectedError;
         if (isRefusal && paysTooLittle(error.reason)) this.#keep(txids);

@@ -1,3 +1,4 @@
+import { namesClosingFee } from '../../../machines/channel/negotiating.ts';
 import type { Alarms } from '../../alarms/alarms.ts';
 import { RoundAlarms } from '../../alarms/round-alarms.ts';
 import type { Chain } from '../../chain/chain.ts';
@@ -15,7 +16,7 @@ import { closingFeerate, commitmentFeerate, isNear } from './feerates.ts';
 const PATIENCE_BLOCKS = 36;
 
 /** The states of a channel that a mutual close can still end. */
-const OPEN: ReadonlySet<string> = new Set(['confirming', 'normal', 'shuttingDown', 'negotiatingClose']);
+const OPEN: ReadonlySet<string> = new Set(['confirming', 'normal', 'shuttingDown', 'negotiatingClose', 'signingClose']);
 
 export interface FeeUpdaterOptions {
   readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
@@ -26,7 +27,7 @@ export interface FeeUpdaterOptions {
 
 /**
  * Proposes the chain's present feerates for the commitments and the mutual close of each channel that this node opened,
- * since the opener pays these fees. If a peer refuses one, its owner gets an alarm and the proposal is repeated later.
+ * since the opener pays these fees, and for a simple close that this node asked for. If a peer refuses one, its owner gets an alarm and the proposal is repeated later.
  */
 export class FeeUpdater {
   readonly #options: FeeUpdaterOptions;
@@ -42,12 +43,12 @@ export class FeeUpdater {
   /** Must be called with each block. Rejects if the chain has no estimate. */
   async update(height: number): Promise<void> {
     const { chain, channels } = this.#options;
-    const opened = [...channels.all()].filter(({ data, lifecycle }) => data.isOpener && OPEN.has(lifecycle));
-    if (opened.length > 0) {
+    const paid = [...channels.all()].filter(({ data, lifecycle }) => namesClosingFee(data) && OPEN.has(lifecycle));
+    if (paid.length > 0) {
       const commitment = await commitmentFeerate(chain);
       const closing = await closingFeerate(chain);
-      for (const channel of opened) {
-        this.#updateCommitment(channel, commitment, height);
+      for (const channel of paid) {
+        if (channel.data.isOpener) this.#updateCommitment(channel, commitment, height);
         this.#updateClosing(channel, closing, height);
       }
     }

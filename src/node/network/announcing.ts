@@ -5,11 +5,11 @@ import type { GossipService } from '../../gossip/gossip-service.ts';
 import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { ChannelUpdates } from './channel-updates.ts';
-import { nodeFeatures, withLargeChannels } from './features.ts';
+import { nodeFeatures, asChosen } from './features.ts';
 
 export interface AnnouncingOptions extends Pick<
   NodeOptions,
-  'chainHash' | 'clock' | 'signer' | 'profile' | 'network' | 'announcerTimes' | 'channelPolicy'
+  'chainHash' | 'clock' | 'signer' | 'profile' | 'network' | 'announcerTimes' | 'channelPolicy' | 'legacyClose'
 > {
   readonly self: NodeId;
   readonly gossip: GossipService;
@@ -41,7 +41,7 @@ export function createAnnouncer(options: AnnouncingOptions): Announcer {
       return {
         alias,
         rgbColor,
-        features: withLargeChannels(nodeFeatures, options.channelPolicy),
+        features: asChosen(nodeFeatures, options),
         addresses: addresses.filter(({ host }) => !ANY_HOST.has(host)),
       };
     },

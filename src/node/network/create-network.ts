@@ -21,7 +21,7 @@ import { BalanceFees } from '../policies/balance-fees.ts';
 import type { StreamRows } from '../streams/create-streams.ts';
 import { createAnnouncer } from './announcing.ts';
 import { ChannelUpdates } from './channel-updates.ts';
-import { initFeatures, nodeFeatures, withLargeChannels } from './features.ts';
+import { initFeatures, nodeFeatures, asChosen } from './features.ts';
 import { OwnAnnouncements } from './own-announcements.ts';
 
 /** The node's peers, the network as gossip describes it, and what the node announces of itself. */
@@ -58,7 +58,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     clock,
     logger,
     store: new PeerStore(database),
-    features: withLargeChannels(initFeatures, options.channelPolicy),
+    features: asChosen(initFeatures, options),
     chainHash,
     ...(peerTiming && { timing: peerTiming }),
     onForgotten: (nodeId) => chosenPeers.delete(nodeId),

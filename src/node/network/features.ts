@@ -1,5 +1,12 @@
 import { LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { combineFeatures, encodeFeatures } from '../../../protocols/wire/features.ts';
+import {
+  combineFeatures,
+  encodeFeatureBits,
+  encodeFeatures,
+  featureBits,
+  FEATURES,
+} from '../../../protocols/wire/features.ts';
+import type { NodeOptions } from '../node-options.ts';
 
 /**
  * The features that this node supports (BOLT 9). Those that it cannot work without are required. Anchors are needed as
@@ -24,10 +31,11 @@ const spoken = {
   option_channel_type: 'optional',
   option_scid_alias: 'optional',
   option_zeroconf: 'optional',
+  option_simple_close: 'optional',
 } as const;
 
 /** Adds option_support_large_channel if the owner allows such channels, since the feature invites peers to open one. */
-export const withLargeChannels = (features: Uint8Array, { maxFundingSatoshis }: ChannelPolicy): Uint8Array =>
+const withLargeChannels = (features: Uint8Array, { maxFundingSatoshis }: ChannelPolicy): Uint8Array =>
   maxFundingSatoshis < LARGE_CHANNEL_SATOSHIS
     ? features
     : combineFeatures(features, encodeFeatures({ option_support_large_channel: 'optional' }));
@@ -36,3 +44,14 @@ export const initFeatures = encodeFeatures(spoken);
 
 /** The features in `node_announcement`: those of `init`, and keysend (bLIP 3). */
 export const nodeFeatures = encodeFeatures({ ...spoken, keysend: 'optional' });
+
+/** Adds and removes the features that depend on the owner's settings. */
+export function asChosen(
+  features: Uint8Array,
+  options: Pick<NodeOptions, 'channelPolicy' | 'legacyClose'>,
+): Uint8Array {
+  const isOff = (bit: number): boolean => options.legacyClose === true && bit === FEATURES.option_simple_close.bit + 1;
+  return encodeFeatureBits(
+    featureBits(withLargeChannels(features, options.channelPolicy)).filter((bit) => !isOff(bit)),
+  );
+}

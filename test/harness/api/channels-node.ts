@@ -5,6 +5,7 @@ import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { Alarms } from '../../../src/alarms/alarms.ts';
 import { contract, type Output } from '../../../src/api/contract.ts';
+import { EventHub } from '../../../src/api/events.ts';
 import type { ChannelManager } from '../../../src/channels/channel-manager.ts';
 import type { ChannelStore } from '../../../src/channels/channel-store.ts';
 import { type ChannelsApiParts, channelsApi } from '../../../src/node/api/channels/channels-api.ts';
@@ -37,6 +38,8 @@ function nodeOf(bench: Bench): ChannelsNode {
       chain: { feeratePerKw: async () => 1_000, floorFeeratePerKw: async () => 253 },
       chainName: 'regtest',
       channelPolicy: defaultPolicy,
+      clock: bench.clock,
+      events: new EventHub(),
       logger: silentLog,
       signer: signerOf('bob'),
     },

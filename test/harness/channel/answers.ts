@@ -45,6 +45,14 @@ export function sampleFor(party: Party, peer: Party): { readonly [N in MessageNa
   };
   const { temporaryChannelId } = data;
   const sent = data.localCommitmentNumber;
+  const close = (closer: Party, closee: Party) => ({
+    channelId,
+    closerScriptpubkey: closer.data.localShutdownScript,
+    closeeScriptpubkey: closee.data.localShutdownScript,
+    feeSatoshis: 700n,
+    locktime: 0,
+    closerAndCloseeOutputs: signature,
+  });
   const samples: {
     readonly [N in Exclude<MessageName, Bolt1 | Gossip | 'onion_message' | StreamMessage['type']>]: MessageOf<N>;
   } = {
@@ -70,6 +78,8 @@ export function sampleFor(party: Party, peer: Party): { readonly [N in MessageNa
     channel_ready: { type: 'channel_ready', channelId, secondPerCommitmentPoint: point },
     shutdown: { type: 'shutdown', channelId, scriptpubkey: peer.data.localShutdownScript },
     closing_signed: { type: 'closing_signed', channelId, feeSatoshis: 700n, signature },
+    closing_complete: { type: 'closing_complete', ...close(peer, party) },
+    closing_sig: { type: 'closing_sig', ...close(party, peer) },
     update_add_htlc: {
       type: 'update_add_htlc',
       channelId,
@@ -238,7 +248,7 @@ export function recover(pair: ChannelPair): void {
     if (bob.data.toLocalMsat !== before + 1_000_000n)
       throw new Error('a payment after the reconnection did not come through');
   }
-  if (ends[0] !== ends[1] || !['normal', 'closing.mutual'].includes(ends[0]!))
+  if (ends[0] !== ends[1] || !['normal', 'closing.mutual', 'closing.simple.ready'].includes(ends[0]!))
     throw new Error(`Alice is ${ends[0]}, Bob ${ends[1]} after the reconnection`);
   if ([alice, bob].some((party, i) => party.told('disconnect').length !== quarrels[i]))
     throw new Error('the two quarrel after the reconnection');

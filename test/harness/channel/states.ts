@@ -72,8 +72,8 @@ function removeAll(pair: ChannelPair): void {
   for (const party of [pair.alice, pair.bob]) party.send(fulfil(0n));
 }
 
-function negotiating(victim: Scene['victim']): Scene {
-  const pair = new ChannelPair();
+function negotiating(victim: Scene['victim'], features?: ['option_simple_close']): Scene {
+  const pair = new ChannelPair({ features });
   reachNormal(pair, { pushMsat: 300_000_000n });
   pair.alice.send(close);
   pair.deliverOne(pair.alice);
@@ -138,6 +138,13 @@ export const scenes: Readonly<Record<string, () => Scene>> = {
   'negotiatingClose, accepter': () => negotiating('bob'),
   'closing.mutual': () => {
     const scene = negotiating('alice');
+    scene.pair.settle();
+    return scene;
+  },
+  'signingClose.proposed': () => negotiating('alice', ['option_simple_close']),
+  'signingClose.ready': () => negotiating('bob', ['option_simple_close']),
+  'closing.simple.ready': () => {
+    const scene = negotiating('alice', ['option_simple_close']);
     scene.pair.settle();
     return scene;
   },

@@ -79,8 +79,13 @@ export interface HeldPair {
   readonly accepterHolds: Holder;
 }
 
-export async function heldPair(seed: string, toSelfDelay = DELAY): Promise<HeldPair> {
-  const mesh = await Mesh.create({ seed, nodes: ['opener', 'accepter'], policyOf: () => ({ toSelfDelay }) });
+export async function heldPair(seed: string, toSelfDelay = DELAY, legacyClose = false): Promise<HeldPair> {
+  const mesh = await Mesh.create({
+    seed,
+    nodes: ['opener', 'accepter'],
+    policyOf: () => ({ toSelfDelay }),
+    legacyClose,
+  });
   const [opener, accepter] = [mesh.named('opener'), mesh.named('accepter')];
   await openBetween(mesh, opener, accepter, CAPACITY_SAT, PUSHED_MSAT);
   return { mesh, opener, accepter, openerHolds: new Holder(opener), accepterHolds: new Holder(accepter) };
@@ -131,17 +136,23 @@ function submit(node: MeshNode, peer: MeshNode, event: Parameters<LiveChannel['s
 }
 
 /** The victim alone gives it to the chain: of its peer's nothing arrives there before a block holds it. */
-function mutual(victimName: 'opener' | 'accepter'): CrashFlow {
+function mutual(victimName: 'opener' | 'accepter', kind: 'legacy' | 'simple'): CrashFlow {
   return {
-    name: `a mutual close that the opener asks for, at the ${victimName}`,
+    name: `a ${kind} close that the opener asks for, at the ${victimName}`,
     expectedProblems: CUT_OFF,
     set: async () => {
-      const { mesh, opener, accepter } = await heldPair('a mutual close');
+      const { mesh, opener, accepter } = await heldPair('a mutual close', DELAY, kind === 'legacy');
       const [victim, peer] = victimName === 'opener' ? [opener, accepter] : [accepter, opener];
       const push = async (): Promise<void> => {
         const [channel] = victim.isUp ? victim.node.channels.ofPeer(peer.nodeId) : [];
         peer.isChainAway = channel !== undefined && channel.data.fundingSpend === undefined;
-        submit(opener, accepter, { type: 'close', scriptpubkey: undefined, feeratePerKw: CLOSING_FEERATE_PER_KW });
+        // A feerate that nobody chose would give way to the estimate while a node is down.
+        submit(opener, accepter, {
+          type: 'close',
+          scriptpubkey: undefined,
+          feeratePerKw: CLOSING_FEERATE_PER_KW,
+          isChosen: true,
+        });
       };
       return { mesh, victim, ends: [opener, accepter], push };
     },
@@ -292,8 +303,10 @@ const timingOut: CrashFlow = {
 };
 
 export const crashFlows: readonly CrashFlow[] = [
-  mutual('opener'),
-  mutual('accepter'),
+  mutual('opener', 'legacy'),
+  mutual('accepter', 'legacy'),
+  mutual('opener', 'simple'),
+  mutual('accepter', 'simple'),
   forced('opener', 'opener'),
   forced('accepter', 'opener'),
   penalty,

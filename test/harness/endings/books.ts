@@ -25,7 +25,7 @@ export interface Facts {
   readonly cltvExpiry: number;
   /** Of the commitment that a block holds. */
   readonly feeratePerKw: number;
-  /** What both agreed on for a mutual close. */
+  /** Whoever asks for a mutual close pays this for it. */
   readonly closingFeeSat: bigint;
   /** What each asks of the other's outputs. */
   readonly toSelfDelay: Readonly<Record<Who, number>>;
@@ -110,8 +110,8 @@ function amountOf({ output, of }: Taking, facts: Facts): bigint {
   const { end, capacitySat, htlcMsat, feeratePerKw, closingFeeSat } = facts;
   if (output === 'HTLC' || output === 'second stage') return htlcMsat / 1000n;
   const balanceSat = balanceMsat(facts, of) / 1000n;
+  if (output === 'balance') return balanceSat - (of === end.by ? closingFeeSat : 0n);
   if (of === 'accepter') return balanceSat;
-  if (output === 'balance') return balanceSat - closingFeeSat;
   const htlcs = standsInIt(end) && !isDust(end.fate) ? 1n : 0n;
   const feeSat = (BigInt(feeratePerKw) * (COMMITMENT_WEIGHT + HTLC_WEIGHT * htlcs)) / 1000n;
   if (balanceSat > capacitySat) throw new RangeError('nobody has more than there is');

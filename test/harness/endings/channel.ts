@@ -9,6 +9,8 @@ import { isDust, isPaid, other, type EndingCase, type Who } from './table.ts';
 
 const FEERATE_PER_KW = 1_000;
 const NEW_FEERATE_PER_KW = 1_500;
+/** A mutual close with two P2WPKH outputs weighs 676 units, and costs this at `FEERATE_PER_KW`. */
+const CLOSING_FEE_SAT = 676n;
 /** Not whole satoshis: what is below one goes to the miners. */
 const HTLC_MSAT = 50_000_123n;
 const DUST_MSAT = 300_456n;
@@ -239,8 +241,7 @@ export class ChannelEnding {
     if (isPaid(end)) await this.#htlc.learn();
     else if (end.fate !== 'none') await this.#htlc.refuse();
     await this.#mesh.until('the mutual close is broadcast', () => this.#mesh.chain.hasUnconfirmed);
-    const closingFeeSat = channelOf(nodes.opener, nodes.accepter).data.agreedClosing?.feeSatoshis ?? 0n;
-    this.#facts = { ...this.#facts, closingFeeSat };
+    this.#facts = { ...this.#facts, closingFeeSat: CLOSING_FEE_SAT };
   }
 
   async #changeFeerate(): Promise<void> {

@@ -91,14 +91,16 @@ function walletFaults(
 ): string[] {
   const { recoveredSat = 0n, feesSat = 0n } = pending?.totals ?? {};
   const closing = closingOf(mesh, facts)!.transaction;
-  const isOpener = node === facts.nodes.opener.node;
+  const { end, nodes, closingFeeSat: mutualFeeSat } = facts;
+  const isPayer = node === nodes[end.closing === 'mutual' ? end.by : 'opener'].node;
   const gotSat = node.wallet
     .listTransactions(ALL)
     .filter(
       ({ txid, blockHeight: at }) => at !== undefined && at <= blockHeight && isOfEnding(mesh, facts, closing, txid),
     )
     .reduce((sum, { netSat }) => sum + netSat, 0n);
-  const closingFeeSat = isOpener && pending !== undefined ? (pending.closing?.feeSat ?? 0n) - dustSat(pending) : 0n;
+  const wholeFeeSat = end.closing === 'mutual' ? mutualFeeSat : (pending?.closing?.feeSat ?? 0n);
+  const closingFeeSat = isPayer && pending?.closing !== undefined ? wholeFeeSat - dustSat(pending) : 0n;
   const toldSat = recoveredSat - (feesSat - closingFeeSat);
   return toldSat === gotSat
     ? []

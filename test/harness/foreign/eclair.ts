@@ -197,6 +197,11 @@ export class Eclair implements ForeignNode {
     await this.call('close', { channelId: await this.#channelId(fundingOutpoint) });
   }
 
+  async raiseClose(fundingOutpoint: string, satPerVbyte: number): Promise<void> {
+    const channelId = await this.#channelId(fundingOutpoint);
+    await this.call('close', { channelId, preferredFeerateSatByte: `${satPerVbyte}` });
+  }
+
   async forceClose(fundingOutpoint: string): Promise<void> {
     await this.call('forceclose', { channelId: await this.#channelId(fundingOutpoint) });
   }

@@ -4,6 +4,9 @@
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import { expect } from 'vitest';
+import { matchesState } from 'xstate';
+import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
+import { SIMPLE_CLOSE_SEQUENCE } from '../../../machines/commitment/simple-closing-transaction.ts';
 import { waitUntil } from '../../../src/cluster/wait.ts';
 import { closingChannel, negotiate } from '../channel/closing-negotiation.ts';
 import { closingPeers } from '../channel/closing-peers.ts';
@@ -104,6 +107,13 @@ export async function intoBlock(world: ForeignWorld): Promise<void> {
   await world.mine(1);
 }
 
+async function untilInMempool({ chain }: ForeignWorld, txid: string): Promise<void> {
+  await waitUntil(`${txid} waits for a block`, WAIT_MS, async () => {
+    const waiting = await chain.mempool();
+    return waiting.includes(txid) ? undefined : `${waiting.join(', ')} do`;
+  });
+}
+
 /** Resolves when at least so many transactions wait for a block. */
 async function untilWaiting({ chain }: ForeignWorld, count: number): Promise<void> {
   await waitUntil(`${count} transactions wait for a block`, WAIT_MS, async () => {
@@ -145,6 +155,9 @@ export function commitmentDues(
   ];
 }
 
+/** No close with two outputs is smaller. */
+const LEAST_CLOSE_VBYTES = 160n;
+
 export interface MutualEnd extends OpenSettings {
   readonly opener: Side;
   readonly beginner: Side;
@@ -152,14 +165,18 @@ export interface MutualEnd extends OpenSettings {
   readonly satPerKw: Readonly<Record<Side, number>>;
   /** They are resolved once the close has begun. */
   readonly htlcs?: readonly PendingHtlc[];
-  /** Runnel pays for more in the end, with a child of the closing transaction. */
+  /** Runnel pays for more in the end, with a child of the closing transaction or a replacement. */
   readonly bumpedSatPerKw?: number;
+  /** The foreign node replaces the simple close in the end, with one that it pays for. */
+  readonly raisedSatPerVbyte?: number;
+  /** The close that confirms must be of this kind, and this side must pay for it. */
+  readonly expected?: { readonly isSimple: boolean; readonly payer: Side };
 }
 
 /** Plays a channel to the end that both agree on, after fees have moved. */
 export async function playMutualEnd(
   world: ForeignWorld,
-  { opener, beginner, satPerKw, htlcs = [], bumpedSatPerKw, ...settings }: MutualEnd,
+  { opener, beginner, satPerKw, htlcs = [], bumpedSatPerKw, raisedSatPerVbyte, expected, ...settings }: MutualEnd,
 ): Promise<void> {
   await world.setFeerates({ runnel: USUAL_SAT_PER_KW, foreign: USUAL_SAT_PER_KW });
   const started = await begin(world, opener, htlcs, settings);
@@ -170,6 +187,7 @@ export async function playMutualEnd(
   for (const each of underway) (each.isClaimed ? claim : refuse)(world, each);
   await untilWaiting(world, 1);
   const bumpSat = bumpedSatPerKw === undefined ? 0n : await bumpClose(world, channel, bumpedSatPerKw);
+  if (raisedSatPerVbyte !== undefined) await raiseByForeign(world, channel, raisedSatPerVbyte);
   await world.mine(1);
   const { closing } = await closingOf(world, channel);
   const balancesMsat = { runnel: channel.localMsat, foreign: channel.remoteMsat };
@@ -179,12 +197,24 @@ export async function playMutualEnd(
   }
   const balancesSat = { runnel: balancesMsat.runnel / 1_000n, foreign: balancesMsat.foreign / 1_000n };
   const feeSat = closing.outs.reduce((left, { value }) => left - value, balancesSat.runnel + balancesSat.foreign);
-  expectSimulatedFee(world, feeSat, { opener, satPerKw, balancesSat });
-  // BOLT 3, "Closing Transaction": the opener pays its fee, and who has nothing has no output.
+  const isSimple = closing.ins[0]?.sequence === SIMPLE_CLOSE_SEQUENCE;
+  if (!isSimple) expectSimulatedFee(world, feeSat, { opener, satPerKw, balancesSat });
+  // Either side may have proposed the simple close that confirmed. The wallets show whether Runnel is right about it.
+  const { ownFeeSat } = (await world.runnel.client.channel({ channel: channel.channelId })).closing ?? {};
+  const payer = isSimple ? (ownFeeSat === 0n ? 'foreign' : 'runnel') : opener;
+  if (expected !== undefined) expect({ isSimple, payer }).toEqual(expected);
+  if (isSimple && payer === 'runnel') {
+    const scripts = closing.outs.map(({ script }) => script);
+    expect([ownFeeSat, closingFee((bumpSat === 0n ? bumpedSatPerKw : undefined) ?? satPerKw.runnel, scripts)]).toEqual([
+      feeSat,
+      feeSat,
+    ]);
+  }
+  // BOLT 3, "Closing Transaction": one side pays the fee, and who has nothing has no output.
   const due = (by: Side): Due<Side> => ({
     what: `the balance of ${by}`,
     by,
-    amountSat: balancesSat[by] - (by === opener ? feeSat : 0n),
+    amountSat: balancesSat[by] - (by === payer ? feeSat : 0n),
   });
   const walletsBefore = { ...started.walletsBefore, runnel: started.walletsBefore.runnel - bumpSat };
   await finish(
@@ -192,6 +222,22 @@ export async function playMutualEnd(
     { ...started, walletsBefore },
     [due('runnel'), due('foreign')].filter(({ amountSat }) => amountSat > 0n),
   );
+}
+
+/** Resolves once the mempool has the foreign node's replacement, and Runnel shows it. */
+async function raiseByForeign(world: ForeignWorld, channel: RunnelChannel, satPerVbyte: number): Promise<void> {
+  const shown = async () => (await world.runnel.client.channel({ channel: channel.channelId })).closing;
+  // Both lnd and eclair propose a close of their own at once, and no other before that is signed.
+  await waitUntil("Runnel has signed the peer's close", WAIT_MS, async () => {
+    const { entries } = await world.runnel.client.journal({ channel: channel.channelId });
+    return entries.some(({ event }) => event === 'closing_complete') ? undefined : 'it has not';
+  });
+  await world.foreign.raiseClose?.(channel.fundingOutpoint!, satPerVbyte);
+  await waitUntil('Runnel shows the replacement', WAIT_MS, async () => {
+    const { feeSat = 0n } = (await shown()) ?? {};
+    return feeSat >= BigInt(satPerVbyte) * LEAST_CLOSE_VBYTES ? undefined : `it shows a fee of ${feeSat} sat`;
+  });
+  await untilInMempool(world, (await shown())!.txid!);
 }
 
 /** The simulated peers stand for the live ones in many more cases than these can play, so both must agree alike. */
@@ -219,7 +265,7 @@ function expectSimulatedFee(
 }
 
 /**
- * Runnel pays more for the closing transaction, with a child; resolves with the child's fee once both wait for a block.
+ * Runnel pays more for the closing transaction, and resolves with the fee of the child, if it takes one.
  */
 async function bumpClose(world: ForeignWorld, { channelId }: RunnelChannel, feeratePerKw: number): Promise<bigint> {
   // The peer, who signs last, may broadcast the transaction before Runnel has heard of that signature.
@@ -229,6 +275,12 @@ async function bumpClose(world: ForeignWorld, { channelId }: RunnelChannel, feer
   });
   const [txid = ''] = await world.chain.mempool();
   const bump = await world.runnel.client.bumpfee({ txid, feeratePerKw });
+  const { stateValue } = await world.runnel.client.channel({ channel: channelId });
+  if (matchesState({ lifecycle: { closing: 'simple' } }, stateValue)) {
+    // eclair signs one replacement in three blocks, so a child may have to pay instead.
+    await untilInMempool(world, bump.txid);
+    return bump.kind === 'child' ? bump.feeSat : 0n;
+  }
   expect(bump).toMatchObject({ kind: 'child', bumpedTxid: txid });
   await untilWaiting(world, 2);
   return bump.feeSat;

@@ -80,6 +80,8 @@ export interface ForeignNode {
   keysend(nodeId: string, amountMsat: bigint): Promise<string>;
   /** Begins a mutual close. */
   close(fundingOutpoint: string): Promise<void>;
+  /** Proposes a simple close at a higher feerate, in the place of the one that waits. */
+  raiseClose?(fundingOutpoint: string, satPerVbyte: number): Promise<void>;
   /** Publishes its commitment. */
   forceClose(fundingOutpoint: string): Promise<void>;
   /** Whether the node has nothing left to do or to wait for of a channel that has ended. */

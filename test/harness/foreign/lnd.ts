@@ -219,6 +219,10 @@ export class Lnd implements ForeignNode {
     await this.#firstOf('DELETE', `/v1/channels/${fundingOutpoint.replace(':', '/')}?no_wait=true`);
   }
 
+  async raiseClose(fundingOutpoint: string, satPerVbyte: number): Promise<void> {
+    await this.#firstOf('DELETE', `/v1/channels/${fundingOutpoint.replace(':', '/')}?sat_per_vbyte=${satPerVbyte}`);
+  }
+
   async forceClose(fundingOutpoint: string): Promise<void> {
     await this.#firstOf('DELETE', `/v1/channels/${fundingOutpoint.replace(':', '/')}?force=true`);
   }

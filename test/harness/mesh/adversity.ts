@@ -35,6 +35,12 @@ export async function trial(seed: string, play: (trial: Trial) => Promise<void>,
   await attempt(pair.mesh, () => play(trialOf(pair)));
 }
 
+/** Plays a trial between nodes without option_simple_close. */
+export async function legacyTrial(seed: string, play: (trial: Trial) => Promise<void>): Promise<void> {
+  const pair = await heldPair(seed, undefined, true);
+  await attempt(pair.mesh, () => play(trialOf(pair)));
+}
+
 export function trialOf(pair: HeldPair): Trial {
   const { mesh } = pair;
   const alarms: { node: string; code: AlarmCode; height: number }[] = [];

@@ -1,6 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { simpleCloseTxids } from '../../../machines/channel/simple-closes.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { compareAudits } from '../../../src/audit/compare.ts';
@@ -312,16 +314,31 @@ function balanceFaults(mesh: Mesh, node: MeshNode, channels: readonly MeshChanne
 }
 
 /**
- * What the mutual close took from one end (BOLT 3, "Closing Transaction"): of the opener the fee, of both what is below
+ * What the mutual close took from one end (BOLT 3, "Closing Transaction"): of its payer the fee, of both what is below
  * a satoshi or dust.
  */
 function closingCostMsat({ opener, accepter }: MeshChannel, { snapshot: { data } }: ChannelEnd): bigint {
   // Who hears of it from the chain alone never agreed.
   const agreed = opener.snapshot.data.agreedClosing ?? accepter.snapshot.data.agreedClosing;
-  const feeSat = data.isOpener ? (agreed?.feeSatoshis ?? 0n) : 0n;
+  const feeSat =
+    agreed === undefined ? simpleFeeSat([opener, accepter], data) : data.isOpener ? agreed.feeSatoshis : 0n;
   const dueSat = data.toLocalMsat / 1_000n - feeSat;
-  const isDust = dueSat < data.local.dustLimitSatoshis;
+  const isDust = dueSat < (agreed === undefined ? P2WPKH_DUST_SAT : data.local.dustLimitSatoshis);
   return data.toLocalMsat - (isDust ? 0n : dueSat * 1_000n);
+}
+
+/** BOLT 3, "Dust Limits". */
+const P2WPKH_DUST_SAT = 294n;
+
+/** Returns the fee that the confirmed `closing_complete` named, if this end sent it. One end at least has its terms. */
+function simpleFeeSat(ends: readonly ChannelEnd[], own: ChannelData): bigint {
+  const txid = own.fundingSpend && Transaction.fromBuffer(own.fundingSpend.transaction).getId();
+  const confirmed = ends
+    .map(({ snapshot: { data } }) => data.simpleClose?.signed?.[simpleCloseTxids(data).indexOf(txid ?? '')]?.terms)
+    .find((terms) => terms !== undefined);
+  return confirmed && hexOf(confirmed.closerScriptpubkey) === hexOf(own.localShutdownScript)
+    ? confirmed.feeSatoshis
+    : 0n;
 }
 
 /** Nothing is made and nothing is lost but what the miners got. */

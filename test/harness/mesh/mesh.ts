@@ -21,6 +21,8 @@ export interface MeshOptions {
   readonly maxDelayMs?: number;
   /** What a node asks of its channels, other than all do. */
   readonly policyOf?: (name: string) => Partial<ChannelPolicy>;
+  /** No node offers option_simple_close. */
+  readonly legacyClose?: boolean;
   /** All nodes have these rules for stream channels in place of regtest's. */
   readonly streamMargins?: Partial<StreamMargins>;
   /** Each node takes zero-conf channels from the nodes that are named for it. */
@@ -91,7 +93,10 @@ export class Mesh {
     const mesh = new Mesh(options);
     for (const [name, trusted] of Object.entries(options.trusts ?? {}))
       mesh.named(name).zeroConfPeers = trusted.map((peer) => mesh.named(peer).nodeId);
-    for (const node of mesh.nodes) node.start();
+    for (const node of mesh.nodes) {
+      node.legacyClose = options.legacyClose === true;
+      node.start();
+    }
     await mesh.runFor(100);
     const scripts = mesh.nodes.flatMap(({ node }) =>
       Array.from({ length: COINS_PER_NODE }, () =>

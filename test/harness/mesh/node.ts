@@ -49,6 +49,8 @@ export class MeshNode extends MeshProgram<Node> {
   zeroConfPeers: readonly NodeId[] = [];
   /** What its next process holds back from towers of other people. */
   towerMinGainSat = 0n;
+  /** Its next process does not offer option_simple_close. */
+  legacyClose = false;
   /** Asked of each message before it leaves, by its type and the peer's id: whether it is lost. */
   loses: (type: string, to: NodeId) => boolean = () => false;
   readonly #world: MeshWorld;
@@ -111,6 +113,7 @@ export class MeshNode extends MeshProgram<Node> {
       events: new EventHub((error) => problem(`${name}: a listener threw ${String(error)}`)),
       channelPolicy: { ...MESH_POLICY, ...this.#world.policyOf(name) },
       zeroConfPeers: this.zeroConfPeers,
+      legacyClose: this.legacyClose,
       streamMargins: this.#world.streamMargins,
       forwardingPolicy: { ...MESH_FORWARDING, ...this.forwarding },
       feeUpdateRate: MESH_FEE_UPDATE_RATE,

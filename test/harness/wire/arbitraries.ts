@@ -71,6 +71,15 @@ const attributionData = object({
   truncatedHmacs: bytes(840),
 });
 
+const closeTerms = {
+  channelId: bytes32,
+  closerScriptpubkey: data,
+  closeeScriptpubkey: data,
+  feeSatoshis: satoshis,
+  locktime: u32,
+};
+const closeSignatures = { closerOutputOnly: signature, closeeOutputOnly: signature, closerAndCloseeOutputs: signature };
+
 /** Any value of each message. */
 export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
   warning: message('warning', { channelId: bytes32, data }, {}),
@@ -116,6 +125,8 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
     { channelId: bytes32, feeSatoshis: satoshis, signature },
     { feeRange: object({ minFeeSatoshis: u64, maxFeeSatoshis: u64 }) },
   ),
+  closing_complete: message('closing_complete', closeTerms, closeSignatures),
+  closing_sig: message('closing_sig', closeTerms, closeSignatures),
   update_add_htlc: message(
     'update_add_htlc',
     {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
+import { EventHub } from '../../../src/api/events.ts';
 import { embeddedRpc } from '../../../src/chain/embedded/in-process.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../src/chain/errors.ts';
 import { RpcChain } from '../../../src/chain/rpc-chain.ts';
@@ -31,7 +32,14 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     gossip: { store: { alias: () => undefined } },
     sweeper: { raiseFee: async () => undefined, status: () => undefined, isPostponed: () => false },
     funding: { broadcast },
-    options: { chain: { feeratePerKw }, channelPolicy: defaultPolicy, clock, logger: silentLog },
+    options: {
+      chain: { feeratePerKw },
+      channelPolicy: defaultPolicy,
+      clock,
+      events: new EventHub(),
+      logger: silentLog,
+    },
+    dispatcher: { inTurn: () => Promise.reject(new Error('the wallet needs no turn')) },
   };
   return { rig, api: walletApi(node), fate };
 }

@@ -113,8 +113,9 @@ export function CloseChannel({ client, channelId, peerName, actor }: Closing) {
       }}
     >
       <p>
-        Both sides sign a transaction that pays each its balance. The side that opened the channel pays the fee. The
-        channel cannot be used any more, and this cannot be undone.
+        Both sides sign a transaction that pays each its balance. This node pays the fee if the peer has
+        option_simple_close, and otherwise the side that opened the channel does. The channel cannot be used any more,
+        and this cannot be undone.
       </p>
     </FormAction>
   );

@@ -13,6 +13,7 @@ const channelTones: Readonly<Record<string, Tone>> = {
   normal: 'good',
   shuttingDown: 'warn',
   negotiatingClose: 'warn',
+  signingClose: 'warn',
   failed: 'bad',
   fallenBehind: 'bad',
   closing: 'warn',

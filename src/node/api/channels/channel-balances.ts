@@ -1,4 +1,5 @@
 import { balancesBeside } from '../../../../machines/channel/balances.ts';
+import { simpleCloseTxids } from '../../../../machines/channel/simple-closes.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { LiveChannel } from '../../../channels/live-channel.ts';
@@ -61,10 +62,11 @@ const isOnChain = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'failed
 
 /**
  * Whether the wallet already counts a mutual close that waits for a block. It does once the fee of the close was
- * raised.
+ * raised by a child, also if the peer has replaced that close since.
  */
-const isCloseInWallet = ({ wallet }: ChannelMoney, { waitingClose }: LiveChannel): boolean =>
-  waitingClose !== undefined && wallet.expects(waitingClose.transaction.getId());
+const isCloseInWallet = ({ wallet }: ChannelMoney, { waitingClose, data }: LiveChannel): boolean =>
+  waitingClose !== undefined &&
+  [waitingClose.transaction.getId(), ...simpleCloseTxids(data)].some((txid) => wallet.expects(txid));
 
 /** The sum to which an output belongs that the peer may take before us. */
 function contestedIn({ isContested, htlc }: PendingOutput): 'offeredHtlcsMsat' | 'receivedHtlcsMsat' | undefined {

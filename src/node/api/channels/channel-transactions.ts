@@ -6,6 +6,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { Sweeper } from '../../../sweep/sweeper.ts';
+import { ownFeeOf } from '../closing/own-fee.ts';
 import type { OwnChannels } from '../reads.ts';
 import { shownEnded, shownLive, type ShownChannel } from './shown-channel.ts';
 
@@ -22,7 +23,7 @@ export interface ChannelTransactions {
   readonly channel: WalletTransaction['channels'][number];
   readonly roles: ReadonlyMap<DisplayTxid, ChannelRole>;
   readonly outputs: readonly OutputRow[];
-  /** The fee of the transaction that closed the channel, if this node paid it: the opener pays (BOLT 2). */
+  /** The fee of the transaction that closed the channel, as far as this node paid it. */
   readonly closingFeeSat: Sat | undefined;
 }
 
@@ -45,7 +46,7 @@ export function transactionsOfChannels(node: TransactionParts): () => ChannelTra
 
 export function transactionsOf(node: TransactionParts, { snapshot, live }: ShownChannel): ChannelTransactions {
   const { data } = snapshot;
-  const { funding, fundingSatoshis, fundingSpend, isOpener, outputs = [], shortChannelId } = data;
+  const { funding, fundingSpend, outputs = [], shortChannelId } = data;
   const roles = new Map<DisplayTxid, ChannelRole>();
   for (const { kind, spend, outpoint } of outputs) {
     const waiting = spend === undefined && outpoint !== undefined ? node.sweeper.status(outpoint)?.txid : undefined;
@@ -56,6 +57,7 @@ export function transactionsOf(node: TransactionParts, { snapshot, live }: Shown
     fundingSpend === undefined ? live?.waitingClose?.transaction : Transaction.fromBuffer(fundingSpend.transaction);
   if (close !== undefined) roles.set(close.getId(), 'channelClose');
   if (funding !== undefined) roles.set(displayTxid(funding.txid), 'channelOpen');
+  const ownFeeSat = close === undefined ? 0n : ownFeeOf(data, close);
   return {
     channel: {
       channelId: hexOf(channelIdOf(data)),
@@ -63,7 +65,6 @@ export function transactionsOf(node: TransactionParts, { snapshot, live }: Shown
     },
     roles,
     outputs,
-    closingFeeSat:
-      close && isOpener ? close.outs.reduce((rest, { value }) => rest - value, fundingSatoshis) : undefined,
+    closingFeeSat: ownFeeSat > 0n ? ownFeeSat : undefined,
   };
 }

@@ -53,6 +53,7 @@ export interface ChannelDetails extends EndingParts, ChannelPolicies {
 const ENDING: ReadonlySet<string> = new Set([
   'shuttingDown',
   'negotiatingClose',
+  'signingClose',
   'failed',
   'fallenBehind',
   'closing',

@@ -1,12 +1,12 @@
 import { equals } from 'uint8arrays';
 import type { CloseCommand } from '../../../../machines/channel/events.ts';
+import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { LiveChannel } from '../../../channels/live-channel.ts';
 import type { Towers } from '../../../cover/towers.ts';
-import type { Dispatcher } from '../../../runtime/dispatcher.ts';
 import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../wallet/address.ts';
 import { checkFeerate } from '../../../wallet/spender.ts';
 import { closingFeerate } from '../../fees/feerates.ts';
@@ -22,12 +22,17 @@ type CloseOptions = Omit<Parameters<NodeApi['close']>[0], 'channel'>;
 /** The parts of a node that are needed to close a channel. */
 export interface CloseParts extends RaiseFeeParts {
   readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'chainName'>;
-  readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly towers: Pick<Towers, 'compare'>;
 }
 
 /** The states in which our commitment can still end the channel. */
-const FORCEABLE: ReadonlySet<string> = new Set(['confirming', 'normal', 'shuttingDown', 'negotiatingClose']);
+const FORCEABLE: ReadonlySet<string> = new Set([
+  'confirming',
+  'normal',
+  'shuttingDown',
+  'negotiatingClose',
+  'signingClose',
+]);
 
 /** Closes a channel together with its peer, or by force with our commitment. */
 export function closeChannel(node: CloseParts, channel: LiveChannel, options: CloseOptions): Promise<Output<'close'>> {
@@ -74,7 +79,12 @@ async function payMore(
   feeratePerKw: number | undefined,
 ): Promise<Output<'close'>> {
   const { txid, kind, feeSat } = await raiseFee(node, closingTxid, feeratePerKw);
-  return { ...summaryOf(node, shownLive(node, channel)), closingTxid, raisedBy: { txid, kind, feeSat } };
+  const isReplaced = waitingTxid(node, channel) === txid;
+  return {
+    ...summaryOf(node, shownLive(node, channel)),
+    closingTxid: isReplaced ? txid : closingTxid,
+    raisedBy: { txid, kind, feeSat },
+  };
 }
 
 async function closeTogether(
@@ -84,7 +94,7 @@ async function closeTogether(
 ): Promise<Output<'close'>> {
   const { chain, chainName } = node.options;
   const { lifecycle } = channel;
-  const isBegun = lifecycle === 'shuttingDown' || lifecycle === 'negotiatingClose';
+  const isBegun = lifecycle === 'shuttingDown' || lifecycle === 'negotiatingClose' || lifecycle === 'signingClose';
   if (isBegun && feeratePerKw !== undefined && address === undefined) return changeFee(node, channel, feeratePerKw);
   if (lifecycle !== 'normal' && lifecycle !== 'confirming') throw refusal(node, channel, false);
   const scriptpubkey = address === undefined ? undefined : addressToScript(address, bitcoinNetwork(chainName));
@@ -96,10 +106,10 @@ async function closeTogether(
 
 /**
  * Offers the peer a higher fee. The opener pays the fee and may raise its offer until both agree: BOLT 2, "Legacy
- * Closing Negotiation: closing_signed".
+ * Closing Negotiation: closing_signed". With `option_simple_close` either side may offer a fee of its own.
  */
 async function changeFee(node: CloseParts, channel: LiveChannel, feeratePerKw: number): Promise<Output<'close'>> {
-  if (!channel.data.isOpener) {
+  if (!channel.data.isOpener && !hasNegotiated(channel.data, 'option_simple_close')) {
     throw new ApiError(
       'conflict',
       'closing_fee_of_peer',
@@ -186,6 +196,7 @@ function refusal(node: CloseParts, channel: LiveChannel, isForced: boolean): Api
     }
     case 'shuttingDown':
     case 'negotiatingClose':
+    case 'signingClose':
       return new ApiError('conflict', 'channel_closing', `the channel cannot be closed again: ${text}`, {
         hint: isForced
           ? see

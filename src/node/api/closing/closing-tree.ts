@@ -87,7 +87,7 @@ function closingNode(scene: Scene): ClosingNode {
     ...(fundingSpend && { blockHeight: fundingSpend.blockHeight }),
     blocksLeft,
     isOurs: kind === 'local' || kind === 'mutual',
-    text: progress(confirmations, confirmationsNeeded),
+    text: `${progress(confirmations, confirmationsNeeded)}${payerText(closing)}`,
     children: [
       ...outs.map(({ value, script }, outputIndex) => {
         const place = places[outputIndex];
@@ -96,6 +96,13 @@ function closingNode(scene: Scene): ClosingNode {
       ...rest.map((output) => outputNode(scene, output)),
     ],
   };
+}
+
+/** Says who pays for a mutual close, since either side may. */
+function payerText({ feeSat, ownFeeSat }: Scene['closing']): string {
+  if (ownFeeSat === undefined) return '';
+  if (ownFeeSat === 0n) return '; the peer pays its fee';
+  return ownFeeSat === feeSat ? '; we pay its fee' : `; we pay ${ownFeeSat} sat of its fee`;
 }
 
 /** An output that this node does not watch: it belongs to the peer, or paid the wallet directly. */

@@ -5,6 +5,7 @@ import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { closingRequest } from '../../../../machines/channel/closing.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { leadingClose, simpleClosing } from '../../../../machines/channel/simple-closes.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
 import type { BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
@@ -13,6 +14,7 @@ import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.t
 import type { StateValue } from '../../../api/fields.ts';
 import { lifecycleOf } from '../../../channels/live-channel.ts';
 import type { PayingChild } from '../../../wallet/types.ts';
+import { ownFeeOf } from './own-fee.ts';
 import { blocksUntil, heightOfDepth, transactionView, type Outlook, type PendingChannel } from './pending-view.ts';
 
 export type Closing = NonNullable<PendingChannel['closing']>;
@@ -61,6 +63,7 @@ export function closingKindOf({ value: { lifecycle }, data }: PendingSubject['sn
   if (state === 'failed') return data.localSignatures === undefined ? undefined : 'local';
   if (state === 'closed') return kindOfEnding(data);
   if (state !== 'closing' || kind === undefined) return undefined;
+  if (kind === 'simple') return 'mutual';
   return kind === 'remote' && which === 'next' ? 'remoteNext' : (kind as ClosingKind);
 }
 
@@ -88,6 +91,7 @@ export function closingOf(subject: PendingSubject, { height, sweepOf, childOf, d
     kind,
     ...(txid !== undefined && { txid }),
     ...(feeSat !== undefined && { feeSat }),
+    ...(kind === 'mutual' && transaction && !data.isRecovered && { ownFeeSat: ownFeeOf(data, transaction) }),
     confirmations: isWaiting ? 0 : Math.max(0, height - confirmedAt + 1),
     confirmationsNeeded,
     blocksLeft: isWaiting ? confirmationsNeeded : blocksUntil(heightOfDepth(confirmedAt, confirmationsNeeded), height),
@@ -114,7 +118,8 @@ export function closingTransaction({ snapshot: { data, value }, own }: PendingSu
 }
 
 function mutualClose(data: ChannelData) {
-  if (data.agreedClosing === undefined) return undefined;
+  const leading = leadingClose(data);
+  if (data.agreedClosing === undefined) return leading && simpleClosing(data, leading);
   const { parameters, feeSatoshis } = closingRequest(negotiated(data), data.agreedClosing.feeSatoshis, 'remote');
   return buildClosing(parameters, feeSatoshis);
 }
@@ -145,4 +150,4 @@ function pathOf(value: StateValue): string[] {
   return first === undefined ? [] : [first[0], ...pathOf(first[1])];
 }
 
-export const paidBy = (transaction: Transaction): Sat => sumOf(transaction.outs.map(({ value }) => value));
+const paidBy = (transaction: Transaction): Sat => sumOf(transaction.outs.map(({ value }) => value));

@@ -32,7 +32,14 @@ const NEAR_BLOCKS = 24;
 const JOURNAL_SEARCH = 500;
 
 /** The states of a channel that is closing or must close. */
-const CLOSING: ReadonlySet<string> = new Set(['shuttingDown', 'negotiatingClose', 'failed', 'fallenBehind', 'closing']);
+const CLOSING: ReadonlySet<string> = new Set([
+  'shuttingDown',
+  'negotiatingClose',
+  'signingClose',
+  'failed',
+  'fallenBehind',
+  'closing',
+]);
 
 /** The API's view of everything that waits for the chain. */
 export function pendingApi(node: EndingParts & RaisedAlarms & StreamTransactionParts): Pick<NodeApi, 'pending'> {

@@ -14,11 +14,11 @@ import {
   closingOf,
   closingTransaction,
   mutualShare,
-  paidBy,
   type Closing,
   type Here,
   type PendingSubject,
 } from './closing-view.ts';
+import { ownFeeOf } from './own-fee.ts';
 import { outputViews, type Outlook, type PendingChannel, type PendingOutput } from './pending-view.ts';
 
 type Totals = PendingChannel['totals'];
@@ -90,6 +90,8 @@ function textOf(
       return `shutting down: ${numHtlcs} ${numHtlcs === 1 ? 'HTLC' : 'HTLCs'} left${away}`;
     case 'negotiatingClose':
       return `agreeing with the peer on the closing fee${away}`;
+    case 'signingClose':
+      return `waiting for the peer to ${data.simpleClose?.proposal ? 'sign' : 'propose'} the closing transaction${away}`;
     case 'failed':
       return closing === undefined
         ? 'failed: the peer never signed a commitment'
@@ -145,6 +147,7 @@ function amountsOf(
   switch (lifecycleOf(value)) {
     case 'shuttingDown':
     case 'negotiatingClose':
+    case 'signingClose':
     case 'fallenBehind':
       return { ...amounts, limboSat: toSatFloor(data.toLocalMsat) };
     case 'closing':
@@ -161,8 +164,8 @@ function amountsOf(
 }
 
 /**
- * The fees that we pay, by txid. The opener pays for the transaction that ends the channel (BOLT 3, "Fee Calculation"),
- * and we pay for our transactions that spend it.
+ * Returns the fees that we pay, by txid: our part of the transaction that ends the channel, and our transactions that
+ * spend it.
  */
 function feesOf(
   subject: PendingSubject,
@@ -176,13 +179,13 @@ function feesOf(
     const child = txid === undefined ? undefined : childOf(txid, data.fundingSpend?.blockHeight);
     if (child !== undefined) fees.set(child.txid, child.feeSat);
   }
-  if (data.isOpener && data.fundingSpend !== undefined) {
+  if (data.fundingSpend !== undefined) {
     const transaction = Transaction.fromBuffer(data.fundingSpend.transaction);
     // The value of HTLCs without an output went to the miners as well. It is shown as lost, or was not ours.
     const dust = outputs.filter(({ kind }) => kind === 'no_output');
     const dustSat = sumOf(dust.map(({ amountSat }) => amountSat));
-    const feeSat = data.fundingSatoshis - paidBy(transaction) - dustSat;
-    fees.set(transaction.getId(), feeSat > 0n ? feeSat : 0n);
+    const feeSat = ownFeeOf(data, transaction) - dustSat;
+    if (feeSat > 0n) fees.set(transaction.getId(), feeSat);
   }
   for (const { spendingTxid } of outputs) {
     const feeSat = spendingTxid === undefined ? undefined : feeOf(spendingTxid);

@@ -12,13 +12,17 @@ import type { EndingParts } from '../reads.ts';
 import { broadcastBooked, type BroadcastParts } from './broadcast-booked.ts';
 import { canReplaceClose } from './can-replace-close.ts';
 import { hereOf, pendingOf } from './pending-api.ts';
+import { replaceClose, type ReplaceCloseParts } from './replace-close.ts';
 
 /** The number of blocks within which a raised fee should have its transaction confirmed if the user names no feerate. */
 export const BUMP_TARGET_BLOCKS = 2;
 
 /** The parts of a node that are needed to raise the fee of a transaction. */
 export interface RaiseFeeParts extends EndingParts, BroadcastParts {
-  readonly options: Pick<NodeOptions, 'channelPolicy' | 'logger'> & { readonly chain: Pick<Chain, 'feeratePerKw'> };
+  readonly options: Pick<NodeOptions, 'channelPolicy' | 'logger' | 'clock' | 'events'> & {
+    readonly chain: Pick<Chain, 'feeratePerKw'>;
+  };
+  readonly dispatcher: ReplaceCloseParts['dispatcher'];
   readonly sweeper: Pick<Sweeper, 'raiseFee' | 'status' | 'isPostponed'>;
   readonly wallet: Pick<
     Wallet,
@@ -28,8 +32,8 @@ export interface RaiseFeeParts extends EndingParts, BroadcastParts {
 
 /**
  * Raises the fee of a transaction that waits for a block. The sweeper does it for its own transactions and for
- * commitments, and goes on raising it. The wallet does it for its own transactions and for a mutual close. Throws the
- * reason if the fee cannot be raised, with what helps.
+ * commitments, and goes on raising it. A simple close is replaced together with the peer. The wallet does it for its
+ * own transactions, and for a mutual close that cannot be replaced. Throws the reason if the fee cannot be raised, with what helps.
  */
 export async function raiseFee(
   node: RaiseFeeParts,
@@ -56,6 +60,8 @@ export async function raiseFee(
       ...(warning && { warning }),
     };
   }
+  const replacement = await replaceClose(node, txid, feerate);
+  if (replacement !== undefined) return replacement;
   checkBumpable(node, txid);
   const bump = bumpedByWallet(node, txid, feerate);
   const { kind, bumpedTxid, feeSat, transaction } = bump;

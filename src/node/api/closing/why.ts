@@ -15,6 +15,7 @@ type Evidence = Why['evidence'][number];
 const ENDING: ReadonlySet<string> = new Set([
   'shuttingDown',
   'negotiatingClose',
+  'signingClose',
   'failed',
   'fallenBehind',
   'closing',
@@ -47,8 +48,9 @@ function sentence(snapshot: PendingSubject['snapshot'], moves: readonly JournalE
     return `The peer cheated: it broadcast its commitment ${ending?.commitmentNumber ?? ''}, which it had revoked. This node takes all of the money`;
   }
   if (failure !== undefined) return failureSentence(data, failure, kind);
-  const isAsked = moves.some(({ event }) => event.type === 'close');
-  const isSigned = data.agreedClosing !== undefined || data.fundingSpend !== undefined;
+  // A later `close` only raises the fee.
+  const isAsked = moves[0]?.event.type === 'close';
+  const isSigned = [data.agreedClosing, data.simpleClose?.signed, data.fundingSpend].some((each) => each !== undefined);
   const rest = isSigned
     ? 'both signed a transaction that closes it'
     : 'it closes as soon as its HTLCs are settled and both have signed';
@@ -122,6 +124,8 @@ function evidenceOf(
             : `at height ${event.height}: ${data.failure?.reason ?? 'a deadline passed'}`,
         sequence,
       };
+    case 'answerOverdue':
+      return { text: 'the peer proposed no closing transaction, so this node did', sequence };
     case 'outdated':
       return { text: 'a tower of this node knew a later state of the channel than the disk', sequence };
     case 'recover':
@@ -135,7 +139,11 @@ function messageText(name: string, wire: Uint8Array | undefined, state: string, 
   const message = wire === undefined ? undefined : decodeMessage(wire);
   if (message?.type === 'error') return `the peer sent an error: ${printableText(message.data)}`;
   if (name === 'shutdown') return 'the peer sent shutdown';
-  if (state === 'negotiatingClose') return `the last HTLC was settled, with the peer's ${name}`;
+  if (name === 'closing_complete') return 'the peer proposed a closing transaction whose fee it pays, and we signed it';
+  if (name === 'closing_sig') return 'the peer signed a closing transaction whose fee we pay';
+  if (name === 'channel_reestablish' && data.failure === undefined) return 'the peer came back, and the close went on';
+  if (state === 'negotiatingClose' || state === 'signingClose')
+    return `the last HTLC was settled, with the peer's ${name}`;
   if (name === 'closing_signed') return 'the peer signed the closing transaction, as we did';
   if (state === 'fallenBehind') return "the peer's message shows that this node has lost state";
   return `the peer's ${name}: ${data.failure?.reason ?? `the channel is ${state}`}`;

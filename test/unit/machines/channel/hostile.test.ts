@@ -33,6 +33,8 @@ const columns = {
   cr: 'channel_ready',
   sd: 'shutdown',
   cs: 'closing_signed',
+  cc: 'closing_complete',
+  cg: 'closing_sig',
   ad: 'update_add_htlc',
   fu: 'update_fulfill_htlc',
   fa: 'update_fail_htlc',
@@ -48,33 +50,36 @@ const columns = {
 } as const satisfies Record<string, MessageName>;
 
 const table = `
-                                              op ac fc fs cr sd cs ad fu fa ma fe co rv re an er wa st
-opening.idle                                  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-opening.awaitingAcceptance                    a  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-opening.fundingTransaction                    a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-opening.awaitingSignature                     a  a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-opening.awaitingFunding                       a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-confirming, shallow                           w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  +  x  .  w
-confirming, deep                              w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  +  x  .  w
-confirming, theirs received                   w  w  w  w  .  +  w  w  w  w  w  w  w  w  w  +  x  .  w
-normal                                        w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .  W
-normal, accepter                              w  w  w  w  .  +  w  +  +  +  +  +  W  w  w  +  x  .  W
-normal, to be announced                       w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  W  x  .  W
-normal, ready to sign                         w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .  W
-normal, revocation awaited                    w  w  w  w  .  +  w  +  +  +  +  W  W  E  w  +  x  .  W
-normal, revocation awaited, ours sent since   w  w  w  w  .  +  w  +  +  +  +  W  W  E  w  +  x  .  W
-normal, commitment awaited                    w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .  W
-shuttingDown.requested                        w  w  w  w  .  +  w  +  +  +  +  W  W  E  w  +  x  .  w
-shuttingDown.replying                         w  w  w  w  .  .  w  w  +  +  +  W  W  E  w  +  x  .  w
-shuttingDown.sent                             w  w  w  w  .  +  w  +  +  +  +  W  W  w  w  +  x  .  w
-shuttingDown.draining                         w  w  w  w  .  .  w  w  +  +  +  W  W  w  w  +  x  .  w
-negotiatingClose, opener                      w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  +  x  +  w
-negotiatingClose, accepter                    w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  +  x  .  w
-closing.mutual                                w  w  w  w  .  .  .  w  w  w  w  w  w  w  w  +  +  .  w
-offline                                       .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .
-reestablishing                                w  w  w  w  .  w  w  w  w  w  w  w  w  w  +  +  x  .  w
-failed                                        .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .
-fallenBehind                                  .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .
+                                              op ac fc fs cr sd cs cc cg ad fu fa ma fe co rv re an er wa st
+opening.idle                                  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+opening.awaitingAcceptance                    a  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+opening.fundingTransaction                    a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+opening.awaitingSignature                     a  a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+opening.awaitingFunding                       a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
+confirming, shallow                           w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  w  w  +  x  .  w
+confirming, deep                              w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  w  w  +  x  .  w
+confirming, theirs received                   w  w  w  w  .  +  w  w  w  w  w  w  w  w  w  w  w  +  x  .  w
+normal                                        w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  W
+normal, accepter                              w  w  w  w  .  +  w  w  w  +  +  +  +  +  W  w  w  +  x  .  W
+normal, to be announced                       w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  W  x  .  W
+normal, ready to sign                         w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  W
+normal, revocation awaited                    w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  E  w  +  x  .  W
+normal, revocation awaited, ours sent since   w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  E  w  +  x  .  W
+normal, commitment awaited                    w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  W
+shuttingDown.requested                        w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  E  w  +  x  .  w
+shuttingDown.replying                         w  w  w  w  .  .  w  w  w  w  +  +  +  W  W  E  w  +  x  .  w
+shuttingDown.sent                             w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  w
+shuttingDown.draining                         w  w  w  w  .  .  w  w  w  w  +  +  +  W  W  w  w  +  x  .  w
+negotiatingClose, opener                      w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  w  w  +  x  +  w
+negotiatingClose, accepter                    w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  w  w  +  x  .  w
+closing.mutual                                w  w  w  w  .  .  .  .  .  w  w  w  w  w  w  w  w  +  +  .  w
+signingClose.proposed                         w  w  w  w  .  .  w  W  W  w  w  w  w  w  w  w  w  +  x  +  w
+signingClose.ready                            w  w  w  w  .  .  w  W  w  w  w  w  w  w  w  w  w  +  x  .  w
+closing.simple.ready                          w  w  w  w  .  .  .  W  .  w  w  w  w  w  w  w  w  +  +  .  w
+offline                                       .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .
+reestablishing                                w  w  w  w  .  w  w  w  w  w  w  w  w  w  w  w  +  +  x  .  w
+failed                                        .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .
+fallenBehind                                  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .
 `;
 
 const [header, ...rows] = table.split('\n').filter((line) => line.trim() !== '');

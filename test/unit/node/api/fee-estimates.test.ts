@@ -57,12 +57,11 @@ describe('a fee estimate', () => {
     const closing = { channel, feeratePerKw: 20_000 };
     const close = await estimated({ action: 'close', ...closing });
     expect(close.amountSat).toBe(300_000n);
-    const { data } = channelOf(alice, bob);
     await mesh.outcome(api.close(closing));
-    await mesh.until('both signed', () => data !== undefined && channelOf(alice, bob).data.agreedClosing !== undefined);
-    expect(channelOf(alice, bob).data.agreedClosing?.feeSatoshis).toBe(close.feeSat);
+    await mesh.until('both signed', () => channelOf(alice, bob).waitingClose !== undefined);
+    expect(channelOf(alice, bob).waitingClose?.feeSat).toBe(close.feeSat);
 
-    // Bob did not open the channel: a mutual close costs him nothing, his commitment neither.
+    // Carol did not open the channel and has no balance: a mutual close costs her nothing, her commitment neither.
     const theirs = nodeApi(carol.node);
     const other = { channel: opened[1]?.channelId ?? '' };
     for (const force of [true, false])

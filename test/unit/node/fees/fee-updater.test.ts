@@ -26,12 +26,12 @@ describe("a commitment's feerate", () => {
   });
 });
 
-describe('what the chain asks for today', () => {
+describe.each(['legacy', 'simple'])('what the chain asks for today, before a %s close', (kind) => {
   let mesh: Mesh;
   let [alice, bob]: MeshNode[] = [];
 
   beforeEach(async () => {
-    mesh = await Mesh.create({ seed: 'feerates', nodes: ['alice', 'bob'] });
+    mesh = await Mesh.create({ seed: 'feerates', nodes: ['alice', 'bob'], legacyClose: kind === 'legacy' });
     [alice, bob] = ['alice', 'bob'].map((name) => mesh.named(name));
     await mesh.outcome(mesh.openChannel(alice!, bob!, 1_000_000n));
     await mesh.mine(8);
@@ -65,9 +65,10 @@ describe('what the chain asks for today', () => {
     await mesh.until('the link is down', () =>
       [alice!, bob!].every((node) => channelOf(node).value.connection === 'offline'),
     );
-    for (const node of [alice!, bob!]) await mesh.outcome(close(node));
+    for (const node of kind === 'legacy' ? [alice!, bob!] : [alice!]) await mesh.outcome(close(node));
     await expect(close(alice!)).rejects.toMatchObject({ code: 'channel_closing' });
-    await expect(close(bob!, { feeratePerKw: 7_000 })).rejects.toMatchObject({ code: 'closing_fee_of_peer' });
+    if (kind === 'legacy')
+      await expect(close(bob!, { feeratePerKw: 7_000 })).rejects.toMatchObject({ code: 'closing_fee_of_peer' });
     await mesh.outcome(close(alice!, { feeratePerKw: 7_000 }));
     mesh.heal(alice!, bob!);
     const feeratePerKw = await closedAt();

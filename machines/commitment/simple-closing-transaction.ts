@@ -1,0 +1,93 @@
+import { opcodes } from 'bitcoinjs-lib';
+import { toSatFloor, type Sat } from '../../protocols/units.ts';
+import {
+  assembleClosing,
+  closingRelayFee,
+  isValidShutdownScript,
+  type BuiltClosing,
+  type ClosingFunds,
+} from './closing-transaction.ts';
+import { CommitmentError } from './errors.ts';
+
+/** A closing transaction has one of these sets of outputs. `closing_tlvs` has a record for the signature of each. */
+export const closingVariants = ['closerOutputOnly', 'closeeOutputOnly', 'closerAndCloseeOutputs'] as const;
+export type ClosingVariant = (typeof closingVariants)[number];
+
+/** A `closing_complete` names these terms. Its sender is the closer and pays the fee. The other side is the closee. */
+export interface CloseTerms {
+  readonly closer: 'local' | 'remote';
+  readonly closerScriptpubkey: Uint8Array;
+  readonly closeeScriptpubkey: Uint8Array;
+  readonly feeSatoshis: Sat;
+  readonly locktime: number;
+}
+
+/** The input signals that a transaction with a higher fee may replace this one (BOLT 3, "Closing Transaction"). */
+export const SIMPLE_CLOSE_SEQUENCE = 0xfffffffd;
+
+type Output = Omit<BuiltClosing['outputs'][number], 'index'>;
+
+/**
+ * Returns the two outputs that the terms give, dust or not (BOLT 3, "Closing Transaction"). Throws `CommitmentError`
+ * with the code `close_fee_exceeds_balance` when the closer cannot pay the fee.
+ */
+export function simpleOutputs(
+  { localMsat, remoteMsat }: Pick<ClosingFunds, 'localMsat' | 'remoteMsat'>,
+  { closer, closerScriptpubkey, closeeScriptpubkey, feeSatoshis }: CloseTerms,
+): { readonly closer: Output; readonly closee: Output } {
+  const balances = { local: toSatFloor(localMsat), remote: toSatFloor(remoteMsat) };
+  if (feeSatoshis > balances[closer]) {
+    throw new CommitmentError(
+      'close_fee_exceeds_balance',
+      `expected a fee from 0 to the closer's ${balances[closer]} sat, got ${feeSatoshis} sat`,
+      { feeSatoshis, closerSatoshis: balances[closer] },
+    );
+  }
+  const output = (payee: Output['payee'], scriptPubkey: Uint8Array, paysSat: Sat): Output => ({
+    payee,
+    scriptPubkey,
+    amountSat: scriptPubkey[0] === opcodes.OP_RETURN ? 0n : balances[payee] - paysSat,
+  });
+  return {
+    closer: output(closer, closerScriptpubkey, feeSatoshis),
+    closee: output(closer === 'local' ? 'remote' : 'local', closeeScriptpubkey, 0n),
+  };
+}
+
+/** Builds a transaction that `closing_complete` and `closing_sig` sign. Throws as `simpleOutputs` does. */
+export function buildSimpleClosing(funds: ClosingFunds, terms: CloseTerms, variant: ClosingVariant): BuiltClosing {
+  const { closer, closee } = simpleOutputs(funds, terms);
+  const outputs = { closerOutputOnly: [closer], closeeOutputOnly: [closee], closerAndCloseeOutputs: [closer, closee] };
+  return assembleClosing(funds, outputs[variant], SIMPLE_CLOSE_SEQUENCE, terms.locktime);
+}
+
+/** Returns the least amount that an output with this script must have to be relayed (BOLT 3, "Dust Limits"). */
+export function dustThreshold(script: Uint8Array): Sat {
+  const [first, second, third, fourth] = script;
+  if (first === opcodes.OP_RETURN) return 0n;
+  if (!isValidShutdownScript(script, { anySegwit: true })) return first === opcodes.OP_HASH160 ? 540n : 546n;
+  if (first === opcodes.OP_0) return second === 20 ? 294n : 330n;
+  const isAnchor = first === opcodes.OP_1 && second === 2 && third === 0x4e && fourth === 0x73;
+  return isAnchor ? 240n : 354n;
+}
+
+export const isDust = ({ amountSat, scriptPubkey }: Output): boolean => amountSat < dustThreshold(scriptPubkey);
+
+/** Returns the least fee with which nodes relay the transaction. A replacement must also pay this much more. */
+export const relayFeeOf = ({ outputs }: BuiltClosing): Sat =>
+  closingRelayFee(outputs.map(({ scriptPubkey }) => scriptPubkey));
+
+/** Tells whether nodes relay the transaction. The closee has to sign it either way. */
+export const isRelayed = (built: BuiltClosing): boolean =>
+  built.feeSatoshis >= relayFeeOf(built) && !built.outputs.some(isDust);
+
+/**
+ * Tells whether a script is an `OP_RETURN` with one push of 6 to 80 bytes, by which a side gives its balance to the
+ * miners (BOLT 2, "Closing Initiation: shutdown").
+ */
+export function isOpReturnScript(script: Uint8Array): boolean {
+  const [first, push = 0, length = 0] = script;
+  if (first !== opcodes.OP_RETURN) return false;
+  if (push === opcodes.OP_PUSHDATA1) return length >= 76 && length <= 80 && script.length === length + 3;
+  return push >= 6 && push <= 75 && script.length === push + 2;
+}
