@@ -4,7 +4,7 @@ import { journalFaults } from '../../../harness/mesh/invariants.ts';
 import type { Mesh } from '../../../harness/mesh/mesh.ts';
 import type { MeshNode } from '../../../harness/mesh/node.ts';
 
-const NAMES = ['alice', 'bob', 'carol', 'dave', 'erin'];
+const NAMES = ['alice', 'bob', 'carol', 'erin'];
 /** A node is killed at every so many of its effects. A thorough run kills it at each. */
 const STEP = process.env.RUNNEL_THOROUGH ? 1 : 6;
 
@@ -59,7 +59,8 @@ describe('a blinded payment between whole nodes', { timeout: 300_000 }, () => {
     ['that can succeed', false],
     ['that the payee refuses', true],
   ])('%s', (_, isCancelled) => {
-    it.each(NAMES.filter((name) => name !== 'dave'))('loses no millisatoshi wherever %s is killed', async (name) => {
+    // Refused payments are slow to simulate, so a default run kills only Bob, who is in each of their attempts.
+    it.each(isCancelled && STEP > 1 ? ['bob'] : NAMES)('loses no millisatoshi wherever %s is killed', async (name) => {
       const node = mesh.named(name);
       const statuses = new Set<string>();
       let kills = 0;
