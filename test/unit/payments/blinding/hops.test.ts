@@ -134,10 +134,14 @@ describe('an invoice with blinded paths', () => {
   it('takes the text that its maker writes, and is not made if that fails', async () => {
     const { payments } = dave.node;
     let paths: readonly PayablePath[] = [];
-    const write: InvoiceRequest['write'] = (terms) => ((paths = terms.paths), `lni1${terms.expirySeconds}`);
+    const write: InvoiceRequest['write'] = (terms) => ((paths = terms.paths), `written ${terms.expirySeconds}`);
     const made = await mesh.outcome(payments.createInvoice({ amountMsat: AMOUNT, expirySeconds: 99, write }));
     expect(await send(over(paths[1]!, made.paymentHash))).toBe('fulfilled');
-    expect(payments.getInvoice(made.paymentHash)).toMatchObject({ invoice: 'lni199', status: 'paid', isHidden: true });
+    expect(payments.getInvoice(made.paymentHash)).toMatchObject({
+      invoice: 'written 99',
+      status: 'paid',
+      isHidden: true,
+    });
     const { total } = payments.listInvoices({ limit: 0 });
     const failing = payments.createInvoice({ write: () => decodeInvoice('no invoice').currency });
     await expect(mesh.outcome(failing)).rejects.toThrow();
