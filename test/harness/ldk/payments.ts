@@ -98,6 +98,40 @@ export class LdkPayments {
     );
   }
 
+  /** Makes an offer with a blinded path of LDK's choice. It has no amount, since the bindings lose what a builder is told. */
+  offer(): string {
+    const made = this.#manager().create_offer_builder(ldk.Option_u64Z.constructor_none());
+    const builder = unwrap<ldk.OfferWithDerivedMetadataBuilder>('an offer', made);
+    return unwrap<ldk.Offer>('the offer', builder.build()).to_str();
+  }
+
+  payOffer(text: string, amountMsat: bigint): Promise<LdkPaymentResult> {
+    const offer = unwrap<ldk.Offer>('the offer', ldk.Offer.constructor_from_str(text));
+    const none = ldk.Option_u64Z.constructor_none();
+    const [note, retry] = [ldk.Option_StrZ.constructor_some('thanks'), ldk.Retry.constructor_attempts(ATTEMPTS)];
+    return this.#send(amountMsat, (id) => this.#manager().pay_for_offer(offer, none, none, note, id, retry, none));
+  }
+
+  /** Makes a refund, which LDK pays to whoever sends an invoice for it. */
+  refund(amountMsat: bigint): { readonly request: string; readonly paid: Promise<LdkPaymentResult> } {
+    let request = '';
+    const expiry = BigInt(Math.floor(Date.now() / 1_000) + INVOICE_EXPIRY_SECONDS);
+    const paid = this.#send(amountMsat, (id) => {
+      const [retry, maxFee] = [ldk.Retry.constructor_attempts(ATTEMPTS), ldk.Option_u64Z.constructor_none()];
+      const made = this.#manager().create_refund_builder(amountMsat, expiry, id, retry, maxFee);
+      const builder = unwrap<ldk.RefundMaybeWithDerivedMetadataBuilder>('a refund', made);
+      request = unwrap<ldk.Refund>('the refund', builder.build()).to_str();
+      return made;
+    });
+    return { request, paid };
+  }
+
+  /** Sends an invoice for somebody's refund. */
+  takeRefund(request: string): void {
+    const refund = unwrap<ldk.Refund>('the refund', ldk.Refund.constructor_from_str(request));
+    unwrap('the invoice', this.#manager().request_refund_payment(refund));
+  }
+
   keysend(nodeId: string, amountMsat: bigint): Promise<LdkPaymentResult> {
     const payee = ldk.PaymentParameters.constructor_for_keysend(fromString(nodeId, 'hex'), KEYSEND_CLTV_DELTA, false);
     const route = ldk.RouteParameters.constructor_from_payment_params_and_value(payee, amountMsat);
