@@ -12,7 +12,7 @@ it('opens payments from before there were tokens with limits', () => {
   database.run(
     `INSERT INTO payments (payment_hash, state, payee, amount_msat, is_keysend, created_ms, finished_ms, deadline_ms,
        max_attempts, search)
-     VALUES (x'01', 'succeeded', '02', 5, 0, 1, 2, 3, 4, '{}')`,
+     VALUES (x'01', 'succeeded', '02', 5, 0, 1, 2, 3, 4, '{"request":{}}')`,
   );
   database.migrate('payments', paymentsMigrations);
   const store = new PaymentStore(database);
@@ -30,7 +30,7 @@ it('payments and invoices from before there were refunds are no refunds, and wer
   database.run(
     `INSERT INTO payments (payment_hash, state, payee, amount_msat, is_keysend, created_ms, finished_ms, deadline_ms,
        max_attempts, search)
-     VALUES (?, 'succeeded', '02', 5, 0, 1, 2, 3, 4, '{}')`,
+     VALUES (?, 'succeeded', '02', 5, 0, 1, 2, 3, 4, '{"request":{}}')`,
     hash,
   );
   database.run(
@@ -81,7 +81,7 @@ it('keeps parts, channels of invoices and seen onions that were ordered by hash'
   database.migrate('payments', paymentsMigrations.slice(0, before));
   database.run(
     `INSERT INTO payments (payment_hash, state, payee, amount_msat, is_keysend, created_ms, deadline_ms, max_attempts, search)
-     VALUES (x'01', 'waiting', '02', 5, 0, 11, 3, 4, '{}')`,
+     VALUES (x'01', 'waiting', '02', 5, 0, 11, 3, 4, '{"request":{}}')`,
   );
   database.run(
     `INSERT INTO payment_parts VALUES (x'01', 0, '{"totalFeeMsat":{"$n":"2"}}', 7, 9, NULL, zeroblob(32), x'aa', '[]')`,

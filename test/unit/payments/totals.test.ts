@@ -37,7 +37,7 @@ function apply(database: Database, { id, state, atMs }: Change): void {
   database.run(
     `INSERT INTO payments (payment_hash, state, finished_ms, payee, amount_msat, is_keysend, created_ms, deadline_ms,
        max_attempts, search, token_id, charged_msat)
-     VALUES (?, ?, ?, '', 1, 0, 1, 1, 1, '{}', 1, ?) ${orUpdate}, finished_ms = excluded.finished_ms`,
+     VALUES (?, ?, ?, '', 1, 0, 1, 1, 1, '{"request":{}}', 1, ?) ${orUpdate}, finished_ms = excluded.finished_ms`,
     hash,
     state.payment,
     finishedMs,
