@@ -12,7 +12,7 @@ function renderBolt11(decoded: DecodedInvoice): string {
     hops.map((hop) => `${hop.nodeId} over ${hop.shortChannelId}`).join(', then '),
   );
   return list({
-    payee: decoded.payee,
+    payee: decoded.blindedPaths === undefined ? decoded.payee : 'hidden behind blinded paths',
     'amount (sat)': anyOr(decoded.amountMsat),
     description: decoded.description,
     'description hash': decoded.descriptionHash,

@@ -57,7 +57,7 @@ export function attemptFailureText(route: Route, failure: PaymentFailure, nameOf
   const next = route.hops[index + 1];
   const { blindedPath } = route;
   if (next === undefined && blindedPath !== undefined && (blindedPath.hiddenHops > 0 || code === BLINDED))
-    return `the payment failed in blinded path ${blindedPath.index + 1}, which begins at ${here}: ${IN_PATH}`;
+    return `blinded path ${blindedPath.index + 1}, which begins at ${here}, gave it back: ${IN_PATH}`;
   if (next === undefined) return `${here} ${OF_PAYEE[code] ?? `refused the payment (${code})`}`;
   const there = nameOf(next.nodeId);
   const why = OF_CHANNEL[code]?.(here, there);
