@@ -10,7 +10,6 @@ const MAX_ITERATIONS = 150;
 /** Tells whether an NSEC or NSEC3 record of the zone says that neither the name nor any name below it exists. */
 export function denies(record: DnsRecord, name: Name, zone: Name): boolean {
   if (record.type === TYPES.NSEC3) return isSame(record.name.slice(1), zone) && deniesByHash(record, name);
-  if (record.type !== TYPES.NSEC) return false;
   const next = readName(new Reader(record.data));
   return !isWithin(next, name) && isBetween(record.name, name, next, isBefore);
 }

@@ -4,7 +4,7 @@ import { recordsAt, TYPES, type Ask, type DnsRecord } from './message.ts';
 import { ending, isSame, isWithin, showName, type Name } from './names.ts';
 import { hasSigned, isCurrent, isKeyOf, mayHaveSigned, readSignature, type Signature } from './signatures.ts';
 
-/** A zone can offer many keys and signatures that look alike, to keep a validator busy. */
+/** A zone can offer many signatures, DS records and gaps, to keep a validator busy. Each one that is read is a check. */
 const MAX_CHECKS = 100;
 
 /**
@@ -41,9 +41,9 @@ export class Validator {
       if (!isWithin(name, signature.signer) || (type === TYPES.DS && isSame(name, signature.signer))) continue;
       const keys = await this.#keysOf(signature.signer);
       if (!this.#holds(signature, keys, records)) continue;
-      if (!isFromWildcard(name, signature) || this.#wildcardApplies(answer, name, signature, keys)) {
-        return records.map(({ data }) => data);
-      }
+      // Another signature of the zone would need the same gap.
+      if (isFromWildcard(name, signature) && !this.#wildcardApplies(answer, name, signature, keys)) break;
+      return records.map(({ data }) => data);
     }
     throw this.#badSignatures(name, signatures);
   }
@@ -57,6 +57,7 @@ export class Validator {
     const answer = await this.#ask(zone, TYPES.DNSKEY);
     const records = recordsAt(answer, zone, TYPES.DNSKEY);
     const keys = records.map(({ data }) => data);
+    this.#count(vouchers.length);
     const vouched = keys.filter((key) => vouchers.some((ds) => isKeyOf(ds, zone, key)));
     if (vouched.length === 0) {
       const voucher = zone.length === 0 ? 'the trust anchors (addresses.trust_anchors) name' : 'the zone above names';
@@ -73,11 +74,14 @@ export class Validator {
     const { labels, signer } = signature;
     if (labels < signer.length || records.some(({ name }) => labels > name.length)) return false;
     if (!isCurrent(signature, this.#nowMs)) return false;
-    return keys.some((key) => {
-      if (!mayHaveSigned(key, signature)) return false;
-      if (++this.#checks > MAX_CHECKS) throw unproven(`it takes more than ${MAX_CHECKS} checks of signatures`);
-      return hasSigned(key, signature, records);
-    });
+    const candidates = keys.filter((key) => mayHaveSigned(key, signature));
+    this.#count(Math.max(1, candidates.length));
+    return candidates.some((key) => hasSigned(key, signature, records));
+  }
+
+  #count(checks: number): void {
+    this.#checks += checks;
+    if (this.#checks > MAX_CHECKS) throw unproven(`it takes more than ${MAX_CHECKS} checks`);
   }
 
   /** A wildcard's record holds only for a name that the zone does not have, which the zone must say (RFC 4035, 5.3.4). */
@@ -89,11 +93,12 @@ export class Validator {
   ): boolean {
     const zone = wildcard.signer;
     const nextCloser = ending(name, wildcard.labels + 1);
-    const gaps = answer.filter((record) => isWithin(record.name, zone) && denies(record, nextCloser, zone));
-    return gaps.some((gap) =>
-      signaturesOf(answer, gap.name, gap.type).some(
-        (each) => isSame(each.signer, zone) && !isFromWildcard(gap.name, each) && this.#holds(each, keys, [gap]),
-      ),
+    const gaps = answer.filter((each) => [TYPES.NSEC, TYPES.NSEC3].includes(each.type) && isWithin(each.name, zone));
+    this.#count(gaps.length);
+    const gap = gaps.find((each) => denies(each, nextCloser, zone));
+    if (gap === undefined) return false;
+    return signaturesOf(answer, gap.name, gap.type).some(
+      (each) => isSame(each.signer, zone) && !isFromWildcard(gap.name, each) && this.#holds(each, keys, [gap]),
     );
   }
 

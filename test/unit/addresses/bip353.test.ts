@@ -185,6 +185,11 @@ describe('a wildcard', () => {
   ])('does not hold with %s', async (_, gap) => {
     expect(await lookUp([...wildcard, ...gap])).toContain('address_unproven');
   });
+
+  it('is given up after 100 gaps, each of which may cost 151 hashes', async () => {
+    const others = Array.from({ length: 100 }, () => nsec3(low, hash)[0]!);
+    expect(await lookUp([...wildcard, ...others, ...nsec3(low, high)])).toContain('more than 100 checks');
+  });
 });
 
 describe('a look-up', () => {
