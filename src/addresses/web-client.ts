@@ -75,7 +75,10 @@ async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: numbe
       };
       // The connection goes to the addresses that were checked. A second look-up could give others.
       const found = addresses.map((address) => ({ address, family: isIP(address) }));
-      get({ ...request, lookup: (_, __, done) => process.nextTick(done, null, found) }, resolve).on('error', reject);
+      get({ ...request, lookup: (_, __, done) => process.nextTick(done, null, found) }, resolve)
+        .on('error', reject)
+        // After status 101, Node.js gives neither a response nor an error, and no longer hears the signal.
+        .on('close', () => reject(new Error('it closed the connection')));
     });
     const { statusCode: status = 0, headers } = response;
     if (status < 300 || status >= 400 || headers.location === undefined)

@@ -141,6 +141,11 @@ it.each<[string, Answer, string]>([
   ],
   ['a redirect without TLS', redirect(`http://shop.test:${web.port}/`), 'not a plain https URL'],
   ['redirects without end', redirect('/again'), 'redirects more than 3 times'],
+  [
+    'a change of the protocol',
+    (_, response) => void response.writeHead(101, { connection: 'upgrade', upgrade: 'chat' }).end(),
+    'does not answer: it closed the connection',
+  ],
   ['too many bytes', (_, response) => void response.write(Buffer.alloc(300_000)), 'more than 262144 bytes'],
 ])('the look-up ends at %s', async (_, answer, message) => {
   first = answer;
