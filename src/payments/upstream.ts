@@ -1,10 +1,16 @@
 import type { HtlcLocation } from '../../machines/forwarding/circuit.ts';
-import { attribute } from '../../protocols/onion/attribution.ts';
+import { attribute, ATTRIBUTION_LENGTH } from '../../protocols/onion/attribution.ts';
 import { signFailure, wrapErrorPacket } from '../../protocols/onion/error-packet.ts';
 import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { htlcKey } from './htlc-key.ts';
 import type { PresentTurn } from './present-turn.ts';
+
+/**
+ * An `update_fail_htlc` has room for an error packet of this length. Its other fields take 44 of its 65,535 bytes, and
+ * the record of attribution data has a head of 4.
+ */
+const MAX_PACKET_LENGTH = 65_535 - 44 - 4 - ATTRIBUTION_LENGTH;
 
 /**
  * Answers received HTLCs in words that only their sender can read, and says with each answer how long this node held
@@ -42,8 +48,12 @@ export class Upstream {
     this.passFailure(htlc, sharedSecret, signFailure(sharedSecret, failure));
   }
 
-  /** Fails an HTLC with an error packet, to which this node adds its layer. */
-  passFailure(htlc: HtlcLocation, sharedSecret: Uint8Array, packet: Uint8Array, downstream?: Uint8Array): void {
+  /**
+   * Fails an HTLC with an error packet, to which this node adds its layer. A packet that leaves no room for attribution
+   * data is cut: the payer cannot read it then, but the HTLC ends.
+   */
+  passFailure(htlc: HtlcLocation, sharedSecret: Uint8Array, whole: Uint8Array, downstream?: Uint8Array): void {
+    const packet = whole.subarray(0, MAX_PACKET_LENGTH);
     const attribution = attribute(sharedSecret, this.#heldMs(htlc), packet, downstream);
     this.#presentTurn.removeHtlc(htlc, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, packet), attribution });
   }

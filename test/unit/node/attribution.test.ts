@@ -1,6 +1,7 @@
 /** Alice pays dave over bob and carol, or over the dearer erin. Whole nodes tell her who was slow and who garbled. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { learntView } from '../../../src/node/api/payments/learnt-view.ts';
+import { PresentTurn } from '../../../src/payments/present-turn.ts';
 import type { PaymentRecord } from '../../../src/payments/records.ts';
 import { Upstream } from '../../../src/payments/upstream.ts';
 import { Mesh } from '../../harness/mesh/mesh.ts';
@@ -81,6 +82,20 @@ describe('attribution data', () => {
       expect.stringMatching(/^carol or a node after it held the HTLC for 3\d\.\d s$/),
     ]);
     expect(middles(await finish(await begin()))).toEqual(['carol']);
+  });
+
+  it('passes on the longest failure that a message holds, although its own data must fit in too', async () => {
+    const { mesh, carol, dave, begin, finish } = await start();
+    const paymentHash = await begin({});
+    const { removeHtlc } = PresentTurn.prototype;
+    const spy = vi.spyOn(PresentTurn.prototype, 'removeHtlc');
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementationOnce(function (this: PresentTurn, htlc) {
+      removeHtlc.call(this, htlc, { kind: 'failed', reason: new Uint8Array(65_491) });
+    });
+    await mesh.outcome(dave.node.payments.cancelInvoice(paymentHash));
+    const payment = await finish(paymentHash);
+    expect(payment.attempts[0]?.failure).toMatchObject({ code: 'unreadable_failure', nodeId: carol.nodeId });
   });
 
   it('finds the hop that garbles a failure, and spares the channels before it', async () => {
