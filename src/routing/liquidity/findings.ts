@@ -9,8 +9,8 @@ import type { FailureDetails, Liquidity } from './liquidity.ts';
  */
 export interface Finding {
   /**
-   * `carried`, `settled`, `failed`, `nodeFailed` and `held` changed the liquidity estimates, for all payments. `policy` (newer
-   * than gossip's) and `excluded` concern only the next attempts of the same payment.
+   * `carried`, `settled`, `failed`, `nodeFailed` and `held` changed the liquidity estimates, for all payments.
+   * `policy` (newer than gossip's) and `excluded` concern only the next attempts of the same payment.
    */
   readonly kind: 'carried' | 'settled' | 'failed' | 'nodeFailed' | 'held' | 'policy' | 'excluded';
   readonly shortChannelId?: bigint;
@@ -86,10 +86,10 @@ export class FindingRecorder {
     });
   }
 
-  /** Without a certainty the delay may be that of any later node, and nothing is held against the channel. */
-  held(edge: RouteEdge, heldMs: number, certainty: number | undefined): void {
-    if (certainty !== undefined) this.#liquidity.suspected(edge, certainty);
-    this.findings.push({ kind: 'held', ...ends(edge), heldMs, ...(certainty === undefined && { isSuspicion: true }) });
+  /** The HTLC waited at this channel or behind it. The suspects, if there are any, share the certainty. */
+  held(edge: RouteEdge, heldMs: number, suspects: readonly RouteEdge[], certainty: number): void {
+    for (const suspect of suspects) this.#liquidity.suspected(suspect, certainty / suspects.length);
+    this.findings.push({ kind: 'held', ...ends(edge), heldMs, ...(suspects.length !== 1 && { isSuspicion: true }) });
   }
 
   nodeFailed(nodeId: NodeId, details: FailureDetails): void {

@@ -12,8 +12,9 @@ const MAX_CERTAINTY = 0.9;
  * the HTLC went as far as the hop `lastHop`.
  *
  * A hop's own delay is its hold time less that of the next hop. Either of the two may lie, so the blame falls on the
- * channel between them. Nobody is blamed for the payee's time, since a payee may wait for parts or for its owner. For
- * the same reason a delay is only shown if the next hop gives no time.
+ * channel between them. Around a hop that gives no time the channels share the blame, so that it gains nothing by its
+ * silence. Nobody is blamed for the payee's time, since a payee may wait for parts or for its owner. For the same
+ * reason a delay is shown and not blamed if no later hop gives a time.
  */
 export function blameDelays(
   recorder: FindingRecorder,
@@ -22,10 +23,11 @@ export function blameDelays(
   lastHop: number,
 ): void {
   for (const [hop, edge] of edges.slice(0, lastHop + 1).entries()) {
-    const [ownMs = 0, nextMs = 0] = heldMs.slice(hop);
-    const delayMs = hop === lastHop ? ownMs : ownMs - nextMs;
+    const [ownMs = 0, ...laterMs] = heldMs.slice(hop, lastHop + 1);
+    const silentHops = laterMs.findIndex((ms) => ms > 0);
+    const delayMs = ownMs - (laterMs[silentHops] ?? 0);
     if (delayMs < SLOW_MS) continue;
-    const isKnown = hop === lastHop || nextMs > 0;
-    recorder.held(edge, delayMs, isKnown ? Math.min(MAX_CERTAINTY, delayMs / WORST_MS) : undefined);
+    const suspects = hop === lastHop ? [edge] : edges.slice(hop, hop + silentHops + 1);
+    recorder.held(edge, delayMs, suspects, Math.min(MAX_CERTAINTY, delayMs / WORST_MS));
   }
 }

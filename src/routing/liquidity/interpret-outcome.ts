@@ -95,7 +95,10 @@ export function interpretOutcome(context: LearningContext, outcome: AttemptOutco
   const recorder = new FindingRecorder(context);
   const edges = edgesOf(outcome.route);
   const verdict = judge(context, recorder, edges, outcome);
-  blameDelays(recorder, edges, outcome.heldMs ?? [], outcome.type === 'failed' ? outcome.hopIndex : edges.length);
+  // A failure in a blinded path may be reported by the node before that path, whose time then includes the payee's.
+  const endsAtReporter =
+    outcome.type === 'failed' && !isInBlindedPath(outcome.route, outcome.hopIndex, outcome.failure);
+  blameDelays(recorder, edges, outcome.heldMs ?? [], endsAtReporter ? outcome.hopIndex : edges.length);
   return { ...verdict, findings: [...recorder.findings, ...exclusionsAsFindings(verdict, edges)] };
 }
 

@@ -321,6 +321,24 @@ describe('what the payee answers', () => {
   });
 });
 
+describe('a delay', () => {
+  it('is shared by the channels around a hop that gives no time', () => {
+    const { router, route, chance } = setUp();
+    const outcome = failed(route, 2, { type: 'permanent_node_failure' });
+    const { findings } = router.reportOutcome({ ...outcome, heldMs: [30_100, 0, 100] });
+    expect(findings.filter(({ kind }) => kind === 'held')).toMatchObject([{ fromNodeId: bob, isSuspicion: true }]);
+    for (const edge of [BOB_CAROL, CAROL_DAVE]) expect(chance(edge)).toBeCloseTo(0.75);
+  });
+
+  it('inside a blinded path is not blamed on the node that reports the failure of that path', () => {
+    const { router, route, chance } = setUp();
+    const blinded = { ...route, blindedPath: { index: 0, hiddenHops: 1 } } as Route;
+    const outcome = failed(blinded, 1, { type: 'invalid_onion_blinding', sha256OfOnion: new Uint8Array(32) });
+    router.reportOutcome({ ...outcome, heldMs: [30_100, 30_000] });
+    expect(chance(CAROL_DAVE)).toBeCloseTo(1);
+  });
+});
+
 describe('what users see of an outcome', () => {
   it('is what was learned, in the order of the route, and what the payment now avoids', () => {
     const { router, route } = setUp();
