@@ -89,7 +89,8 @@ export function decideRemoval({ data, htlcs }: ChannelContext, id: bigint, wante
 }
 
 /**
- * Returns the removal that the peer may see. Inside a blinded path all failures look alike, and no hop tells its hold time (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
+ * Returns the removal that the peer may see. Inside a blinded path all failures look alike, and no hop tells its hold
+ * time (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
  */
 function masked({ pathKey, onionRoutingPacket }: HtlcDetails, removal: HtlcRemoval): HtlcRemoval {
   if (pathKey === undefined) return removal;

@@ -19,9 +19,9 @@ const fail = (failure: CircuitFailure, attribution?: Uint8Array) => ({
 const known = (paymentPreimage: Uint8Array) => ({ paymentPreimage, failure: undefined });
 
 /**
- * Fails the incoming HTLC as the outgoing one failed. An error packet is passed on as it came. If our peer could not read the
- * onion, this node makes the packet for it (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and
- * update_fail_malformed_htlc").
+ * Fails the incoming HTLC as the outgoing one failed. An error packet is passed on as it came. If our peer could not
+ * read the onion, this node makes the packet for it (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc,
+ * and update_fail_malformed_htlc").
  */
 function failAsDownstream({ removal }: EventOf<'htlcFailed'>) {
   if (removal.kind === 'failed') return fail({ by: 'downstream', reason: removal.reason }, removal.attribution);

@@ -35,7 +35,9 @@ interface Move {
 }
 
 /**
- * Stores the HTLCs of channels. An HTLC changes its state in five turns or more, so its onion and its attribution data have rows of their own that are written once, and HTLCs with ids in a row that take the same step share one statement.
+ * Stores the HTLCs of channels. An HTLC changes its state in five turns or more, so its onion and its attribution
+ * data have rows of their own that are written once, and HTLCs with ids in a row that take the same step share one
+ * statement.
  */
 export class HtlcStore {
   readonly #database: Database;
