@@ -5,6 +5,11 @@ import { cut, harmless, list, time } from '../text.ts';
 const NODE_WIDTH = 20;
 /** A line of a message has at most so many characters, so that none wraps and passes for a line of the program. */
 const LINE = /\S.{0,75}(?=\s|$)|.{1,76}/gu;
+/** These characters may take two columns, so a line with any of them is broken at half that length. */
+const MAY_BE_WIDE = /[\u1100-\u1dff\u2300-\u{10ffff}]/u;
+const HALF_LINE = /\S.{0,37}(?=\s|$)|.{1,38}/gu;
+
+const broken = (line: string): readonly string[] => line.match(MAY_BE_WIDE.test(line) ? HALF_LINE : LINE) ?? [''];
 
 const DELIVERY: Readonly<Record<Output<'message'>['delivery'], string>> = {
   arrived: "arrived: it is in the recipient's inbox",
@@ -36,7 +41,7 @@ export function renderReceived(message: Output<'inbox'>['messages'][number]): st
     text === undefined && `${hex.length / 2} bytes in hex`,
     !canReply && 'no reply path',
   ];
-  const lines = (text ?? hex).split(/\r?\n/).flatMap((line) => harmless(line.replaceAll('\t', ' ')).match(LINE) ?? '');
+  const lines = (text ?? hex).split(/\r?\n/).flatMap((line) => broken(harmless(line.replaceAll('\t', ' '))));
   return [`${number}  ${facts.filter(Boolean).join('  ')}`, ...lines.map((line) => `  | ${line}`)].join('\n');
 }
 
