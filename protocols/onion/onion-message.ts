@@ -79,11 +79,14 @@ function peel({ pathKey, onionMessagePacket: packet }: OnionMessage, ecdh: Ecdh)
   const data = unblinding.decrypt(encryptedData);
   // BOLT 9 gives no feature to blinded paths, so every bit of `allowed_features` is an unknown one.
   if (data === undefined || data.allowedFeatures?.some((byte) => byte !== 0) === true) return undefined;
+  const to = data.nextNodeId ?? data.shortChannelId;
   if (next === undefined) {
+    // Data that names a next hop is from the middle of a path, which the sender has cut short. It has no path id, so the
+    // node would answer as if it had been named, and show who it is (BOLT 4, "Route Blinding").
+    if (to !== undefined) return undefined;
     const [content, another] = records.filter(({ type }) => type >= FIRST_CONTENT_TYPE);
     return another === undefined ? { kind: 'arrival', pathId: data.pathId, replyPath, content } : undefined;
   }
-  const to = data.nextNodeId ?? data.shortChannelId;
   if (to === undefined || data.pathId !== undefined || replyPath !== undefined || records.length > 0) return undefined;
   const message = { type: 'onion_message', pathKey: unblinding.nextPathKey(data), onionMessagePacket: next } as const;
   return { kind: 'onward', to, message };

@@ -9,6 +9,7 @@ import { RunnelError } from '../../protocols/errors.ts';
  * - `message_too_large`: the content and the way do not fit together into the large onion
  * - `message_bad_path`: the blinded path begins at an unknown channel, or at this node with data that it cannot use
  * - `message_no_reply_path`: the sender of the message that is to be answered gave no reply path
+ * - `message_too_many`: answers have taken all the work that this node does for them just now
  * - `message_peer_busy`: the first peer has not yet taken what was sent to it before
  */
 export class OnionMessageError extends RunnelError {
@@ -19,6 +20,7 @@ export class OnionMessageError extends RunnelError {
     | 'message_too_large'
     | 'message_bad_path'
     | 'message_no_reply_path'
+    | 'message_too_many'
     | 'message_peer_busy';
 }
 

@@ -22,6 +22,15 @@ export const MAX_DUMMY_HOPS = 4;
 /** A way has at most so many nodes in between. */
 export const MAX_HOPS = 16;
 
+/**
+ * The node works at this rate for answers with one type of content, since strangers choose their reply paths. The unit
+ * is one hop of such a path, which takes about half a millisecond in a large onion.
+ */
+export const ANSWER_RATE: Rate = { burst: 1_000, perSecond: 200 };
+
+/** The search for a way counts as so many hops. It takes some 20 ms in a graph of 50,000 channels. */
+export const SEARCH_WORK = 50;
+
 /** The node connects to others for the sake of a message at this rate. Strangers cause it too, by their reply paths. */
 export const DIAL_RATE: Rate = { burst: 10, perSecond: 0.2 };
 

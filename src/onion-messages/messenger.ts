@@ -5,8 +5,10 @@ import type { NodeId } from '../../protocols/units.ts';
 import type { NodeSigner } from '../keys/signer-api.ts';
 import type { Logger } from '../logging.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
+import { RateLimiter } from '../runtime/rate-limiter.ts';
 import type { Dialler } from './dialler.ts';
 import { noDestination, OnionMessageError } from './errors.ts';
+import { ANSWER_RATE } from './limits.ts';
 import { OwnPaths, type LastingPathOptions } from './own-paths.ts';
 import { Questions, sentOf, type Asked, type AskOptions } from './questions.ts';
 import { Relay, type Fate } from './relay.ts';
@@ -23,6 +25,9 @@ export interface MessengerOptions {
   readonly logger: Logger;
 }
 
+/** Only this node's own code chooses the types of answers, and it has fewer than these. */
+const MAX_ANSWER_TYPES = 16;
+
 export type Handler = (message: Received) => void | Promise<void>;
 
 /**
@@ -35,6 +40,7 @@ export class Messenger {
   readonly #relay: Relay;
   readonly #sender: Sender;
   readonly #questions: Questions;
+  readonly #answerRate: RateLimiter;
   readonly #handlers = new Map<bigint, Handler>();
   readonly #stopping = new AbortController();
 
@@ -47,8 +53,9 @@ export class Messenger {
     this.#paths = new OwnPaths(around, signer, randomBytes);
     this.#relay = new Relay({ around, clock, ecdh, onArrival: (...arrived) => this.#arrived(...arrived) });
     this.#sender = new Sender({ around, dialler, ecdh, randomBytes, toSelf });
+    this.#answerRate = new RateLimiter(clock, ANSWER_RATE, MAX_ANSWER_TYPES);
     const stopping = this.#stopping.signal;
-    this.#questions = new Questions({ sender: this.#sender, paths: this.#paths, clock, randomBytes, stopping });
+    this.#questions = new Questions({ around, sender: this.#sender, paths: this.#paths, clock, randomBytes, stopping });
   }
 
   /** The number of messages that came since the start, by what became of them. */
@@ -81,7 +88,11 @@ export class Messenger {
   /** Answers a message. If its path hid this node, so does the answer, unless `mayConnect` is true. */
   async reply({ replyPath, hiddenBehind }: Received, content: Content, options: SendOptions = {}): Promise<Sent> {
     if (replyPath === undefined) throw new OnionMessageError('message_no_reply_path', 'the message has no reply path');
-    return this.send(replyPath, content, options.mayConnect === true ? options : { hiddenBehind, ...options });
+    const spend = (work: number): void => {
+      if (this.#answerRate.take(String(content.type), work)) return;
+      throw new OnionMessageError('message_too_many', 'this node has answered too many messages just now');
+    };
+    return this.send(replyPath, content, { spend, ...(options.mayConnect !== true && { hiddenBehind }), ...options });
   }
 
   /** Names the function that gets the messages with one type of content. It must check their `purpose`. */
@@ -109,7 +120,8 @@ export class Messenger {
     const meaning = pathId && this.#paths.meaningOf(pathId);
     // BOLT 4, "Route Blinding": a path id that this node did not make may be a probe for who is behind a path.
     if (content === undefined || (pathId !== undefined && meaning === undefined)) return;
-    const hiddenBehind = meaning?.isHiding === true ? from : undefined;
+    const before = meaning?.beginsHere === true ? this.#options.around.self : from;
+    const hiddenBehind = meaning?.isHiding === true ? before : undefined;
     this.#deliver({ content, purpose: meaning?.purpose, replyPath, pathKey, hiddenBehind }).catch((error: unknown) => {
       const { logger } = this.#options;
       // A stranger can cause the first kind at will, with a reply path that leads nowhere.

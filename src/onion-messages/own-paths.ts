@@ -29,8 +29,9 @@ export interface PathMeaning {
 }
 
 const MAC_LENGTH = 16;
-/** This bit of a path id's first byte marks a hiding path. The other bits name the purpose's kind. */
+/** These bits of a path id's first byte describe the path. The other bits name the purpose's kind. */
 const HIDING = 0x80;
+const BEGINS_HERE = 0x40;
 
 /**
  * Makes blinded paths to this node, and knows them again (BOLT 4, "Route Blinding"). A path id holds its meaning and a
@@ -52,7 +53,8 @@ export class OwnPaths {
     const { self } = this.#around;
     const dummies = Array.from({ length: Math.min(dummyHops, MAX_DUMMY_HOPS) }, () => self);
     const ids = [...nodes, ...dummies, self].map(bytesOf);
-    const meaning = Uint8Array.of(PURPOSE_KINDS.indexOf(purpose.kind) | (isHiding ? HIDING : 0), ...purpose.data);
+    const flags = (isHiding ? HIDING : 0) | (nodes.length === 0 ? BEGINS_HERE : 0);
+    const meaning = Uint8Array.of(PURPOSE_KINDS.indexOf(purpose.kind) | flags, ...purpose.data);
     const pathId = concat([meaning, this.#mac(meaning)]);
     const data = encodePadded([...ids.slice(1).map((nextNodeId): RecipientData => ({ nextNodeId })), { pathId }]);
     const hops = ids.map((nodeId, index) => ({ nodeId, data: data[index] ?? new Uint8Array() }));
@@ -70,12 +72,13 @@ export class OwnPaths {
   }
 
   /** Returns undefined unless this node made the path id. */
-  meaningOf(pathId: Uint8Array): PathMeaning | undefined {
+  meaningOf(pathId: Uint8Array): (PathMeaning & { readonly beginsHere: boolean }) | undefined {
     const meaning = pathId.subarray(0, -MAC_LENGTH);
     const [first] = meaning;
     if (first === undefined || !equalBytes(this.#mac(meaning), pathId.subarray(-MAC_LENGTH))) return undefined;
-    const kind = PURPOSE_KINDS[first & ~HIDING];
-    return kind && { purpose: { kind, data: meaning.slice(1) }, isHiding: (first & HIDING) !== 0 };
+    const kind = PURPOSE_KINDS[first & ~(HIDING | BEGINS_HERE)];
+    const [isHiding, beginsHere] = [(first & HIDING) !== 0, (first & BEGINS_HERE) !== 0];
+    return kind && { purpose: { kind, data: meaning.slice(1) }, isHiding, beginsHere };
   }
 
   #mac(meaning: Uint8Array): Uint8Array {

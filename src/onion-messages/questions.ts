@@ -4,6 +4,7 @@ import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import { noDestination, OnionMessageError } from './errors.ts';
 import type { OwnPaths } from './own-paths.ts';
 import type { Sender, Way } from './sender.ts';
+import type { Surroundings } from './surroundings.ts';
 import type { Content, Destination, Purpose, Received, SendOptions, Sent } from './types.ts';
 
 export interface AskOptions<T> extends SendOptions {
@@ -26,6 +27,7 @@ export interface Asked<T> {
 }
 
 export interface QuestionsOptions {
+  readonly around: Pick<Surroundings, 'self' | 'graph'>;
   readonly sender: Sender;
   readonly paths: OwnPaths;
   readonly clock: Clock;
@@ -134,14 +136,18 @@ export class Questions {
 
   /**
    * The reply path is the way backwards, since its connections are known to be up if the message arrives. It begins at
-   * the last node that is known to be next to the recipient, which so needs no search and no new connection.
+   * the last node that is known to be next to the recipient, which so needs no search and no new connection. That is the
+   * first node of a path also if it is this one: the second node is known to nobody else, and would show who sends.
    */
-  #replyPath({ hops, target }: Way, to: Destination, purpose: Purpose): BlindedPath {
+  #replyPath({ hops, named }: Way, to: Destination, purpose: Purpose): BlindedPath {
+    const { around, paths } = this.#options;
     const isToNode = typeof to === 'string';
     const back = hops.toReversed();
-    const nodes = isToNode && hops.length > 0 ? back : [target, ...back];
-    const isHiding = !isToNode || hops.length > 0;
-    return this.#options.paths.through(nodes, { purpose, isHiding }, Math.max(0, REPLY_PATH_HOPS - 1 - nodes.length));
+    const beginsHere = named === around.self;
+    const nodes = beginsHere ? [] : isToNode && hops.length > 0 ? back : [named, ...back];
+    // A node that is not public cannot pass for one that only forwards.
+    const isHiding = isToNode ? hops.length > 0 : !beginsHere || around.graph.hasNode(named);
+    return paths.through(nodes, { purpose, isHiding }, Math.max(0, REPLY_PATH_HOPS - 1 - nodes.length));
   }
 }
 

@@ -10,7 +10,7 @@ import type { RandomBytes } from '../runtime/clock.ts';
 import type { Dialler } from './dialler.ts';
 import { OnionMessageError } from './errors.ts';
 import { findWay } from './find-way.ts';
-import { MAX_DUMMY_HOPS } from './limits.ts';
+import { MAX_DUMMY_HOPS, SEARCH_WORK } from './limits.ts';
 import type { Surroundings } from './surroundings.ts';
 import type { Content, Destination, SendOptions, Sent } from './types.ts';
 
@@ -29,6 +29,8 @@ type PathRest = Pick<BlindedPath, 'firstPathKey' | 'hops'>;
 export interface Way extends Sent {
   readonly target: NodeId;
   readonly rest: PathRest;
+  /** The destination names this node first. It is the target, unless the path begins at the sender. */
+  readonly named: NodeId;
 }
 
 /** Finds the way of a message, and sends the message along it. */
@@ -44,16 +46,19 @@ export class Sender {
     const { around, dialler } = this.#options;
     const { mustHide = false, hide = mustHide, hiddenBehind } = options;
     const { target, rest, named } = this.#resolve(to);
-    if (hiddenBehind !== undefined && target !== hiddenBehind) {
+    options.spend?.(rest.hops.length);
+    // The peer knows who is behind it. But a path that begins here and leads on beyond the peer may be a stranger's guess.
+    const isForPeer = target === hiddenBehind && target !== around.self && (named === target || rest.hops.length === 1);
+    if (hiddenBehind !== undefined && !isForPeer) {
       if (!around.graph.hasNode(named)) {
         const message = 'the reply path begins at a node that is not public: a reply would show which node this is';
         throw new OnionMessageError('message_no_way', message);
       }
       // A path that begins here is forwarded like anybody's message. A search would get further than others do.
       if (named === around.self && typeof to !== 'string')
-        return { target: named, rest: to, hops: [], connected: false };
+        return { named, target: named, rest: to, hops: [], connected: false };
     }
-    if (target === around.self) return { target, rest, hops: [], connected: false };
+    if (target === around.self) return { named, target, rest, hops: [], connected: false };
     this.#requireFeature(target);
     const before = tried.filter((way) => way.target === target);
     const last = before.at(-1);
@@ -64,24 +69,24 @@ export class Sender {
     const staysAround = mustHide || (hide && rest.hops.length === 1);
     const avoidsDirect = before.some(({ hops }) => staysAround || hops.length === 0);
     const hops =
-      this.#hopsTo(target, { hide, hiddenBehind }, before, avoidsDirect) ??
+      this.#hopsTo(target, { ...options, hide }, before, avoidsDirect) ??
       (hide || !mayConnect ? last?.hops : undefined);
     if (mustHide && (hops === undefined || hops.length === 0)) {
       const message = `no way for onion messages leads to ${target} through other nodes, so the sender would show`;
       throw new OnionMessageError('message_not_hidden', message, { nodeId: target });
     }
     if (hops !== undefined)
-      return { target, rest, hops, connected: dialler.use(hops[0] ?? target) && hops.length === 0 };
+      return { named, target, rest, hops, connected: dialler.use(hops[0] ?? target) && hops.length === 0 };
     if (!mayConnect)
       throw new OnionMessageError('message_no_way', `no way for onion messages leads to ${target}`, { nodeId: target });
     try {
       if (!around.isConnected(target)) await dialler.connect(target);
     } catch (error) {
       if (last === undefined || !(error instanceof OnionMessageError)) throw error;
-      return { ...last, rest };
+      return { ...last, named, rest };
     }
     this.#requireFeature(target);
-    return { target, rest, hops: [], connected: dialler.use(target) };
+    return { named, target, rest, hops: [], connected: dialler.use(target) };
   }
 
   /** Throws `OnionMessageError` if the message is too large, or the first peer does not take it now. */
@@ -106,7 +111,7 @@ export class Sender {
    */
   #hopsTo(
     target: NodeId,
-    { hide = false, hiddenBehind }: SendOptions,
+    { hide = false, hiddenBehind, spend }: SendOptions,
     before: readonly Way[],
     avoidsDirect: boolean,
   ): NodeId[] | undefined {
@@ -114,14 +119,16 @@ export class Sender {
     const { graph, self, hasChannel } = around;
     const avoided = new Set([self, ...before.flatMap(({ hops }) => hops)]);
     const mayPass = (nodeId: NodeId): boolean => !avoided.has(nodeId) && around.takesMessages(nodeId) === true;
-    // Anybody can connect to the nodes that he suspects. Only the hidden one would answer over that connection.
+    // Anybody can connect to the nodes that they suspect. Only the hidden one would answer over that connection.
     const isSafe = (peer: NodeId): boolean => hiddenBehind === undefined || peer === hiddenBehind || hasChannel(peer);
     const all = around
       .peers()
       .filter((peer) => around.isConnected(peer) && isSafe(peer) && !(avoidsDirect && peer === target));
     const [high = 0, low = 0] = randomBytes(2);
-    const from = (peers: readonly NodeId[]): NodeId[] | undefined =>
-      findWay({ graph, target, peers: new Set(peers), mayPass, hide, chance: high * 256 + low });
+    const from = (peers: readonly NodeId[]): NodeId[] | undefined => {
+      if (hide || !peers.includes(target)) spend?.(SEARCH_WORK);
+      return findWay({ graph, target, peers: new Set(peers), mayPass, hide, chance: high * 256 + low });
+    };
     const sure = all.filter((peer) => hasChannel(peer) || peer === target);
     const hops = from(sure);
     const isGood = hops !== undefined && (!hide || hops.length > 0);
@@ -132,7 +139,7 @@ export class Sender {
    * Returns the first node that a destination `named`, and the `target` to which the message must be brought. They
    * differ where a path begins at this node, which then reads its own hops.
    */
-  #resolve(to: Destination): { readonly named: NodeId; readonly target: NodeId; readonly rest: PathRest } {
+  #resolve(to: Destination): Pick<Way, 'named' | 'target' | 'rest'> {
     const { around, ecdh } = this.#options;
     if (typeof to === 'string') {
       return { named: to, target: to, rest: blindPath([{ nodeId: bytesOf(to), data: new Uint8Array() }], this.#key()) };

@@ -28,6 +28,8 @@ export interface SendOptions {
    * whoever chose the reply path must not learn from its arrival who answers.
    */
   readonly hiddenBehind?: NodeId | undefined;
+  /** Hears of work before it is done, in the unit of `ANSWER_RATE`, and throws `OnionMessageError` to refuse it. */
+  readonly spend?: (work: number) => void;
 }
 
 /** A message left like this. Nothing says that it arrived. */
@@ -45,6 +47,9 @@ export interface Received {
   readonly replyPath: BlindedPath | undefined;
   /** The path key of the last hop. The secret key of the path's last blinded node id derives from it. */
   readonly pathKey: Uint8Array;
-  /** The peer that brought the message, if it came over a path that does not name this node. */
+  /**
+   * The peer that brought the message, if it came over a path that hides this node. Anybody may bring one over a path
+   * that begins at this node, so the field then names this node.
+   */
   readonly hiddenBehind?: NodeId | undefined;
 }

@@ -86,6 +86,14 @@ describe('a message', () => {
     expect(await reply('s', { number: got!.number, text: 'much later' })).toMatchObject({ delivery: 'arrived' });
   });
 
+  it.each(['cp', 'pc', 'sa'])('goes back and forth between the neighbours %s', async ([first = '', second = '']) => {
+    await send(first, { recipient: id(second), text: 'x', way: 'shortest' });
+    for (const name of [second, first, second, first]) {
+      const { number } = (await inbox(name)).at(-1)!;
+      expect(await reply(name, { number, text: 'y' })).toMatchObject({ delivery: 'arrived' });
+    }
+  });
+
   it('may have 30,000 bytes', async () => {
     const { address } = await api('p').mailaddress({});
     expect(await send('a', { recipient: address, hex: 'ab'.repeat(30_000) })).toMatchObject({ delivery: 'arrived' });
@@ -102,6 +110,12 @@ describe('a message', () => {
     expect(lines.filter((line) => line.length > 80 || /[\p{Cc}\p{Cf}]/u.test(line))).toEqual([]);
     expect(lines.at(-1)).toBe('  | 1b5b324a');
   });
+
+  it('does not wrap in a terminal if its characters are wide', async () => {
+    await send('a', { recipient: id('a'), text: `${'字'.repeat(38)}99  today  chat` });
+    const lines = renderInbox({ messages: await inbox('a') }).split('\n');
+    expect(lines.slice(1)).toEqual([`  | ${'字'.repeat(38)}`, '  | 99  today  chat']);
+  });
 });
 
 describe('an address', () => {
@@ -116,6 +130,14 @@ describe('an address', () => {
     expect(got).toMatchObject({ topic: 'shop', via: 'address' });
     expect(await reply('p', { number: got!.number, text: 'ho' })).toMatchObject({ delivery: 'arrived' });
     await expect(send('a', { recipient: address.slice(0, -1), text: '' })).rejects.toThrow(/cut off or altered/);
+  });
+
+  it('serves a talk with the peer that it leads through', async () => {
+    await send('c', { recipient: (await api('p').mailaddress({})).address, text: 'x' });
+    for (const name of 'pcpc') {
+      const { number } = (await inbox(name)).at(-1)!;
+      expect(await reply(name, { number, text: 'y' })).toMatchObject({ delivery: 'arrived' });
+    }
   });
 
   it('takes no other topic, and no path of another purpose takes mail', async () => {

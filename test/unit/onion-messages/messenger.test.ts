@@ -136,6 +136,26 @@ describe('a blinded path', () => {
     expect(texts()).toEqual(['p: by its alias', 'c: fine']);
   });
 
+  it('leads nowhere once it is cut short, since the hop at the cut would answer as itself', async () => {
+    const [path] = node('p').messenger.pathsToSelf(PURPOSE, { hops: 2, dummyHops: 1 });
+    for (const length of [1, 2, 3, 4]) await send('a', { ...path!, hops: path!.hops.slice(0, length) }, `${length}`);
+    await send('a', pathOf(['c', { shortChannelId: scidOf('c', 'd') }]), 'a hop of a payment path');
+    expect(texts()).toEqual(['p: 4']);
+  });
+
+  it('does not confirm a guess at its unannounced node by a reply path that begins there', async () => {
+    await send('a', node('p').messenger.pathsToSelf(PURPOSE)[0]!, 'hidden');
+    const reply = (replyPath: BlindedPath) =>
+      mesh.outcome(node('p').messenger.reply({ ...heard[0]!, replyPath }, note('yes')));
+    await expect(reply(pathOf(['p', next('c')], ['c', next('b')], ['b', {}]))).rejects.toMatchObject({
+      code: 'message_no_way',
+    });
+    // The peer itself knows who is behind it.
+    await reply(pathOf(['p', next('c')], ['c', {}]));
+    await mesh.runFor(500);
+    expect(texts()).toEqual(['p: hidden', 'c: yes']);
+  });
+
   it('does not give its node away by a reply that only that node could deliver', async () => {
     const [hiding] = node('c').messenger.pathsToSelf(PURPOSE);
     await send('a', hiding!, 'hidden');
@@ -183,6 +203,22 @@ describe('a question', () => {
     expect((await ask('a', [id('s'), id('d')], { mayConnect: false })).answer).toBe('d here');
   });
 
+  it('has a reply path that does not show that the first node of the path is the sender', async () => {
+    const [path] = node('p').messenger.pathsToSelf(PURPOSE);
+    for (const from of ['b', 'c']) expect((await ask(from, [path!])).answer).toBe('p here');
+    expect(heard.map(({ replyPath }) => replyPath!.firstNode)).toEqual([path!.firstNode, path!.firstNode]);
+  });
+
+  it('trusts no peer that brings a message over a reply path which begins at the sender', async () => {
+    const accept = () => undefined;
+    const path = pathOf(['c', next('b')], ['b', {}]);
+    await mesh.outcome(node('c').messenger.ask([path], note('?'), { accept, tries: 1, replyPurpose: PURPOSE }));
+    await send('s', heard.pop()!.replyPath!, 'are you the sender?');
+    const answer = node('c').messenger.reply({ ...heard[0]!, replyPath: pathOf(['s', {}]) }, note('yes'));
+    await expect(mesh.outcome(answer)).rejects.toMatchObject({ code: 'message_no_way' });
+    await mesh.runFor(LINGER_MS);
+  });
+
   it('is answered only over its reply path, which serves nothing else', async () => {
     const asked = node('a').messenger.ask([id('c')], note('?'), { accept: ({ content }) => toString(content.value) });
     await mesh.until('the question arrives', () => heard.length === 1);
@@ -221,6 +257,20 @@ describe('a flood', () => {
     const strangers = Array.from({ length: 50 }, (_, index) => taken(`stranger ${index}`, 10, large));
     expect(strangers.reduce((sum, count) => sum + count)).toBe(withoutChannel.all.burst / 25);
     expect(taken(id('a'), 1_000, large)).toBe(withChannel.each.burst / 25);
+  });
+
+  it('gets few answers that take a search or have a long reply path', async () => {
+    await send('a', id('b'), 'question');
+    const answered = async (count: number, replyPath: BlindedPath): Promise<number> => {
+      const reply = () => node('b').messenger.reply({ ...heard[0]!, replyPath }, note('', 1_005n));
+      const results = await mesh.outcome(Promise.allSettled(Array.from({ length: count }, reply)));
+      await mesh.runFor(10_000);
+      return results.filter(({ status }) => status === 'fulfilled').length;
+    };
+    const near = pathOf(['a', {}]);
+    expect(await answered(40, near)).toBe(40);
+    expect(await answered(40, pathOf(['e', {}]))).toBe(19);
+    expect(await answered(5, { ...near, hops: Array.from({ length: 255 }, () => near.hops[0]!) })).toBe(3);
   });
 
   it('waits for no slow peer beyond a bound, and leaves its channel working', async () => {
