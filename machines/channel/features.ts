@@ -10,9 +10,16 @@ export const channelFeatures = [
   'option_scid_alias',
   'option_zeroconf',
   'option_simple_close',
+  'option_route_blinding',
 ] as const satisfies readonly FeatureName[];
 
 export type ChannelFeature = (typeof channelFeatures)[number];
+
+/**
+ * Attribution data and path keys count from any peer that sends them, whatever its `init` said (BOLT 4, "Intermediate
+ * nodes", and BOLT 2, "Adding an HTLC: update_add_htlc").
+ */
+const ONE_SIDED: readonly ChannelFeature[] = ['option_attribution_data', 'option_route_blinding'];
 
 /**
  * Returns the features of a channel that two `init` messages negotiate. Returns undefined if there is none, so that the
@@ -20,8 +27,7 @@ export type ChannelFeature = (typeof channelFeatures)[number];
  */
 export function negotiatedFeatures(ours: Uint8Array, theirs: Uint8Array): readonly ChannelFeature[] | undefined {
   const features = channelFeatures.filter((name) =>
-    // BOLT 4, "Intermediate nodes": attribution data counts from any peer that sends it, whatever its `init` said.
-    name === 'option_attribution_data' ? hasFeature(ours, name) : isNegotiated(ours, theirs, name),
+    ONE_SIDED.includes(name) ? hasFeature(ours, name) : isNegotiated(ours, theirs, name),
   );
   return features.length === 0 ? undefined : features;
 }

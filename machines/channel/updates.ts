@@ -47,9 +47,11 @@ export function refuseHtlc({ data, htlcs, environment }: ChannelContext, add: Ad
 
 /**
  * Takes an HTLC that the peer offers (BOLT 2, "Adding an HTLC: update_add_htlc"). The caller checked `addViolation`.
+ * Journals from before route blinding replay without the path key, which the node dropped then.
  */
 export function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'update_add_htlc'>): Step {
-  const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = message;
+  const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = message;
+  const pathKey = hasNegotiated(data, 'option_route_blinding') ? message.pathKey : undefined;
   htlcs.add({
     direction: 'received',
     id,
