@@ -73,7 +73,8 @@ const REMOVAL_BLOCKS = 3;
 /** A part with fewer blocks left to its expiry is failed and never taken. */
 export const MIN_BLOCKS_TO_TAKE = FULFILMENT_BLOCKS + REMOVAL_BLOCKS;
 
-function knowsSecret({ paymentSecret }: InvoiceData, payment: PaymentData | undefined): boolean {
+/** Tells whether a part brings the invoice's secret, or brings none where there is none. */
+export function knowsSecret({ paymentSecret }: InvoiceData, payment: PaymentData | undefined): boolean {
   if (paymentSecret === undefined) return payment === undefined;
   return payment !== undefined && equals(payment.paymentSecret, paymentSecret);
 }

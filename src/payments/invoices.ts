@@ -13,7 +13,14 @@ import { InvoiceExpiry } from './invoice-expiry.ts';
 import { makeInvoice, type InvoiceMakerOptions, type InvoiceRequest } from './invoice-maker.ts';
 import { invoiceRecord } from './invoice-record.ts';
 import { hashKey, type InvoiceStore } from './invoice-store.ts';
-import { liveInvoice, newInvoice, spontaneousInvoice, storedInvoice, type LiveInvoice } from './live-invoice.ts';
+import {
+  liveInvoice,
+  newInvoice,
+  spontaneousInvoice,
+  standInHash,
+  storedInvoice,
+  type LiveInvoice,
+} from './live-invoice.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from './records.ts';
 import { chainOld, notAccepted, preimageFor } from './settling.ts';
@@ -159,8 +166,10 @@ export class Invoices {
     const { id, amountMsat, cltvExpiry } = htlc;
     const part: InvoicePart = { channelIndex, id, amountMsat, cltvExpiry, amtToForwardMsat };
     const blockHeight = directory.blockHeight();
-    const known = this.#find(htlc.paymentHash);
-    const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now());
+    const named = this.#find(htlc.paymentHash);
+    const standIn = named && standInHash(named, payload);
+    const known = standIn === undefined ? named : this.#find(standIn);
+    const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now(), standIn);
     if (made === undefined) {
       upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
       return;

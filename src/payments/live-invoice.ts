@@ -8,7 +8,7 @@ import {
   type InvoiceEvent,
   type InvoicePart,
 } from '../../machines/invoice/invoice.ts';
-import { MIN_BLOCKS_TO_TAKE } from '../../machines/invoice/rules.ts';
+import { knowsSecret, MIN_BLOCKS_TO_TAKE } from '../../machines/invoice/rules.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import type { FinalPayload } from '../../protocols/onion/payload.ts';
 import { hashKey, type StoredInvoice } from './invoice-store.ts';
@@ -50,17 +50,18 @@ export function newInvoice(
 
 /**
  * Makes the record for a spontaneous payment (bLIP 3): the payer made the preimage, and the onion brings it. Returns
- * undefined if it does not.
+ * undefined if it does not. The record is found by `recordHash`.
  */
 export function spontaneousInvoice(
   paymentHash: Uint8Array,
   { keysendPreimage: preimage, customRecords = [] }: Pick<FinalPayload, 'keysendPreimage' | 'customRecords'>,
   createdAtMs: number,
+  recordHash = paymentHash,
 ): LiveInvoice | undefined {
   if (preimage === undefined || !equals(sha256(preimage), paymentHash)) return undefined;
   return newInvoice(
     {
-      paymentHash,
+      paymentHash: recordHash,
       paymentSecret: undefined,
       amountMsat: undefined,
       // No invoice asked the payer for more blocks than this node needs.
@@ -78,6 +79,16 @@ export function spontaneousInvoice(
       customRecords,
     },
   );
+}
+
+/**
+ * Returns the hash under which an HTLC is looked up and recorded, if it has the hash of a blinded invoice and came over
+ * none of its paths. The node must answer as one without that invoice does. Else the payer, who learns the preimage,
+ * could find the payee as the one node that refuses a keysend with it. No payer can know the hash that stands in.
+ */
+export function standInHash({ isHidden, actor: { data } }: LiveInvoice, payload: FinalPayload): Uint8Array | undefined {
+  if (isHidden === undefined || knowsSecret(data, payload.paymentData)) return undefined;
+  return data.paymentSecret && sha256(data.paymentSecret);
 }
 
 /** Restores an invoice from its row. */

@@ -124,6 +124,24 @@ describe('an invoice with blinded paths', () => {
     expect(now().status).toBe('open');
   });
 
+  it('does not give its payee away to a keysend with its preimage', async () => {
+    const { htlc, paymentHash, now } = await invoice();
+    expect(await send(htlc)).toBe('fulfilled');
+    await mesh.settle();
+    const paid = now();
+    const keysendTwice = async (from: MeshNode, to: MeshNode) => {
+      const final = { amtToForwardMsat: 5_000n, outgoingCltvValue: height() + 100, keysendPreimage: paid.preimage! };
+      const hops = [{ nodeId: idOf(to), payload: encodePayload(final) }];
+      const keysend = { hops, paymentHash, amountMsat: 5_000n, cltvExpiry: final.outgoingCltvValue };
+      return [await send(keysend, from, to), await send(keysend, from, to)];
+    };
+    const once = ['fulfilled', 'hop 0: incorrect_or_unknown_payment_details'];
+    expect([await keysendTwice(bob, carol), await keysendTwice(carol, dave)]).toEqual([once, once]);
+    expect(now()).toEqual(paid);
+    const keysends = dave.node.payments.listInvoices({ limit: 100 }).invoices.filter((each) => !each.invoice);
+    expect(keysends).toMatchObject([{ status: 'paid', receivedMsat: 5_000n }]);
+  });
+
   it("is refused over another invoice's path, and over its own path cut short", async () => {
     const [one, other] = [await invoice(), await invoice()];
     expect(await send(over(other.long, one.paymentHash))).toBe(MASKED);
