@@ -66,11 +66,13 @@ const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
 
 /**
  * Repeats notices after a restart, since the actors that forward and get paid may not have heard them. To hear one
- * twice does no harm.
+ * twice does no harm. An HTLC whose removal a quiescence held back is decided, though: reported again, it might be
+ * forwarded or taken as a payment while the channel fails it.
  */
-export function repeatNotices({ htlcs }: ChannelContext): Step {
+export function repeatNotices({ data: { heldRemovals = [] }, htlcs }: ChannelContext): Step {
   const received = htlcs
     .inState('RCVD_ADD_ACK_REVOCATION')
+    .filter(({ details }) => !heldRemovals.some(({ id }) => id === details.id))
     .map(({ details }): ChannelEffect => ({ type: 'htlcReceived', htlc: details }));
   const fulfilled = [...htlcs.rows()].flatMap(({ details, removal }): ChannelEffect[] =>
     details.direction === 'offered' && removal?.kind === 'fulfilled'

@@ -96,6 +96,17 @@ describe('quiescence (BOLT 2)', () => {
     expect([Object.hasOwn(value, 'quiescence'), data.heldRemovals]).toEqual([false, undefined]);
   });
 
+  it('does not report an HTLC again after a restart if its failure was held back', () => {
+    const pair = normal();
+    const { alice, bob } = pair;
+    for (const number of [1, 2]) addHtlc(alice, AMOUNT_MSAT, number);
+    alice.send(quiesce);
+    pair.settle();
+    bob.send({ type: 'removeHtlc', id: 0n, removal: { kind: 'failed', reason: new Uint8Array(8) } });
+    bob.restart();
+    expect(bob.told('htlcReceived').map(({ htlc }) => htlc.id)).toEqual([0n, 1n, 1n]);
+  });
+
   it('ends with the connection when either side closes the channel', () => {
     const pair = holding();
     pair.bob.send(close);
