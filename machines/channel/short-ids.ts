@@ -39,6 +39,9 @@ export const inboundIdOf = (channel: {
 }): bigint | undefined =>
   channel.value.announcement === 'announced' ? channel.data.shortChannelId : peersIdOf(channel.data);
 
-/** Returns every id that the channel has. */
-export const idsOf = ({ shortChannelId, localAlias, remoteAlias }: Ids): bigint[] =>
-  [shortChannelId, localAlias, remoteAlias].filter((id) => id !== undefined);
+/**
+ * Returns the real id and our alias, which no other channel has. The peer's alias is not among them: the peer may
+ * choose any number, also the id of another channel.
+ */
+export const uniqueIdsOf = ({ shortChannelId, localAlias }: Ids): bigint[] =>
+  [shortChannelId, localAlias].filter((id) => id !== undefined);

@@ -1,5 +1,5 @@
 import { hasNegotiated } from '../../../machines/channel/features.ts';
-import { idsOf } from '../../../machines/channel/short-ids.ts';
+import { uniqueIdsOf } from '../../../machines/channel/short-ids.ts';
 import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
@@ -17,7 +17,7 @@ const NUM_ALIASES = 2n ** 64n - FIRST_ALIAS;
  * "The channel_ready Message").
  */
 export function newAlias(channels: Pick<ChannelManager, 'all'>, randomBytes: RandomBytes): bigint {
-  const taken = new Set([...channels.all()].flatMap(({ data }) => idsOf(data)));
+  const taken = new Set([...channels.all()].flatMap(({ data }) => uniqueIdsOf(data)));
   let offset = randomBytes(8).reduce((number, byte) => (number << 8n) | BigInt(byte), 0n);
   while (taken.has(FIRST_ALIAS + (offset % NUM_ALIASES))) offset += 1n;
   return FIRST_ALIAS + (offset % NUM_ALIASES);

@@ -1,6 +1,5 @@
 import { equals } from 'uint8arrays';
-import type { ChannelData } from '../../../machines/channel/data.ts';
-import { ownIdOf, peersIdOf } from '../../../machines/channel/short-ids.ts';
+import { ownIdOf, peersIdOf, uniqueIdsOf } from '../../../machines/channel/short-ids.ts';
 import { renamedUpdate } from '../../../protocols/gossip/channel-update.ts';
 import { decodeGossip, isGossip, type Sign } from '../../../protocols/gossip/gossip-message.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -51,16 +50,12 @@ export interface ChannelUpdatesOptions {
 
 type Channel = Pick<LiveChannel, 'data' | 'nodeId'>;
 
-/** A peer's update names a channel by its real id or by the alias that we gave (BOLT 7, "The channel_update Message"). */
-const namesOf = ({ shortChannelId, localAlias }: ChannelData): bigint[] =>
-  [shortChannelId, localAlias].filter((id) => id !== undefined);
-
 /**
  * Keeps those `channel_update`s of our own channels that gossip does not hold. Our latest ones go into failure
  * messages. Those of our peers for private channels go into the route hints of invoices.
  *
- * There is at most one of each kind for every id of a channel. The peers' updates survive a restart, since an invoice may be
- * made before the peer is back.
+ * There is at most one of each kind for every id of a channel. The peers' updates survive a restart, since an invoice
+ * may be made before the peer is back.
  */
 export class ChannelUpdates {
   readonly #self: NodeId;
@@ -105,7 +100,8 @@ export class ChannelUpdates {
 
   /**
    * Returns our update of an unannounced channel under the id that its peer knows (BOLT 7, "The channel_update
-   * Message"). Returns undefined if the peer knows none.
+   * Message"). Returns undefined if the peer knows none, or if its alias is the id of another channel of ours: the peer
+   * could pass such an update off as that channel's, and so have it disabled.
    */
   forPeer(peer: NodeId, update: Uint8Array): Uint8Array | undefined {
     const gossip = decodeGossip(update);
@@ -114,7 +110,11 @@ export class ChannelUpdates {
     const channel = this.#channels.ofPeer(peer).find(({ data }) => ownIdOf(data) === shortChannelId);
     const id = channel && peersIdOf(channel.data);
     if (id === undefined) return undefined;
-    return id === shortChannelId ? update : renamedUpdate(update, id, this.#sign);
+    if (id === shortChannelId) return update;
+    const isTaken = [...this.#channels.all()].some(
+      (other) => other !== channel && uniqueIdsOf(other.data).includes(id),
+    );
+    return isTaken ? undefined : renamedUpdate(update, id, this.#sign);
   }
 
   /**
@@ -128,9 +128,12 @@ export class ChannelUpdates {
     this.#writes.put(String(shortChannelId), undefined, sql, u64(shortChannelId), peer, message);
   }
 
-  /** Keeps the message if it is news of one of the peer's channels, and returns the channel's id. */
+  /**
+   * Keeps the message if it is news of one of the peer's channels, and returns the channel's id. That is the real one or
+   * the alias that we gave (BOLT 7, "The channel_update Message").
+   */
   #learn(peer: NodeId, message: Uint8Array): bigint | undefined {
-    for (const shortChannelId of this.#channels.ofPeer(peer).flatMap(({ data }) => namesOf(data))) {
+    for (const shortChannelId of this.#channels.ofPeer(peer).flatMap(({ data }) => uniqueIdsOf(data))) {
       const edge = { shortChannelId, direction: directionOf(peer, this.#self) };
       const policy = readVerifiedUpdate(message, this.#chainHash, peer, edge);
       if (policy === undefined || this.#timeOf(this.#theirs.get(shortChannelId)) >= policy.timestamp) continue;
@@ -167,7 +170,7 @@ export class ChannelUpdates {
     const direction = directionOf(nodeId, this.#self);
     const { shortChannelId } = data;
     let newest = shortChannelId === undefined ? undefined : this.#gossip.graph.policy(shortChannelId, direction);
-    for (const id of namesOf(data)) {
+    for (const id of uniqueIdsOf(data)) {
       const policy = this.#theirs.get(id);
       if (policy !== undefined && this.#timeOf(policy) >= this.#timeOf(newest)) newest = policy;
     }
@@ -176,7 +179,7 @@ export class ChannelUpdates {
 
   /** Forgets the updates of channels that no longer exist. */
   prune(): void {
-    const known = new Set([...this.#channels.all()].flatMap(({ data }) => namesOf(data)));
+    const known = new Set([...this.#channels.all()].flatMap(({ data }) => uniqueIdsOf(data)));
     for (const kept of [this.#ours, this.#renamed])
       for (const scid of kept.keys()) if (!known.has(scid)) kept.delete(scid);
     for (const scid of this.#theirs.keys()) {

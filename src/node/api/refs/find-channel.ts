@@ -1,6 +1,6 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { idsOf } from '../../../../machines/channel/short-ids.ts';
+import { uniqueIdsOf } from '../../../../machines/channel/short-ids.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
@@ -49,15 +49,27 @@ function matchesOf(node: Parts, word: string): readonly ShownChannel[] {
   if (liveByName.length > 0) return liveByName;
   const ended = shownEnded(node);
   // lnd writes a short channel id as one number, whose digits could also begin a channel id.
-  const byNumber = [...live, ...ended].filter(({ snapshot }) => idsOf(snapshot.data).map(String).includes(word));
-  const others = [byName(ended), byNumber, withPeer(node, live, word), withPeer(node, ended, word)];
+  const byNumber = [...live, ...ended].filter(({ snapshot }) => uniqueIdsOf(snapshot.data).map(String).includes(word));
+  const isWritten = (id: bigint): boolean =>
+    String(id) === word || (named?.kind === 'shortChannelId' && formatScid(id) === named.shortChannelId);
+  // A peer chooses its alias freely, so that must not hide another channel.
+  const byPeersAlias = (channels: readonly ShownChannel[]): ShownChannel[] =>
+    channels.filter(({ snapshot: { data } }) => data.remoteAlias !== undefined && isWritten(data.remoteAlias));
+  const others = [
+    byName(ended),
+    byNumber,
+    byPeersAlias(live),
+    byPeersAlias(ended),
+    withPeer(node, live, word),
+    withPeer(node, ended, word),
+  ];
   return others.find(({ length }) => length > 0) ?? [];
 }
 
 function isNamed(data: ChannelData, ref: ChannelRef): boolean {
   switch (ref.kind) {
     case 'shortChannelId':
-      return idsOf(data).map(formatScid).includes(ref.shortChannelId);
+      return uniqueIdsOf(data).map(formatScid).includes(ref.shortChannelId);
     case 'outpoint':
       return (
         data.funding !== undefined &&

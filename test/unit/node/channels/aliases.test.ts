@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { decodeGossip } from '../../../../protocols/gossip/gossip-message.ts';
 import { formatScid, scidToParts } from '../../../../protocols/gossip/short-channel-id.ts';
+import { encodeMessage } from '../../../../protocols/wire/messages.ts';
 import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
 import { newAlias } from '../../../../src/node/channels/aliases.ts';
 import { channelDirectory } from '../../../../src/node/channels/channel-directory.ts';
@@ -62,6 +63,19 @@ describe('a private channel', () => {
     await mesh.settle();
     expect(channelWith(alice, bob).data.toLocalMsat).toBe(before + 50_000_000n);
   });
+});
+
+it("neither signs an update under a peer's alias that is the id of another channel, nor takes it for a name", async () => {
+  const { mesh, alice, bob, carol } = await withPrivateChannel('namesake');
+  const taken = channelWith(bob, carol).data.shortChannelId!;
+  const { channelId, remoteNextPoint } = channelWith(bob, alice).data;
+  const ready = { channelId: channelId!, secondPerCommitmentPoint: remoteNextPoint!, shortChannelIdAlias: taken };
+  alice.node.peers.send(bob.nodeId, [encodeMessage({ type: 'channel_ready', ...ready })]);
+  await mesh.until('bob has the alias', () => channelWith(bob, alice).data.remoteAlias === taken);
+  const { index, data } = channelWith(bob, alice);
+  const update = directoryOf(bob).channelUpdate(index, data.localAlias!);
+  expect.soft(bob.node.updates.forPeer(alice.nodeId, update)).toBeUndefined();
+  expect(await apiOf(bob).channel({ channel: formatScid(taken) })).toMatchObject({ nodeId: carol.nodeId });
 });
 
 it('signs the update of an announced channel again for an onion that names its alias', async () => {
