@@ -40,9 +40,11 @@ interface Link {
   cancelTimer: () => void;
   /** A peer returns its copy once a connection. Others are not worth decrypting. */
   hasReturned: boolean;
+  /** The peer has its copy of the backup with this digest. */
+  servedDigest?: string | undefined;
 }
 
-/** A peer can change the backup by changing its address, and each change costs 64 kB for each other peer. */
+/** A peer can change the backup by changing its address, and each change costs a copy for each other peer. */
 const SENDS: Rate = { burst: 10, perSecond: 1 / 60 };
 const MAX_RATED_PEERS = 10_000;
 
@@ -51,6 +53,11 @@ export class PeerCopies {
   readonly #options: PeerCopiesOptions;
   readonly #links = new Map<NodeId, Link>();
   readonly #sends: RateLimiter;
+  /**
+   * All copies are made from this, until the backup changes. A stranger's unfunded channel changes the backup but not
+   * this digest, so it does not cost a compression for each peer.
+   */
+  #source: { readonly content: BackupContent; readonly digest: string } | undefined;
 
   constructor(options: PeerCopiesOptions) {
     this.#options = options;
@@ -61,6 +68,7 @@ export class PeerCopies {
     this.#links.get(nodeId)?.cancelTimer();
     this.#links.delete(nodeId);
     if (!isUp || !this.#offersStorage(nodeId)) return;
+    this.#source = undefined;
     this.#links.set(nodeId, { state: 'away', cancelTimer: () => {}, hasReturned: false });
     this.#step(nodeId, { type: 'connected' });
   }
@@ -71,6 +79,7 @@ export class PeerCopies {
     const link = this.#links.get(nodeId);
     if (link === undefined || link.hasReturned) return;
     link.hasReturned = true;
+    link.servedDigest = undefined;
     const content = decodeCopy(blob, backups.owner, nodeId);
     if (content === 'foreign') return;
     // A copy counts as needed unless the node is sure that it has all channels of it.
@@ -90,13 +99,16 @@ export class PeerCopies {
   }
 
   backupChanged(): void {
+    this.#source = undefined;
     for (const nodeId of this.#links.keys()) this.#step(nodeId, { type: 'changed' });
   }
 
   /** Sends the copy again, since some peers drop one that comes before they count a channel as open. */
   channelOpened(nodeId: NodeId): void {
     const { store, tried } = this.#options;
-    if (!this.#links.has(nodeId)) return;
+    const link = this.#links.get(nodeId);
+    if (link === undefined) return;
+    link.servedDigest = undefined;
     tried(() => store.forget(nodeId));
     this.#step(nodeId, { type: 'changed' });
   }
@@ -137,22 +149,29 @@ export class PeerCopies {
       if (effect.type === 'wait') {
         link.cancelTimer();
         link.cancelTimer = clock.setTimer(effect.delayMs, () => this.#step(nodeId, { type: 'timer' }));
-      } else tried(() => (effect.type === 'forget' ? store.forget(nodeId) : this.#offer(nodeId)));
+      } else tried(() => (effect.type === 'forget' ? store.forget(nodeId) : this.#offer(nodeId, link)));
     }
   }
 
-  #offer(nodeId: NodeId): void {
+  #offer(nodeId: NodeId, link: Link): void {
     const { backups, peers, store, randomBytes } = this.#options;
     if (!peers.isWanted(nodeId)) return;
-    const content = withoutUnfunded(backups.content());
+    if (this.#source === undefined) {
+      const funded = withoutUnfunded(backups.content());
+      this.#source = { content: funded, digest: digestOf(funded) };
+    }
+    const { content, digest } = this.#source;
+    if (digest === link.servedDigest) return;
     if (!content.channels.some(({ remoteNodeId }) => hexOf(remoteNodeId) === nodeId)) return;
+    if (!this.#sends.take(nodeId)) return this.#step(nodeId, { type: 'changed' });
     const copy = copyFor(content, nodeId);
     const record = recordOf(nodeId, copy, undefined);
-    if (record.digest === store.digestAt(nodeId)) return;
-    if (!this.#sends.take(nodeId)) return this.#step(nodeId, { type: 'changed' });
-    const blob = encodeCopy(copy, backups.owner, nodeId, randomBytes(NONCE_BYTES));
-    peers.send(nodeId, [encodeMessage({ type: 'peer_storage', blob })]);
-    store.record(record);
+    if (record.digest !== store.digestAt(nodeId)) {
+      const blob = encodeCopy(copy, backups.owner, nodeId, randomBytes(NONCE_BYTES));
+      peers.send(nodeId, [encodeMessage({ type: 'peer_storage', blob })]);
+      store.record(record);
+    }
+    link.servedDigest = digest;
   }
 }
 

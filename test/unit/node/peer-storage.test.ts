@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RETURN_MS } from '../../../machines/backup/peer-copy.machine.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
+import { CopyStore } from '../../../src/backup/copy-store.ts';
 import { renderPeerBackups } from '../../../src/cli/render/backup.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
 import { anchorOf, channelsOf, LossyMesh, statesOf, toRemoteOf, walletSat } from '../../harness/backup/lossy-mesh.ts';
@@ -116,6 +117,17 @@ describe('a node with its seed alone', { timeout: TIMEOUT_MS }, () => {
 });
 
 describe('a node that has lost nothing', { timeout: TIMEOUT_MS }, () => {
+  it('makes no copies again for a channel that a peer has opened and no block has funded', async () => {
+    const { mesh, alice, bob } = await setUp();
+    const compared = vi.spyOn(CopyStore.prototype, 'digestAt');
+    onTestFinished(() => compared.mockRestore());
+    await mesh.outcome(mesh.openChannel(bob, alice, 100_000n));
+    await mesh.runFor(SENT_MS);
+    expect(statesOf(alice)).toContain('confirming');
+    // Only Bob, whose money is in the channel, has something new to store.
+    expect(compared.mock.calls).toEqual([[alice.nodeId]]);
+  });
+
   it('replaces an old copy, garbage and the blob of another node, and leaves a current copy alone', async () => {
     const { mesh, alice, bob, carol, oldBlob } = await setUp();
     const { nextIndex } = alice.node.channels;
