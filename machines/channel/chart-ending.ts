@@ -138,6 +138,7 @@ export const closed = channelSetup.createStateConfig({
 });
 
 export const abandoned = channelSetup.createStateConfig({
-  description: 'The channel never opened, and this node has no money in it. (BOLT 2, "Channel Establishment v1")',
+  description:
+    'No block holds a funding of the channel, and this node has given it up. (BOLT 2, "Channel Establishment v1")',
   on: { fail: {}, fallBehind: {}, fundingSpent: {} },
 });

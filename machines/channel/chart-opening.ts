@@ -55,8 +55,8 @@ export const opening = channelSetup.createStateConfig({
       on: {
         funding_signed: [refuse, { target: '#channel.lifecycle.confirming', actions: 'broadcastFunding' }],
         // The node holds a funding_signed back until those of the whole batch are there, so the channel_ready of a peer
-        // that trusts us may overtake it.
-        channel_ready: { guard: 'peerWaitsForNoBlock', actions: 'receiveReady' },
+        // that trusts us may overtake it. Only the first counts, since an opening keeps its journal in memory.
+        channel_ready: [{ guard: 'knowsSecondPoint' }, { guard: 'peerWaitsForNoBlock', actions: 'receiveReady' }],
       },
     },
     awaitingFunding: {

@@ -70,8 +70,8 @@ export const online = stateIn({ connection: 'online' });
 export const lateAlias = { giveAlias: { guard: and([online, 'hasNoAlias']), actions: 'giveAlias' } } as const;
 
 /**
- * The funding output is not what both agreed on (BOLT 2, "The funding_created Message"). No money was ever at stake,
- * and a commitment that spends this output is worth no fee.
+ * The funding output is not what both agreed on (BOLT 2, "The funding_created Message"). No commitment can spend it,
+ * so none is broadcast. Only a zero-conf channel can have had money at stake.
  */
 export const wrongFunding = {
   guard: 'paysSomethingElse',

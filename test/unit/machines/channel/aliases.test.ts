@@ -1,7 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
-import { addHtlc, ChannelPair, reachConfirming, reachNormal, type Party } from '../../../harness/channel/pair.ts';
+import {
+  addHtlc,
+  ChannelPair,
+  FUNDING_TXID,
+  reachConfirming,
+  reachNormal,
+  type Party,
+} from '../../../harness/channel/pair.ts';
 
 describe('a channel that was opened without aliases', () => {
   it('gives the peer one while it is connected, once, and both keep it', () => {
@@ -58,6 +65,21 @@ describe('the accepter of a zero-conf channel whose funding never confirms', () 
       [{ removal: { kind: 'failed' }, htlc: { direction: 'received' } }],
     ]);
   });
+});
+
+it('takes only the first channel_ready that overtakes funding_signed', () => {
+  const pair = new ChannelPair({ isZeroConf: true });
+  const { alice, bob } = pair;
+  alice.send({ type: 'open', pushMsat: 0n });
+  pair.settle();
+  alice.send({ type: 'fundingReady', transaction: Uint8Array.of(1), txid: FUNDING_TXID, outputIndex: 1 });
+  pair.deliverOne(alice);
+  const message = decodeMessage(bob.outbox.at(-1)!);
+  alice.send({ type: 'message', message });
+  const { context } = alice.actor.getSnapshot();
+  expect(context.data.remoteNextPoint).toBeDefined();
+  alice.send({ type: 'message', message });
+  expect(alice.actor.getSnapshot().context).toBe(context);
 });
 
 it('refuses zero-conf for a channel that the node did not make so', () => {
