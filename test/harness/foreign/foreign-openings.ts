@@ -136,7 +136,13 @@ export const eclairOpenings: ForeignOpenings = {
     const answer = await (foreign as Eclair).call('open', asked, z.string());
     return z.string().parse(/fundingTxId=([0-9a-f]{64})/.exec(answer)?.[1], { error: () => answer });
   },
-  hintedInvoice: ({ foreign }, amountMsat) => foreign.invoice(amountMsat),
+  // eclair gives hints only for the channels that it is asked for.
+  async hintedInvoice({ foreign, runnel }, amountMsat) {
+    const { channels } = await runnel.client.channels({ nodeId: foreign.nodeId });
+    const privateChannelIds = channels.map(({ channelId }) => channelId).join();
+    const asked = { description: 'hinted', amountMsat: `${amountMsat}`, privateChannelIds };
+    return (await (foreign as Eclair).call('createinvoice', asked, z.object({ serialized: z.string() }))).serialized;
+  },
   async trustRunnel({ foreign, runnel }) {
     const override = '-Declair.override-init-features.0';
     this.args.push(`${override}.nodeid=${runnel.id}`, `${override}.features.option_zeroconf=optional`);
