@@ -166,7 +166,7 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
     hint: 'the other node must be online: try again later, or first `runnel connect` to it or to a node near it',
   },
   {
-    code: /^request_(refused|invalid_answer)$/,
+    code: /^(request_refused|request_invalid_answer|payment_hash_used)$/,
     hint: 'ask whoever gave you the code for a new one, or try again later',
   },
   {

@@ -16,6 +16,7 @@ import { RunnelError } from '../../protocols/errors.ts';
  * - `budget_exceeded`: the payment may cost more than its token may spend now
  * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: nothing is known of that hash
  * - `payment_hash_taken`: another invoice has the payment hash
+ * - `payment_hash_used`: an invoice that was to be new has the payment hash of another payment
  * - `no_blinded_path`: an invoice must hide this node, and no peer can begin a blinded path
  * - `idempotency_key_taken`: the key has led to a payment with other terms
  * - `label_taken`: another invoice has the label
@@ -47,6 +48,7 @@ export type PaymentErrorCode =
   | 'probe_unknown'
   | 'invoice_unknown'
   | 'payment_hash_taken'
+  | 'payment_hash_used'
   | 'no_blinded_path'
   | 'idempotency_key_taken'
   | 'label_taken'

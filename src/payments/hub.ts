@@ -8,6 +8,7 @@ import type { TipRequest } from '../tips/tips.ts';
 import type { Token } from '../tokens/token.ts';
 import { Purchases } from '../trade/purchases.ts';
 import type { PaymentsDesk } from './desk.ts';
+import { PaymentError } from './errors.ts';
 import type { InvoiceRequest } from './invoice-maker.ts';
 import { expiryMs } from './payable.ts';
 import { PaymentActors, type PaymentActorsOptions } from './payment-actors.ts';
@@ -35,6 +36,12 @@ export type PaymentHubOptions = Omit<PaymentActorsOptions, 'stores' | 'labels' |
 interface Label {
   /** The owner's name for the invoice or payment. */
   readonly label?: string;
+}
+
+interface PayOnce {
+  readonly key?: PaymentKey;
+  /** The payee was asked for a new invoice. One that is paid already would pass for this payment, and is refused. */
+  readonly isNew?: boolean;
 }
 
 /**
@@ -136,18 +143,16 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
    * `OfferError`, `PaymentError` or `TokenError`, and then nothing is sent.
    */
   async pay(
-    {
-      label,
-      purchase,
-      key,
-      ...request
-    }: PayRequest & Label & Pick<PaymentPlan, 'purchase'> & { readonly key?: PaymentKey },
+    { label, purchase, key, isNew = false, ...request }: PayRequest & Label & Pick<PaymentPlan, 'purchase'> & PayOnce,
     tokenId?: number,
   ): Promise<PaymentRecord> {
     const once = (): Uint8Array => {
       const earlier = key && this.#standingOf(key);
       if (earlier !== undefined) return earlier;
-      const paymentHash = this.#pay({ purchase, ...this.desk.plan(request) }, tokenId, label);
+      const plan = this.desk.plan(request);
+      if (isNew && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
+        throw new PaymentError('payment_hash_used', 'the payee has sent an invoice that this node has paid before');
+      const paymentHash = this.#pay({ purchase, ...plan }, tokenId, label);
       if (key !== undefined) this.#actors.keys.set(key, paymentHash);
       return paymentHash;
     };

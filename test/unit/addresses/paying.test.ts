@@ -65,6 +65,14 @@ describe('an address', () => {
     expect([lookUps, balanceOf(shop) - before]).toEqual([2, 5_000n]);
   });
 
+  it('of LNURL-pay does not pass an earlier payment off as its own', async () => {
+    const { invoice = '' } = await api(shop).invoice({ amountMsat: 5_000n });
+    await paid(mesh, ann, { invoice });
+    await expect(payAddress(async () => ({ invoice }), { amountMsat: 5_000n })).rejects.toMatchObject({
+      code: 'payment_hash_used',
+    });
+  });
+
   it('needs a resolver', async () => {
     await expect(api(ann).pay({ invoice: 'bob@shop.test' }, undefined)).rejects.toThrow('addresses.resolver');
   });

@@ -77,7 +77,7 @@ async function invoiceOfAddress(node: PayApiParts, code: string, terms: FetchTer
   const secondsLeft = countdown(clock, terms);
   const found = await addresses.resolve(code, terms);
   if (terms.hangup?.hasHappened === true) throw new OffersError('request_abandoned', 'the caller has hung up');
-  if ('invoice' in found) return { invoice: found.invoice, timeoutSeconds: secondsLeft() };
+  if ('invoice' in found) return { invoice: found.invoice, isNew: true, timeoutSeconds: secondsLeft() };
   const offer = readOffer(found.offer);
   // The domain can put any price into its record, and nobody would see that before it is paid.
   if (terms.amountMsat === undefined) {
@@ -97,7 +97,7 @@ async function invoiceOfOffer({ offers, options: { clock } }: PayApiParts, offer
   }
   const secondsLeft = countdown(clock, terms);
   const invoice = writeBolt12Invoice(await offers.fetchInvoice(offer, terms));
-  return { invoice, timeoutSeconds: secondsLeft() };
+  return { invoice, isNew: true, timeoutSeconds: secondsLeft() };
 }
 
 /** Returns a function that tells how much of the caller's time is left, and at least a second. */
