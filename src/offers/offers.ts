@@ -10,6 +10,7 @@ import { CONTENT_TYPES } from '../../protocols/onion/message-payload.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { Content, Received } from '../onion-messages/types.ts';
 import { checkAmount, DEFAULT_EXPIRY_SECONDS } from '../payments/invoice-maker.ts';
+import { RateLimiter, type Rate } from '../runtime/rate-limiter.ts';
 import { StorageError } from '../storage/database.ts';
 import { cameAsNamed, expiryOf, keyOf, METADATA_BYTES, newAddress, type CodeTerms } from './address.ts';
 import { CodeActors } from './code-actors.ts';
@@ -32,6 +33,9 @@ export interface OfferTerms extends CodeTerms {
 /** An invoice repeats all fields of its request. So a request may add no more bytes than this to its offer. */
 export const MAX_ADDED_BYTES = 2_048;
 
+/** A stranger can ask for invoices that cannot be made, and must not fill the log that way. */
+const WARNINGS_RATE: Rate = { burst: 1, perSecond: 1 / 60 };
+
 interface OfferRow {
   readonly is_single_use: number;
   readonly uses: number;
@@ -53,10 +57,12 @@ export class Offers {
   readonly actors: CodeActors<OwnOffer, OfferEvent, OfferEffect>;
   readonly #node: Surroundings;
   readonly #invoices: RequestedInvoices;
+  readonly #warnings: RateLimiter;
 
   constructor(node: Surroundings, invoices: RequestedInvoices, publish: (offer: OwnOffer) => void) {
     this.#node = node;
     this.#invoices = invoices;
+    this.#warnings = new RateLimiter(node.clock, WARNINGS_RATE, 1);
     this.store = new CodeStore(node.database, TABLE);
     this.actors = new CodeActors<OwnOffer, OfferEvent, OfferEffect>({
       ...node,
@@ -135,7 +141,8 @@ export class Offers {
     } catch (error) {
       if (error instanceof OfferError) return refusal(error);
       if (!(error instanceof RunnelError) || error instanceof StorageError) throw error;
-      this.#node.logger.warn({ offer: id }, `a request for an offer got no invoice: ${error.message}`);
+      const level = this.#warnings.take('') ? 'warn' : 'debug';
+      this.#node.logger[level]({ offer: id }, `a request for an offer got no invoice: ${error.message}`);
       // The cause may tell a stranger about this node's channels.
       return refusal('the issuer cannot take a payment now: try again later');
     }

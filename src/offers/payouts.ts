@@ -18,6 +18,7 @@ import {
 } from '../../protocols/offer/invoice.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { Received } from '../onion-messages/types.ts';
+import { PaymentError } from '../payments/errors.ts';
 import { checkAmount } from '../payments/invoice-maker.ts';
 import { defaultMaxFeeMsat } from '../payments/payment-request.ts';
 import { storedText } from '../payments/schema.ts';
@@ -152,21 +153,23 @@ export class Payouts {
     const { invoicePaymentHash: paymentHash } = invoice;
     const payout = this.actors.get(id);
     if (payout === undefined) return;
-    // The payee chooses the payment hash. That of another payment would tie the payout to it, or replace its record.
-    const known = this.#node.desk.payments.stateOf(paymentHash);
-    const isOwn = wasTried(payout, paymentHash) && (known === 'failed' || payout.state !== 'open');
-    if (known !== undefined && !isOwn)
-      return this.#refuse(message, 'the payment hash was used before: send a new invoice');
     for (const effect of this.#send(id, { type: 'invoiced', paymentHash })) {
       if (effect.type === 'refuse') this.#refuse(message, effect.reason);
       if (effect.type === 'pay') this.#pay(payout, invoice, message);
     }
   }
 
-  #pay({ id, maxFeeMsat, tokenId }: Payout, invoice: Bolt12Invoice, message: Received): void {
+  /** Begins the payment. `payout` is as it was before this invoice came. */
+  #pay(payout: Payout, invoice: Bolt12Invoice, message: Received): void {
+    const { id, maxFeeMsat, tokenId } = payout;
     const { desk } = this.#node;
     this.#senders.set(id, message);
     try {
+      // The payee chooses the payment hash. That of another payment would tie the payout to it, or replace its record.
+      // It fails like any other payment, since an answer of its own would tell a stranger what this node has paid.
+      const known = desk.payments.stateOf(invoice.invoicePaymentHash);
+      if (known !== undefined && !(known === 'failed' && wasTried(payout, invoice.invoicePaymentHash)))
+        throw new PaymentError('payment_hash_used', 'the invoice has the payment hash of another payment');
       desk.payments.pay({ tokenId, ...desk.plan({ invoice: writeBolt12Invoice(invoice), maxFeeMsat }) });
     } catch (error) {
       if (!(error instanceof RunnelError) || error instanceof StorageError) throw error;

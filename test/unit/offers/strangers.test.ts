@@ -1,5 +1,5 @@
 /** A node of the test's mesh writes the messages of BOLT 12 by itself here, also those that no honest node would. */
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoiceError } from '../../../protocols/offer/invoice-error.ts';
@@ -20,6 +20,7 @@ import { STRANGERS_RATE } from '../../../src/offers/offer-hub.ts';
 import { MAX_ADDED_BYTES } from '../../../src/offers/offers.ts';
 import { MAX_UNPAID_INVOICES } from '../../../src/offers/requested-invoices.ts';
 import type { Content, Destination } from '../../../src/onion-messages/types.ts';
+import { PaymentError } from '../../../src/payments/errors.ts';
 import { REGTEST_CHAIN_HASH } from '../../harness/channel/pair.ts';
 import type { Mesh } from '../../harness/mesh/mesh.ts';
 import type { MeshNode } from '../../harness/mesh/node.ts';
@@ -131,6 +132,18 @@ describe('the issuer of an offer', () => {
     expect(shop.database.all('SELECT number FROM requested_invoices WHERE payment_hash = ?', oldest)).toEqual([]);
   });
 
+  it('warns its owner once a minute of requests for which it can make no invoice', async () => {
+    const offer = await made();
+    const warn = vi.spyOn(shop.node.options.logger, 'warn').mockImplementation(() => {});
+    const create = vi.spyOn(shop.node.payments.desk.invoices, 'create').mockImplementation(() => {
+      throw new PaymentError('no_blinded_path', 'no path');
+    });
+    const answers = [await answerTo(shop.nodeId, requestFor(offer)), await answerTo(shop.nodeId, requestFor(offer))];
+    const warnings = warn.mock.calls.length;
+    for (const spy of [warn, create]) spy.mockRestore();
+    expect([...new Set(answers), warnings]).toEqual([expect.stringContaining('cannot take a payment now'), 1]);
+  });
+
   it('reads requests at its rate', { timeout: 60_000 }, async () => {
     await mesh.runFor(10_000);
     const junk = { type: CONTENT_TYPES.invoiceRequest, value: Uint8Array.of(1) };
@@ -206,11 +219,14 @@ describe('the maker of a payout', () => {
     expect(await sent(shop.nodeId)).toBe('silence');
     expect(await sent(path, { invoiceAmountMsat: coffee.amountMsat + 1n })).toMatch(/were agreed/);
     expect(await sent(path, { invreqAmountMsat: 2_000_000n, invoiceAmountMsat: 2_000_000n })).toMatch(/no such/);
-    expect(await sent(path, { invoicePaymentHash: known })).toMatch(/used before/);
+    // An answer of its own would tell that the hidden node is the one that made the known payment.
+    expect(await sent(path, { invoicePaymentHash: known })).toBe('the payment has failed');
     expect([mesh.problems, (await api.payouts({ payoutId })).payouts]).toMatchObject([
       [],
-      [{ status: 'open', tries: 0 }],
+      [{ status: 'open', tries: 1, problem: expect.stringContaining('another payment') }],
     ]);
+    await api.cancelpayout({ payoutId });
+    expect(await sent(path, { invoicePaymentHash: known })).toBe(await sent(path));
   });
 
   it('pays no second invoice while one is in flight, whatever another payout is told about its payment hash', async () => {
@@ -227,7 +243,7 @@ describe('the maker of a payout', () => {
     const twin = await mesh.outcome(invoiceFor(forSmall, { invoicePaymentHash, invoicePaths, invoiceBlindedPay }));
     expect(await answerTo(shop.nodeId, twin)).toBe('the payment has failed');
     expect(await answerTo(shop.nodeId, held)).toBe('silence');
-    expect(await answerTo(shop.nodeId, twin)).toMatch(/used before/);
+    expect(await answerTo(shop.nodeId, twin)).toBe('the payment has failed');
     expect(await answerTo(shop.nodeId, await mesh.outcome(invoiceFor(forLarge)))).toMatch(/is being paid/);
     expect(await api.cancelpayout({ payoutId: large.payoutId })).toMatchObject({ status: 'canceling' });
     await mesh.outcome(stranger.node.payments.settleInvoice(invoicePaymentHash));
