@@ -28,7 +28,7 @@ export const invoice = z
     invoice: z
       .string()
       .optional()
-      .meta({ description: 'Invoice of BOLT 11 or 12; absent for a payment without one (keysend)' }),
+      .meta({ description: 'Invoice of BOLT 11 or 12; absent for keysend, and for a payout until it is paid' }),
     description: z.string().optional(),
     label: label.optional().meta({ description: 'Name that only you see; no two invoices have the same' }),
     amountMsat: msat.optional().meta({ description: 'Absent if the payer chooses the amount' }),

@@ -64,7 +64,9 @@ describe('a payout', () => {
     await expect(api(ann).sendinvoice({ request })).rejects.toThrow('the payment has failed');
     const { status, problem, paymentHash = '' } = (await shown(payoutId))!;
     expect([status, problem]).toEqual(['open', expect.stringContaining('fee')]);
+    // The invoice holds the code, with which a reader on either node could take the money.
     expect(await api(shop).payment({ paymentHash })).not.toHaveProperty('invoice');
+    expect((await api(ann).invoices({ paymentHash })).invoices[0]).not.toHaveProperty('invoice');
     for (let tries = 1; tries < MAX_PAYOUT_TRIES; tries++)
       await expect(api(ann).sendinvoice({ request })).rejects.toThrow('the payment has failed');
     await expect(api(ann).sendinvoice({ request })).rejects.toThrow('no longer available');

@@ -14,6 +14,10 @@ import { requestFactsOf } from './request-facts.ts';
 type PaymentView = Output<'payment'>;
 type RouteView = PaymentView['attempts'][number]['route'];
 
+/** An invoice repeats the code of its payout, with which a reader could take the money while that is not paid. */
+const isWorthMoney = ({ payoutId }: { readonly payoutId?: string | undefined }, isPaid: boolean): boolean =>
+  payoutId !== undefined && !isPaid;
+
 export function invoiceView(invoice: InvoiceRecord): Output<'invoice'> {
   const {
     paymentHash,
@@ -35,9 +39,10 @@ export function invoiceView(invoice: InvoiceRecord): Output<'invoice'> {
     preimage,
     customRecords,
   } = invoice;
+  const asked = requestFactsOf(text);
   return {
     paymentHash: hexOf(paymentHash),
-    ...(text !== undefined && { invoice: text }),
+    ...(text !== undefined && !isWorthMoney(asked, status === 'paid') && { invoice: text }),
     ...(description !== undefined && { description }),
     ...(label !== undefined && { label }),
     ...(amountMsat !== undefined && { amountMsat }),
@@ -54,7 +59,7 @@ export function invoiceView(invoice: InvoiceRecord): Output<'invoice'> {
     ...(refundedMsat !== undefined && { refundedMsat }),
     ...(preimage && { preimage: hexOf(preimage) }),
     ...recordsView(customRecords),
-    ...requestFactsOf(text),
+    ...asked,
   };
 }
 
@@ -62,8 +67,7 @@ export function paymentView(payment: PaymentRecord, node: NodeNames): PaymentVie
   const nameOf: NodeName = (nodeId) => nodeName(node, nodeId);
   const { status, feeMsat, isKeysend, isBlinded, refundOf, preimage, attempts, label } = payment;
   const asked = requestFactsOf(payment.invoice);
-  // The invoice repeats the code of its payout, with which a reader could take the money while that is not paid.
-  const isSecret = asked.payoutId !== undefined && status !== 'succeeded';
+  const isSecret = isWorthMoney(asked, status === 'succeeded');
   return {
     status,
     ...paymentFacts(isSecret ? { ...payment, invoice: undefined } : payment, node),
