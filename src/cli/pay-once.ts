@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Client, Input, Output } from '../api/client.ts';
-import { ConnectionError } from '../api/errors.ts';
+import { ApiError, ConnectionError } from '../api/errors.ts';
 import { kindOf } from '../input/payment-code.ts';
 import { shellWord } from '../input/shell.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
@@ -9,8 +9,8 @@ import { exitStatus, NotDoneError } from './exit.ts';
 export const isInvoice = (code: string): boolean => ['bolt11', 'bolt12Invoice'].includes(kindOf(code) ?? '');
 
 /**
- * Pays a code that gives a new invoice each time. If the node's answer is lost, the error names the idempotency key
- * with which the user can ask again.
+ * Pays a code that gives a new invoice each time. If the node's answer is lost or is a fault, the error names the
+ * idempotency key with which the user can ask again.
  */
 export async function payOnce(client: Client, input: Input<'pay'>): Promise<Output<'pay'>> {
   const { idempotencyKey = randomUUID() } = input;
@@ -19,7 +19,7 @@ export async function payOnce(client: Client, input: Input<'pay'>): Promise<Outp
   try {
     return await client.pay({ ...input, idempotencyKey });
   } catch (error) {
-    if (!(error instanceof ConnectionError)) throw error;
+    if (!(error instanceof ConnectionError || (error instanceof ApiError && error.kind === 'internal'))) throw error;
     throw new NotDoneError(
       exitStatus.inFlight,
       'payment_in_doubt',

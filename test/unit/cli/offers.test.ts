@@ -36,6 +36,11 @@ it('`runnel pay` names the key by which to ask again, if the answer about an off
   expect([status, stderr]).toEqual([5, expect.stringContaining(`--idempotency-key ${idempotencyKey}`)]);
 }, 30_000);
 
+it('`runnel pay` names the key after a fault of the node too, which may come after the payment has begun', async () => {
+  await start({ pay: () => Promise.reject(new Error('a fault')) });
+  expect(await runnel('pay', offer)).toMatchObject({ status: 5, stderr: expect.stringContaining('--idempotency-key') });
+});
+
 it("`runnel invoices` shows a payer's note as text", async () => {
   const invoice = { ...exampleOutput('invoice'), offerId: 'ab'.repeat(32), payerNote: 'milk\u001b[2J\nno sugar' };
   await start({ invoices: async () => ({ total: 1, invoices: [invoice] }) });
