@@ -18,7 +18,7 @@ import { PaymentError } from './errors.ts';
 export interface PathReader {
   readonly nodeId: NodeId;
   readonly signer: Pick<NodeSigner, 'ecdh'>;
-  readonly directory: Pick<ChannelDirectory, 'byShortChannelId'>;
+  readonly directory: Pick<ChannelDirectory, 'byShortChannelId' | 'hasRouteBlinding'>;
   readonly router: Pick<Router, 'nodeAt'>;
 }
 
@@ -82,7 +82,8 @@ function behindOwnHop({ pathKey, hops, policy }: Entry, { signer, directory }: P
     introduction: next,
     pathKey: unblinding.nextPathKey(data),
     hops: rest,
-    isEntered: true,
+    // A peer that does not know path keys would drop the connection each time that the signed HTLC is sent.
+    isEntered: directory.hasRouteBlinding(next),
     policy: withoutRelay(policy, paymentRelay),
   };
 }

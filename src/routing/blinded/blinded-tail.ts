@@ -16,7 +16,10 @@ export interface BlindedTail {
   readonly introduction: NodeId;
   readonly pathKey: Uint8Array;
   readonly hops: readonly BlindedHop[];
-  /** The path began at the payer, who has taken off its own hop. `introduction` is the node that came next. */
+  /**
+   * The path began at the payer, who has taken off its own hop. `introduction` is the node that came next, and it takes
+   * the path key in `update_add_htlc`.
+   */
   readonly isEntered: boolean;
   /** All hops together ask for these terms. The limits on amounts apply to what the payee gets. */
   readonly policy: EdgePolicy;

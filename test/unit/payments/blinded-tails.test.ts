@@ -28,7 +28,10 @@ connect(graph, 8n, 'yves', 'zoe');
 const reader: PathReader = {
   nodeId: payer.nodeId,
   signer: payer,
-  directory: { byShortChannelId: (id) => (id === 7n ? ({ peer: peer.nodeId } as OwnChannel) : undefined) },
+  directory: {
+    byShortChannelId: (id) => (id === 7n ? ({ peer: peer.nodeId } as OwnChannel) : undefined),
+    hasRouteBlinding: () => true,
+  },
   router: new Router({
     self: payer.nodeId,
     chainHash: new Uint8Array(32),
