@@ -1,4 +1,4 @@
-import { afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { makeRefund } from '../../../protocols/offer/invoice-request.ts';
@@ -186,6 +186,26 @@ describe('a payment to blinded paths', () => {
     await mesh.runFor(5_000);
     alice.start();
     expect(pathsTaken(await ended(alice, paymentHash))).toEqual(['0 failed', '1 succeeded']);
+  });
+
+  it('gives a canceled invoice up after a few attempts, however much it may spend on fees', async () => {
+    const made = await mesh.outcome(erin.node.payments.createInvoice({ amountMsat: AMOUNT, blind: true }));
+    await mesh.outcome(erin.node.payments.cancelInvoice(made.paymentHash));
+    const { attempts, failure } = await pay(alice, made.invoice!, { maxFeeMsat: AMOUNT });
+    // Each of three paths fails three times, and other parts may be on their way by then.
+    expect(attempts.length).toBeLessThan(16);
+    expect(failure?.cause).toMatch(/^the payment failed inside the blinded paths/);
+  });
+
+  it('sends no path key to a peer that does not know it', async () => {
+    const { invoice } = await withPaths([1]);
+    const features = vi.spyOn(bob.node.peers, 'features').mockReturnValue(Uint8Array.of(1));
+    const { paymentHash } = await begin(bob, invoice);
+    const offered = () => [...bob.node.channels.all()].flatMap(({ htlcs }) => [...htlcs.rows()]);
+    await mesh.until('Bob offers the HTLC', () => offered().length > 0);
+    features.mockRestore();
+    expect(offered().map(({ details }) => details.pathKey)).toEqual([undefined]);
+    expect((await ended(bob, paymentHash)).status).toBe('succeeded');
   });
 
   it('counts against the budget of a token', async () => {
