@@ -116,13 +116,13 @@ export class Messenger {
     this.#options.dialler.stop();
   }
 
-  #arrived({ pathId, content, replyPath }: Arrival, pathKey: Uint8Array, from: NodeId): void {
+  #arrived({ pathId, content, replyPath }: Arrival, from: NodeId): void {
     const meaning = pathId && this.#paths.meaningOf(pathId);
     // BOLT 4, "Route Blinding": a path id that this node did not make may be a probe for who is behind a path.
     if (content === undefined || (pathId !== undefined && meaning === undefined)) return;
     const before = meaning?.beginsHere === true ? this.#options.around.self : from;
     const hiddenBehind = meaning?.isHiding === true ? before : undefined;
-    this.#deliver({ content, purpose: meaning?.purpose, replyPath, pathKey, hiddenBehind }).catch((error: unknown) => {
+    this.#deliver({ content, purpose: meaning?.purpose, replyPath, hiddenBehind }).catch((error: unknown) => {
       const { logger } = this.#options;
       // A stranger can cause the first kind at will, with a reply path that leads nowhere.
       if (error instanceof OnionMessageError || this.#stopping.signal.aborted)

@@ -12,7 +12,7 @@ export interface RelayOptions {
   readonly clock: Clock;
   readonly ecdh: Ecdh;
   /** Gets a message whose final node is this one, with the path key of its last hop and the peer that brought it. */
-  readonly onArrival: (arrival: Arrival, pathKey: Uint8Array, from: NodeId) => void;
+  readonly onArrival: (arrival: Arrival, from: NodeId) => void;
 }
 
 /** What became of a message: `limited` by the rates, `invalid` by BOLT 4, `undeliverable` to its next peer. */
@@ -50,7 +50,7 @@ export class Relay {
       const peeled = peelOnionMessage(message, ecdh);
       if (peeled === undefined) return 'invalid';
       if (peeled.kind === 'arrival') {
-        onArrival(peeled, message.pathKey, from);
+        onArrival(peeled, from);
         return 'arrived';
       }
       const next = around.nextNode(peeled.to);

@@ -45,8 +45,6 @@ export interface Received {
   /** The purpose of the path that the message came over. It is undefined for a message to the plain node id. */
   readonly purpose: Purpose | undefined;
   readonly replyPath: BlindedPath | undefined;
-  /** The path key of the last hop. The secret key of the path's last blinded node id derives from it. */
-  readonly pathKey: Uint8Array;
   /**
    * The peer that brought the message, if it came over a path that hides this node. Anybody may bring one over a path
    * that begins at this node, so the field then names this node.
