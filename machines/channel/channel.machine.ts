@@ -24,8 +24,8 @@ export const channelMachine = channelSetup.createMachine({
   type: 'parallel',
   on: {
     error: [
-      // lnd keeps the channel after these two errors. Core Lightning and eclair do not close it for the first one, and
-      // eclair and LDK do not for the second.
+      // lnd keeps the channel after these errors. Core Lightning and eclair do not close it for "internal error", and
+      // eclair and LDK do not for a shutdown that lnd refuses over pending HTLCs.
       { guard: 'saysInternalError', actions: ['hangUp', 'dropConnection'] },
       { guard: 'cannotShutDownYet' },
       { actions: 'failOnPeerError' },

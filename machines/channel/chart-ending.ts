@@ -82,6 +82,12 @@ export const closing = channelSetup.createStateConfig({
             target: 'simple',
             actions: ['noteSpend', 'broadcastSpend'],
           },
+          // This node forgets the transaction with its block, so it needs the peer's signature or a forced close.
+          {
+            guard: and(['isMutualClose', 'isUnspent', 'lacksClosingSig']),
+            target: '#channel.lifecycle.signingClose',
+            actions: ['noteSpend', 'broadcastSpend'],
+          },
           { guard: 'isMutualClose', actions: 'noteSpend' },
         ],
       },

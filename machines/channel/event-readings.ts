@@ -7,6 +7,7 @@ import { negotiated, type ChannelContext } from './context.ts';
 import type { ChannelData, ChannelFailure } from './data.ts';
 import { deadlineFailure } from './deadlines.ts';
 import type { ChannelEvent } from './events.ts';
+import { hasNegotiated } from './features.ts';
 import { isFirstEdition, type ChannelPolicy } from './policy.ts';
 import { violationOf } from './rules.ts';
 import { kindOfSpend as spendKind, type SpendKind } from './spending.ts';
@@ -111,6 +112,17 @@ export const keepsChannel = ({ data, environment }: ChannelContext, event: Chann
   printableText(event.data) === text &&
   data.localSignatures !== undefined &&
   !isFirstEdition(environment.policy);
+
+/**
+ * Tells whether lnd refuses our `shutdown` because its graph lacks the channel, as in the first second after
+ * `channel_ready`. It keeps the channel and waits for another `shutdown` (`sendShutdownEvents` in
+ * lnwallet/chancloser/rbf_coop_transitions.go).
+ */
+export const cannotDisableChannel = ({ data }: ChannelContext, event: ChannelEvent): boolean =>
+  event.type === 'error' &&
+  hasNegotiated(data, 'option_simple_close') &&
+  data.localSignatures !== undefined &&
+  printableText(event.data).startsWith('unable to disable channel: ');
 
 export const isBlock = (event: ChannelEvent): event is EventOf<'blockConnected' | 'blockDisconnected'> =>
   event.type === 'blockConnected' || event.type === 'blockDisconnected';

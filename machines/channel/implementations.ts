@@ -15,6 +15,7 @@ import {
 import type { ChannelData } from './data.ts';
 import * as ending from './ending.ts';
 import {
+  cannotDisableChannel,
   deadlineIn,
   failureOf,
   isBlock,
@@ -91,7 +92,7 @@ export const channelSetup = setup({
     cannotShutDownYet: ({ context, event }) =>
       ['link failed to shutdown', 'cannot co-op close channel w/ active htlcs'].some((text) =>
         keepsChannel(context, event, text),
-      ),
+      ) || cannotDisableChannel(context, event),
     isFirstEdition: ({ context }) => isFirstEdition(context.environment.policy),
     isAskedWhereItStands: ({ event }) => event.type === 'message' && event.message.type === 'channel_reestablish',
     isFunded: ({ context }) => context.data.localSignatures !== undefined,
@@ -170,6 +171,7 @@ export const channelSetup = setup({
     asksTooOften: ({ context, event }) => event.type === 'closing_complete' && simple.asksTooOften(context.data, event),
     isProposalOverdue: ({ event }) => event.type === 'answerOverdue' && event.message === 'closing_complete',
     hasSimpleClose: ({ context }) => context.data.simpleClose?.signed !== undefined,
+    lacksClosingSig: ({ context }) => simple.lacksClosingSig(context.data),
     replacesMutualClose: ({ context: { data }, event }) =>
       event.type === 'fail' &&
       event.failure.code === FORCED &&

@@ -7,9 +7,10 @@ import { closingSignedByRemote } from '../commitment/closing-transaction.ts';
 import { buildCommitment } from '../commitment/commitment-transaction.ts';
 import { insertSecret, secretIndex } from '../commitment/secrets.ts';
 import { verifyCommitmentSignatures } from '../commitment/signatures.ts';
+import { isOpReturnScript } from '../commitment/simple-closing-transaction.ts';
 import { announcementViolation } from './announcing.ts';
 import { closingRules } from './closing-fees.ts';
-import { remoteScriptViolation } from './closing.ts';
+import { remoteScript, remoteScriptViolation } from './closing.ts';
 import { channelIdOf, negotiated, type ChannelContext } from './context.ts';
 import { acceptChannelViolation, openChannelViolation } from './opening-rules.ts';
 import { withFunding } from './opening.ts';
@@ -133,6 +134,10 @@ function secretChainViolation(data: ChannelContext['data'], message: MessageOf<'
 /** Checks the signature first, then the fee (BOLT 2, "Legacy Closing Negotiation: closing_signed"). */
 function closingViolation({ data, environment }: ChannelContext, message: MessageOf<'closing_signed'>): Verdict {
   const channel = negotiated(data);
+  // The peer may have named an OP_RETURN while `option_simple_close` held. The old transaction would give that output
+  // an amount, and bitcoind broadcasts nothing that burns money (`maxburnamount`).
+  if (isOpReturnScript(remoteScript(channel)))
+    return new ChannelViolation('shutdown_script', 'expected closing_complete, since the script is an OP_RETURN');
   const rules = closingRules(environment.policy);
   const { parameters } = rules.request(channel, message.feeSatoshis, 'remote');
   const wrong = refused('warning', () => closingSignedByRemote(parameters, message.feeSatoshis, message.signature));

@@ -76,6 +76,16 @@ export function completeClose({ data }: ChannelContext, message: MessageOf<'clos
   };
 }
 
+/**
+ * Tells whether this node was to pay for a close and holds none that the peer signed. The peer may have broadcast one
+ * all the same. A channel that failed does not count, since it signs nothing more.
+ */
+export const lacksClosingSig = ({ simpleClose, agreedClosing, failure }: ChannelData): boolean =>
+  simpleClose?.pays === true &&
+  simpleClose.signed === undefined &&
+  agreedClosing === undefined &&
+  failure === undefined;
+
 /** Neither message is sent again on a new connection: the signing starts anew (BOLT 2, "Message Retransmission"). */
 export const restartSigning = ({ data }: ChannelContext): Step => ({
   data: changed(data, { proposal: undefined, hasRepeated: undefined }),

@@ -14,7 +14,7 @@ import {
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { decodeMessage, type Message, type MessageOf } from '../../../../protocols/wire/messages.ts';
 import { signedSimpleClose } from '../../../../src/runtime/channel-wire.ts';
-import { answerTo } from '../../../harness/channel/answers.ts';
+import { answerTo, closingSigned } from '../../../harness/channel/answers.ts';
 import { ChannelPair, reachNormal, type Party } from '../../../harness/channel/pair.ts';
 
 const features = ['option_simple_close'] as const;
@@ -151,6 +151,32 @@ describe('a simple close', () => {
     expect(broadcasts(pair.alice)).toEqual([...signed, ...signed]);
   });
 
+  it('is signed anew if a reorg removes a close whose closing_sig never came', () => {
+    const pair = shutDown('alice');
+    const { alice, bob } = pair;
+    pair.deliverOne(alice);
+    bob.outbox = [];
+    const spent = { type: 'fundingSpent', transaction: broadcasts(bob)[0]!.toBuffer(), blockHeight: 200 } as const;
+    for (const depth of [1, 0]) alice.send({ ...spent, depth });
+    expect(alice.state('lifecycle')).toBe('signingClose.proposed');
+    expect(alice.told('broadcastTransaction')).toMatchObject([{ transaction: spent.transaction }]);
+    pair.settle();
+    expect(amounts(alice)).toEqual([[300_000n, 699_324n]]);
+  });
+
+  it('begins anew if lnd answers shutdown with the error that its graph lacks the channel', () => {
+    const pair = opened();
+    const { alice } = pair;
+    alice.send(close());
+    alice.outbox = [];
+    const data = new TextEncoder().encode('unable to disable channel: edge not found');
+    expect(answerTo(alice, { type: 'error', channelId: alice.data.channelId!, data }).kind).toBe('ignored');
+    expect(awaitedAnswers(snapshotOf(alice.actor).value, alice.data, false)).toEqual({ shutdown: 0 });
+    pair.disconnect();
+    pair.reconnect();
+    expect(amounts(alice)).toEqual([[300_000n, 699_324n]]);
+  });
+
   it('is signed once more on a new connection if closing_sig was lost', () => {
     const pair = shutDown('alice');
     pair.deliverOne(pair.alice);
@@ -187,6 +213,21 @@ describe('a simple close', () => {
     old.disconnect();
     old.reconnect({ features });
     expect(amounts(old.bob)).toEqual([[999_448n]]);
+  });
+});
+
+describe("the peer's OP_RETURN", () => {
+  it('is not paid by closing_signed on a later connection without the feature', () => {
+    const pair = opened();
+    const { alice, bob } = pair;
+    alice.send({ ...close(), scriptpubkey: OP_RETURN });
+    pair.deliverOne(alice);
+    pair.deliverOne(bob);
+    pair.disconnect();
+    for (const party of [alice, bob]) party.send({ type: 'connected' });
+    pair.deliverOne(alice);
+    expect(answerTo(bob, closingSigned(alice, 700n))).toMatchObject({ reason: expect.stringMatching(/OP_RETURN/) });
+    expect(bob.state('lifecycle')).toBe('negotiatingClose');
   });
 });
 
