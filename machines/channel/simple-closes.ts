@@ -41,6 +41,10 @@ export const simpleCloseTxids = (data: ChannelData): DisplayTxid[] =>
 export const replaces = (next: BuiltClosing, old: BuiltClosing): boolean =>
   isRelayed(next) && (!isRelayed(old) || next.feeSatoshis >= old.feeSatoshis + relayFeeOf(next));
 
+/** Tells whether no mempool takes a close at this height. This node must sign such a close if its peer pays for it. */
+export const isStuck = (data: ChannelData, close: SignedClose, height: number): boolean =>
+  close.terms.locktime > height || !isRelayed(simpleClosing(data, close));
+
 /** Returns the close that a mempool keeps if it gets the signed ones in their order. Any other may confirm as well. */
 export function leadingClose(data: ChannelData): SignedClose | undefined {
   const [first, ...later] = data.simpleClose?.signed ?? [];

@@ -15,6 +15,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'you can wait: the node proposes the feerate again in some hours; if the peer still refuses it, close the channel while feerates are low',
   closing_fee_refused:
     'name another feerate with `runnel close <channel> --feerate <feerate>`, or close without the peer with `--force`',
+  close_stuck:
+    'propose a close of your own with `runnel close <channel> --feerate <feerate>`, or close without the peer with `--force`',
   deadline_missed:
     'keep the node and bitcoind running: the node keeps trying; `runnel pending` shows whether the peer has taken the output',
   peer_cheated:

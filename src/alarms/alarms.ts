@@ -9,6 +9,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `unconfirmed`: a transaction has waited for a block for hours;
  * - `feerate_refused`: a peer refuses the feerate that the commitments of a channel need;
  * - `closing_fee_refused`: a peer refuses the fee of a mutual close;
+ * - `close_stuck`: a peer has signed only mutual closes that no block can hold;
  * - `deadline_missed`: a peer can already take an output that we have not taken yet;
  * - `peer_cheated`: a peer broadcast a commitment that it had revoked;
  * - `state_lost`: this node has lost the latest state of a channel, and the peer must close it;
@@ -37,6 +38,7 @@ export type AlarmCode =
   | 'unconfirmed'
   | 'feerate_refused'
   | 'closing_fee_refused'
+  | 'close_stuck'
   | 'deadline_missed'
   | 'peer_cheated'
   | 'state_lost'

@@ -1,6 +1,7 @@
 /** Whole nodes close by option_simple_close here, and say to the satoshi who paid what. */
 import { describe, expect, it } from 'vitest';
 import { channelIdOf } from '../../machines/channel/context.ts';
+import type { CloseTerms } from '../../machines/commitment/simple-closing-transaction.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import { nodeApi } from '../../src/node/api/node-api.ts';
 import { wireMessage } from '../../src/runtime/channel-wire.ts';
@@ -46,6 +47,18 @@ async function closed(pair: Trial, asker: Who) {
   }
 
   return { channel, api, closing, txid, expectPaid };
+}
+
+/** Has the opener propose a close like this one, which pays more and is locked for years. */
+async function lock({ mesh, opener, accepter }: Trial, like: CloseTerms): Promise<void> {
+  const { data, keys } = channelOf(opener, accepter);
+  const terms = { ...like, feeSatoshis: 5_000n, locktime: 400_000 };
+  const message = wireMessage(
+    { type: 'sendCloseSignatures', terms, variants: ['closerAndCloseeOutputs'] },
+    data,
+    keys,
+  )!;
+  await tell(mesh, accepter, opener, { type: 'message', message });
 }
 
 describe('a simple close', () => {
@@ -106,19 +119,48 @@ describe('a simple close', () => {
       expect(opener.node.alarms.list().map(({ key }) => key)).toEqual([bump.txid]);
     }));
 
+  it('has an alarm while the only signed close is locked', () =>
+    trial('only a locked close', async (pair) => {
+      const { mesh, opener, accepter } = pair;
+      const channel = hexOf(channelIdOf(channelOf(opener, accepter).data));
+      opener.loses = (type) => type === 'closing_complete';
+      await mesh.outcome(nodeApi(opener.node).close({ channel, feeratePerKw: 1_000 }));
+      await quiet(mesh);
+      await lock(pair, channelOf(opener, accepter).data.simpleClose!.proposal!);
+      await mineOnly(mesh);
+      const codes = () => accepter.node.alarms.list().map(({ code }) => code);
+      expect(codes()).toEqual(['close_stuck']);
+      await mesh.outcome(nodeApi(accepter.node).close({ channel, force: true }));
+      await quiet(mesh);
+      expect(codes()).toEqual([]);
+    }));
+
+  it('may be forced if a reorg removes it and its closing_sig never came', () =>
+    trial('a close without closing_sig', async (pair) => {
+      const { mesh, opener, accepter } = pair;
+      const channel = hexOf(channelIdOf(channelOf(opener, accepter).data));
+      const api = nodeApi(opener.node);
+      accepter.loses = (type) => type === 'closing_sig';
+      await mesh.outcome(api.close({ channel, feeratePerKw: 1_000 }));
+      await quiet(mesh);
+      await mineAbove(mesh);
+      expect(await api.channel({ channel })).toMatchObject({ state: 'closing' });
+      accepter.crash();
+      await mesh.reorg(1, []);
+      await quiet(mesh);
+      expect(await api.pending({})).toMatchObject({ channels: [{ state: 'signingClose' }] });
+      expect(await mesh.outcome(api.close({ channel, force: true }))).toMatchObject({ state: 'failed' });
+      accepter.start();
+      await toTheEnd(pair);
+      expect(await api.channel({ channel })).toMatchObject({ state: 'closed' });
+    }));
+
   it('gives way to our commitment if the peer has locked it', () =>
     trial('a locked close', async (pair) => {
       const { mesh, opener, accepter } = pair;
       const { channel, api } = await closed(pair, 'opener');
       await expect(api('accepter').close({ channel, force: true })).rejects.toMatchObject({ code: 'channel_closing' });
-      const { data, keys } = channelOf(opener, accepter);
-      const terms = { ...data.simpleClose!.signed![0]!.terms, feeSatoshis: 5_000n, locktime: 400_000 };
-      const message = wireMessage(
-        { type: 'sendCloseSignatures', terms, variants: ['closerAndCloseeOutputs'] },
-        data,
-        keys,
-      )!;
-      await tell(mesh, accepter, opener, { type: 'message', message });
+      await lock(pair, channelOf(opener, accepter).data.simpleClose!.signed![0]!.terms);
       expect(await mesh.outcome(api('accepter').close({ channel, force: true }))).toMatchObject({ state: 'failed' });
     }));
 });

@@ -1,4 +1,6 @@
+import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
+import { isStuck } from '../../../machines/channel/simple-closes.ts';
 import type { Claim } from '../../../machines/onchain/claim.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -50,6 +52,10 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode; readonly mes
     code: 'funding_lost',
     message:
       'a reorg has removed the funding from the chain, and it has not come back: money received over the channel may be lost',
+  },
+  stuck: {
+    code: 'close_stuck',
+    message: 'the closing transaction of the peer is locked or cannot be relayed, so it will not confirm',
   },
   fallenBehind: {
     code: 'state_lost',
@@ -147,13 +153,20 @@ export class Endings {
       value: { lifecycle },
     } = channel;
     const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : lifecycle;
-    const place = this.#isOrphaned(channel) ? 'orphaned' : ending;
+    const place = this.#isOrphaned(channel) ? 'orphaned' : this.#hasOnlyStuckCloses(channel) ? 'stuck' : ending;
     const isFrozen = this.#options.channels.isFrozen(index);
     const due = isFrozen ? frozen : typeof place === 'string' && !isEnded ? alarming[place] : undefined;
     const key = `channel-${index}`;
     for (const { code } of [frozen, ...Object.values(alarming)]) if (code !== due?.code) alarms.clear(code, key);
     if (due !== undefined)
       alarms.raise(due.code, key, { message: `channel ${nameOf(channel)}: ${due.message}`, channelIndex: index });
+  }
+
+  /** Whether no signed simple close can confirm soon. A peer whose chain is ahead may lock one for a few blocks. */
+  #hasOnlyStuckCloses({ isConfirmed, value, data }: LiveChannel): boolean {
+    if (!isConfirmed || !matchesState({ closing: 'simple' }, value.lifecycle)) return false;
+    const height = this.#options.blockHeight() + PATIENCE_BLOCKS;
+    return data.simpleClose?.signed?.every((close) => isStuck(data, close, height)) === true;
   }
 
   /** Whether a reorg has removed the channel's funding from the chain, apparently for good. */

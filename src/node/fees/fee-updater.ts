@@ -27,7 +27,8 @@ export interface FeeUpdaterOptions {
 
 /**
  * Proposes the chain's present feerates for the commitments and the mutual close of each channel that this node opened,
- * since the opener pays these fees, and for a simple close that this node asked for. If a peer refuses one, its owner gets an alarm and the proposal is repeated later.
+ * since the opener pays these fees, and for a simple close that this node asked for. If a peer refuses one, its owner
+ * gets an alarm and the proposal is repeated later.
  */
 export class FeeUpdater {
   readonly #options: FeeUpdaterOptions;

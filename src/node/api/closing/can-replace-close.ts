@@ -1,5 +1,4 @@
-import { leadingClose, simpleClosing } from '../../../../machines/channel/simple-closes.ts';
-import { isRelayed } from '../../../../machines/commitment/simple-closing-transaction.ts';
+import { isStuck, leadingClose } from '../../../../machines/channel/simple-closes.ts';
 import type { LiveChannel } from '../../../channels/live-channel.ts';
 import type { Wallet } from '../../../wallet/wallet.ts';
 import { ownCommitment } from './pending-api.ts';
@@ -12,14 +11,9 @@ export function canReplaceClose(
   { wallet, height }: { readonly wallet: Pick<Wallet, 'isPaidBy'>; readonly height: number },
   channel: LiveChannel,
 ): boolean {
-  const { waitingClose } = channel;
+  const { waitingClose, data } = channel;
   if (waitingClose === undefined) return false;
-  if (wallet.isPaidBy(waitingClose.transaction) && !isStuck(channel, height)) return false;
+  const leading = leadingClose(data);
+  if (wallet.isPaidBy(waitingClose.transaction) && !(leading && isStuck(data, leading, height))) return false;
   return ownCommitment(channel)?.outputs.some(({ kind }) => kind === 'local_anchor') === true;
-}
-
-/** This node must sign any simple close that its peer pays for, also one that no mempool takes or that is locked. */
-function isStuck({ data }: LiveChannel, height: number): boolean {
-  const close = leadingClose(data);
-  return close !== undefined && (close.terms.locktime > height || !isRelayed(simpleClosing(data, close)));
 }

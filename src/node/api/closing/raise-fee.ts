@@ -33,7 +33,8 @@ export interface RaiseFeeParts extends EndingParts, BroadcastParts {
 /**
  * Raises the fee of a transaction that waits for a block. The sweeper does it for its own transactions and for
  * commitments, and goes on raising it. A simple close is replaced together with the peer. The wallet does it for its
- * own transactions, and for a mutual close that cannot be replaced. Throws the reason if the fee cannot be raised, with what helps.
+ * own transactions, and for a mutual close that cannot be replaced. Throws the reason if the fee cannot be raised, with
+ * what helps.
  */
 export async function raiseFee(
   node: RaiseFeeParts,
