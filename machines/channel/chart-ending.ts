@@ -78,13 +78,13 @@ export const closing = channelSetup.createStateConfig({
         ],
         fundingSpent: [
           {
-            guard: and(['isMutualClose', 'isUnspent', 'hasSimpleClose']),
+            guard: 'undoesSignedClose',
             target: 'simple',
             actions: ['noteSpend', 'broadcastSpend'],
           },
           // This node forgets the transaction with its block, so it needs the peer's signature or a forced close.
           {
-            guard: and(['isMutualClose', 'isUnspent', 'lacksClosingSig']),
+            guard: 'undoesUnsignedClose',
             target: '#channel.lifecycle.signingClose',
             actions: ['noteSpend', 'broadcastSpend'],
           },

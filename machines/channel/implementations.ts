@@ -57,6 +57,10 @@ export interface ChannelInput {
 /** A channel that its owner closes by force has this failure code. */
 const FORCED = 'force_close';
 
+/** Tells whether a reorg removes the mutual close from the chain. */
+const undoesClose = (context: ChannelContext, event: ChannelEvent): boolean =>
+  isUnspent(event) && kindOfSpend(context, event) === 'mutual';
+
 const removal = (isOnline: boolean) =>
   step('removeHtlc', (context, { id, removal }) => updates.decideRemoval(context, id, removal, isOnline));
 
@@ -170,8 +174,9 @@ export const channelSetup = setup({
     owesClose: ({ context }) => simple.dueTerms(context.data) !== undefined,
     asksTooOften: ({ context, event }) => event.type === 'closing_complete' && simple.asksTooOften(context.data, event),
     isProposalOverdue: ({ event }) => event.type === 'answerOverdue' && event.message === 'closing_complete',
-    hasSimpleClose: ({ context }) => context.data.simpleClose?.signed !== undefined,
-    lacksClosingSig: ({ context }) => simple.lacksClosingSig(context.data),
+    undoesSignedClose: ({ context, event }) =>
+      undoesClose(context, event) && context.data.simpleClose?.signed !== undefined,
+    undoesUnsignedClose: ({ context, event }) => undoesClose(context, event) && simple.lacksClosingSig(context.data),
     replacesMutualClose: ({ context: { data }, event }) =>
       event.type === 'fail' &&
       event.failure.code === FORCED &&
