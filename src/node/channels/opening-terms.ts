@@ -24,7 +24,7 @@ export function offeredTerms(
 export function typeRefusal(message: OpenChannel, isTrusted: boolean): string | undefined {
   if (hasVariation(message, 'option_zeroconf') && !isTrusted)
     return (
-      'this node takes zero-conf channels only from the peers in its setting channel.zero_conf_peers: ' +
+      'the accepter takes zero-conf channels only from the peers in its setting channel.zero_conf_peers: ' +
       'ask its owner to add your node id, or open an ordinary channel'
     );
   if (hasVariation(message, 'option_scid_alias') && wantsAnnouncement(message))
