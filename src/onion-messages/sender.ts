@@ -130,7 +130,10 @@ export class Sender {
       return findWay({ graph, target, peers: new Set(peers), mayPass, hide, chance: high * 256 + low });
     };
     const sure = all.filter((peer) => hasChannel(peer) || peer === target);
-    const hops = from(sure);
+    // An answer leaves by the peer that brought the message. The shortest way to a reply path may lead through its maker,
+    // and lnd sends no message back where it came from.
+    const bringer = sure.includes(target) ? undefined : all.find((peer) => peer === hiddenBehind);
+    const hops = (bringer === undefined ? undefined : from([bringer])) ?? from(sure);
     const isGood = hops !== undefined && (!hide || hops.length > 0);
     return isGood || sure.length === all.length ? hops : from(all);
   }
