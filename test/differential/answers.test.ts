@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Seeded } from '../../src/testing/seeded.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
-import { Seeded } from '../harness/seeded.ts';
 import { type Answer } from './pair.ts';
 import { type Coin, coinOf, signed } from './plan.ts';
 import { SEED } from './size.ts';

@@ -3,7 +3,7 @@ import { concat, fromString } from 'uint8arrays';
 import type { BlockNode } from '../../src/chain/embedded/block-node.ts';
 import { WITNESS_COMMITMENT_PREFIX, encodeCoinbaseHeight } from '../../src/chain/embedded/consensus/block.ts';
 import { REGTEST_BITS, blockSubsidySat } from '../../src/chain/embedded/consensus/params.ts';
-import type { Seeded } from '../harness/seeded.ts';
+import type { Seeded } from '../../src/testing/seeded.ts';
 import { someScript } from './mutations.ts';
 
 /** A block before its hashes are computed and its proof of work is done: everything in it may be wrong. */

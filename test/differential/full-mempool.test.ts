@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Seeded } from '../../src/testing/seeded.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
-import { Seeded } from '../harness/seeded.ts';
 import { judge, someCase } from './cases.ts';
 import type { TestChannel } from './channel.ts';
 import { type Coin, type Plan, amountIn, amountOut, coinOf, signed } from './plan.ts';

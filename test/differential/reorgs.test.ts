@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { BlockNode } from '../../src/chain/embedded/block-node.ts';
+import { Seeded } from '../../src/testing/seeded.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
-import { Seeded } from '../harness/seeded.ts';
 import { draftBlock, finishBlock } from './block-maker.ts';
 import { amountIn, amountOut, signed } from './plan.ts';
 import { CASES, SEED } from './size.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { Seeded } from '../../src/testing/seeded.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
-import { Seeded } from '../harness/seeded.ts';
 import { judge, someCase } from './cases.ts';
 import { signed } from './plan.ts';
 import { CASES, SEED } from './size.ts';

@@ -1,7 +1,7 @@
 import { address, networks, type Transaction } from 'bitcoinjs-lib';
 import { toString } from 'uint8arrays';
 import { outpointKey } from '../../src/chain/embedded/consensus/transaction.ts';
-import type { Seeded } from '../harness/seeded.ts';
+import type { Seeded } from '../../src/testing/seeded.ts';
 import { type Claim, TestChannel } from './channel.ts';
 import { ChainPair } from './pair.ts';
 import {

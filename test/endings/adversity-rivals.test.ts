@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { Mesh } from '../../src/testing/simulated/mesh.ts';
 import { expiryOf, hold, learn } from '../harness/crashes/flows.ts';
 import { channelOf, isClosed, quiet, settled, tell } from '../harness/endings/endings.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';
@@ -18,7 +19,6 @@ import {
   trial,
   type Trial,
 } from '../harness/mesh/adversity.ts';
-import { Mesh } from '../harness/mesh/mesh.ts';
 
 /* Endings in which somebody spends what a node is about to spend, or a reorg takes back what had been decided. */
 

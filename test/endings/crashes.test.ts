@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { Seeded } from '../../src/testing/seeded.ts';
 import { live, type FlowEnd, type Mishap } from '../harness/crashes/flow.ts';
 import { crashFlows } from '../harness/crashes/flows.ts';
 import { isThorough } from '../harness/effort.ts';
-import { Seeded } from '../harness/seeded.ts';
 
 /**
  * Each ending, with a node whose process ends at one effect boundary or another of it, or whose commit fails: after the

@@ -13,11 +13,11 @@ import { verifyScript } from '../../src/chain/embedded/script/verify.ts';
 import { TowerKnowledge } from '../../src/cover/own/tower-knowledge.ts';
 import { signedCommitment } from '../../src/runtime/channel-wire.ts';
 import { PAYOUT } from '../../src/sweep/worth.ts';
-import { signerOf } from '../harness/channel/pair.ts';
+import { Seeded } from '../../src/testing/seeded.ts';
+import { signerOf } from '../../src/testing/simulated/signers.ts';
 import { effort, sampled } from '../harness/effort.ts';
 import { Bench, benchWith } from '../harness/node/bench.ts';
 import { preimage, Remote } from '../harness/node/remote.ts';
-import { Seeded } from '../harness/seeded.ts';
 import { BareTower } from '../harness/towers/bare-tower.ts';
 
 /** How many commitments the cheater revokes (`RUNNEL_REVOKED` for more). */

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { sha256 } from '../../protocols/crypto/hash.ts';
+import { journalFaults } from '../../src/testing/simulated/invariants.ts';
+import { Mesh } from '../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/testing/simulated/node.ts';
 import { isClosed, mine, mineUntil, openBetween, quiet, settled, tell } from '../harness/endings/endings.ts';
-import { journalFaults } from '../harness/mesh/invariants.ts';
-import { Mesh } from '../harness/mesh/mesh.ts';
-import type { MeshNode } from '../harness/mesh/node.ts';
 
 const CAPACITY_SAT = 1_000_000n;
 const PUSHED_MSAT = 400_000_000n;

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../machines/channel/policy.ts';
+import { journalFaults } from '../../src/testing/simulated/invariants.ts';
+import { Mesh } from '../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/testing/simulated/node.ts';
 import { chainFaults, sweepsOf, walletFaults } from '../harness/endings/books.ts';
 import { ChannelEnding, htlcMsatOf } from '../harness/endings/channel.ts';
 import { mine, mineUntil, openBetween, quiet, settled, usable } from '../harness/endings/endings.ts';
 import { Htlc } from '../harness/endings/htlc.ts';
 import { telling } from '../harness/endings/pair.ts';
 import { takingsOf, type EndingCase } from '../harness/endings/table.ts';
-import { journalFaults } from '../harness/mesh/invariants.ts';
-import { Mesh } from '../harness/mesh/mesh.ts';
-import type { MeshNode } from '../harness/mesh/node.ts';
 
 /*
  * Endings with the depths that a daemon has: 6 blocks before anything is failed upstream, 100 before all is over, and a reorg when one more

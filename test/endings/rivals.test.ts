@@ -1,5 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
+import { journalFaults } from '../../src/testing/simulated/invariants.ts';
+import { Mesh } from '../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/testing/simulated/node.ts';
 import { noteTransactions } from '../harness/crashes/flow.ts';
 import { chainFaults, walletFaults } from '../harness/endings/books.ts';
 import { ChannelEnding, htlcMsatOf } from '../harness/endings/channel.ts';
@@ -8,9 +11,6 @@ import { Htlc } from '../harness/endings/htlc.ts';
 import { revive, telling } from '../harness/endings/pair.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';
 import { other, type EndingCase, type Who } from '../harness/endings/table.ts';
-import { journalFaults } from '../harness/mesh/invariants.ts';
-import { Mesh } from '../harness/mesh/mesh.ts';
-import type { MeshNode } from '../harness/mesh/node.ts';
 
 /*
  * Reorgs after which the chain does not hold the same again, but what stood against it: the other side's commitment, one that was revoked, or the other

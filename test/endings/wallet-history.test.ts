@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { nodeApi } from '../../src/node/api/node-api.ts';
+import type { Mesh } from '../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/testing/simulated/node.ts';
 import { hold } from '../harness/crashes/flows.ts';
 import { quiet, tell } from '../harness/endings/endings.ts';
 import { mineAbove, toTheEnd, trial } from '../harness/mesh/adversity.ts';
-import type { Mesh } from '../harness/mesh/mesh.ts';
-import type { MeshNode } from '../harness/mesh/node.ts';
 
 const HTLC_MSAT = 50_000_000n;
 

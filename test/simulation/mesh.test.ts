@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
+import { faultsOf, journalFaults, journalHashes, paymentsOf } from '../../src/testing/simulated/invariants.ts';
+import type { Mesh } from '../../src/testing/simulated/mesh.ts';
 import { effort } from '../harness/effort.ts';
-import { faultsOf, journalFaults, journalHashes, paymentsOf } from '../harness/mesh/invariants.ts';
-import type { Mesh } from '../harness/mesh/mesh.ts';
 import { play } from './scenario.ts';
 
 /**

@@ -1,6 +1,6 @@
-import { Mesh } from '../harness/mesh/mesh.ts';
-import type { MeshNode } from '../harness/mesh/node.ts';
-import type { Seeded } from '../harness/seeded.ts';
+import type { Seeded } from '../../src/testing/seeded.ts';
+import { Mesh } from '../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/testing/simulated/node.ts';
 
 const NAMES = ['alice', 'bob', 'carol', 'dave', 'erin'];
 /** HTLCs that are out must not come near their expiry: what then happens on chain is another simulation's. */

@@ -2,12 +2,12 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { LndMessage } from '../../protocols/watchtower/lnd-messages.ts';
 import { encodeOwnMessage } from '../../protocols/watchtower/own-messages.ts';
 import type { TowerAddress } from '../../protocols/watchtower/tower-address.ts';
+import { Mesh } from '../../src/testing/simulated/mesh.ts';
 import { MAX_SESSIONS } from '../../src/tower/guests/accounts.ts';
 import { BLOBS_ERASED_AT_ONCE } from '../../src/tower/guests/blob-eraser.ts';
 import { GUEST_SILENCE_MS, MAX_PIPELINED } from '../../src/tower/guests/guest-connection.ts';
 import { MAX_GUEST_CONNECTIONS } from '../../src/tower/guests/guest-door.ts';
 import { REGTEST_CHAIN_HASH } from '../harness/channel/pair.ts';
-import { Mesh } from '../harness/mesh/mesh.ts';
 import { MeshTower } from '../harness/towers/mesh-tower.ts';
 import {
   codesOf,

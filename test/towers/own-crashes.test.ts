@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { MeshProgram } from '../../src/testing/simulated/program.ts';
 import { isThorough } from '../harness/effort.ts';
 import { channelOf, mine, quiet } from '../harness/endings/endings.ts';
-import type { MeshProgram } from '../harness/mesh/program.ts';
 import { Guarded, stolenSat } from '../harness/towers/guarded.ts';
 
 /** Lets time pass until something holds, and starts the program again whenever it has ended. */

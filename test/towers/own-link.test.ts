@@ -7,10 +7,10 @@ import type { NodeApi } from '../../src/api/contract.ts';
 import type { LiveChannel } from '../../src/channels/live-channel.ts';
 import { TowerKnowledge } from '../../src/cover/own/tower-knowledge.ts';
 import { nodeApi } from '../../src/node/api/node-api.ts';
+import { journalFaults } from '../../src/testing/simulated/invariants.ts';
+import { COIN_SAT, COINS_PER_NODE } from '../../src/testing/simulated/mesh.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { channelOf, isClosed, mineUntil, openBetween, quiet } from '../harness/endings/endings.ts';
-import { journalFaults } from '../harness/mesh/invariants.ts';
-import { COIN_SAT, COINS_PER_NODE } from '../harness/mesh/mesh.ts';
 import { Guarded } from '../harness/towers/guarded.ts';
 import { MeshTower } from '../harness/towers/mesh-tower.ts';
 

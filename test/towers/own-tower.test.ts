@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { towerApi } from '../../src/daemon/tower-api.ts';
+import { COIN_SAT, COINS_PER_NODE } from '../../src/testing/simulated/mesh.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { isClosed, mine, mineUntil, quiet } from '../harness/endings/endings.ts';
-import { COIN_SAT, COINS_PER_NODE } from '../harness/mesh/mesh.ts';
 import { Guarded, stolenSat, TO_SELF_DELAY } from '../harness/towers/guarded.ts';
 import { MeshTower } from '../harness/towers/mesh-tower.ts';
 

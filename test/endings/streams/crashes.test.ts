@@ -3,8 +3,8 @@
  * `RUNNEL_CRASHES=all` tries every effect boundary, and a number so many of each ending and side.
  */
 import { describe, expect, it } from 'vitest';
+import { Seeded } from '../../../src/testing/seeded.ts';
 import { isThorough, sampled } from '../../harness/effort.ts';
-import { Seeded } from '../../harness/seeded.ts';
 import { expectEnding } from '../../harness/streams/endings/books.ts';
 import { SIDES } from '../../harness/streams/endings/stage.ts';
 import { ENDINGS } from '../../harness/streams/endings/table.ts';

@@ -12,8 +12,8 @@ import { type ChannelsApiParts, channelsApi } from '../../../src/node/api/channe
 import type { MomentsApiParts } from '../../../src/node/api/channels/moments-api.ts';
 import { pendingApi } from '../../../src/node/api/closing/pending-api.ts';
 import type { RaisedAlarms } from '../../../src/node/api/reads.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import type { Wallet } from '../../../src/wallet/wallet.ts';
-import { signerOf } from '../channel/pair.ts';
 import { type Bench, benchWith } from '../node/bench.ts';
 import { silentLog } from '../node/node-parts.ts';
 import { Remote } from '../node/remote.ts';

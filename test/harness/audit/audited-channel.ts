@@ -1,7 +1,7 @@
 import { ChannelEnd, openChannel } from '../../../scripts/bench/channel-ends.ts';
 import { batch } from '../../../scripts/bench/traffic.ts';
 import type { ChainedEntry } from '../../../src/channels/journal.ts';
-import { auditLines } from './files.ts';
+import { auditLines } from '../../../src/testing/simulated/audit-lines.ts';
 
 export type Ends = readonly [ChannelEnd, ChannelEnd];
 

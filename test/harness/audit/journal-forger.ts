@@ -1,5 +1,5 @@
 import { entryText, GENESIS, hashEntry, type ChainedEntry, type JournalEntry } from '../../../src/channels/journal.ts';
-import type { Seeded } from '../seeded.ts';
+import type { Seeded } from '../../../src/testing/seeded.ts';
 
 /** The chain of these entries, made anew: what a forger does who has changed some of them. */
 export function rechained(entries: readonly JournalEntry[]): ChainedEntry[] {

@@ -5,7 +5,8 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { BackupOwner } from '../../../src/backup/backup-codec.ts';
 import type { BackupChannel, BackupContent } from '../../../src/backup/backup-content.ts';
 import type { BackupFile } from '../../../src/backup/backup-file.ts';
-import { REGTEST_CHAIN_HASH, signerOf } from '../channel/pair.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
+import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 
 export const ownerOf = (name: string, network = 'regtest'): BackupOwner => ({
   network,

@@ -19,8 +19,8 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
 import type { Signer } from '../../../src/keys/signer-api.ts';
-import { createSigner } from '../../../src/keys/signer.ts';
 import { wireMessage } from '../../../src/runtime/channel-wire.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
 
 export const REGTEST_CHAIN_HASH = Uint8Array.from(
   Buffer.from('06226e46111a0b59caaf126043eb5bbf28c34f3a5e332a1fc7b2b73cf188910f', 'hex'),
@@ -179,33 +179,6 @@ const zeroConfTerms = (name: string, { features = [] }: PairOptions) =>
 
 /** As it comes back from disk. A missing property and an undefined one are the same to the machine. */
 const throughJson = (snapshot: ChannelSnapshot): ChannelSnapshot => decodeJson(encodeJson(snapshot)) as ChannelSnapshot;
-
-const signers = new Map<string, Signer>();
-
-/** Deriving a channel's keys takes milliseconds: the same name shares a signer. */
-export function signerOf(name: string): Signer {
-  let signer = signers.get(name);
-  if (signer === undefined) {
-    const made = createSigner(seedOf(name), 'regtest');
-    const channels = new Map<number, ReturnType<Signer['channel']>>();
-    signer = {
-      ...made,
-      channel(index) {
-        let channel = channels.get(index);
-        if (channel === undefined) channels.set(index, (channel = made.channel(index)));
-        return channel;
-      },
-    };
-    signers.set(name, signer);
-  }
-  return signer;
-}
-
-/** 64 bytes, as a BIP39 seed has. */
-export function seedOf(name: string): Uint8Array {
-  const half = sha256(new TextEncoder().encode(name));
-  return Uint8Array.from([...half, ...sha256(half)]);
-}
 
 /** Two parties and the link between them. Nothing moves unless a test says so. */
 export class ChannelPair {

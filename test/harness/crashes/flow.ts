@@ -1,11 +1,11 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { hexOf } from '../../../protocols/hex.ts';
+import type { Seeded } from '../../../src/testing/seeded.ts';
+import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
+import { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { walletSat } from '../endings/books.ts';
 import { isClosed, quiet } from '../endings/endings.ts';
-import { journalFaults } from '../mesh/invariants.ts';
-import { Mesh } from '../mesh/mesh.ts';
-import type { MeshNode } from '../mesh/node.ts';
-import type { Seeded } from '../seeded.ts';
 
 /*
  * An ending that is lived through once as it should be, and then again and again with the process of one node ending, or a commit of its failing, at one

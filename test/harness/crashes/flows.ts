@@ -2,10 +2,10 @@ import { equals } from 'uint8arrays';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { LiveChannel } from '../../../src/channels/live-channel.ts';
 import type { PaymentsEvent } from '../../../src/runtime/turn.ts';
+import { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { channelOf, openBetween, quiet, settled, tell } from '../endings/endings.ts';
 import { copyCommitment } from '../endings/revoked.ts';
-import { Mesh } from '../mesh/mesh.ts';
-import type { MeshNode } from '../mesh/node.ts';
 import type { CrashFlow, Scene } from './flow.ts';
 
 const CAPACITY_SAT = 1_000_000n;

@@ -1,6 +1,6 @@
 import type { PaymentRecord } from '../../../src/payments/records.ts';
-import type { Mesh } from '../mesh/mesh.ts';
-import type { MeshNode } from '../mesh/node.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { Deaf, quiet, tell } from './endings.ts';
 
 /** The one payment of a case, whose payee answers for it when it is told to. */

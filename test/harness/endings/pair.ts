@@ -1,5 +1,5 @@
-import { journalFaults } from '../mesh/invariants.ts';
-import { Mesh } from '../mesh/mesh.ts';
+import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
+import { Mesh } from '../../../src/testing/simulated/mesh.ts';
 import { walletFaults } from './books.ts';
 import { ChannelEnding, delayOf, htlcMsatOf } from './channel.ts';
 import { mine, mineUntil, openBetween, quiet, settled } from './endings.ts';

@@ -5,15 +5,15 @@ import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { AlarmCode } from '../../../src/alarms/alarms.ts';
 import type { LiveChannel } from '../../../src/channels/live-channel.ts';
 import type { ForeignInput } from '../../../src/sweep/sweep-wallet.ts';
+import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
+import { COIN_SAT, COINS_PER_NODE, type Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { addressToScript, bitcoinNetwork } from '../../../src/wallet/address.ts';
 import { unsignedTransaction } from '../../../src/wallet/transaction-builder.ts';
 import { endOf, noteTransactions } from '../crashes/flow.ts';
 import { heldPair, type HeldPair } from '../crashes/flows.ts';
 import { walletSat } from '../endings/books.ts';
 import { channelOf, isClosed, quiet } from '../endings/endings.ts';
-import { journalFaults } from './invariants.ts';
-import { COIN_SAT, COINS_PER_NODE, type Mesh } from './mesh.ts';
-import type { MeshNode } from './node.ts';
 
 /* What it takes to make the chain a hard place: miners who want more, mempools that are full, rivals, reorgs; and what must hold in the end all the same. */
 

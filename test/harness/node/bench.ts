@@ -20,8 +20,9 @@ import { Dispatcher } from '../../../src/runtime/dispatcher.ts';
 import type { PaymentsEvent, Turn } from '../../../src/runtime/turn.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import { Wallet } from '../../../src/wallet/wallet.ts';
-import { REGTEST_CHAIN_HASH, signerOf } from '../channel/pair.ts';
+import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import { silentLog } from './node-parts.ts';
 
 export const policy = { ...defaultPolicy, minimumDepth: 2 };

@@ -12,8 +12,9 @@ import { createNode, type Node } from '../../../src/node/node.ts';
 import type { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 import { inlineSignatures } from '../../../src/signatures/signature-checker.ts';
 import { openDatabase } from '../../../src/storage/database.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import { TestChain } from '../chain/fixtures.ts';
-import { REGTEST_CHAIN_HASH, signerOf } from '../channel/pair.ts';
+import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import { idOf } from './bench.ts';
 import { FakeNetwork, noteLog } from './node-parts.ts';
 

@@ -9,7 +9,8 @@ import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { Message } from '../../../protocols/wire/messages.ts';
 import { wireMessage } from '../../../src/runtime/channel-wire.ts';
-import { REGTEST_CHAIN_HASH, signerOf } from '../channel/pair.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
+import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import { digest, idOf, policy, type Bench } from './bench.ts';
 
 export const preimage = (seed: number): Uint8Array => new Uint8Array(32).fill(seed);

@@ -2,7 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { claimSighash, claimTransaction, claimWitness } from '../../../machines/onchain/claim-transaction.ts';
 import type { Claim } from '../../../machines/onchain/claim.ts';
 import type { Stream } from '../../../src/streams/stream.ts';
-import type { MeshNode } from '../mesh/node.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 
 const FEE_SAT = 500n;
 

@@ -8,8 +8,8 @@ import type { NodeApi, Output } from '../../../src/api/contract.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
 import type { Node } from '../../../src/node/node.ts';
 import type { StreamMargins } from '../../../src/streams/margins.ts';
-import { COIN_SAT, COINS_PER_NODE, Mesh } from '../mesh/mesh.ts';
-import type { MeshNode } from '../mesh/node.ts';
+import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 
 export type StreamView = Output<'closestream'>;
 

@@ -5,10 +5,10 @@ import type { Chain, ChainEvent } from '../../../src/chain/chain.ts';
 import type { ListenOptions, TowerTransport } from '../../../src/network/towers/transport.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import { Seeded } from '../../../src/testing/seeded.ts';
 import type { Invitation } from '../../../src/tower/invitations.ts';
 import { Tower } from '../../../src/tower/tower.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
-import { Seeded } from '../seeded.ts';
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

@@ -1,10 +1,10 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { LiveChannel } from '../../../src/channels/live-channel.ts';
+import { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { channelOf, openBetween, quiet, settled } from '../endings/endings.ts';
 import { copyCommitment, type CommitmentCopy } from '../endings/revoked.ts';
-import { Mesh } from '../mesh/mesh.ts';
-import type { MeshNode } from '../mesh/node.ts';
 import { MeshTower } from './mesh-tower.ts';
 
 export const CAPACITY_SAT = 1_000_000n;

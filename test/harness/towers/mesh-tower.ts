@@ -2,15 +2,15 @@ import type { TowerAddress } from '../../../protocols/watchtower/tower-address.t
 import { Alarms } from '../../../src/alarms/alarms.ts';
 import { loadInterpreter } from '../../../src/cover/own/drill.ts';
 import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import type { MeshProcess } from '../../../src/testing/simulated/process.ts';
+import { MeshProgram } from '../../../src/testing/simulated/program.ts';
 import type { Account } from '../../../src/tower/guests/accounts.ts';
 import type { GuestOffer } from '../../../src/tower/guests/guest-door.ts';
 import { nodeCashier } from '../../../src/tower/guests/node-cashier.ts';
 import { Tower } from '../../../src/tower/tower.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
-import type { Mesh } from '../mesh/mesh.ts';
-import type { MeshNode } from '../mesh/node.ts';
-import type { MeshProcess } from '../mesh/process.ts';
-import { MeshProgram } from '../mesh/program.ts';
 
 // Virtual time would race ahead while the first drill waits for this module.
 await loadInterpreter();

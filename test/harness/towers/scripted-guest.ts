@@ -29,10 +29,10 @@ import {
 } from '../../../protocols/watchtower/lnd-messages.ts';
 import type { TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
 import type { TowerConnection } from '../../../src/network/towers/transport.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import { MeshProcess } from '../../../src/testing/simulated/process.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import { channelOf } from '../endings/endings.ts';
-import type { Mesh } from '../mesh/mesh.ts';
-import { MeshProcess } from '../mesh/process.ts';
 import { TO_SELF_DELAY, type Guarded } from './guarded.ts';
 
 export const INIT: LndMessageOf<'init'> = { type: 'init', features: CLIENT_FEATURES, chainHash: REGTEST_CHAIN_HASH };

@@ -6,9 +6,9 @@ import { contract, type Input } from '../../../src/api/contract.ts';
 import { Hangup } from '../../../src/api/hangup.ts';
 import { payApi } from '../../../src/node/api/payments/pay-api.ts';
 import { payerProofApi } from '../../../src/node/api/payments/payer-proof-api.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import type { Token } from '../../../src/tokens/token.ts';
-import type { Mesh } from '../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../harness/mesh/node.ts';
 import { meshOf } from '../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, paid } from '../../harness/offers/offer-mesh.ts';
 

@@ -4,8 +4,8 @@ import { negotiated } from '../../../machines/channel/context.ts';
 import { localCommitment } from '../../../machines/channel/requests.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import type { Output } from '../../../src/api/contract.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import { shown, world, type World } from '../../harness/api/channels-node.ts';
-import { signerOf } from '../../harness/channel/pair.ts';
 import { benches } from '../../harness/node/bench.ts';
 import { preimage, type Remote } from '../../harness/node/remote.ts';
 

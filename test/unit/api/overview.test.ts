@@ -6,9 +6,9 @@ import { contract, type NodeApi, type Output } from '../../../src/api/contract.t
 import type { NodeEvent } from '../../../src/api/events.ts';
 import { NodeMetrics } from '../../../src/daemon/node-metrics.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import { MESH_FORWARDING } from '../../../src/testing/simulated/node.ts';
 import { ask, start, stop } from '../../harness/api/http.ts';
-import { Mesh } from '../../harness/mesh/mesh.ts';
-import { MESH_FORWARDING } from '../../harness/mesh/node.ts';
 
 /** What a hop of the mesh asks for an amount (BOLT 7). */
 const feeOf = (amountMsat: bigint): bigint =>

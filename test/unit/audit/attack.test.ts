@@ -17,8 +17,8 @@ import type { AuditReport } from '../../../src/audit/report.ts';
 import { rowText } from '../../../src/channels/channel-store.ts';
 import { hashState, type Checkpoint, type JournalEntry } from '../../../src/channels/journal.ts';
 import { renderCompare } from '../../../src/cli/render/audit.ts';
+import { auditLines, verifyTexts } from '../../../src/testing/simulated/audit-lines.ts';
 import { auditedChannel, entriesOf, linesOf, type Ends } from '../../harness/audit/audited-channel.ts';
-import { auditLines, verifyTexts } from '../../harness/audit/files.ts';
 import { rechained } from '../../harness/audit/journal-forger.ts';
 
 type CheckpointEntry = JournalEntry & { readonly event: Checkpoint };

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../../protocols/hex.ts';
 import { compareAudits, type CompareReport } from '../../../src/audit/compare.ts';
+import { verifyTexts } from '../../../src/testing/simulated/audit-lines.ts';
 import { auditedChannel, entriesOf, linesOf, more, type Ends } from '../../harness/audit/audited-channel.ts';
-import { verifyTexts } from '../../harness/audit/files.ts';
 
 const compare = (one: readonly string[], other: readonly string[]): CompareReport =>
   compareAudits([(options) => verifyTexts(one, options), (options) => verifyTexts(other, options)]);

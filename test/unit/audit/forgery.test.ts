@@ -9,11 +9,11 @@ import type { Committed } from '../../../src/audit/committed.ts';
 import { AuditError } from '../../../src/audit/errors.ts';
 import { verifyAudit } from '../../../src/audit/verify.ts';
 import type { JournalEntry } from '../../../src/channels/journal.ts';
+import { Seeded } from '../../../src/testing/seeded.ts';
+import { verifyTexts } from '../../../src/testing/simulated/audit-lines.ts';
 import { auditedChannel, entriesOf, linesOf, type Ends } from '../../harness/audit/audited-channel.ts';
-import { verifyTexts } from '../../harness/audit/files.ts';
 import { leavesOf, mutated, rechained } from '../../harness/audit/journal-forger.ts';
 import { effort } from '../../harness/effort.ts';
-import { Seeded } from '../../harness/seeded.ts';
 
 /** How many changes of each kind are tried; `RUNNEL_FORGERIES=20000` for more. */
 const CHANGES = effort('RUNNEL_FORGERIES', { quick: 100, thorough: 300 });

@@ -8,8 +8,8 @@ import { makeHeader, type SignedHeader } from '../../../src/audit/make-header.ts
 import { mustLoad } from '../../../src/channels/channel-store.ts';
 import { entryText } from '../../../src/channels/journal.ts';
 import { keyTree, secretOf } from '../../../src/keys/derivation.ts';
-import { verifyTexts } from '../../harness/audit/files.ts';
-import { seedOf, signerOf } from '../../harness/channel/pair.ts';
+import { verifyTexts } from '../../../src/testing/simulated/audit-lines.ts';
+import { seedOf, signerOf } from '../../../src/testing/simulated/signers.ts';
 import { Bench } from '../../harness/node/bench.ts';
 import { preimage, Remote } from '../../harness/node/remote.ts';
 

@@ -16,8 +16,8 @@ import { headerLine, type HeaderSignatures } from '../../../src/audit/header.ts'
 import { MAX_LINE_BYTES } from '../../../src/audit/lines.ts';
 import { verifyAudit } from '../../../src/audit/verify.ts';
 import { entryText, hashEntry } from '../../../src/channels/journal.ts';
+import { auditLines, verifyTexts } from '../../../src/testing/simulated/audit-lines.ts';
 import { auditedChannel, entriesOf, linesOf, type Ends } from '../../harness/audit/audited-channel.ts';
-import { auditLines, verifyTexts } from '../../harness/audit/files.ts';
 import { rechained } from '../../harness/audit/journal-forger.ts';
 import { REGTEST_CHAIN_HASH } from '../../harness/channel/pair.ts';
 import { saved } from '../../harness/input/saved.ts';

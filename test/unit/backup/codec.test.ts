@@ -5,8 +5,8 @@ import { decodeBackup, encodeBackup, MAX_BACKUP_BYTES } from '../../../src/backu
 import type { BackupContent } from '../../../src/backup/backup-content.ts';
 import { BackupError } from '../../../src/backup/errors.ts';
 import { createSigner } from '../../../src/keys/signer.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import { backupChannel, contentOf, nonce, ownerOf } from '../../harness/backup/fixtures.ts';
-import { signerOf } from '../../harness/channel/pair.ts';
 
 const alice = ownerOf('alice');
 const content = contentOf('alice', [

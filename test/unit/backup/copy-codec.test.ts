@@ -4,8 +4,8 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { COPY_BYTES, copyFor, decodeCopy, encodeCopy, withoutUnfunded } from '../../../src/backup/copy-codec.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import { backupChannel, contentOf, nonce, ownerOf } from '../../harness/backup/fixtures.ts';
-import { signerOf } from '../../harness/channel/pair.ts';
 
 const KEYS = ['fundingPubkey', 'revocationBasepoint', 'paymentBasepoint', 'delayedPaymentBasepoint', 'htlcBasepoint'];
 const alice = ownerOf('alice');

@@ -12,8 +12,9 @@ import { BackupWriter } from '../../../src/backup/backup-writer.ts';
 import { planRestore } from '../../../src/backup/restore.ts';
 import type { Lifecycle, LiveChannel } from '../../../src/channels/live-channel.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import { backupChannel, contentOf, FakeBackupFile, nonce, ownerOf } from '../../harness/backup/fixtures.ts';
-import { REGTEST_CHAIN_HASH, signerOf } from '../../harness/channel/pair.ts';
+import { REGTEST_CHAIN_HASH } from '../../harness/channel/pair.ts';
 import { saved } from '../../harness/input/saved.ts';
 
 const owner = ownerOf('alice');

@@ -3,8 +3,8 @@ import type { PromptAnswer } from '../../../machines/channel/awaited-answers.ts'
 import { decodeMessage } from '../../../protocols/wire/messages.ts';
 import { AnswerWatch } from '../../../src/channels/answer-watch.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
+import { Mesh } from '../../../src/testing/simulated/mesh.ts';
 import { addHtlc, ChannelPair, crossSign, reachNormal, type Party } from '../../harness/channel/pair.ts';
-import { Mesh } from '../../harness/mesh/mesh.ts';
 
 const MINUTE_MS = 60_000;
 

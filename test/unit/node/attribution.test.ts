@@ -4,7 +4,7 @@ import { learntView } from '../../../src/node/api/payments/learnt-view.ts';
 import { PresentTurn } from '../../../src/payments/present-turn.ts';
 import type { PaymentRecord } from '../../../src/payments/records.ts';
 import { Upstream } from '../../../src/payments/upstream.ts';
-import { Mesh } from '../../harness/mesh/mesh.ts';
+import { Mesh } from '../../../src/testing/simulated/mesh.ts';
 
 const CHANNELS = ['alice bob', 'bob carol', 'carol dave', 'bob erin', 'erin dave'].map((pair) => pair.split(' '));
 

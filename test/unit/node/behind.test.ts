@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { closeChannel } from '../../../src/node/api/closing/close-api.ts';
 import type { Database } from '../../../src/storage/database.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import {
   anchorOf,
   channelsOf,
@@ -12,7 +13,6 @@ import {
   toRemoteOf,
   walletSat,
 } from '../../harness/backup/lossy-mesh.ts';
-import type { MeshNode } from '../../harness/mesh/node.ts';
 
 const TIMEOUT_MS = 120_000;
 

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
 import { encodeMessage, MESSAGE_TYPE_NUMBERS, type MessageOf } from '../../../protocols/wire/messages.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import { signerOf } from '../../harness/channel/pair.ts';
+import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import { benchWith, idOf } from '../../harness/node/bench.ts';
 import { LoneNode } from '../../harness/node/lone-node.ts';
 import { preimage, Remote } from '../../harness/node/remote.ts';

@@ -4,9 +4,9 @@ import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { CopyStore } from '../../../src/backup/copy-store.ts';
 import { renderPeerBackups } from '../../../src/cli/render/backup.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { anchorOf, channelsOf, LossyMesh, statesOf, toRemoteOf, walletSat } from '../../harness/backup/lossy-mesh.ts';
-import { journalFaults } from '../../harness/mesh/invariants.ts';
-import type { MeshNode } from '../../harness/mesh/node.ts';
 import { BLOCKS, StreamPair } from '../../harness/streams/stream-pair.ts';
 
 const TIMEOUT_MS = 60_000;

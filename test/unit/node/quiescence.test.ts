@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { QUIESCENCE_MS } from '../../../src/channels/quiescence-watch.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
+import { Mesh } from '../../../src/testing/simulated/mesh.ts';
 import { channelsOf } from '../../harness/backup/lossy-mesh.ts';
-import { journalFaults } from '../../harness/mesh/invariants.ts';
-import { Mesh } from '../../harness/mesh/mesh.ts';
 
 /** Alice has channels to Bob. */
 async function setUp(numChannels: number) {

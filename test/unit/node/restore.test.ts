@@ -3,6 +3,7 @@ import type { BackupError } from '../../../src/backup/errors.ts';
 import { rowText } from '../../../src/channels/channel-store.ts';
 import { replayChannel } from '../../../src/channels/replay.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import {
   anchorOf,
   channelsOf,
@@ -13,7 +14,6 @@ import {
   toRemoteOf,
   walletSat,
 } from '../../harness/backup/lossy-mesh.ts';
-import type { MeshNode } from '../../harness/mesh/node.ts';
 
 const TIMEOUT_MS = 120_000;
 

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import { faultsOf } from '../../harness/mesh/invariants.ts';
-import type { Mesh } from '../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../harness/mesh/node.ts';
+import { faultsOf } from '../../../src/testing/simulated/invariants.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { meshOf } from '../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, killedDuring, paid } from '../../harness/offers/offer-mesh.ts';
 

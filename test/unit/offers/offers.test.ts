@@ -5,8 +5,8 @@ import { readOffer } from '../../../protocols/offer/offer.ts';
 import type { NodeEvent } from '../../../src/api/events.ts';
 import { Hangup } from '../../../src/api/hangup.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import type { Mesh } from '../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../harness/mesh/node.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { meshOf } from '../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, paid } from '../../harness/offers/offer-mesh.ts';
 

@@ -3,8 +3,8 @@ import { MAX_PAYOUT_TRIES } from '../../../machines/offer/payout.machine.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { readInvoiceRequest } from '../../../protocols/offer/invoice-request.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import type { Mesh } from '../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../harness/mesh/node.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { meshOf } from '../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf } from '../../harness/offers/offer-mesh.ts';
 

@@ -21,9 +21,9 @@ import { MAX_ADDED_BYTES } from '../../../src/offers/offers.ts';
 import { MAX_UNPAID_INVOICES } from '../../../src/offers/requested-invoices.ts';
 import type { Content, Destination } from '../../../src/onion-messages/types.ts';
 import { PaymentError } from '../../../src/payments/errors.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { REGTEST_CHAIN_HASH } from '../../harness/channel/pair.ts';
-import type { Mesh } from '../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../harness/mesh/node.ts';
 import { meshOf } from '../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, paid } from '../../harness/offers/offer-mesh.ts';
 

@@ -6,8 +6,8 @@ import { contract, type Input } from '../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../src/api/events.ts';
 import { renderInbox, renderSent } from '../../../src/cli/render/mail.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
 import type { Token } from '../../../src/tokens/token.ts';
-import type { Mesh } from '../../harness/mesh/mesh.ts';
 import { meshOf } from '../../harness/messages/message-mesh.ts';
 
 let mesh: Mesh;

@@ -7,7 +7,7 @@ import { createOnionMessage } from '../../../protocols/onion/onion-message.ts';
 import { encodeRecipientData, type RecipientData } from '../../../protocols/onion/recipient-data.ts';
 import { INTAKE_RATES, LINGER_MS, MAX_DUMMY_HOPS, MAX_WAITING_BYTES } from '../../../src/onion-messages/limits.ts';
 import type { Content, Destination, Received, SendOptions } from '../../../src/onion-messages/types.ts';
-import type { Mesh } from '../../harness/mesh/mesh.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
 import { meshOf, namesOf } from '../../harness/messages/message-mesh.ts';
 
 const NOTE = 1_001n;

@@ -14,10 +14,10 @@ import { paymentView } from '../../../src/node/api/payments/payment-views.ts';
 import type { PayRequest } from '../../../src/payments/payment-request.ts';
 import type { PaymentRecord } from '../../../src/payments/records.ts';
 import { directionOf } from '../../../src/routing/graph/channel.ts';
+import { faultsOf } from '../../../src/testing/simulated/invariants.ts';
+import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import { MESH_FORWARDING, type MeshNode } from '../../../src/testing/simulated/node.ts';
 import { channelOf, linkedMesh } from '../../harness/mesh/blinded.ts';
-import { faultsOf } from '../../harness/mesh/invariants.ts';
-import type { Mesh } from '../../harness/mesh/mesh.ts';
-import { MESH_FORWARDING, type MeshNode } from '../../harness/mesh/node.ts';
 
 const AMOUNT = 1_234_567n;
 const SIGNER = new Uint8Array(32).fill(7);

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Msat } from '../../../protocols/units.ts';
 import type { PaymentRecord } from '../../../src/payments/records.ts';
+import { Seeded } from '../../../src/testing/seeded.ts';
 import { periodsMs, type Token } from '../../../src/tokens/token.ts';
 import { effort } from '../../harness/effort.ts';
 import { FakeNet, fates, finish, quietly, revive, run, type FakeNode } from '../../harness/payments/fixtures.ts';
-import { Seeded } from '../../harness/seeded.ts';
 
 const BALANCE = 100_000_000n;
 const BUDGET = 10_000_000n;

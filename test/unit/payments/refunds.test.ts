@@ -2,9 +2,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { PaymentRecord } from '../../../src/payments/records.ts';
+import { Seeded } from '../../../src/testing/seeded.ts';
 import { effort } from '../../harness/effort.ts';
 import { FakeNet, fates, finish, quietly, revive, run, type FakeNode } from '../../harness/payments/fixtures.ts';
-import { Seeded } from '../../harness/seeded.ts';
 
 const BALANCE = 100_000_000n;
 const PAID = 1_000_000n;

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Msat } from '../../../protocols/units.ts';
+import { Seeded } from '../../../src/testing/seeded.ts';
 import type { TipRequest } from '../../../src/tips/tips.ts';
 import { effort } from '../../harness/effort.ts';
 import {
@@ -12,7 +13,6 @@ import {
   run,
   type FakeNode,
 } from '../../harness/payments/fixtures.ts';
-import { Seeded } from '../../harness/seeded.ts';
 
 const BALANCE = 100_000_000n;
 const MINUTE_MS = 60_000;

@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest';
 import { parsePurse, type PurseContent } from '../../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import type { StreamMargins } from '../../../../src/streams/margins.ts';
-import { COIN_SAT } from '../../mesh/mesh.ts';
+import { COIN_SAT } from '../../../../src/testing/simulated/mesh.ts';
 import { CAPACITY_SAT, offerOf, signatureOf, StreamPair } from '../stream-pair.ts';
 import { Miner, type Reorgs } from './miner.ts';
 import { Stage, type Crash, type Side } from './stage.ts';

@@ -8,8 +8,8 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
 import { settle } from '../../../../scripts/bench/channel-ends.ts';
 import { compareAudits } from '../../../../src/audit/compare.ts';
+import { verifyTexts } from '../../../../src/testing/simulated/audit-lines.ts';
 import { auditedChannel, linesOf, more } from '../../../harness/audit/audited-channel.ts';
-import { verifyTexts } from '../../../harness/audit/files.ts';
 import { addHtlc, ChannelPair, crossSign, reachNormal, type Party } from '../../../harness/channel/pair.ts';
 
 const HIGH = 5_000;

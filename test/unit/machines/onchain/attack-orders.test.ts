@@ -8,10 +8,10 @@ import { revokedNumberOf } from '../../../../machines/channel/spending.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { signedCommitment } from '../../../../src/runtime/channel-wire.ts';
-import { signerOf } from '../../../harness/channel/pair.ts';
+import { Seeded } from '../../../../src/testing/seeded.ts';
+import { signerOf } from '../../../../src/testing/simulated/signers.ts';
 import { Bench, benches, benchWith } from '../../../harness/node/bench.ts';
 import { preimage, Remote } from '../../../harness/node/remote.ts';
-import { Seeded } from '../../../harness/seeded.ts';
 
 /*
  * A hostile chain: whichever commitment, whoever takes its outputs, in any order, with reorgs that are not deeper than what this node waits for (BOLT

@@ -4,7 +4,7 @@ import { negotiated } from '../../../../machines/channel/context.ts';
 import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
 import { signedCommitment } from '../../../../src/runtime/channel-wire.ts';
-import { signerOf } from '../../../harness/channel/pair.ts';
+import { signerOf } from '../../../../src/testing/simulated/signers.ts';
 import { Bench, benches, benchWith } from '../../../harness/node/bench.ts';
 import { preimage, Remote } from '../../../harness/node/remote.ts';
 

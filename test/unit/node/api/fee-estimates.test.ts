@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { nodeApi } from '../../../../src/node/api/node-api.ts';
+import { Mesh } from '../../../../src/testing/simulated/mesh.ts';
 import { channelOf } from '../../../harness/endings/endings.ts';
-import { Mesh } from '../../../harness/mesh/mesh.ts';
 
 const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { peersApi, type PeersApiParts } from '../../../../src/node/api/peers-api.ts';
 import { findPayee } from '../../../../src/node/api/refs/find-node.ts';
+import { Mesh } from '../../../../src/testing/simulated/mesh.ts';
 import { knownNodes } from '../../../harness/api/known-nodes.ts';
-import { Mesh } from '../../../harness/mesh/mesh.ts';
 import { idOf } from '../../../harness/node/bench.ts';
 
 describe('connect', () => {

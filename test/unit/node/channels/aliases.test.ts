@@ -7,7 +7,7 @@ import { newAlias } from '../../../../src/node/channels/aliases.ts';
 import { channelDirectory } from '../../../../src/node/channels/channel-directory.ts';
 import type { ChannelDirectory } from '../../../../src/payments/directory.ts';
 import { ChannelGraph } from '../../../../src/routing/graph/channel-graph.ts';
-import { faultsOf, journalFaults } from '../../../harness/mesh/invariants.ts';
+import { faultsOf, journalFaults } from '../../../../src/testing/simulated/invariants.ts';
 import { apiOf, channelWith, gatherTrio, pays, type Trio } from '../../../harness/opening/trio.ts';
 
 /** Bob, who trusts nobody, has a private channel with Alice. */

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
+import { faultsOf, journalFaults } from '../../../../src/testing/simulated/invariants.ts';
+import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
 import { attempt } from '../../../harness/mesh/adversity.ts';
-import { faultsOf, journalFaults } from '../../../harness/mesh/invariants.ts';
-import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../../harness/mesh/node.ts';
 
 const PEERS = ['bob', 'carol', 'dave'] as const;
 const AMOUNT_SAT = 1_000_000n;

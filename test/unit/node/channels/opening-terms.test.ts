@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
-import { journalFaults } from '../../../harness/mesh/invariants.ts';
+import { journalFaults } from '../../../../src/testing/simulated/invariants.ts';
 import { apiOf, channelWith, gatherTrio, pays } from '../../../harness/opening/trio.ts';
 
 const LARGE = { maxFundingSatoshis: 1_000_000_000n };

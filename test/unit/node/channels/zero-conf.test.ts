@@ -4,11 +4,11 @@ import { negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { signedCommitment } from '../../../../src/runtime/channel-wire.ts';
+import { faultsOf, journalFaults } from '../../../../src/testing/simulated/invariants.ts';
+import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
 import { sampled } from '../../../harness/effort.ts';
 import { mineOnly } from '../../../harness/mesh/adversity.ts';
-import { faultsOf, journalFaults } from '../../../harness/mesh/invariants.ts';
-import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../../harness/mesh/node.ts';
 import {
   alarmsOf,
   apiOf,

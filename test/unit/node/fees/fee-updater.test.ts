@@ -6,8 +6,8 @@ import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
 import { nodeApi } from '../../../../src/node/api/node-api.ts';
 import { FeeUpdater } from '../../../../src/node/fees/fee-updater.ts';
 import { commitmentFeerate } from '../../../../src/node/fees/feerates.ts';
-import { Mesh } from '../../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../../harness/mesh/node.ts';
+import { Mesh } from '../../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';
 
 const chainAt = (estimate: number, floor = 253) => ({

@@ -4,8 +4,8 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { contract, type Output } from '../../../../src/api/contract.ts';
 import { nodeApi } from '../../../../src/node/api/node-api.ts';
 import { directionOf, type EdgePolicy } from '../../../../src/routing/graph/channel.ts';
-import { Mesh } from '../../../harness/mesh/mesh.ts';
-import { MESH_FEE_UPDATE_RATE, MESH_FORWARDING, type MeshNode } from '../../../harness/mesh/node.ts';
+import { Mesh } from '../../../../src/testing/simulated/mesh.ts';
+import { MESH_FEE_UPDATE_RATE, MESH_FORWARDING, type MeshNode } from '../../../../src/testing/simulated/node.ts';
 
 const { intervalMs } = MESH_FEE_UPDATE_RATE;
 

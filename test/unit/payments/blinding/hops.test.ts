@@ -6,6 +6,9 @@ import { blindPath } from '../../../../protocols/onion/blinding.ts';
 import { encodePayload } from '../../../../protocols/onion/payload.ts';
 import { encodeRecipientData, type RecipientData } from '../../../../protocols/onion/recipient-data.ts';
 import type { InvoiceRequest } from '../../../../src/payments/invoice-maker.ts';
+import { journalFaults } from '../../../../src/testing/simulated/invariants.ts';
+import type { Mesh } from '../../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
 import {
   channelOf,
   hopsOver,
@@ -14,9 +17,6 @@ import {
   offerByHand,
   type HandMadeHtlc,
 } from '../../../harness/mesh/blinded.ts';
-import { journalFaults } from '../../../harness/mesh/invariants.ts';
-import type { Mesh } from '../../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../../harness/mesh/node.ts';
 
 const AMOUNT = 10_000_000n;
 const MASKED = 'hop 0: invalid_onion_blinding';

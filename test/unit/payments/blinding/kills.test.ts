@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import { journalFaults } from '../../../../src/testing/simulated/invariants.ts';
+import type { Mesh } from '../../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
 import { linkedMesh } from '../../../harness/mesh/blinded.ts';
-import { journalFaults } from '../../../harness/mesh/invariants.ts';
-import type { Mesh } from '../../../harness/mesh/mesh.ts';
-import type { MeshNode } from '../../../harness/mesh/node.ts';
 
 const NAMES = ['alice', 'bob', 'carol', 'erin'];
 /** A node is killed at every so many of its effects. A thorough run kills it at each. */

@@ -7,8 +7,8 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import type { ChannelDirectory, InboundChannel, OwnChannel } from '../../../../src/payments/directory.ts';
 import { makeInvoice, type InvoiceRequest } from '../../../../src/payments/invoice-maker.ts';
+import { Seeded } from '../../../../src/testing/seeded.ts';
 import { DEFAULT_POLICY } from '../../../harness/payments/fixtures.ts';
-import { Seeded } from '../../../harness/seeded.ts';
 
 const secretOf = (name: string): Uint8Array => sha256(new TextEncoder().encode(name));
 const idOf = (name: string): string => hexOf(secp256k1.publicKey(secretOf(name)));

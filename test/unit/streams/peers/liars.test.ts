@@ -6,7 +6,7 @@ import { encodeMessage, type StreamMessage } from '../../../../protocols/wire/me
 import { STREAM_STATUS } from '../../../../protocols/wire/streams.ts';
 import { MAX_CHANNELS_OF_PEER } from '../../../../src/streams/peers/peer-payee.ts';
 import type { Stream } from '../../../../src/streams/stream.ts';
-import type { MeshNode } from '../../../harness/mesh/node.ts';
+import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
 import { PeerPair } from '../../../harness/streams/peer-pair.ts';
 
 const SIGNATURE = new Uint8Array(64).fill(1);

@@ -5,21 +5,22 @@ import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/pol
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { MESSAGE_TYPE_NUMBERS } from '../../../protocols/wire/messages.ts';
-import { EventHub } from '../../../src/api/events.ts';
-import type { Signer } from '../../../src/keys/signer-api.ts';
-import type { MemoryHub } from '../../../src/network/memory-network.ts';
-import type { Network } from '../../../src/network/network.ts';
-import type { Recovery } from '../../../src/node/channels/backups.ts';
-import { createNode, type Node } from '../../../src/node/node.ts';
-import type { ChosenPolicy } from '../../../src/node/policies/forwarding-policies.ts';
-import { inlineSignatures } from '../../../src/signatures/signature-checker.ts';
-import { APPLICATION_ID } from '../../../src/storage/database-file.ts';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
-import type { StreamMargins } from '../../../src/streams/margins.ts';
-import { REGTEST_CHAIN_HASH, signerOf } from '../channel/pair.ts';
+import { EventHub } from '../../api/events.ts';
+import { CHAIN_HASHES } from '../../chain/chain-hashes.ts';
+import type { Signer } from '../../keys/signer-api.ts';
+import type { MemoryHub } from '../../network/memory-network.ts';
+import type { Network } from '../../network/network.ts';
+import type { Recovery } from '../../node/channels/backups.ts';
+import { createNode, type Node } from '../../node/node.ts';
+import type { ChosenPolicy } from '../../node/policies/forwarding-policies.ts';
+import { inlineSignatures } from '../../signatures/signature-checker.ts';
+import { APPLICATION_ID } from '../../storage/database-file.ts';
+import { openDatabase, type Database } from '../../storage/database.ts';
+import type { StreamMargins } from '../../streams/margins.ts';
 import type { Seeded } from '../seeded.ts';
 import type { MeshProcess } from './process.ts';
 import { MeshProgram, type Launched, type ProgramWorld } from './program.ts';
+import { signerOf } from './signers.ts';
 
 /** What all nodes of a mesh share. */
 export interface MeshWorld extends ProgramWorld {
@@ -59,7 +60,7 @@ export class MeshNode extends MeshProgram<Node> {
   constructor(name: string, world: MeshWorld, random: Seeded) {
     super(name, world, random);
     this.#world = world;
-    this.#signer = cachedSigner(name);
+    this.#signer = signerOf(name);
     this.nodeId = hexOf(this.#signer.node.nodeId);
   }
 
@@ -105,7 +106,7 @@ export class MeshNode extends MeshProgram<Node> {
       signer: this.#signer,
       chain: this.chainOf(process, (reason) => node.chainAlarms.away(reason?.message)),
       chainName: 'regtest',
-      chainHash: REGTEST_CHAIN_HASH,
+      chainHash: Buffer.from(CHAIN_HASHES.regtest, 'hex'),
       network: process.network(this.#traced(hub.network(this.nodeId))),
       towerTransport: towers.transport(process),
       towerMinGainSat: this.towerMinGainSat,
@@ -159,23 +160,4 @@ const typeOf = (message: Uint8Array): string => {
 function bound(target: object, key: string | symbol): unknown {
   const value: unknown = Reflect.get(target, key, target);
   return typeof value === 'function' ? value.bind(target) : value;
-}
-
-const signers = new Map<string, Signer>();
-
-/** Keys are derived once a name and process: they cost more than the rest of a small simulation. */
-function cachedSigner(name: string): Signer {
-  let signer = signers.get(name);
-  if (signer === undefined) {
-    const made = signerOf(name);
-    const publicKeys = new Map<string, Uint8Array>();
-    const publicKey: Signer['onchain']['publicKey'] = (path) => {
-      const key = `${path.chain}/${path.index}`;
-      let found = publicKeys.get(key);
-      if (found === undefined) publicKeys.set(key, (found = made.onchain.publicKey(path)));
-      return found;
-    };
-    signers.set(name, (signer = { ...made, onchain: { ...made.onchain, publicKey } }));
-  }
-  return signer;
 }

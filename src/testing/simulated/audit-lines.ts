@@ -1,12 +1,12 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { entryLine } from '../../../src/audit/entry-line.ts';
-import { headerLine, type AuditGossip } from '../../../src/audit/header.ts';
-import type { Line } from '../../../src/audit/lines.ts';
-import { signedHeader } from '../../../src/audit/make-header.ts';
-import type { AuditReport } from '../../../src/audit/report.ts';
-import { verifyLines, type VerifyOptions } from '../../../src/audit/verify.ts';
-import { entryText, type ChainedEntry } from '../../../src/channels/journal.ts';
-import type { Signer } from '../../../src/keys/signer-api.ts';
+import { entryLine } from '../../audit/entry-line.ts';
+import { headerLine, type AuditGossip } from '../../audit/header.ts';
+import type { Line } from '../../audit/lines.ts';
+import { signedHeader } from '../../audit/make-header.ts';
+import type { AuditReport } from '../../audit/report.ts';
+import { verifyLines, type VerifyOptions } from '../../audit/verify.ts';
+import { entryText, type ChainedEntry } from '../../channels/journal.ts';
+import type { Signer } from '../../keys/signer-api.ts';
 
 const NO_GOSSIP: AuditGossip = { announcement: undefined, updates: [] };
 

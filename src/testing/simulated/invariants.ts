@@ -5,11 +5,11 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import { simpleCloseTxids } from '../../../machines/channel/simple-closes.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { compareAudits } from '../../../src/audit/compare.ts';
-import { rowText } from '../../../src/channels/channel-store.ts';
-import { replayChannel } from '../../../src/channels/replay.ts';
-import type { PaymentRecord } from '../../../src/payments/records.ts';
-import { auditLines, verifyTexts } from '../audit/files.ts';
+import { compareAudits } from '../../audit/compare.ts';
+import { rowText } from '../../channels/channel-store.ts';
+import { replayChannel } from '../../channels/replay.ts';
+import type { PaymentRecord } from '../../payments/records.ts';
+import { auditLines, verifyTexts } from './audit-lines.ts';
 import { COIN_SAT, COINS_PER_NODE, isVoid, type Mesh } from './mesh.ts';
 import type { MeshNode } from './node.ts';
 

@@ -1,16 +1,16 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { createMemoryHub, type MemoryHub } from '../../../src/network/memory-network.ts';
-import type { HoldTerms } from '../../../src/payments/invoice-maker.ts';
-import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
-import type { StreamMargins } from '../../../src/streams/margins.ts';
-import { addressToScript, bitcoinNetwork } from '../../../src/wallet/address.ts';
+import { createMemoryHub, type MemoryHub } from '../../network/memory-network.ts';
+import type { HoldTerms } from '../../payments/invoice-maker.ts';
+import { VirtualClock } from '../../runtime/virtual-clock.ts';
+import type { StreamMargins } from '../../streams/margins.ts';
+import { addressToScript, bitcoinNetwork } from '../../wallet/address.ts';
 import { Seeded } from '../seeded.ts';
-import { TowerHub } from '../towers/memory-transport.ts';
 import { MeshChain, START_MS } from './chain.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
 import type { MeshProgram } from './program.ts';
+import { TowerHub } from './tower-hub.ts';
 
 export interface MeshOptions {
   /** The same seed and the same calls give the same journals. */

@@ -1,7 +1,7 @@
-import type { ChainRpc } from '../../../src/chain/chain.ts';
-import type { Network, NetworkHandlers } from '../../../src/network/network.ts';
-import type { Clock } from '../../../src/runtime/clock.ts';
-import { StorageError, type Database, type StorageErrorCode } from '../../../src/storage/database.ts';
+import type { ChainRpc } from '../../chain/chain.ts';
+import type { Network, NetworkHandlers } from '../../network/network.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { StorageError, type Database, type StorageErrorCode } from '../../storage/database.ts';
 
 /** Thrown into a process that has ended, where it would otherwise write on. */
 class ProcessEnded extends Error {}

@@ -1,16 +1,16 @@
 import { equals } from 'uint8arrays';
 import { toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import type { StaticKey } from '../../../protocols/noise/handshake.ts';
-import { messageOf } from '../../../src/network/errors.ts';
+import { messageOf } from '../../network/errors.ts';
 import type {
   ConnectionHandlers,
   ConnectionTaker,
   ListenOptions,
   TowerConnection,
   TowerTransport,
-} from '../../../src/network/towers/transport.ts';
-import type { Clock } from '../../../src/runtime/clock.ts';
-import type { MeshProcess } from '../mesh/process.ts';
+} from '../../network/towers/transport.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { MeshProcess } from './process.ts';
 
 /** A message takes this long, so that all arrive in the order in which they were sent. */
 const DELAY_MS = 10;

@@ -2,13 +2,15 @@ import { sha256 } from '../../protocols/crypto/hash.ts';
 
 /** A seeded generator (xoshiro128**): the only source of chance in a simulation, so that a seed gives one run. */
 export class Seeded {
-  readonly #state: Uint32Array;
+  #state: readonly [number, number, number, number];
   readonly #name: string;
 
   constructor(name: string) {
     const digest = sha256(new TextEncoder().encode(name));
     this.#name = name;
-    this.#state = new Uint32Array(digest.buffer.slice(digest.byteOffset, digest.byteOffset + 16));
+    const words = new DataView(digest.buffer, digest.byteOffset);
+    const word = (index: number): number => words.getUint32(4 * index, true);
+    this.#state = [word(0), word(1), word(2), word(3)];
   }
 
   /** A generator of its own for `purpose`: what one part draws does not change what another one does. */
@@ -39,7 +41,7 @@ export class Seeded {
 
   shuffled<T>(items: readonly T[]): T[] {
     const rest = [...items];
-    return items.map(() => rest.splice(this.between(0, rest.length - 1), 1)[0]!);
+    return items.flatMap(() => rest.splice(this.between(0, rest.length - 1), 1));
   }
 
   bytes(size: number): Uint8Array {
@@ -47,15 +49,9 @@ export class Seeded {
   }
 
   #word(): number {
-    const s = this.#state;
-    const result = Math.imul(rotate(Math.imul(s[1]!, 5), 7), 9) >>> 0;
-    const shifted = s[1]! << 9;
-    s[2]! ^= s[0]!;
-    s[3]! ^= s[1]!;
-    s[1]! ^= s[2]!;
-    s[0]! ^= s[3]!;
-    s[2]! ^= shifted;
-    s[3] = rotate(s[3]!, 11);
+    const [a, b, c, d] = this.#state;
+    const result = Math.imul(rotate(Math.imul(b, 5), 7), 9) >>> 0;
+    this.#state = [a ^ d ^ b, b ^ c ^ a, c ^ a ^ (b << 9), rotate(d ^ b, 11)];
     return result;
   }
 }

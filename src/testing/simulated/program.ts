@@ -1,13 +1,13 @@
 import { Transaction } from 'bitcoinjs-lib';
-import type { ChainRpc } from '../../../src/chain/chain.ts';
-import { ChainUnavailableError } from '../../../src/chain/errors.ts';
-import { RpcChain } from '../../../src/chain/rpc-chain.ts';
-import type { Logger } from '../../../src/logging.ts';
-import type { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
+import type { ChainRpc } from '../../chain/chain.ts';
+import { ChainUnavailableError } from '../../chain/errors.ts';
+import { RpcChain } from '../../chain/rpc-chain.ts';
+import type { Logger } from '../../logging.ts';
+import type { VirtualClock } from '../../runtime/virtual-clock.ts';
 import type { Seeded } from '../seeded.ts';
-import type { TowerHub } from '../towers/memory-transport.ts';
 import type { MeshChain } from './chain.ts';
 import { MeshProcess } from './process.ts';
+import type { TowerHub } from './tower-hub.ts';
 
 /** All programs of a mesh share these. */
 export interface ProgramWorld {

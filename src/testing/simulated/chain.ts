@@ -1,12 +1,12 @@
-import { payments, Transaction } from 'bitcoinjs-lib';
+import { Transaction } from 'bitcoinjs-lib';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { displayHash } from '../../../protocols/hex.ts';
-import type { ChainRpc } from '../../../src/chain/chain.ts';
-import { decodeTransaction } from '../../../src/chain/embedded/consensus/transaction.ts';
-import { EmbeddedChain, type ChainRecord } from '../../../src/chain/embedded/embedded-chain.ts';
-import { embeddedRpc } from '../../../src/chain/embedded/in-process.ts';
-import { selectTransactions } from '../../../src/chain/embedded/miner.ts';
-import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
+import type { ChainRpc } from '../../chain/chain.ts';
+import { decodeTransaction } from '../../chain/embedded/consensus/transaction.ts';
+import { EmbeddedChain, type ChainRecord } from '../../chain/embedded/embedded-chain.ts';
+import { embeddedRpc } from '../../chain/embedded/in-process.ts';
+import { selectTransactions } from '../../chain/embedded/miner.ts';
+import { VirtualClock } from '../../runtime/virtual-clock.ts';
 
 /** When simulations begin. */
 export const START_MS = 1_700_000_000_000;
@@ -16,9 +16,9 @@ const FAUCET_FEE_SAT = 1_000n;
 
 /** What anyone may spend: the faucet needs no key. */
 const faucetScript = Uint8Array.of(0x51);
-const faucetOutput = payments.p2wsh({ hash: sha256(faucetScript) }).output!;
+const faucetOutput = Uint8Array.of(0, 32, ...sha256(faucetScript));
 /** Where the miner's subsidies go. */
-const minerOutput = payments.p2wpkh({ hash: new Uint8Array(20).fill(1) }).output!;
+const minerOutput = Uint8Array.of(0, 20, ...new Uint8Array(20).fill(1));
 
 let history: readonly ChainRecord[] | undefined;
 
@@ -74,9 +74,8 @@ export class MeshChain {
       (_, index) => this.#fundedHeight + 1 + index,
     );
     return heights.flatMap((height) =>
-      this.#chain.state
-        .at(height)!
-        .block.transactions.slice(1)
+      (this.#chain.state.at(height)?.block.transactions ?? [])
+        .slice(1)
         .map(({ transaction }) => ({ transaction, height })),
     );
   }
@@ -92,13 +91,14 @@ export class MeshChain {
 
   /** Pays each script from the first coinbase, in a block of its own. To be called once. */
   fund(scripts: readonly Uint8Array[], amountSat: bigint): void {
-    const coinbase = this.#chain.state.at(1)!.block.transactions[0]!;
+    const coinbase = this.#chain.state.at(1)?.block.transactions[0];
+    if (coinbase === undefined) throw new Error('expected a first block');
     const transaction = new Transaction();
     transaction.version = 2;
     transaction.addInput(coinbase.transaction.getHash(), 0);
     for (const script of scripts) transaction.addOutput(script, amountSat);
     const spentSat = amountSat * BigInt(scripts.length) + FAUCET_FEE_SAT;
-    transaction.addOutput(faucetOutput, coinbase.transaction.outs[0]!.value - spentSat);
+    transaction.addOutput(faucetOutput, this.#output(coinbase.txid, 0).value - spentSat);
     transaction.setWitness(0, [faucetScript]);
     this.#chain.accept(decodeTransaction(transaction.toBuffer()));
     this.#chain.generate(1, minerOutput);
@@ -148,7 +148,9 @@ export class MeshChain {
   }
 
   #output(txid: string, index: number) {
-    const { node, index: position } = this.#chain.state.locate(txid)!;
-    return node.block.transactions[position]!.transaction.outs[index]!;
+    const place = this.#chain.state.locate(txid);
+    const output = place?.node.block.transactions[place.index]?.transaction.outs[index];
+    if (output === undefined) throw new Error(`no block has the output ${txid}:${index}`);
+    return output;
   }
 }
