@@ -97,7 +97,8 @@ export class MeshProcess {
       all: (sql, ...parameters) => database.all(sql, ...parameters),
       reading: (work) => database.reading(work),
       run: (sql, ...parameters) => {
-        if (!database.inTransaction) this.#mustPass();
+        // A throw would reach code that a killed process never runs, such as XState's report of a listener's error.
+        if (!database.inTransaction && !this.passes()) return { changes: 0 };
         return database.run(sql, ...parameters);
       },
       transaction: (work) => {
