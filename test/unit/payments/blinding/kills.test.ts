@@ -4,7 +4,8 @@ import type { Mesh } from '../../../../src/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
 import { linkedMesh } from '../../../harness/mesh/blinded.ts';
 
-const NAMES = ['alice', 'bob', 'carol', 'erin'];
+/** The payer chooses between the paths of Carol and Dave, so the one that it takes is killed. */
+const VICTIMS = ['alice', 'bob', 'carol or dave', 'erin'];
 /** A node is killed at every so many of its effects. A thorough run kills it at each. */
 const STEP = process.env.RUNNEL_THOROUGH ? 1 : 6;
 
@@ -60,17 +61,20 @@ describe('a blinded payment between whole nodes', { timeout: 300_000 }, () => {
     ['that the payee refuses', true],
   ])('%s', (_, isCancelled) => {
     // Refused payments are slow to simulate, so a default run kills only Bob, who is in each of their attempts.
-    it.each(isCancelled && STEP > 1 ? ['bob'] : NAMES)('loses no millisatoshi wherever %s is killed', async (name) => {
-      const node = mesh.named(name);
-      const statuses = new Set<string>();
-      let kills = 0;
-      for (let effects = 1; effects <= 12; effects += STEP) {
-        const { crashes } = node.mishaps;
-        statuses.add((await pay(1_234_567n, isCancelled, () => node.crashAfter(effects))).status);
-        kills += node.mishaps.crashes - crashes;
-      }
-      expect([kills > 0, statuses.has('succeeded')]).toEqual([true, !isCancelled]);
-    });
+    it.each(isCancelled && STEP > 1 ? ['bob'] : VICTIMS)(
+      'loses no millisatoshi wherever %s is killed',
+      async (name) => {
+        const victims = name.split(' or ').map((each) => mesh.named(each));
+        const crashes = (): number => victims.reduce((sum, { mishaps }) => sum + mishaps.crashes, 0);
+        const before = crashes();
+        const statuses = new Set<string>();
+        for (let effects = 1; effects <= 12; effects += STEP) {
+          const befall = (): void => victims.forEach((node) => node.crashAfter(effects));
+          statuses.add((await pay(1_234_567n, isCancelled, befall)).status);
+        }
+        expect([crashes() > before, statuses.has('succeeded')]).toEqual([true, !isCancelled]);
+      },
+    );
   });
 
   it.runIf(STEP === 1)('leaves journals that an auditor can replay', () => {
