@@ -39,7 +39,7 @@ export const DEFAULT_RELATIVE_EXPIRY_SECONDS = 7_200;
 export const invoiceForm = new Form('invoice', FIELDS);
 
 export const encodeBolt12Invoice = (invoice: Bolt12Invoice): Uint8Array => invoiceForm.encode(invoice);
-export const writeBolt12Invoice = (invoice: Bolt12Invoice): string => toText('lni', invoiceForm.encode(invoice));
+export const writeBolt12Invoice = (invoice: Bolt12Invoice): string => toText('lni', encodeBolt12Invoice(invoice));
 export const readBolt12Invoice = (text: string): Bolt12Invoice => decodeBolt12Invoice(fromText('lni', text));
 /** Reads an invoice that this node has made or checked before. The signature, which costs most, is not checked again. */
 export const readStoredInvoice = (text: string): Bolt12Invoice => wellFormed(fromText('lni', text));

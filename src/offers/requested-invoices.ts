@@ -59,8 +59,8 @@ export class RequestedInvoices {
       ...(tokenId !== undefined && { tokenId }),
       description: request.offerDescription ?? '',
       isTemporary: true,
-      // A path that begins at this node would show whose offer it is.
-      mustHide: request.offerPaths !== undefined,
+      // A path that begins at this node would show whose offer it is. The node's own key shows that anyway.
+      hiding: request.offerPaths !== undefined ? 'required' : key === 'node' ? 'useless' : 'wanted',
       write({ paymentHash, paths, timestamp: createdAt, expirySeconds: relativeExpiry }) {
         const fields = { paymentHash, paths, createdAt, relativeExpiry, amountMsat: terms.amountMsat };
         const signed = { nodeId: signer.publicKey(key), features: FEATURES, ...fields };

@@ -12,7 +12,7 @@ import { encodeFeatures } from '../../protocols/wire/features.ts';
 import { formatMsat } from '../amounts.ts';
 import type { NodeSigner } from '../keys/signer-api.ts';
 import type { RandomBytes } from '../runtime/clock.ts';
-import { chooseApproaches } from './blinding/path-choice.ts';
+import { chooseApproaches, type Hiding } from './blinding/path-choice.ts';
 import { paymentPaths, type PathTerms } from './blinding/payment-paths.ts';
 import type { ChannelDirectory, OwnChannel } from './directory.ts';
 import { PaymentError } from './errors.ts';
@@ -34,8 +34,8 @@ export interface InvoiceRequest {
   readonly isTemporary?: boolean;
   /** The invoice has blinded paths in place of this node's id, and can be paid over these alone. */
   readonly blind?: boolean;
-  /** No blinded path may begin at this node. The request is refused if no peer can begin one. */
-  readonly mustHide?: boolean;
+  /** The default is `wanted`. With `required`, the request is refused if no peer can begin a blinded path. */
+  readonly hiding?: Hiding;
   /** Writes the text of an invoice with blinded paths that is not one of BOLT 11. It may throw, and nothing is made. */
   readonly write?: (terms: BlindedTerms) => string;
 }
@@ -44,7 +44,7 @@ export interface InvoiceRequest {
 export interface BlindedTerms {
   readonly paymentHash: Uint8Array;
   readonly paths: readonly PayablePath[];
-  /** False if no peer can hide this node, so that one of the paths begins at it. */
+  /** False if one of the paths begins at this node. */
   readonly isHidden: boolean;
   /** The invoice was made at this time, in seconds since 1970. */
   readonly timestamp: number;
@@ -137,11 +137,11 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
 /** Throws `PaymentError` if this node must be hidden and cannot be. */
 function blindedPaths(
   { signer, directory, randomBytes }: InvoiceMakerOptions,
-  { amountMsat, mustHide = false }: InvoiceRequest,
+  { amountMsat, hiding = 'wanted' }: InvoiceRequest,
   terms: Pick<PathTerms, 'pathId' | 'minFinalCltvExpiryDelta' | 'expirySeconds'>,
 ): Pick<BlindedTerms, 'paths' | 'isHidden'> {
   const self = hexOf(signer.nodeId);
-  const approaches = chooseApproaches(directory, { self, amountMsat, mustHide });
+  const approaches = chooseApproaches(directory, { self, amountMsat, hiding });
   if (approaches.length === 0) {
     const message = 'no blinded path can hide this node: it needs an open channel with a peer that has route blinding';
     throw new PaymentError('no_blinded_path', message);

@@ -41,8 +41,7 @@ export const invoice = z
       .optional()
       .meta({ description: 'Present and true if it can be paid over its blinded paths only' }),
     hidden: z.boolean().optional().meta({
-      description:
-        'Present with `blind`; false if no peer could hide this node, so that a path begins at it and names it',
+      description: 'Present with `blind`; false if a path begins at this node and names it',
     }),
     heldMsat: msat.optional().meta({ description: 'Amount that a hold invoice holds until it is settled or canceled' }),
     cancelHeight: blockHeight.optional().meta({

@@ -21,6 +21,12 @@ export const anyOr = (amountMsat: Msat | undefined): string =>
 const NOT_HIDDEN =
   'NOT hidden: a path begins at this node. Hiding needs a peer that has route blinding and other announced channels';
 
+function hidingText({ hidden, payerKey }: Output<'invoice'>): string | undefined {
+  if (hidden === true) return 'the payer does not learn which node this is';
+  // Every invoice of BOLT 12 has blinded paths, also one whose owner never asked to hide.
+  return payerKey === undefined ? NOT_HIDDEN : undefined;
+}
+
 /** Returns the lines for what an invoice of BOLT 12 repeats of its request. */
 export const requestLines = (facts: Output<'invoice' | 'payment' | 'fetchinvoice'>) => ({
   'offer id': facts.offerId,
@@ -41,8 +47,8 @@ export function renderInvoice(invoice: Output<'invoice'>): string {
     label: invoice.label,
     status: invoice.status,
     hold: invoice.hold && 'the node holds the payment until you settle or cancel the invoice',
-    blind: invoice.blind && (invoice.hidden ? 'the payer does not learn which node this is' : NOT_HIDDEN),
-    temporary: invoice.temporary && 'deleted an hour after it expired, unless it is paid',
+    blind: invoice.blind && hidingText(invoice),
+    temporary: invoice.temporary && invoice.status !== 'paid' && 'deleted an hour after it expired, unless it is paid',
     'received (sat)': invoice.receivedMsat && formatMsat(invoice.receivedMsat),
     'given back (sat)': invoice.refundedMsat && formatMsat(invoice.refundedMsat),
     'held (sat)': invoice.heldMsat && formatMsat(invoice.heldMsat),

@@ -14,9 +14,14 @@ export interface PathWish {
   readonly self: NodeId;
   /** Undefined where the payer chooses the amount. */
   readonly amountMsat: Msat | undefined;
-  /** No path may begin at this node, even if the others hide it badly or few payers can reach them. */
-  readonly mustHide: boolean;
+  readonly hiding: Hiding;
 }
+
+/**
+ * With `required`, no path may begin at this node, even if the others hide it badly or few payers can reach them. With
+ * `useless`, the payer knows the node, and a path through a peer would only cost a fee.
+ */
+export type Hiding = 'required' | 'wanted' | 'useless';
 
 type Directory = Pick<ChannelDirectory, 'channels' | 'channelsInto' | 'hasRouteBlinding'>;
 
@@ -35,11 +40,12 @@ const STRANGER_LIMITS = { feeBaseMsat: 10_000, feeProportionalMillionths: 5_000,
 
 /** Returns the ways to this node. There is none only if it must be hidden and has no peer that could do that. */
 export function chooseApproaches(directory: Directory, wish: PathWish): Approach[] {
-  const { self, amountMsat, mustHide } = wish;
+  const { self, amountMsat, hiding } = wish;
   const all = entrances(directory, amountMsat);
-  const open = firstOf(all, MAX_PATHS, ({ own }) => isReachable(directory, own.peer, [self]));
+  const open =
+    hiding === 'useless' ? [] : firstOf(all, MAX_PATHS, ({ own }) => isReachable(directory, own.peer, [self]));
   if (open.length > 0) return approachesOver(directory, open, wish);
-  if (mustHide) return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
+  if (hiding === 'required') return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
   // No payer could find an unannounced channel on its way to this node, so those get paths as they would get hints.
   const unannounced = all.filter(({ own }) => !own.isAnnounced).slice(0, USUAL_PATHS - 1);
   return [{ channels: [], receivableMsat: undefined }, ...approachesOver(directory, unannounced, wish)];

@@ -78,6 +78,14 @@ describe('an offer', () => {
     expect(await shown(payee(), offerId)).toMatchObject({ blinded: true, uses: 1 });
   });
 
+  it('that names its node costs a peer no fee', async () => {
+    const { offer } = await api(hub).offer(coffee);
+    expect(await paid(mesh, ann, { invoice: offer, maxFeeMsat: 0n })).toMatchObject({
+      status: 'succeeded',
+      feeMsat: 0n,
+    });
+  });
+
   it('names a node without channels only on request', async () => {
     const lone = api(mesh.named('l'));
     await expect(lone.offer({})).rejects.toMatchObject({ code: 'cannot_hide' });

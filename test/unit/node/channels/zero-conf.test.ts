@@ -88,7 +88,7 @@ describe('a zero-conf channel', () => {
   it.each([true, false])('ends blinded paths, before and after its first block (announced: %s)', async (announce) => {
     const { mesh, alice, carol } = await opened(`blinded ${announce}`, announce);
     for (const blocks of [0, 6]) {
-      const terms = { amountMsat: 3_000_000n, description: '', blind: true, mustHide: true };
+      const terms = { amountMsat: 3_000_000n, description: '', blind: true, hiding: 'required' } as const;
       const { invoice } = await mesh.outcome(alice.node.payments.createInvoice(terms));
       if (blocks > 0) await mesh.mine(blocks);
       const begun = carol.node.payments.pay({ invoice: invoice! }).then(({ paymentHash }) => paymentHash);

@@ -104,12 +104,20 @@ describe('the paths of an invoice', () => {
     expect(paths.map(({ payInfo }) => payInfo.htlcMaximumMsat)).toEqual([DEFAULT_POLICY.htlcMaximumMsat]);
   });
 
+  it('begin at this node if the payer knows it, and at a peer only for an unannounced channel', () => {
+    const own = { a: {}, b: { isAnnounced: false } };
+    expect(make({ own, graph: hubs }, { hiding: 'useless' }).begins.slice(0, 2)).toEqual(['self', 'b']);
+    expect(make({ own: { a: {} }, graph: hubs }, { hiding: 'useless' }).begins).toEqual(['self']);
+  });
+
   it('begin at this node if no peer leads anywhere else, unless that is forbidden', () => {
     const own = { a: {}, b: { isAnnounced: false } };
     expect(make({ own, graph: { 'self>a': {} } })).toMatchObject({ begins: ['self', 'b'], isHidden: false });
     expect(make({ own: {} })).toMatchObject({ begins: ['self'], isHidden: false });
-    expect(make({ own }, { mustHide: true })).toMatchObject({ begins: ['a', 'b'], isHidden: true });
-    expect(() => make({ own: {} }, { mustHide: true })).toThrow(expect.objectContaining({ code: 'no_blinded_path' }));
+    expect(make({ own }, { hiding: 'required' })).toMatchObject({ begins: ['a', 'b'], isHidden: true });
+    expect(() => make({ own: {} }, { hiding: 'required' })).toThrow(
+      expect.objectContaining({ code: 'no_blinded_path' }),
+    );
   });
 });
 
