@@ -154,6 +154,10 @@ export const pendingClosing = z
       sinceMs: unixMs.optional().meta({ description: 'Unix time in milliseconds when it began to wait for a block' }),
     }),
     feeSat: sat.optional(),
+    toOtherWallet: z
+      .literal(true)
+      .optional()
+      .meta({ description: "Present if a mutual close pays our balance to an address outside the node's wallet" }),
     ownFeeSat: sat.optional().meta({ description: 'Part of the fee of a mutual close that comes out of our balance' }),
     feeratePerKw: integer(0, 0xffff_ffff).optional(),
     bump: pendingTransaction

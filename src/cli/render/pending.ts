@@ -1,5 +1,5 @@
 /** Renders pending channels, outputs and alarms for people. */
-import type { Sat } from '../../../protocols/units.ts';
+import { sumOf } from '../../../protocols/units.ts';
 import { formatMsat } from '../../amounts.ts';
 import type { Output } from '../../api/client.ts';
 import { perVbyte } from '../../feerates.ts';
@@ -27,16 +27,7 @@ export function renderPending({
     ...(streams.length > 0 ? [section('stream channels', renderStreams({ streams }))] : []),
     ...(deadlines.length > 0 ? [section('HTLCs that expire soon', renderDeadlines(deadlines))] : []),
   ];
-  if (channels.length > 0)
-    parts.push(
-      section(
-        `total, at height ${blockHeight}`,
-        renderTotals(
-          totals,
-          channels.reduce((sum, { contestedSat = 0n }) => sum + contestedSat, 0n),
-        ),
-      ),
-    );
+  if (channels.length > 0) parts.push(section(`total, at height ${blockHeight}`, renderTotals(totals, channels)));
   return parts.length === 0 ? `Nothing is pending at height ${blockHeight}.` : parts.join('\n\n');
 }
 
@@ -76,15 +67,16 @@ export function renderPendingBody(channel: PendingChannel): string {
   });
   const parts = [facts];
   if (outputs.length > 0) parts.push(renderOutputs(outputs));
-  if (closing !== undefined || totals.limboSat > 0n) parts.push(renderTotals(totals, channel.contestedSat ?? 0n));
+  if (closing !== undefined || totals.limboSat > 0n) parts.push(renderTotals(totals, [channel]));
   return parts.join('\n\n');
 }
 
 function renderFee({ feeSat, ownFeeSat, feeratePerKw }: NonNullable<PendingChannel['closing']>): string | undefined {
   if (feeSat === undefined) return undefined;
   if (ownFeeSat === 0n) return `${feeSat} sat, paid by the peer`;
+  if (ownFeeSat === feeSat) return `${feeSat} sat, paid by us`;
   if (ownFeeSat !== undefined)
-    return `${feeSat} sat, ${ownFeeSat === feeSat ? '' : `of which ${ownFeeSat} sat are `}paid by us`;
+    return `${feeSat} sat: ${ownFeeSat} from us and ${feeSat - ownFeeSat} from the peer, since dust and millisatoshis go to the fee`;
   return `${feeSat} sat${feeratePerKw === undefined ? '' : ` (${perVbyte(feeratePerKw)})`}`;
 }
 
@@ -138,11 +130,17 @@ function renderDeadlines(deadlines: Pending['deadlines']): string {
   );
 }
 
-function renderTotals({ limboSat, recoveredSat, lostSat, feesSat }: Pending['totals'], contestedSat: Sat): string {
+function renderTotals(
+  { limboSat, recoveredSat, lostSat, feesSat }: Pending['totals'],
+  channels: readonly PendingChannel[],
+): string {
+  const contestedSat = sumOf(channels.map((channel) => channel.contestedSat ?? 0n));
+  const paidOutSat = sumOf(channels.map(({ closing, totals }) => (closing?.toOtherWallet ? totals.recoveredSat : 0n)));
   return list({
     'ours, not yet in the wallet (sat)': limboSat - contestedSat,
     'in HTLCs that the peer may still take (sat)': contestedSat === 0n ? undefined : contestedSat,
-    'back in the wallet (sat)': recoveredSat,
+    'back in the wallet (sat)': recoveredSat - paidOutSat,
+    'paid to another wallet (sat)': paidOutSat === 0n ? undefined : paidOutSat,
     'lost (sat)': lostSat,
     'fees paid on chain (sat)': feesSat,
   });

@@ -29,7 +29,10 @@ export interface OverviewApiParts extends ChannelMoney, RaisedAlarms {
     PaymentHub,
     'countForwards' | 'earnedSince' | 'forwardTotals' | 'listInvoices' | 'listPayments'
   >;
-  readonly wallet: Pick<Wallet, 'balance' | 'expects' | 'feeReserve' | 'history' | 'listTransactions' | 'payingChild'>;
+  readonly wallet: Pick<
+    Wallet,
+    'balance' | 'expects' | 'feeReserve' | 'history' | 'listTransactions' | 'owns' | 'payingChild'
+  >;
   readonly options: Pick<NodeOptions, 'chainName' | 'channelPolicy' | 'clock' | 'profile'>;
 }
 

@@ -26,7 +26,7 @@ export interface EndingParts extends OwnChannels, NodeNames {
   readonly height: number;
   readonly options: Pick<NodeOptions, 'channelPolicy'>;
   readonly sweeper: Pick<Sweeper, 'status' | 'isPostponed'>;
-  readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'payingChild'>;
+  readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'owns' | 'payingChild'>;
 }
 
 /** The alarms that are raised now. */

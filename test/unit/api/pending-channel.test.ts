@@ -38,6 +38,7 @@ const here = (height: number, changes: Partial<Here> = {}): Here => ({
   gainOf: () => undefined,
   feeOf: () => undefined,
   childOf: () => undefined,
+  isWalletScript: () => true,
   ...changes,
 });
 

@@ -13,7 +13,7 @@ type ChannelBalances = Output<'balance'>['channels'];
 
 /** The parts of a node that the sums are made of. */
 export interface ChannelMoney extends EndingParts {
-  readonly wallet: Pick<Wallet, 'expects' | 'history' | 'listTransactions' | 'payingChild'>;
+  readonly wallet: Pick<Wallet, 'expects' | 'history' | 'listTransactions' | 'owns' | 'payingChild'>;
 }
 
 /**

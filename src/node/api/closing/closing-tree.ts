@@ -115,6 +115,7 @@ function unwatched(
 ): ClosingNode {
   const { localShutdownScript } = subject.snapshot.data;
   const { kind, confirmations, confirmationsNeeded } = closing;
+  const wallet = closing.toOtherWallet ? 'the other wallet that we named' : 'the wallet';
   const isOurs = kind === 'mutual' && equals(script, localShutdownScript);
   return {
     kind: 'output',
@@ -124,11 +125,7 @@ function unwatched(
     confirmations,
     confirmationsNeeded,
     isOurs,
-    text: isOurs
-      ? confirmations === 0
-        ? 'goes to the wallet'
-        : 'in the wallet'
-      : 'not ours: this node does not follow it',
+    text: isOurs ? `${confirmations === 0 ? 'goes to' : 'in'} ${wallet}` : 'not ours: this node does not follow it',
     children: [],
   };
 }

@@ -41,6 +41,7 @@ export interface Here extends Omit<Outlook, 'cheatersDelay'> {
   readonly feeOf: (txid: DisplayTxid) => Sat | undefined;
   /** The wallet's transaction that pays for a mutual close. The close is in the block at that height, or in none. */
   readonly childOf: (txid: DisplayTxid, blockHeight: number | undefined) => PayingChild | undefined;
+  readonly isWalletScript: (script: Uint8Array) => boolean;
 }
 
 /** Names each kind of closing transaction. */
@@ -68,7 +69,8 @@ export function closingKindOf({ value: { lifecycle }, data }: PendingSubject['sn
 }
 
 /** The transaction that ends the channel, if there is one yet. */
-export function closingOf(subject: PendingSubject, { height, sweepOf, childOf, depths }: Here): Closing | undefined {
+export function closingOf(subject: PendingSubject, here: Here): Closing | undefined {
+  const { height, sweepOf, childOf, depths, isWalletScript } = here;
   const { snapshot, own } = subject;
   const { data } = snapshot;
   const kind = closingKindOf(snapshot);
@@ -92,6 +94,7 @@ export function closingOf(subject: PendingSubject, { height, sweepOf, childOf, d
     ...(txid !== undefined && { txid }),
     ...(feeSat !== undefined && { feeSat }),
     ...(kind === 'mutual' && transaction && !data.isRecovered && { ownFeeSat: ownFeeOf(data, transaction) }),
+    ...(kind === 'mutual' && !isWalletScript(data.localShutdownScript) && { toOtherWallet: true }),
     confirmations: isWaiting ? 0 : Math.max(0, height - confirmedAt + 1),
     confirmationsNeeded,
     blocksLeft: isWaiting ? confirmationsNeeded : blocksUntil(heightOfDepth(confirmedAt, confirmationsNeeded), height),

@@ -127,6 +127,7 @@ export function hereOf(node: EndingParts): Here {
     gainOf: (txid) => nets().get(txid),
     feeOf: (txid) => fees().get(txid),
     childOf: (txid, blockHeight) => node.wallet.payingChild(txid, blockHeight),
+    isWalletScript: (script) => node.wallet.owns(script),
   };
 }
 

@@ -26,7 +26,7 @@ export interface RaiseFeeParts extends EndingParts, BroadcastParts {
   readonly sweeper: Pick<Sweeper, 'raiseFee' | 'status' | 'isPostponed'>;
   readonly wallet: Pick<
     Wallet,
-    'bumpTransaction' | 'undoBump' | 'expects' | 'isPaidBy' | 'history' | 'listTransactions' | 'payingChild'
+    'bumpTransaction' | 'undoBump' | 'expects' | 'isPaidBy' | 'history' | 'listTransactions' | 'owns' | 'payingChild'
   >;
 }
 

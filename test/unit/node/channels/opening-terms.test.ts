@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
+import { renderPendingBody } from '../../../../src/cli/render/pending.ts';
 import { journalFaults } from '../../../../src/testing/simulated/invariants.ts';
 import { apiOf, channelWith, gatherTrio, pays } from '../../../harness/opening/trio.ts';
 
@@ -70,6 +71,10 @@ describe('a promised address', () => {
       state: 'closed',
       pending: { totals: { recoveredSat: paidSat, limboSat: 0n, lostSat: 0n, feesSat: 1_000_000n - paidSat } },
     });
+    const { pending } = await apiOf(alice).channel({ channel });
+    expect(renderPendingBody(pending!)).toMatch(
+      new RegExp(`back in the wallet \\(sat\\):? +0\\npaid to another wallet \\(sat\\):? +[\\d,]+\\n`),
+    );
     expect((await apiOf(alice).balance({})).channels).toMatchObject({ localMsat: 0n, closingMsat: 0n });
     const { transactions } = await apiOf(alice).transactions({});
     expect(transactions.reduce((sum, { inSat, outSat }) => sum + inSat - outSat, 0n)).toBe(before[0]);
