@@ -36,6 +36,18 @@ it('`runnel pay` names the key by which to ask again, if the answer about an off
   expect([status, stderr]).toEqual([5, expect.stringContaining(`--idempotency-key ${idempotencyKey}`)]);
 }, 30_000);
 
+it('`runnel pay` names the key after Ctrl-C', async () => {
+  await start({
+    pay: () => {
+      process.listeners('SIGINT').at(-1)!('SIGINT');
+      return new Promise(() => {});
+    },
+  });
+  const { status, stderr } = await runnel('pay', offer);
+  const { idempotencyKey } = fake.calls.at(-1)!.input as { idempotencyKey: string };
+  expect([status, stderr]).toEqual([5, expect.stringContaining(`--idempotency-key ${idempotencyKey}`)]);
+}, 30_000);
+
 it('`runnel pay` names the key after a fault of the node too, which may come after the payment has begun', async () => {
   await start({ pay: () => Promise.reject(new Error('a fault')) });
   expect(await runnel('pay', offer)).toMatchObject({ status: 5, stderr: expect.stringContaining('--idempotency-key') });
