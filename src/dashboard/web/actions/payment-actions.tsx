@@ -158,13 +158,19 @@ function InvoiceFacts({ invoice }: { readonly invoice: Output<'decode'> }) {
   return (
     <Facts
       pairs={{
-        Amount: amountMsat === undefined ? 'up to you' : <Sat msat={msatOf(amountMsat)} />,
+        Amount: amountMsat === undefined ? openAmountText(invoice) : <Sat msat={msatOf(amountMsat)} />,
         To: payee === undefined || isThrowaway ? 'a hidden node' : <Id of={payee} what="node id" />,
         'What for': harmless(description ?? '', 200),
         [expired ? 'Expired' : 'Until']: expiresAt === undefined ? 'no end' : localTime(expiresAt * 1_000),
       }}
     />
   );
+}
+
+function openAmountText(invoice: Output<'decode'>): string {
+  const price = 'routeHints' in invoice ? undefined : invoice.price;
+  if (price === undefined) return 'up to you';
+  return `${price.amount} of the smallest unit of ${harmless(price.currency, 8)}: name what that is in sat`;
 }
 
 export function MakeInvoice({ client }: { readonly client: NodeClient }) {
@@ -176,12 +182,15 @@ export function MakeInvoice({ client }: { readonly client: NodeClient }) {
         submit="Make"
         act={async (fields) => {
           const amountMsat = optionalMsat(fields, 'amountSat');
-          const { invoice } = await client.call('invoice', {
+          const { invoice, hidden } = await client.call('invoice', {
+            ...(fields.blind !== undefined && { blind: true }),
             description: fields.description ?? '',
             ...(amountMsat !== undefined && { amountMsat }),
           });
           made.value = invoice;
-          return 'The invoice is made';
+          return hidden === false
+            ? 'The invoice is made, but it names this node: no peer can hide it'
+            : 'The invoice is made';
         }}
       >
         <Field
@@ -191,6 +200,9 @@ export function MakeInvoice({ client }: { readonly client: NodeClient }) {
           hint="Leave it empty to let the payer choose."
         />
         <Field name="description" label="Description" hint="The payer sees it." />
+        <label class="check">
+          <input type="checkbox" name="blind" /> Hide this node behind blinded paths
+        </label>
       </FormAction>
       {made.value !== undefined && (
         <p class="made" role="status">

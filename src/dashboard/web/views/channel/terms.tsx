@@ -23,6 +23,8 @@ export function Terms({ detail, shown }: { readonly detail: Detail; readonly sho
                 : `${fundingConfirmations} (${minimumDepth} were needed)`,
             'Opened by': opener === 'local' ? 'us' : 'the peer',
             Announced: announced ? 'yes' : 'no',
+            'Alias that we made': detail.localScidAlias,
+            'Alias that the peer made': detail.remoteScidAlias,
             'Commitment feerate': `${feeratePerKw} sat/kw`,
           }}
         />

@@ -6,11 +6,14 @@ export function WhatFor(props: {
   readonly isKeysend: boolean;
   readonly description: string | undefined;
   readonly label: string | undefined;
+  /** The payer of an offer wrote this. */
+  readonly payerNote?: string | undefined;
 }) {
-  const { isKeysend, description = '', label } = props;
+  const { isKeysend, description = '', label, payerNote } = props;
   return (
     <td class="long">
       {isKeysend ? 'keysend' : harmless(description, 80)}
+      {payerNote !== undefined && <small> note: {harmless(payerNote, 80)}</small>}
       {label !== undefined && <small class="muted"> {harmless(label, 80)}</small>}
     </td>
   );
