@@ -56,6 +56,19 @@ describe('a message', () => {
     expect((await inbox('c'))[1]).toMatchObject({ text: 'again', inReplyTo: answer.messageId });
   });
 
+  it('that answers another is confirmed over the peer that brought it', async () => {
+    const ways: { from: string; to: string }[] = [];
+    for (const node of mesh.nodes)
+      node.loses = (type, to) => (type === 'onion_message' && ways.push({ from: node.nodeId, to }), false);
+    for (const other of ['b', 'e']) {
+      await send('a', { recipient: id(other), text: 'question' });
+      const [got] = await inbox(other);
+      ways.length = 0;
+      expect(await reply(other, { number: got!.number, text: 'answer' })).toMatchObject({ delivery: 'arrived' });
+      expect(ways.find(({ from }) => from === id('a'))?.to).toBe(ways.find(({ to }) => to === id('a'))!.from);
+    }
+  });
+
   it('is kept once and called unconfirmed if its receipts are lost', async () => {
     mesh.named('c').loses = (type) => type === 'onion_message';
     expect(await send('a', { recipient: id('c'), text: 'thrice' })).toMatchObject({ delivery: 'unconfirmed' });
