@@ -167,7 +167,7 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
   },
   {
     code: /^(request_refused|request_invalid_answer|payment_hash_used)$/,
-    hint: 'ask whoever gave you the code for a new one, or try again later',
+    hint: 'ask whoever gave you the code about it, or for a new one',
   },
   {
     code: /^idempotency_key_taken$/,

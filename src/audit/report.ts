@@ -185,6 +185,6 @@ function notChecked(
     ...(isRecovered
       ? ['balances and commitments: the node lost the state of the channel, and restored the channel from a backup']
       : []),
-    ...(announce && gossip.announcement === undefined ? ['the gossip messages of the channel: the file has none'] : []),
+    ...(announce && gossip.announcement === undefined ? ['the announcement of the channel: the file has none'] : []),
   ];
 }

@@ -101,6 +101,7 @@ function hasWholeRecords(code: string): boolean {
 
 const OTHERS: readonly (readonly [form: RegExp, name: string])[] = [
   [/^(?:lnurl[a-z]|keyauth):/i, 'an LNURL that is not for paying: open it in a wallet that knows it'],
+  [/^mail1[0-9a-z]{28}/i, 'a mail address, which takes no money: `runnel message` writes to it'],
   [/^0[23][0-9a-f]{64}(?:@|$)/i, 'a node id: `runnel keysend` pays a node without an invoice'],
   [
     /^[^\s@:/]{1,64}@[^\s@:/]{1,253}$/,

@@ -57,6 +57,7 @@ function failureText({ sequence, line, code, reason }: NonNullable<AuditReport['
 
 function channelText({ channel, state, entries }: AuditReport): string[] {
   if (channel === undefined) return [];
+  const when = state?.lifecycle === 'closing' || state?.lifecycle === 'closed' ? ' at the close' : '';
   const facts = list({
     channel: channel.channelId,
     'short channel id': channel.shortChannelId,
@@ -75,8 +76,8 @@ function channelText({ channel, state, entries }: AuditReport): string[] {
     }),
     ...(state && {
       'state at the end': state.lifecycle,
-      "node's balance (sat)": formatMsat(BigInt(state.localMsat)),
-      "peer's balance (sat)": formatMsat(BigInt(state.remoteMsat)),
+      [`node's balance${when} (sat)`]: formatMsat(BigInt(state.localMsat)),
+      [`peer's balance${when} (sat)`]: formatMsat(BigInt(state.remoteMsat)),
       'in HTLCs (sat)': formatMsat(BigInt(state.inHtlcsMsat)),
       'pending HTLCs': state.pendingHtlcs,
     }),
