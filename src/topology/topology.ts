@@ -1,0 +1,175 @@
+/**
+ * Defines a topology: the nodes of a test mesh and the channels between them. Code, files, the control API and the
+ * command line share these schemas. What they give out they also take in.
+ */
+import { z } from 'zod';
+import { RunnelError } from '../../protocols/errors.ts';
+import { toMsat, type Msat, type Sat } from '../../protocols/units.ts';
+import { MAX_SAT } from '../api/fields.ts';
+import { amount, fields, nodeName, shortOrLong, type AmountInput } from './fields.ts';
+import { nodeSettings, sidePolicy, type SidePolicy } from './node-settings.ts';
+
+export const MAX_NODES = 100;
+export const MAX_CHANNELS = 1_000;
+export const DEFAULT_CAPACITY_SAT = 1_000_000n;
+/** No node can be set to accept a smaller channel. */
+const MIN_CAPACITY_SAT = 1_000n;
+/** A wallet funds each channel from one block's reward. */
+const MAX_CAPACITY_SAT = 1_000_000_000n;
+
+export const implementations = ['lnd', 'cln', 'eclair'] as const;
+
+/** Thrown for a topology, or a change of one, that cannot be built. */
+export class TopologyError extends RunnelError {}
+
+export const nodeFields = fields('a node', {
+  name: nodeName,
+  /** Without it, the node is Runnel's. */
+  implementation: z.enum(implementations, { error: `expected one of ${implementations.join(', ')}` }).optional(),
+  ...nodeSettings,
+});
+export type TopologyNode = Readonly<z.output<typeof nodeFields>>;
+
+/** A node is a name, or a name with settings. */
+export const nodeSchema = shortOrLong(
+  (input) => typeof input !== 'object' || input === null,
+  nodeName.transform((name): TopologyNode => ({ name })),
+  nodeFields,
+);
+export type NodeInput = z.input<typeof nodeSchema>;
+
+export interface TopologyChannel {
+  /** This node opens and funds the channel. */
+  readonly from: string;
+  readonly to: string;
+  readonly capacitySat: Sat;
+  /** This part of the capacity begins on the side of `to`. */
+  readonly pushMsat: Msat;
+  readonly private: boolean;
+  /** What each side asks for forwarding, by the name of its node. */
+  readonly policies: Readonly<Partial<Record<string, SidePolicy>>>;
+}
+
+const capacity = amount('sat', MIN_CAPACITY_SAT, MAX_CAPACITY_SAT);
+
+const PERCENT = /^([0-9]{1,3})(?:\.([0-9]{1,4}))?\s?%$/;
+const share = z
+  .string()
+  .trim()
+  .regex(PERCENT, { error: 'expected a share of the capacity, such as 30% or 12.5%' })
+  .transform((text) => {
+    const [, whole = '', decimals = ''] = PERCENT.exec(text) ?? [];
+    return { ppm: BigInt(whole + decimals.padEnd(4, '0')) };
+  });
+const push = shortOrLong(
+  (input) => typeof input === 'string' && input.includes('%'),
+  share,
+  amount('msat', 0n, toMsat(MAX_SAT)),
+);
+
+export const channelFields = fields('a channel', {
+  from: nodeName,
+  to: nodeName,
+  capacitySat: capacity.default(DEFAULT_CAPACITY_SAT),
+  /** An amount, or a share such as `30%`. The default is half of the capacity. */
+  pushMsat: push.optional(),
+  private: z.boolean({ error: 'expected true or false' }).default(false),
+  policies: z
+    .record(z.string(), sidePolicy.optional(), { error: 'expected a policy under the name of each side' })
+    .default({}),
+}).transform(
+  ({ from, to, capacitySat, pushMsat: given = { ppm: 500_000n }, private: isPrivate, policies }, context) => {
+    const refuse = (path: string[], message: string): void => context.addIssue({ code: 'custom', path, message });
+    const pushMsat = typeof given === 'bigint' ? given : (toMsat(capacitySat) * given.ppm) / 1_000_000n;
+    if (from === to) refuse(['to'], `expected two nodes, got ${to} twice`);
+    if (pushMsat >= toMsat(capacitySat)) {
+      refuse(['pushMsat'], `expected less than the capacity: to have all on ${to}'s side, let ${to} open the channel`);
+    }
+    for (const side of Object.keys(policies)) {
+      if (side !== from && side !== to) refuse(['policies', side], `expected a side of the channel: ${from} or ${to}`);
+    }
+    const channel: TopologyChannel = { from, to, capacitySat, pushMsat, private: isPrivate, policies };
+    return channel;
+  },
+);
+
+type ShortChannel = readonly [from: string, to: string, capacitySat?: AmountInput];
+const notShort = { error: 'expected two names and a capacity, such as [alice, bob, 1000000]' };
+const shortChannel = z
+  .array(z.unknown())
+  .min(2, notShort)
+  .max(3, notShort)
+  .pipe(z.tuple([nodeName, nodeName, capacity.optional()]))
+  .transform(([from, to, capacitySat]): z.input<typeof channelFields> => ({ from, to, capacitySat }))
+  .pipe(channelFields) as unknown as z.ZodType<TopologyChannel, ShortChannel>;
+
+/** A channel is `['alice', 'bob', 1_000_000n]`, or an object that says more. */
+export const channelSchema = shortOrLong(Array.isArray, shortChannel, channelFields);
+export type ChannelInput = z.input<typeof channelSchema>;
+
+export interface Topology {
+  readonly nodes: readonly TopologyNode[];
+  readonly channels: readonly TopologyChannel[];
+}
+
+export interface TopologyInput {
+  /** If given, this lists all nodes. Without it, the nodes are those that the channels name. */
+  readonly nodes?: readonly NodeInput[] | undefined;
+  readonly channels?: readonly ChannelInput[] | undefined;
+}
+
+const listOf = <Item extends z.ZodType>(item: Item, most: number, what: string) =>
+  z
+    .array(z.unknown(), { error: `expected a list of ${what}` })
+    .max(most, { error: `expected at most ${most} ${what}` })
+    .pipe(z.array(item));
+
+export const topologySchema = fields('a topology', {
+  nodes: listOf(nodeSchema, MAX_NODES, 'nodes').optional(),
+  channels: listOf(channelSchema, MAX_CHANNELS, 'channels').default([]),
+}).transform(({ nodes: listed, channels }, context): Topology => {
+  const refuse = (path: (string | number)[], message: string): void =>
+    context.addIssue({ code: 'custom', path, message });
+  const nodes = listed ?? [...new Set(channels.flatMap(({ from, to }) => [from, to]))].map((name) => ({ name }));
+  const names = nodes.map(({ name }) => name);
+  if (nodes.length === 0) refuse([], 'expected at least one node or channel');
+  if (nodes.length > MAX_NODES) refuse(['channels'], `expected at most ${MAX_NODES} nodes, got ${nodes.length}`);
+  for (const [index, name] of names.entries()) {
+    if (names.indexOf(name) < index) refuse(['nodes', index], `expected each name once, got ${name} again`);
+  }
+  for (const [index, channel] of channels.entries()) {
+    for (const side of ['from', 'to'] as const) {
+      if (names.includes(channel[side])) continue;
+      refuse(
+        ['channels', index, side],
+        `${channel[side]} is not among the nodes: correct the name, or add it to nodes`,
+      );
+    }
+  }
+  return { nodes, channels };
+}) as unknown as z.ZodType<Topology, TopologyInput>;
+
+/** Returns a field's place as code would write it, such as `channels[2].capacitySat`. */
+export const fieldName = (path: readonly PropertyKey[]): string =>
+  path.map((key, index) => (typeof key === 'number' ? `[${key}]` : `${index === 0 ? '' : '.'}${String(key)}`)).join('');
+
+/** Checks a topology, a node or a channel that code gives. Throws `TopologyError`, which names field and cause. */
+export function checked<Schema extends z.ZodType>(schema: Schema, input: z.input<Schema>): z.output<Schema> {
+  const result = schema.safeParse(input);
+  if (result.success) return result.data;
+  const problems = result.error.issues.map((issue) => {
+    const path = issue.code === 'unrecognized_keys' ? [...issue.path, ...issue.keys.slice(0, 1)] : issue.path;
+    return path.length === 0 ? issue.message : `${fieldName(path)}: ${issue.message}`;
+  });
+  throw new TopologyError('invalid_topology', problems.slice(0, 10).join('\n'));
+}
+
+/** Returns the topology in its long form, with all defaults. Throws `TopologyError`. */
+export const topologyOf = ({ nodes, channels }: TopologyInput): Topology =>
+  checked(topologySchema, { nodes, channels });
+
+/** Returns a topology, node or channel as plain JSON, with amounts as decimal strings. Its schema reads that again. */
+export const asJson = (value: object): object =>
+  JSON.parse(
+    JSON.stringify(value, (_, inner: unknown) => (typeof inner === 'bigint' ? String(inner) : inner)),
+  ) as object;
