@@ -6,6 +6,7 @@ import type { HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { Unexpected } from '../payment/stepping.ts';
 import { cachedLogic } from '../stepping/cached-logic.ts';
 import { forwardingMachine, type CircuitState } from './forwarding.machine.ts';
+import type { Admission, ShareLimit } from './peer-share.ts';
 import type { HtlcTerms, OutgoingChannel } from './rules.ts';
 
 /** A channel's index and the HTLC's id in it identify an HTLC of this node. */
@@ -28,10 +29,10 @@ export interface OutgoingHtlc extends HtlcTerms {
 
 /**
  * The incoming HTLC fails either because this node says so, or because a later node does: then its error packet is
- * passed back (BOLT 4, "Returning Errors").
+ * passed back (BOLT 4, "Returning Errors"). `limit` is given if the incoming peer had its share of the channel.
  */
 export type CircuitFailure =
-  | { readonly by: 'us'; readonly failure: FailureMessage }
+  | { readonly by: 'us'; readonly failure: FailureMessage; readonly limit?: ShareLimit }
   | { readonly by: 'downstream'; readonly reason: Uint8Array };
 
 /**
@@ -47,7 +48,7 @@ export interface CircuitData {
 }
 
 export type CircuitEvent =
-  /** The incoming HTLC is irrevocably committed, and its onion names the next channel. */
+  /** The incoming HTLC is irrevocably committed, and its onion names the next channel. It comes again after a wait. */
   | {
       readonly type: 'forward';
       /** The onion is already peeled: this is the packet for the next node. */
@@ -56,6 +57,8 @@ export type CircuitEvent =
       readonly pathKey?: Uint8Array | undefined;
       readonly channel: OutgoingChannel | undefined;
       readonly blockHeight: number;
+      /** The incoming peer's share of the channel allows this. */
+      readonly admission: Admission;
     }
   /** After a restart the incoming channel repeats that it holds the HTLC and that nothing was decided about it. */
   | { readonly type: 'htlcReceived' }

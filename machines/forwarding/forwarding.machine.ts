@@ -8,8 +8,14 @@ const { step, always, reportUnexpected } = stepsOf<CircuitData, CircuitEffect, C
 
 type EventOf<T extends CircuitEvent['type']> = Extract<CircuitEvent, { type: T }>;
 
-const ruleBroken = ({ incoming, outgoing }: CircuitData, { channel, blockHeight, pathKey }: EventOf<'forward'>) =>
-  forwardingFailure(incoming, outgoing, channel, blockHeight, pathKey !== undefined);
+/** Returns why this node refuses a forward. To its payer, a peer's full share is a full channel. */
+function refusal({ incoming, outgoing }: CircuitData, event: EventOf<'forward'>): CircuitFailure | undefined {
+  const { channel, blockHeight, pathKey, admission } = event;
+  const failure = forwardingFailure(incoming, outgoing, channel, blockHeight, pathKey !== undefined);
+  if (failure !== undefined) return { by: 'us', failure };
+  if (channel === undefined || admission === 'pass' || admission === 'wait') return undefined;
+  return { by: 'us', failure: channelFailure(channel.channelUpdate), limit: admission };
+}
 
 const fail = (failure: CircuitFailure, attribution?: Uint8Array) => ({
   data: { failure },
@@ -49,13 +55,14 @@ export const forwardingMachine = setup({
     tags: {} as 'finished',
   },
   guards: {
-    breaksRule: ({ context, event }) => event.type === 'forward' && ruleBroken(context.data, event) !== undefined,
+    breaksRule: ({ context, event }) => event.type === 'forward' && refusal(context.data, event) !== undefined,
+    mustWait: ({ event }) => event.type === 'forward' && event.admission === 'wait',
     isPaid: ({ event }) => event.type === 'htlcEnded' && event.isPaid,
   },
   actions: {
     refuse: step('forward', (data, event) => {
-      const failure = ruleBroken(data, event);
-      return failure === undefined ? {} : fail({ by: 'us', failure });
+      const failure = refusal(data, event);
+      return failure === undefined ? {} : fail(failure);
     }),
     offer: step('forward', ({ outgoing: { amountMsat, cltvExpiry } }, { channel, onionRoutingPacket, pathKey }) =>
       channel === undefined
@@ -112,8 +119,24 @@ export const forwardingMachine = setup({
       on: {
         forward: [
           { guard: 'breaksRule', target: 'failing', actions: 'refuse' },
+          { guard: 'mustWait', target: 'waiting' },
           { target: 'offering', actions: 'offer' },
         ],
+      },
+    },
+    waiting: {
+      description:
+        'Other forwards of the incoming peer take its share of the slots of the outgoing channel. This one waits for ' +
+        'one of them to end, for half a minute at most. (BOLT 2, "Forwarding HTLCs")',
+      on: {
+        forward: [
+          { guard: 'breaksRule', target: 'failing', actions: 'refuse' },
+          { guard: 'mustWait' },
+          { target: 'offering', actions: 'offer' },
+        ],
+        htlcReceived: {},
+        htlcRefused: { target: 'failing', actions: 'failTemporarily' },
+        htlcEnded: 'failed',
       },
     },
     offering: {

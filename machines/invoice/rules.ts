@@ -17,7 +17,7 @@ export const totalMsatOf = ({ payment, amtToForwardMsat }: PartArrived): Msat =>
 /**
  * This one failure answers every mistake of the payer, so that nobody learns which it was (BOLT 4, "Failure Messages").
  */
-export const unknownDetails = (part: InvoicePart, height: number): FailureMessage => ({
+export const unknownDetails = (part: Pick<InvoicePart, 'amountMsat'>, height: number): FailureMessage => ({
   type: 'incorrect_or_unknown_payment_details',
   htlcMsat: part.amountMsat,
   height,

@@ -46,6 +46,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   breach_found:
     'keep the tower and its bitcoind running, and start the cheated node: only it can take the rest; `runnel tower guests` shows the penalty',
   channel_frozen: 'restart the node, and report what the log says about the fault',
+  channel_jammed:
+    'you can wait: other peers still get through, and the HTLCs end by their expiry; `runnel forwards --status inFlight` shows them, and if they are honest, raise jamming.slots_percent or jamming.liquidity_percent',
   chain_away: 'check that bitcoind runs, and that chain.rpc_url and its login are right: deadlines do not wait',
   chain_old:
     "check that bitcoind is connected (`bitcoin-cli getpeerinfo`) and has room on its disk, and that this machine's clock is right",

@@ -27,6 +27,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `tower_check_failed`: a tower has failed to show that it would punish a cheater;
  * - `breach_found`: this tower has seen a peer of a node that it watches for broadcast a revoked commitment;
  * - `channel_frozen`: a fault in this node has frozen a channel until the next start;
+ * - `channel_jammed`: forwards from one peer stay in a channel and take that peer's share of it;
  * - `chain_away`: the chain backend does not answer, so the node cannot see deadlines pass;
  * - `chain_old`: the chain backend answers, but has had no new block for longer than is plausible.
  */
@@ -55,6 +56,7 @@ export type AlarmCode =
   | 'tower_check_failed'
   | 'breach_found'
   | 'channel_frozen'
+  | 'channel_jammed'
   | 'chain_away'
   | 'chain_old';
 

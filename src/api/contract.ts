@@ -13,6 +13,7 @@ import { forwardsMethods } from './contract/forwards.ts';
 import { graphMethods } from './contract/graph.ts';
 import { holdInvoicesMethods } from './contract/hold-invoices.ts';
 import { invoicesMethods } from './contract/invoices.ts';
+import { keepHtlcsMethods } from './contract/keep-htlcs.ts';
 import { labelsMethods } from './contract/labels.ts';
 import { mailMethods } from './contract/mail.ts';
 import { messagesMethods } from './contract/messages.ts';
@@ -72,6 +73,7 @@ export const contract = {
   ...probesMethods,
   ...routesMethods,
   ...forwardsMethods,
+  ...keepHtlcsMethods,
   ...graphMethods,
   ...mailMethods,
   ...messagesMethods,

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { DEFAULT_UPDATE_RATE } from '../../machines/forwarding/balance-fee.ts';
+import { DEFAULT_PEER_SHARES } from '../../machines/forwarding/peer-share.ts';
 import { fromHostPort, toHostPort } from '../../protocols/gossip/node-address.ts';
 import { TOWER_PORT } from '../../protocols/watchtower/tower-address.ts';
 import { ANCHOR } from '../addresses/dns/trust-anchors.ts';
@@ -226,6 +227,25 @@ export const configSchema = z.strictObject({
         .describe('Number of such changes that may come in quick succession'),
     })
     .describe('Fees for forwarding payments'),
+  jamming: z
+    .strictObject({
+      slotsPercent: integer(1, 100)
+        .default(DEFAULT_PEER_SHARES.slotsPercent)
+        .describe(
+          "Share of a channel's free HTLC slots that forwards from one peer may take, in percent; further ones wait " +
+            'up to 30 seconds; 100 sets no limit',
+        ),
+      liquidityPercent: integer(1, 100)
+        .default(DEFAULT_PEER_SHARES.liquidityPercent)
+        .describe(
+          "Share of what a channel can send, in percent, at which a peer's held forwards stop its further ones; 100 " +
+            'sets no limit',
+        ),
+      heldSeconds: integer(1, 1_209_600)
+        .default(DEFAULT_PEER_SHARES.heldSeconds)
+        .describe('Seconds after which a forward counts as held'),
+    })
+    .describe('Limits against jamming'),
   routing: z
     .strictObject({
       attemptCostMsat: amount(0n, 1_000_000_000n)

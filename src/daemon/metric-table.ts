@@ -18,7 +18,7 @@ export interface Measurable extends OverviewApiParts {
   readonly channelStore: Pick<ChannelStore, 'indexes' | 'load' | 'journal' | 'journalHead'>;
   readonly graph: Pick<ChannelGraph, 'nodeCount' | 'channelCount'>;
   readonly gossip: OverviewApiParts['gossip'] & Pick<GossipService, 'tally'>;
-  readonly payments: OverviewApiParts['payments'] & Pick<PaymentHub, 'purchases'>;
+  readonly payments: OverviewApiParts['payments'] & Pick<PaymentHub, 'purchases' | 'laneCounts'>;
   readonly messenger: Pick<Messenger, 'counts'>;
   readonly sales: Pick<Sales, 'total'>;
 }
@@ -37,6 +37,7 @@ export function factsOf(node: Measurable) {
     graph: { nodes: node.graph.nodeCount, channels: node.graph.channelCount },
     gossip: node.gossip.tally,
     onionMessages: node.messenger.counts,
+    lanes: node.payments.laneCounts,
     bought: node.payments.purchases.total(),
     sold: node.sales.total(),
     streams: streamTotals(node.streams.all()),
@@ -224,6 +225,31 @@ export const metrics: readonly Metric<Facts>[] = [
     help: 'HTLCs that are being forwarded',
     type: 'gauge',
     read: ({ overview }) => overview.forwards.inFlight,
+  },
+  {
+    name: 'runnel_forwards_waiting',
+    help: "Forwards that wait because their peer has its share of the outgoing channel's slots",
+    type: 'gauge',
+    read: ({ lanes }) => lanes.waiting,
+  },
+  {
+    name: 'runnel_forwards_held',
+    help: 'Forwards that have been in flight for longer than jamming.held_seconds',
+    type: 'gauge',
+    read: ({ lanes }) => lanes.heldCount,
+  },
+  {
+    name: 'runnel_forwards_held_msat',
+    help: 'Total amount of these forwards',
+    type: 'gauge',
+    read: ({ lanes }) => lanes.heldMsat,
+  },
+  {
+    name: 'runnel_forwards_limited_total',
+    help: 'Forwards refused since the start because their peer had its share of a channel, by the limit',
+    type: 'counter',
+    label: 'limit',
+    read: ({ lanes }) => lanes.refused,
   },
   {
     // This is no counter, since a failed payment is forgotten when it is tried again.

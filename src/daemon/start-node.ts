@@ -124,6 +124,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
         attemptCostPpm: config.routing.attemptCostPpm,
         timeValuePpb: config.routing.timeValuePpb,
       },
+      peerShares: config.jamming,
       journalLimits: config.journal,
       profile: {
         alias: config.alias ?? hexOf(signer.node.nodeId).slice(0, 16),

@@ -1,5 +1,6 @@
 import type { ChannelPolicy } from '../../machines/channel/policy.ts';
 import type { UpdateRate } from '../../machines/forwarding/balance-fee.ts';
+import type { PeerShares } from '../../machines/forwarding/peer-share.ts';
 import type { PeerTiming } from '../../machines/peer/peer.machine.ts';
 import type { NodeId, Sat } from '../../protocols/units.ts';
 import type { Addresses } from '../addresses/address-resolver.ts';
@@ -57,6 +58,8 @@ export interface NodeOptions {
   readonly forwardingPolicy: ChosenPolicy;
   /** The limit on how often a fee that follows the balance changes (default `DEFAULT_UPDATE_RATE`). */
   readonly feeUpdateRate?: UpdateRate;
+  /** One peer's forwards may take this much of a channel (default `DEFAULT_PEER_SHARES`). */
+  readonly peerShares?: PeerShares;
   readonly journalLimits?: JournalLimits;
   /** The router weighs fees, time and the risk of failure by these (default `DEFAULT_WEIGHTS`). */
   readonly weights?: Weights;

@@ -194,6 +194,7 @@ export function forwardRecord({ state, data, createdAtMs, finishedAtMs }: Stored
     outgoingMsat: outgoing.amountMsat,
     feeMsat: gainedMsat(state, data),
     failureCode: failure && (failure.by === 'us' ? failure.failure.type : 'downstream'),
+    limit: failure?.by === 'us' ? failure.limit : undefined,
     createdAtMs,
     finishedAtMs,
   };

@@ -11,24 +11,30 @@ import {
   type OutgoingHtlc,
 } from '../../machines/forwarding/circuit.ts';
 import type { CircuitState } from '../../machines/forwarding/forwarding.machine.ts';
+import { MAX_WAIT_MS } from '../../machines/forwarding/peer-share.ts';
 import { GIVE_UP_BLOCKS } from '../../machines/forwarding/rules.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
-import type { Clock } from '../runtime/clock.ts';
 import { forwardRecord, type CircuitStore, type StoredCircuit } from './circuit-store.ts';
-import type { ChannelDirectory } from './directory.ts';
+import type { ChannelDirectory, OwnChannel } from './directory.ts';
 import { htlcKey } from './htlc-key.ts';
+import { Lanes, type Lane, type LaneCounts, type LaneForward, type LanesOptions, type Place } from './lanes.ts';
 import { LiveActor } from './live-actor.ts';
 import type { MaskedFailures } from './masked-failures.ts';
 import type { NextHop, ReadOnion } from './onion-reader.ts';
 import { outgoingChannel } from './outgoing-channel.ts';
 import type { PresentTurn } from './present-turn.ts';
-import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
+import type { UnexpectedEvent } from './records.ts';
+import { Timers } from './timers.ts';
 import type { Upstream } from './upstream.ts';
 
-interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'> {
+interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, LaneForward {
   readonly key: string;
   readonly actor: LiveActor<CircuitEvent, CircuitEffect, CircuitState, CircuitData>;
+  /** Undefined if one of the two channels is unknown. */
+  readonly lane: Lane<LiveCircuit> | undefined;
+  /** A circuit that waits is forwarded with this. It is not stored, so a restart refuses those that wait. */
+  readonly request: ForwardRequest | undefined;
   finishedAtMs: number | undefined;
 }
 
@@ -39,18 +45,24 @@ export interface ForwardRequest extends Pick<ReadOnion, 'sharedSecret' | 'introd
   readonly next: NextHop;
 }
 
-export interface CircuitsOptions {
+export interface CircuitsOptions extends LanesOptions {
   readonly store: CircuitStore;
   readonly presentTurn: PresentTurn;
   readonly upstream: Upstream;
   readonly maskedFailures: MaskedFailures;
   readonly directory: ChannelDirectory;
-  readonly clock: Clock;
-  readonly publish: (notice: PaymentsNotice) => void;
+  /** Runs `work` soon, in a turn of its own. */
+  readonly later: (work: () => void) => void;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
 const REFERENCE = 'forward/';
+const PLACES: Partial<Record<CircuitState, Place>> = {
+  waiting: 'waiting',
+  offering: 'passing',
+  offered: 'passing',
+  stranded: 'passing',
+};
 
 /** The forwarding circuits that are not finished. There are at most as many as HTLCs in our channels. */
 export class Circuits {
@@ -60,9 +72,13 @@ export class Circuits {
   readonly #touched = new Set<LiveCircuit>();
   /** The circuits that asked a channel for an HTLC. The channel answers within the turn. */
   readonly #asking = new Set<LiveCircuit>();
+  readonly #lanes: Lanes<LiveCircuit>;
+  readonly #timers: Timers;
 
   constructor(options: CircuitsOptions) {
     this.#options = options;
+    this.#lanes = new Lanes(options);
+    this.#timers = new Timers(options.clock, options.later);
     this.#load();
   }
 
@@ -70,8 +86,13 @@ export class Circuits {
     return this.#byIncoming.size;
   }
 
+  get laneCounts(): LaneCounts {
+    return this.#lanes.counts;
+  }
+
   /** Pairs a received HTLC with an outgoing one, and asks the channel that its onion names for it. */
-  forward({ channelIndex, htlc, next, sharedSecret, introducedOnionHash }: ForwardRequest): void {
+  forward(request: ForwardRequest): void {
+    const { channelIndex, htlc, next, sharedSecret, introducedOnionHash } = request;
     const { directory, clock } = this.#options;
     const { shortChannelId, channel } = outgoingChannel(directory, next);
     const data: CircuitData = {
@@ -90,6 +111,9 @@ export class Circuits {
     const circuit: LiveCircuit = {
       key: htlcKey(data.incoming),
       actor: new LiveActor((emit) => createCircuit(data, emit)),
+      lane: this.#laneOf(data),
+      request,
+      amountMsat: next.amountMsat,
       sharedSecret,
       onionHash: sha256(next.onion),
       introducedOnionHash,
@@ -97,13 +121,7 @@ export class Circuits {
       finishedAtMs: undefined,
     };
     this.#byIncoming.set(circuit.key, circuit);
-    this.#send(circuit, {
-      type: 'forward',
-      onionRoutingPacket: next.onion,
-      pathKey: next.pathKey,
-      channel: channel && { channelUpdate: this.#channelUpdate(data), ...channel },
-      blockHeight: directory.blockHeight(),
-    });
+    this.#admit(circuit, next, channel);
   }
 
   /**
@@ -207,21 +225,74 @@ export class Circuits {
     this.#byOutgoing.clear();
     this.#touched.clear();
     this.#asking.clear();
+    this.#lanes.clear();
+    this.stop();
     this.#load();
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#timers.clear();
   }
 
   #load(): void {
     for (const row of this.#options.store.live()) {
-      const circuit = live(row);
+      const circuit = live(row, this.#laneOf(row.data));
       this.#byIncoming.set(circuit.key, circuit);
       this.#index(circuit);
+      this.#move(circuit, undefined);
     }
+  }
+
+  #laneOf({ incoming, outgoing: { channelIndex } }: CircuitData): Lane<LiveCircuit> | undefined {
+    const peer = this.#options.directory.peerOf(incoming.channelIndex);
+    return peer === undefined || channelIndex === undefined ? undefined : this.#lanes.of(peer, channelIndex);
+  }
+
+  #admit(circuit: LiveCircuit, next: NextHop, channel: OwnChannel | undefined): void {
+    this.#send(circuit, {
+      type: 'forward',
+      onionRoutingPacket: next.onion,
+      pathKey: next.pathKey,
+      channel: channel && { channelUpdate: this.#channelUpdate(circuit.actor.data), ...channel },
+      blockHeight: this.#options.directory.blockHeight(),
+      admission: circuit.lane === undefined ? 'pass' : this.#lanes.admission(circuit.lane, circuit),
+    });
+  }
+
+  /** Ends the wait of a circuit. Both channels may have changed meanwhile, so all is checked again. */
+  #resume(circuit: LiveCircuit): void {
+    const { directory } = this.#options;
+    const { request, actor } = circuit;
+    if (request === undefined || directory.isUnwelcome(request.channelIndex, request.htlc))
+      this.#send(circuit, { type: 'htlcRefused', channelUpdate: this.#channelUpdate(actor.data) });
+    else this.#admit(circuit, request.next, directory.byShortChannelId(actor.data.outgoing.shortChannelId));
+  }
+
+  /** Tells the circuit's lane of its new state. A slot that it leaves goes to those that wait. */
+  #move(circuit: LiveCircuit, from: Place): void {
+    const { lane, key, actor, createdAtMs } = circuit;
+    const to = PLACES[actor.state];
+    if (to === 'waiting') this.#timers.set(key, createdAtMs + MAX_WAIT_MS, () => this.#waitIsOver(key));
+    if (lane === undefined || from === to) return;
+    this.#lanes.move(lane, circuit, from, to);
+    if (from === 'waiting') this.#timers.cancel(key);
+    if (from !== 'passing') return;
+    for (const next of lane.waiting) {
+      if (this.#lanes.admission(lane, next) === 'wait') break;
+      this.#resume(next);
+    }
+  }
+
+  #waitIsOver(key: string): void {
+    const circuit = this.#byIncoming.get(key);
+    if (circuit?.actor.state === 'waiting') this.#resume(circuit);
   }
 
   /** Finds the failed circuit of an HTLC that the chain seemed to have given back for good. */
   #failedBefore({ channelIndex, id }: HtlcLocation): LiveCircuit | undefined {
     const row = this.#options.store.failedOver(channelIndex, id);
-    return row && live(row);
+    return row && live(row, undefined);
   }
 
   #tell(circuit: LiveCircuit | undefined, event: CircuitEvent): boolean {
@@ -240,14 +311,21 @@ export class Circuits {
       });
     }
     const { outgoing } = circuit.actor.data;
+    const place = PLACES[circuit.actor.state];
     for (const effect of circuit.actor.send(event)) this.#perform(circuit, effect);
     if (outgoing.id !== circuit.actor.data.outgoing.id) this.#forgetOutgoing(outgoing);
     this.#index(circuit);
+    this.#move(circuit, place);
   }
 
   #publish(circuit: LiveCircuit, before: CircuitState): void {
     const { publish } = this.#options;
-    publish({ type: 'forward', forward: forwardRecord(stored(circuit)) });
+    const forward = forwardRecord(stored(circuit));
+    publish({ type: 'forward', forward });
+    if (circuit.lane !== undefined) {
+      if (forward.limit === undefined) this.#lanes.eased(circuit.lane);
+      else if (before !== 'failing') this.#lanes.refused(circuit.lane, forward.limit);
+    }
     this.#warn(circuit);
     if (before === 'stranded' && circuit.actor.state === 'failed')
       publish({ type: 'lossAverted', key: REFERENCE + circuit.key });
@@ -349,9 +427,10 @@ export class Circuits {
 }
 
 /** Restores a circuit from its row. */
-function live({ state, data, ...rest }: StoredCircuit): LiveCircuit {
+function live({ state, data, ...rest }: StoredCircuit, lane: LiveCircuit['lane']): LiveCircuit {
   const actor = new LiveActor((emit: (effect: CircuitEffect) => void) => restoreCircuit(state, data, emit));
-  return { ...rest, key: htlcKey(data.incoming), actor: actor.markSaved() };
+  const { amountMsat } = data.outgoing;
+  return { ...rest, lane, amountMsat, request: undefined, key: htlcKey(data.incoming), actor: actor.markSaved() };
 }
 
 function stored(circuit: LiveCircuit): StoredCircuit {

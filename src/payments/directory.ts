@@ -56,6 +56,12 @@ export interface ChannelDirectory {
   /** Returns the announced channels over which payments can come to a node now. */
   channelsInto(nodeId: NodeId): InboundChannel[];
   channels(): Iterable<OwnChannel>;
+  /** Returns the peer of a channel, unless the channel is over. */
+  peerOf(channelIndex: number): NodeId | undefined;
+  /** Returns how many HTLCs the channel's peer accepts at once. */
+  slots(channelIndex: number): number;
+  /** Returns what the channel could send now if it had a free slot. */
+  freeMsat(channelIndex: number): Msat;
   /** Returns the short channel ids of the usable channels that take no HTLC of ours until another one has ended. */
   fullChannels(): readonly bigint[];
   /**

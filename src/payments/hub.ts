@@ -9,7 +9,9 @@ import type { Token } from '../tokens/token.ts';
 import { Purchases } from '../trade/purchases.ts';
 import type { PaymentsDesk } from './desk.ts';
 import { PaymentError } from './errors.ts';
+import type { KeepTerms, KeptHtlcs } from './htlc-keeper.ts';
 import type { InvoiceRequest } from './invoice-maker.ts';
+import type { LaneCounts } from './lanes.ts';
 import { expiryMs } from './payable.ts';
 import { PaymentActors, type PaymentActorsOptions } from './payment-actors.ts';
 import type { PaymentKey } from './payment-keys.ts';
@@ -265,6 +267,16 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   /** Throws `PaymentError` or `TokenError` if a token may not lock so much in a stream channel now. */
   checkLock(tokenId: number, neededMsat: Msat): void {
     this.#actors.payments.budgets.checkLock(tokenId, neededMsat);
+  }
+
+  /** Makes the node keep received HTLCs on these terms. Only a node of a test mesh may be asked. */
+  keepHtlcs(terms: KeepTerms): Promise<KeptHtlcs> {
+    return this.#actors.command(() => this.#actors.keeper.set(terms));
+  }
+
+  /** Counts the forwards that wait, are held, or were refused for their peer's share. */
+  get laneCounts(): LaneCounts {
+    return this.#actors.laneCounts;
   }
 
   /** Counts the actors in memory. */

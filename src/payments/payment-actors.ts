@@ -9,9 +9,11 @@ import type { TokenStore } from '../tokens/token-store.ts';
 import type { Purchases } from '../trade/purchases.ts';
 import { Circuits } from './circuits.ts';
 import type { PaymentsDesk, PaymentsListener } from './desk.ts';
+import { HtlcKeeper } from './htlc-keeper.ts';
 import type { InvoiceMakerOptions } from './invoice-maker.ts';
 import { Invoices } from './invoices.ts';
 import type { Labels } from './labels.ts';
+import type { LaneCounts, LanesOptions } from './lanes.ts';
 import { MaskedFailures } from './masked-failures.ts';
 import { OnionsSeen } from './onions-seen.ts';
 import { PaymentKeys } from './payment-keys.ts';
@@ -24,7 +26,10 @@ import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
 import { Upstream } from './upstream.ts';
 
 export interface PaymentActorsOptions
-  extends Omit<InvoiceMakerOptions, 'signer'>, Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince'> {
+  extends
+    Omit<InvoiceMakerOptions, 'signer'>,
+    Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince'>,
+    Pick<LanesOptions, 'peerShares'> {
   readonly stores: PaymentStores;
   readonly labels: Labels;
   readonly purchases: Purchases;
@@ -51,6 +56,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   readonly invoices: Invoices;
   readonly tips: Tips;
   readonly keys: PaymentKeys;
+  readonly keeper: HtlcKeeper;
   readonly #options: PaymentActorsOptions;
   readonly #presentTurn = new PresentTurn();
   readonly #upstream: Upstream;
@@ -95,7 +101,9 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     });
     this.keys = new PaymentKeys(options.database);
     this.#onionsSeen = new OnionsSeen(options.database);
+    this.keeper = new HtlcKeeper(common);
     this.#receiver = new Receiver({
+      keeper: this.keeper,
       signer: options.signer,
       onionsSeen: this.#onionsSeen,
       circuits: this.#circuits,
@@ -121,6 +129,8 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.invoices.stop();
     this.tips.stop();
     this.#maskedFailures.stop();
+    this.#circuits.stop();
+    this.keeper.stop();
   }
 
   handle(event: PaymentsEvent, turn: Turn): void {
@@ -137,6 +147,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
           this.#onionsSeen.blockHeight(event.height);
           this.#circuits.blockHeight(event.height);
           this.invoices.blockHeight(event.height);
+          this.keeper.blockHeight(event.height);
       }
     });
   }
@@ -152,6 +163,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   reset(): void {
     for (const part of this.#stored) part.reset();
     this.#maskedFailures.reset();
+    this.keeper.reset();
   }
 
   /** Runs a request of the API in a turn. Resolves and rejects as `inTurn` does. */
@@ -185,6 +197,10 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   /** Counts the actors in memory. */
   get liveActors(): { readonly payments: number; readonly invoices: number; readonly circuits: number } {
     return { payments: this.payments.size, invoices: this.invoices.size, circuits: this.#circuits.size };
+  }
+
+  get laneCounts(): LaneCounts {
+    return this.#circuits.laneCounts;
   }
 
   get #stored(): readonly { persist(): void; reset(): void }[] {
@@ -252,6 +268,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       case 'htlcEnded': {
         const htlc = { channelIndex, id: notice.htlc.id };
         this.#upstream.ended(htlc);
+        this.keeper.ended(htlc);
         if (!circuits.ended(htlc, notice.removal)) this.invoices.ended(htlc, notice.removal);
       }
     }

@@ -1,11 +1,14 @@
+import type { HtlcLocation } from '../../machines/forwarding/circuit.ts';
 import { channelFailure } from '../../machines/forwarding/rules.ts';
 import type { HtlcDetails } from '../../machines/htlc/htlc.machine.ts';
+import { unknownDetails } from '../../machines/invoice/rules.ts';
 import { OnionError } from '../../protocols/onion/errors.ts';
 import { failureCode, type FailureMessage } from '../../protocols/onion/failures.ts';
 import { onionReplayKey } from '../../protocols/onion/replay.ts';
 import type { NodeSigner } from '../keys/signer-api.ts';
 import type { Circuits } from './circuits.ts';
 import type { ChannelDirectory } from './directory.ts';
+import type { HtlcKeeper } from './htlc-keeper.ts';
 import type { Invoices } from './invoices.ts';
 import type { MaskedFailures } from './masked-failures.ts';
 import { readOnion, type Instruction, type ReadOnion } from './onion-reader.ts';
@@ -19,6 +22,7 @@ export interface ReceiverOptions {
   readonly onionsSeen: OnionsSeen;
   readonly circuits: Circuits;
   readonly invoices: Invoices;
+  readonly keeper: HtlcKeeper;
   readonly presentTurn: PresentTurn;
   readonly upstream: Upstream;
   readonly maskedFailures: MaskedFailures;
@@ -38,15 +42,19 @@ export class Receiver {
    * decided.
    */
   receive(channelIndex: number, htlc: HtlcDetails): void {
-    const { circuits, invoices, maskedFailures, upstream } = this.#options;
+    const { circuits, invoices, keeper, maskedFailures, upstream } = this.#options;
     const location = { channelIndex, id: htlc.id };
     if (circuits.received(location) || invoices.received(location) || maskedFailures.has(location)) return;
+    if (keeper.has(location)) return;
     upstream.received(location);
     const onion = this.#read(channelIndex, htlc);
     if (onion === undefined) return;
     const failure = this.#open(channelIndex, htlc, onion);
-    if (failure === undefined) return;
-    const { sharedSecret, introducedOnionHash } = onion;
+    if (failure !== undefined) this.#fail(location, onion, failure);
+  }
+
+  #fail(location: HtlcLocation, { sharedSecret, introducedOnionHash }: ReadOnion, failure: FailureMessage): void {
+    const { upstream, maskedFailures } = this.#options;
     if (introducedOnionHash === undefined) upstream.fail(location, sharedSecret, failure);
     else maskedFailures.fail(location, sharedSecret, introducedOnionHash);
   }
@@ -73,7 +81,7 @@ export class Receiver {
 
   /** Gives the HTLC to a circuit or an invoice, as its payload says. Returns a failure if the payload is not valid. */
   #open(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): FailureMessage | undefined {
-    const { onionsSeen, circuits, invoices, directory } = this.#options;
+    const { onionsSeen, circuits, invoices, keeper, directory } = this.#options;
     const { instruction, sharedSecret, introducedOnionHash, lastExpiry } = onion;
     const replayKey = onionReplayKey(sharedSecret);
     const isNew = onionsSeen.accept({ replayKey, channelIndex, id: htlc.id, cltvExpiry: lastExpiry });
@@ -83,10 +91,21 @@ export class Receiver {
     // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
     // max_dust_htlc_exposure_msat".
     if (directory.isUnwelcome(channelIndex, htlc)) return this.#unwelcome(instruction);
-    if (instruction.type === 'receive')
+    if (keeper.wants(htlc)) keeper.keep(channelIndex, htlc, () => this.#giveBack(channelIndex, htlc, onion));
+    else if (instruction.type === 'receive')
       invoices.arrived({ channelIndex, htlc, payload: instruction.payload, sharedSecret });
     else circuits.forward({ channelIndex, htlc, next: instruction.next, sharedSecret, introducedOnionHash });
     return undefined;
+  }
+
+  /** Fails an HTLC that was kept, as a payee without the invoice does, or as a node whose next channel is full. */
+  #giveBack(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): void {
+    const { id, amountMsat } = htlc;
+    const failure =
+      onion.instruction.type === 'receive'
+        ? unknownDetails({ amountMsat }, this.#options.directory.blockHeight())
+        : this.#unwelcome(onion.instruction);
+    this.#fail({ channelIndex, id }, onion, failure);
   }
 
   /**

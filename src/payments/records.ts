@@ -1,4 +1,5 @@
 import type { HtlcLocation } from '../../machines/forwarding/circuit.ts';
+import type { ShareLimit } from '../../machines/forwarding/peer-share.ts';
 import type { PaymentFailure } from '../../machines/payment/payment.ts';
 import type { Route } from '../../machines/payment/route.ts';
 import type { Msat, NodeId } from '../../protocols/units.ts';
@@ -135,6 +136,8 @@ export interface ForwardRecord {
   readonly feeMsat: Msat;
   /** BOLT 4's name of the failure if this node failed the HTLC, or `downstream`. */
   readonly failureCode: string | undefined;
+  /** Given if this node failed the HTLC because the incoming peer had its share of the outgoing channel. */
+  readonly limit: ShareLimit | undefined;
   readonly createdAtMs: number;
   readonly finishedAtMs: number | undefined;
 }
@@ -145,9 +148,23 @@ export type PaymentsNotice =
   | { readonly type: 'probe'; readonly probe: ProbeRecord }
   | { readonly type: 'invoice'; readonly invoice: InvoiceRecord }
   | { readonly type: 'forward'; readonly forward: ForwardRecord }
+  | JamNotice
+  /** The forwards that an earlier notice of this key reported are no longer held. */
+  | { readonly type: 'jamOver'; readonly key: string }
   | LossNotice
   /** Money that an earlier notice of this key reported at risk has come back. */
   | { readonly type: 'lossAverted'; readonly key: string };
+
+/** A report for the node's owner: a peer's forwards take its share of a channel, and a further one was refused. */
+export interface JamNotice {
+  readonly type: 'jam';
+  readonly key: string;
+  readonly peer: NodeId;
+  readonly channelIndex: number;
+  readonly limit: ShareLimit;
+  readonly count: number;
+  readonly amountMsat: Msat;
+}
 
 /** A report for the node's owner: money is lost or may be lost. */
 export interface LossNotice {

@@ -30,6 +30,9 @@ const forward = z
       .string()
       .optional()
       .meta({ description: "BOLT 4's name of the failure, if this node or a node after it failed the payment" }),
+    limit: z.enum(['slots', 'liquidity']).optional().meta({
+      description: 'Present if this node refused the forward because its peer had its share of the outgoing channel',
+    }),
     ...withIso({ createdAtMs: unixMs, finishedAtMs: unixMs.optional() }),
   })
   .meta({ id: 'Forward' });

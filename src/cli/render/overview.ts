@@ -103,7 +103,9 @@ function balanceBar({ localMsat, remoteMsat }: Overview['liquidity'][number]): s
 export function renderForwards({ forwards, total, feeMsat, limitedFeeMsat, lostMsat }: Output<'forwards'>): string {
   const rows = forwards.map((forward) => [
     localTimeToMs(forward.createdAtMs),
-    forward.failureCode === undefined ? forward.status : `${forward.status} (${forward.failureCode})`,
+    forward.failureCode === undefined
+      ? forward.status
+      : `${forward.status} (${forward.failureCode}${forward.limit === undefined ? '' : `: the peer's share of ${forward.limit}`})`,
     forward.incoming.shortChannelId ?? forward.incoming.channelId?.slice(0, 16),
     forward.outgoing.shortChannelId,
     formatMsat(forward.outgoing.amountMsat),

@@ -16,6 +16,7 @@ import { overviewApi } from './overview-api.ts';
 import { decodeApi } from './payments/decode-api.ts';
 import { forwardsApi } from './payments/forwards-api.ts';
 import { holdInvoicesApi } from './payments/hold-invoices-api.ts';
+import { keepHtlcsApi } from './payments/keep-htlcs-api.ts';
 import { offersApi } from './payments/offers-api.ts';
 import { payApi } from './payments/pay-api.ts';
 import { payerProofApi } from './payments/payer-proof-api.ts';
@@ -71,6 +72,7 @@ export function nodeApi(node: Node): NodeApi {
     ...probesApi(node),
     ...routesApi(node),
     ...forwardsApi(node),
+    ...keepHtlcsApi(node),
     ...tokensApi(node),
   };
 }

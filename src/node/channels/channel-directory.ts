@@ -1,4 +1,4 @@
-import { isFull, spendableMsat } from '../../../machines/channel/balances.ts';
+import { affordableMsat, isFull, spendableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { exceedsDustExposure } from '../../../machines/channel/dust.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
@@ -85,6 +85,12 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     hasRouteBlinding: (nodeId) => hasFeature(options.featuresOf(nodeId), 'option_route_blinding'),
     channelsInto: (nodeId) => channelsInto(options.graph, nodeId),
     channels: () => [...channels.all()].flatMap(view),
+    peerOf: (channelIndex) => channels.get(channelIndex)?.nodeId,
+    slots: (channelIndex) => channels.get(channelIndex)?.data.remote?.maxAcceptedHtlcs ?? 0,
+    freeMsat(channelIndex) {
+      const channel = channels.get(channelIndex);
+      return channel === undefined ? 0n : affordableMsat(negotiated(channel.data), channel.htlcs, 'local');
+    },
     fullChannels: () =>
       [...channels.all()]
         .filter(({ isUsable, data, htlcs }) => isUsable && isFull(negotiated(data), htlcs, 'local'))

@@ -1,3 +1,4 @@
+import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
 import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { knownNode } from '../../gossip/known-node.ts';
@@ -12,7 +13,7 @@ import { channelDirectory } from '../channels/channel-directory.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import type { NetworkParts } from '../network/create-network.ts';
 import type { NodeOptions } from '../node-options.ts';
-import { lossMessage, paymentsEvent, purchaseEvent } from './payment-events.ts';
+import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from './payment-events.ts';
 
 type Earlier = {
   readonly nodeId: NodeId;
@@ -60,6 +61,7 @@ export function createPayments(
     | 'events'
     | 'logger'
     | 'isChainOld'
+    | 'peerShares'
   >,
   {
     nodeId,
@@ -89,6 +91,7 @@ export function createPayments(
     currency: currencyOf(chainName),
     chainHash: options.chainHash,
     router,
+    peerShares: options.peerShares ?? DEFAULT_PEER_SHARES,
     directory: channelDirectory({
       channels,
       policies,
@@ -107,6 +110,11 @@ export function createPayments(
     publish(notice) {
       if (notice.type === 'loss') alarms.raise('money_lost', notice.key, { message: lossMessage(notice) });
       if (notice.type === 'lossAverted') alarms.clear('money_lost', notice.key);
+      if (notice.type === 'jam') {
+        const message = jamMessage(notice, nodeName({ gossip }, notice.peer));
+        alarms.raise('channel_jammed', notice.key, { message, channelIndex: notice.channelIndex });
+      }
+      if (notice.type === 'jamOver') alarms.clear('channel_jammed', notice.key);
       const event = paymentsEvent(notice, clock.now(), (id) => nodeName({ gossip }, id));
       if (event !== undefined) events.publish(event);
       if (notice.type !== 'payment' || notice.payment.finishedAtMs === undefined) return;

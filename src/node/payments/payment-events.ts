@@ -2,7 +2,7 @@ import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { formatMsat } from '../../amounts.ts';
 import type { NodeEvent } from '../../api/events.ts';
-import type { LossNotice, PaymentRecord, PaymentsNotice, ProbeRecord } from '../../payments/records.ts';
+import type { JamNotice, LossNotice, PaymentRecord, PaymentsNotice, ProbeRecord } from '../../payments/records.ts';
 import type { PurchaseRecord } from '../../trade/purchases.ts';
 import { attemptFailureText, failureText } from '../api/payments/failure-text.ts';
 import type { NodeName } from '../api/payments/learnt-view.ts';
@@ -14,7 +14,12 @@ import { requestFactsOf } from '../api/payments/request-facts.ts';
 export const lossMessage = ({ paymentHash, amountMsat, reason, isCertain }: LossNotice): string =>
   `${isCertain ? 'lost' : 'at risk'}: ${formatMsat(amountMsat)} sat of payment ${hexOf(paymentHash)}: ${reason}`;
 
-/** The event for the API's listeners. Forwards and losses have none. */
+/** The text of the alarm about a peer whose forwards take its share of a channel. */
+export const jamMessage = ({ count, amountMsat, limit }: JamNotice, peerName: string): string =>
+  `forwards from ${peerName} stay in the channel and take that peer's share of its ${limit} ` +
+  `(${count} with ${formatMsat(amountMsat)} sat), so the node refuses further ones`;
+
+/** The event for the API's listeners. Forwards, jams and losses have none. */
 export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: NodeName): NodeEvent | undefined {
   switch (notice.type) {
     case 'payment': {
@@ -56,6 +61,8 @@ export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: No
       };
     }
     case 'forward':
+    case 'jam':
+    case 'jamOver':
     case 'loss':
     case 'lossAverted':
       return undefined;

@@ -196,7 +196,7 @@ export abstract class MeshProgram<Running> {
         if (!process.isAlive) return;
         const text = (): string => `${this.name} ${level}: ${message ?? ''} ${describe(fields)}`;
         trace(text);
-        if (level === 'error' && !process.hasFailedCommit) problem(text());
+        if (level === 'error' && !process.hasFailedCommit && !isJam(fields)) problem(text());
       };
     const silent = (): void => {};
     return {
@@ -208,6 +208,9 @@ export abstract class MeshProgram<Running> {
     } as unknown as Logger;
   }
 }
+
+/** A node that refuses to be jammed works as it should, though it raises an alarm. */
+const isJam = (fields: unknown): boolean => (fields as { alarm?: unknown } | undefined)?.alarm === 'channel_jammed';
 
 function describe(fields: unknown): string {
   if (typeof fields !== 'object' || fields === null) return String(fields);

@@ -1,6 +1,7 @@
 import { toString } from 'uint8arrays';
 import { expect } from 'vitest';
 import type { HtlcNotice } from '../../../machines/channel/effects.ts';
+import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
 import type { Fees, ForwardingPolicy } from '../../../machines/forwarding/rules.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
@@ -87,6 +88,7 @@ export class FakeNode {
       database: this.database,
       tokens: this.tokens,
       lockedSince: () => 0n,
+      peerShares: DEFAULT_PEER_SHARES,
       signer: {
         nodeId: secp256k1.publicKey(this.secret),
         ecdh: (key) => secp256k1.ecdh(key, this.secret),
@@ -227,6 +229,12 @@ export class FakeNode {
         return end && { shortChannelId: end.scid, channel: ownChannel(end) };
       },
       hasRouteBlinding: () => true,
+      peerOf: (index) => {
+        const end = this.channels.ends.get(index);
+        return end && this.net.node(end.peer).nodeId;
+      },
+      slots: () => 483,
+      freeMsat: () => 1_000_000_000n,
       channelsInto: (nodeId) => channelsInto(this.net.graph, nodeId),
       channels: () => [...this.channels.ends.values()].map(ownChannel),
       channelUpdate: (index, shortChannelId) => {

@@ -73,6 +73,7 @@ function forwardView(forward: ForwardRecord, names: (channelIndex: number | unde
     feeMsat: feeMsat > 0n ? feeMsat : 0n,
     ...(feeMsat < 0n && { lostMsat: -feeMsat }),
     ...(failureCode !== undefined && { failureCode }),
+    ...(forward.limit !== undefined && { limit: forward.limit }),
     createdAtMs: forward.createdAtMs,
     ...(forward.finishedAtMs !== undefined && { finishedAtMs: forward.finishedAtMs }),
   };

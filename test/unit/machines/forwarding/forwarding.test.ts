@@ -165,6 +165,7 @@ const data: CircuitData = {
 
 const dataIn: Record<CircuitState, CircuitData> = {
   received: data,
+  waiting: data,
   offering: data,
   offered: { ...data, outgoing: { ...data.outgoing, id: 4n } },
   settling: { ...data, outgoing: { ...data.outgoing, id: 4n }, paymentPreimage: preimage },
@@ -175,9 +176,13 @@ const dataIn: Record<CircuitState, CircuitData> = {
   lost: { ...data, outgoing: { ...data.outgoing, id: 4n }, paymentPreimage: preimage },
 };
 
+const forward = { type: 'forward', onionRoutingPacket: new Uint8Array(1366), channel, blockHeight: HEIGHT } as const;
+
 const events = {
-  forward: { type: 'forward', onionRoutingPacket: new Uint8Array(1366), channel, blockHeight: HEIGHT },
-  forwardWrong: { type: 'forward', onionRoutingPacket: new Uint8Array(1366), channel: undefined, blockHeight: HEIGHT },
+  forward: { ...forward, admission: 'pass' },
+  forwardWrong: { ...forward, channel: undefined, admission: 'wait' },
+  forwardLater: { ...forward, admission: 'wait' },
+  forwardOverShare: { ...forward, admission: 'slots' },
   htlcReceived: { type: 'htlcReceived' },
   htlcOffered: { type: 'htlcOffered', id: 4n },
   htlcRefused: { type: 'htlcRefused', channelUpdate: update },
@@ -198,6 +203,18 @@ const answers: Record<CircuitState, Partial<Record<keyof typeof events, Reaction
   received: {
     forward: { to: 'offering', effects: ['offerHtlc'] },
     forwardWrong: { to: 'failing', effects: ['failIncoming'] },
+    forwardLater: ignored('waiting'),
+    forwardOverShare: { to: 'failing', effects: ['failIncoming'] },
+  },
+  waiting: {
+    forward: { to: 'offering', effects: ['offerHtlc'] },
+    forwardWrong: { to: 'failing', effects: ['failIncoming'] },
+    forwardLater: ignored('waiting'),
+    forwardOverShare: { to: 'failing', effects: ['failIncoming'] },
+    htlcReceived: ignored('waiting'),
+    htlcRefused: { to: 'failing', effects: ['failIncoming'] },
+    htlcPaid: ignored('failed'),
+    htlcUnpaid: ignored('failed'),
   },
   offering: {
     htlcReceived: ignored('offering'),

@@ -1,0 +1,60 @@
+/**
+ * These rules limit how much of an outgoing channel the forwards of one incoming peer may take, so that HTLCs which
+ * somebody holds leave room for other peers (docs/jamming.md).
+ *
+ * Nobody knows in advance whether an HTLC will stay. So a forward beyond the peer's slots first waits: quick payments
+ * before it make room within moments, and held ones do not. A share is a part of what the other peers leave, so a
+ * second jamming peer gets half of the rest, and not all of it.
+ */
+import type { Msat } from '../../protocols/units.ts';
+
+export interface PeerShares {
+  /** A peer's forwards may take this much of the slots. 100 sets no limit. */
+  readonly slotsPercent: number;
+  /** A peer whose held forwards take this much of the liquidity gets no more. 100 sets no limit. */
+  readonly liquidityPercent: number;
+  /** A forward counts as held after this time. */
+  readonly heldSeconds: number;
+}
+
+/** The parts of an honest payment may wait 60 seconds for each other, so a forward is not held before 90. */
+export const DEFAULT_PEER_SHARES: PeerShares = { slotsPercent: 50, liquidityPercent: 75, heldSeconds: 90 };
+
+/** A forward waits at most this long for a slot. That leaves its payer half of the usual minute for another route. */
+export const MAX_WAIT_MS = 30_000;
+
+/** A forward is refused because its peer has its share of this. */
+export type ShareLimit = 'slots' | 'liquidity';
+export type Admission = 'pass' | 'wait' | ShareLimit;
+
+/** The forwards of one incoming peer take this of one outgoing channel. The held ones are among all. */
+export interface PeerUse {
+  readonly count: number;
+  readonly amountMsat: Msat;
+  readonly heldCount: number;
+  readonly heldMsat: Msat;
+}
+
+export interface ChannelRoom {
+  /** The channel's peer accepts this many HTLCs at once. */
+  readonly slots: number;
+  /** The forwards of all other incoming peers take this many. */
+  readonly othersCount: number;
+  /** Returns what the channel can still send. That takes some computing, and is asked only if forwards are held. */
+  readonly freeMsat: () => Msat;
+}
+
+/**
+ * Decides about a peer's next forward, which has waited for `waitedMs`. Its own amount does not count: a payment may be
+ * as large as the channel allows.
+ */
+export function admission(shares: PeerShares, use: PeerUse, room: ChannelRoom, waitedMs: number): Admission {
+  const { slotsPercent, liquidityPercent } = shares;
+  if (liquidityPercent < 100 && use.heldCount > 0) {
+    const liquidityMsat = room.freeMsat() + use.amountMsat;
+    if (100n * use.heldMsat >= BigInt(liquidityPercent) * liquidityMsat) return 'liquidity';
+  }
+  const slots = Math.max(1, Math.floor(((room.slots - room.othersCount) * slotsPercent) / 100));
+  if (slotsPercent === 100 || use.count < slots) return 'pass';
+  return use.heldCount >= slots || waitedMs >= MAX_WAIT_MS ? 'slots' : 'wait';
+}
