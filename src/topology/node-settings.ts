@@ -23,7 +23,7 @@ function table<Shape extends Record<string, z.ZodType>>(what: string, shape: Sha
   return fields(what, loose) as unknown as z.ZodType<Given<Values>, Typed<Values>>;
 }
 
-const { color, legacyClose, policy, routing, channel } = configSchema.shape;
+const { color, legacyClose, policy, jamming, routing, channel } = configSchema.shape;
 const { followIntervalSeconds, followBurst, ...ofOneChannel } = policy.shape;
 const { zeroConfPeers: _needsNodeIds, ...terms } = channel.shape;
 
@@ -46,6 +46,7 @@ export const nodeSettings = {
   policy: table('a policy', { ...ofOneChannel, followIntervalSeconds, followBurst })
     .superRefine(checkFollowing)
     .optional(),
+  jamming: table('jamming', jamming.shape).optional(),
   routing: table('routing', routing.shape).optional(),
   channel: table("a node's terms for channels", terms).optional(),
 };

@@ -7,14 +7,9 @@ const SHARE = 'expected a share from 0 to 1, such as 0.5 for every second paymen
 
 /** The node's API, the mesh's `hold`, the cluster's verb and a scenario's step all take these. */
 export const keepTerms = {
-  share: z
-    .number({ error: SHARE })
-    .min(0, { error: SHARE })
-    .max(1, { error: SHARE })
-    .optional()
-    .meta({
-      description: 'Part of the payments whose HTLCs are kept, from 0 to 1 (default: 1); 0 fails all kept ones',
-    }),
+  share: z.number({ error: SHARE }).min(0, { error: SHARE }).max(1, { error: SHARE }).optional().meta({
+    description: 'Part of the payments whose HTLCs are kept, from 0 to 1 (default: 1); 0 fails all kept ones',
+  }),
   untilBlocks: integer(1, 4_032).optional().meta({ description: 'Blocks from now after which the keeping ends' }),
   seconds: integer(1, 31_536_000).optional().meta({ description: 'Seconds for which each HTLC is kept at most' }),
   pastExpiry: z
