@@ -1,15 +1,16 @@
-/** Starts the chain, nodes and tower of a cluster. Only a few nodes start at a time, so that two cores are enough. */
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
+/** Starts the chain, nodes and tower of a cluster. Only a few nodes start at a time, so that two cores are enough. */
+import { flagsOf } from '../topology/node-settings.ts';
+import type { TopologyNode } from '../topology/topology.ts';
 import { ChainProcess } from './chain-process.ts';
 import type { DaemonProcess } from './daemon-process.ts';
-import { nameOf } from './names.ts';
+import { layoutOf } from './layout.ts';
 import { NodeProcess } from './node-process.ts';
 import { freePorts, isPortFree } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
 import { programPath } from './programs.ts';
 import { writeCommand, type Settings, type StateFolder } from './state.ts';
-import { range } from './topology.ts';
 import { TOWER_NAME, TowerProcess } from './tower-process.ts';
 import { forEachLimited } from './wait.ts';
 
@@ -24,6 +25,20 @@ export interface Cluster {
   readonly chain: ChainProcess;
   readonly nodes: readonly NodeProcess[];
   readonly tower?: TowerProcess;
+}
+
+export interface NodePorts {
+  readonly port: number;
+  readonly lightningPort: number;
+  /** With 0, any free port is used. */
+  readonly apiPort: number;
+}
+
+export interface StartedCluster extends Cluster {
+  /** This list changes in place, so that all who hold it see nodes come and go. */
+  readonly nodes: NodeProcess[];
+  /** Starts one more node, and leaves it to the caller to list it. */
+  startNode(node: TopologyNode, ports: NodePorts): Promise<NodeProcess>;
 }
 
 export interface ClusterStart {
@@ -44,20 +59,21 @@ export async function startCluster({
   apiPorts = [],
   flags = [],
   onStarted,
-}: ClusterStart): Promise<Cluster> {
+}: ClusterStart): Promise<StartedCluster> {
+  const listed = layoutOf(settings).nodes;
   const chain = await ChainProcess.start(group, {
     kind: settings.chain,
     folder: state.chain,
     logPath: state.logPath('chain'),
   });
   onStarted?.('chain');
-  const optionsOf = (name: string, index: number) => ({
+  const optionsOf = (name: string, apiPort = 0) => ({
     name,
     dataDir: state.dataDir(name),
     logPath: state.logPath(name),
-    apiPort: apiPorts[index] ?? 0,
+    apiPort,
     chain,
-    chainPollMs: chainPollMs(settings.nodes),
+    chainPollMs: chainPollMs(listed.length),
   });
   const announced = <Daemon extends DaemonProcess>(daemon: Daemon): Daemon => {
     const { name, dataDir } = daemon.options;
@@ -71,19 +87,25 @@ export async function startCluster({
     settings.towerPort === undefined
       ? undefined
       : announced(
-          await TowerProcess.start(group, { ...optionsOf(TOWER_NAME, settings.nodes), port: settings.towerPort }),
+          await TowerProcess.start(group, {
+            ...optionsOf(TOWER_NAME, apiPorts[listed.length]),
+            port: settings.towerPort,
+          }),
         );
-  const nodes: NodeProcess[] = [];
-  await forEachLimited(range(0, settings.nodes), STARTS_AT_ONCE, async (index) => {
-    const name = nameOf(index);
-    const port = settings.ports[index];
-    if (port === undefined) throw new RangeError(`no port for ${name}`);
-    const lightningPort = settings.ports[settings.nodes + index] ?? 0;
-    const node = await NodeProcess.start(group, { ...optionsOf(name, index), port, lightningPort, flags });
+  const startNode = async (given: TopologyNode, { apiPort, ...ports }: NodePorts): Promise<NodeProcess> => {
+    const options = { ...optionsOf(given.name, apiPort), ...ports, flags: [...flags, ...flagsOf(given)] };
+    const node = await NodeProcess.start(group, options);
     await tower?.watchFor(node);
-    nodes[index] = announced(node);
+    return announced(node);
+  };
+  const nodes: NodeProcess[] = [];
+  await forEachLimited([...listed.entries()], STARTS_AT_ONCE, async ([index, node]) => {
+    const port = settings.ports[index];
+    if (port === undefined) throw new RangeError(`no port for ${node.name}`);
+    const lightningPort = settings.ports[listed.length + index] ?? 0;
+    nodes[index] = await startNode(node, { port, lightningPort, apiPort: apiPorts[index] ?? 0 });
   });
-  return { chain, nodes, ...(tower && { tower }) };
+  return { chain, nodes, startNode, ...(tower && { tower }) };
 }
 
 /**

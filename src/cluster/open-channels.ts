@@ -1,10 +1,12 @@
-/** Opens the channels of the topology that are missing, and waits until they are usable and every node knows them. */
-import type { Sat } from '../../protocols/units.ts';
 import type { Output } from '../api/client.ts';
+/** Opens the channels of the topology that are missing, and waits until they are usable and every node knows them. */
+import { openChannel } from '../topology/open.ts';
+import type { TopologyChannel } from '../topology/topology.ts';
 import type { Cluster } from './cluster.ts';
 import { fundWallets, waitForChain } from './funding.ts';
+import { channelOf } from './layout.ts';
 import type { NodeProcess } from './node-process.ts';
-import type { Edge } from './topology.ts';
+import { distancesFrom, pairKey, type Edge } from './topology.ts';
 import { forEachLimited, patienceMs, waitUntil } from './wait.ts';
 
 /** BOLT 7, "The announcement_signatures Message": channels are announced from six confirmations on. */
@@ -18,13 +20,10 @@ const lasting: readonly Channel['state'][] = ['opening', 'confirming', 'normal']
 interface Link {
   readonly opener: NodeProcess;
   readonly accepter: NodeProcess;
-  readonly capacitySat: Sat;
+  readonly channel: TopologyChannel;
 }
 
-/**
- * Opens the missing channels, each with half of its capacity on either side, and mines blocks. Returns how many were
- * opened.
- */
+/** Opens the missing channels and mines blocks. Returns how many were opened. */
 export async function openChannels(cluster: Cluster, edges: readonly Edge[]): Promise<number> {
   const links = edges.map((edge) => linkOf(cluster, edge));
   await forEachLimited(links, OPENINGS_AT_ONCE, connect);
@@ -32,10 +31,10 @@ export async function openChannels(cluster: Cluster, edges: readonly Edge[]): Pr
   if (missing.length > 0) {
     await fundWallets(
       cluster,
-      missing.map(({ opener, capacitySat }) => ({ node: opener, amountSat: capacitySat })),
+      missing.map(({ opener, channel }) => ({ node: opener, amountSat: channel.capacitySat })),
     );
-    await forEachLimited(missing, OPENINGS_AT_ONCE, async ({ opener, accepter, capacitySat }) => {
-      await opener.client.open({ nodeId: accepter.id, amountSat: capacitySat, pushMsat: capacitySat * 500n });
+    await forEachLimited(missing, OPENINGS_AT_ONCE, async ({ opener, accepter, channel }) => {
+      await openChannel(opener, accepter, channel);
     });
     await waitUntil('the funding transactions are in the mempool', patienceMs(cluster.nodes), async () => {
       const waiting = (await cluster.chain.mempool()).length;
@@ -52,13 +51,16 @@ export async function openChannels(cluster: Cluster, edges: readonly Edge[]): Pr
 /** Waits until both ends of every channel can use it. */
 export async function waitForChannels(cluster: Cluster, edges: readonly Edge[]): Promise<void> {
   await waitUntil('every channel is usable', patienceMs(cluster.nodes), async () => {
-    for (const { opener, accepter } of edges.map((edge) => linkOf(cluster, edge))) {
+    for (const edge of edges) {
+      const { opener, accepter } = linkOf(cluster, edge);
+      const wanted = edges.filter((other) => pairKey(other) === pairKey(edge)).length;
       for (const [node, peer] of [
         [opener, accepter],
         [accepter, opener],
       ] as const) {
         const { channels } = await node.client.channels({ nodeId: peer.id });
-        if (channels.some((channel) => channel.state === 'normal' && channel.connection === 'online')) continue;
+        const usable = channels.filter(({ state, connection }) => state === 'normal' && connection === 'online');
+        if (usable.length >= wanted) continue;
         const seen = channels.map(
           (channel) =>
             `${channel.state}, ${channel.connection}${channel.error === undefined ? '' : `: ${channel.error}`}`,
@@ -71,13 +73,17 @@ export async function waitForChannels(cluster: Cluster, edges: readonly Edge[]):
 }
 
 /**
- * Waits until every node has heard of every channel with both its policies, and of every node's alias. Nodes without a
- * channel are left out, since gossip does not carry them.
+ * Waits until every node has heard of every public channel with both its policies, and of the aliases of their nodes.
+ * Gossip travels between peers, so a node hears only of the part of the mesh that it has a way to.
  */
-export async function waitForGossip({ nodes }: Cluster, edges: readonly Edge[]): Promise<void> {
-  const withChannel = new Set(edges.flatMap(({ opener, accepter }) => [opener, accepter]));
+export async function waitForGossip({ nodes }: Cluster, all: readonly Edge[]): Promise<void> {
+  const heard = nodes.map((node, index) => {
+    const part = distancesFrom(index, all, 0n);
+    return { node, edges: all.filter((edge) => edge.private !== true && part.has(edge.opener)) };
+  });
   await waitUntil('the gossip has reached every node', patienceMs(nodes), async () => {
-    for (const node of nodes.filter((_, index) => withChannel.has(index))) {
+    for (const { node, edges } of heard.filter((each) => each.edges.length > 0)) {
+      const withChannel = new Set(edges.flatMap(({ opener, accepter }) => [opener, accepter]));
       const graph = await node.client.graph();
       const complete = graph.channels.filter(
         ({ policy1, policy2 }) => policy1 !== undefined && policy2 !== undefined,
@@ -95,17 +101,33 @@ async function connect({ opener, accepter }: Link): Promise<void> {
   await opener.client.connect({ nodeId: accepter.id, address: accepter.address });
 }
 
+/** Returns the links that have no channel. Two nodes may have several, so each channel counts for one link only. */
 async function linksWithout(links: readonly Link[]): Promise<Link[]> {
-  const missing: Link[] = [];
-  for (const link of links) {
-    const { channels } = await link.opener.client.channels({ nodeId: link.accepter.id });
-    if (!channels.some(({ state }) => lasting.includes(state))) missing.push(link);
-  }
-  return missing;
+  const taken = new Set<string>();
+  const without = async (some: readonly Link[], fits: (channel: Channel, link: Link) => boolean): Promise<Link[]> => {
+    const missing: Link[] = [];
+    for (const link of some) {
+      const { channels } = await link.opener.client.channels({ nodeId: link.accepter.id });
+      const found = channels.find(
+        (each) => lasting.includes(each.state) && !taken.has(each.channelId) && fits(each, link),
+      );
+      if (found === undefined) missing.push(link);
+      else taken.add(found.channelId);
+    }
+    return missing;
+  };
+  const unlike = await without(
+    links,
+    ({ opener, capacitySat, announced }, { channel }) =>
+      opener === 'local' && capacitySat === channel.capacitySat && announced !== channel.private,
+  );
+  // A channel that the user has opened in the place of a closed one serves as well.
+  return without(unlike, () => true);
 }
 
-function linkOf({ nodes }: Cluster, { opener, accepter, capacitySat }: Edge): Link {
+function linkOf({ nodes }: Cluster, edge: Edge): Link {
+  const { opener, accepter } = edge;
   const [from, to] = [nodes[opener], nodes[accepter]];
   if (from === undefined || to === undefined) throw new RangeError(`no nodes ${opener} and ${accepter}`);
-  return { opener: from, accepter: to, capacitySat };
+  return { opener: from, accepter: to, channel: channelOf(edge, from.name, to.name) };
 }

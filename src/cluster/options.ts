@@ -1,11 +1,13 @@
 import { resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { MAX_PER_SECOND, chainKinds, type ChainKind } from './choices.ts';
-import { topologies, type Topology } from './topology.ts';
+import { topologies, type TopologyKind } from './topology.ts';
 
 export interface ClusterOptions {
   readonly nodes: number;
-  readonly topology: Topology;
+  readonly topology: TopologyKind;
+  /** A file with a topology, which takes the place of `nodes` and `topology`. */
+  readonly file?: string;
   readonly seed: string;
   readonly chain: ChainKind;
   readonly payments: number;
@@ -41,6 +43,7 @@ Exit status:
 Examples:
   $ ${program}
   $ ${program} --nodes 8 --topology small-world --seed 7
+  $ ${program} --file shop.yaml         # your own nodes, channels and fees
   $ ${program} --chain bitcoind
   $ ${program} --nodes 20 --traffic 5   # watch it in the browser
   $ ${program} --keep ~/mesh            # the next run continues with the same nodes and channels
@@ -58,6 +61,12 @@ export function createClusterCommand(program: string): Command {
     .option('--nodes <n>', 'Number of nodes, 2 to 100', integer(2, 100), 5)
     .addOption(
       new Option('--topology <kind>', 'Which nodes have channels with each other').choices(topologies).default('mesh'),
+    )
+    .addOption(
+      new Option(
+        '--file <path>',
+        'YAML or JSON file with the nodes and channels, their balances and policies',
+      ).conflicts(['nodes', 'topology']),
     )
     .option(
       '--seed <text>',

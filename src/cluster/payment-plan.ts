@@ -12,6 +12,8 @@ export interface PlannedPayment {
   readonly kind: 'invoice' | 'keysend';
   /** The smallest number of channels that the payment can take. */
   readonly hops: number;
+  /** Without it, the payer has its usual limit. */
+  readonly maxFeeMsat?: Msat;
 }
 
 /**

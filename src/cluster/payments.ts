@@ -1,6 +1,6 @@
 /** Makes the planned payments, one after the other, and reports the result of each. */
 import type { Msat } from '../../protocols/units.ts';
-import { ApiError, type Output } from '../api/client.ts';
+import { ApiError, type Input, type Output } from '../api/client.ts';
 import type { Cluster } from './cluster.ts';
 import type { NodeProcess } from './node-process.ts';
 import type { PlannedPayment } from './payment-plan.ts';
@@ -49,7 +49,7 @@ export async function makePayments(
 export async function makePayment(
   from: Party,
   to: Party,
-  { kind, amountMsat }: Pick<PlannedPayment, 'kind' | 'amountMsat'>,
+  { kind, amountMsat, maxFeeMsat }: Pick<PlannedPayment, 'kind' | 'amountMsat' | 'maxFeeMsat'>,
   timeoutSeconds?: number,
 ): Promise<PaymentOutcome> {
   const about = { from: from.name, to: to.name, kind, amountMsat };
@@ -58,8 +58,8 @@ export async function makePayment(
   try {
     const payment =
       kind === 'keysend'
-        ? await from.client.keysend({ nodeId: to.id, amountMsat, timeoutSeconds })
-        : await payInvoice(from, to, amountMsat, timeoutSeconds);
+        ? await from.client.keysend({ nodeId: to.id, amountMsat, maxFeeMsat, timeoutSeconds })
+        : await payInvoice(from, to, amountMsat, { maxFeeMsat, timeoutSeconds });
     const elapsedMs = elapsed();
     const { status, feeMsat, attempts, failure, paymentHash } = payment;
     const parts = attempts.filter((attempt) => attempt.status === 'succeeded').map(({ route }) => route.hops);
@@ -89,8 +89,13 @@ async function receivedBy({ client }: Party, paymentHash: string): Promise<bigin
   }
 }
 
-async function payInvoice(from: Party, to: Party, amountMsat: Msat, timeoutSeconds?: number): Promise<Payment> {
+async function payInvoice(
+  from: Party,
+  to: Party,
+  amountMsat: Msat,
+  limits: Pick<Input<'pay'>, 'maxFeeMsat' | 'timeoutSeconds'>,
+): Promise<Payment> {
   const { invoice } = await to.client.invoice({ amountMsat, description: `from ${from.name}` });
   if (invoice === undefined) throw new TypeError(`${to.name} made an invoice without its text`);
-  return from.client.pay({ invoice, timeoutSeconds });
+  return from.client.pay({ invoice, ...limits });
 }

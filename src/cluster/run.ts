@@ -1,15 +1,18 @@
+import { RunnelError } from '../../protocols/errors.ts';
+import { openPage } from '../cli/local/dashboard.ts';
 /**
  * Runs a cluster from start to end: it starts the nodes, funds them, opens channels, makes payments, checks the
  * balances, stays up and stops.
  */
-import { RunnelError } from '../../protocols/errors.ts';
-import { openPage } from '../cli/local/dashboard.ts';
+import { readTopology } from '../topology/file.ts';
+import { planOnBalances } from './balance-plan.ts';
 import { NoBitcoindError, findBitcoind } from './bitcoind.ts';
 import { checkCheat } from './cheat/check.ts';
 import { planCheat } from './cheat/plan.ts';
 import { findProblems } from './check.ts';
 import { startCluster, type Cluster } from './cluster.ts';
 import { hasDesktop, startDashboard, type Dashboard } from './dashboard.ts';
+import { edgesOf, layoutOf } from './layout.ts';
 import { openChannels, waitForChannels, waitForGossip } from './open-channels.ts';
 import type { ClusterOptions } from './options.ts';
 import { planPayments } from './payment-plan.ts';
@@ -23,7 +26,7 @@ import { apiPortsOf, chooseSettings } from './settings.ts';
 import { channelEnds, takeSnapshot } from './snapshot.ts';
 import { StateFolder, type Settings } from './state.ts';
 import { invitation, stayUp } from './stay-up.ts';
-import { channelsOf, type Edge } from './topology.ts';
+import type { Edge } from './topology.ts';
 import { Traffic } from './traffic.ts';
 
 /** Holds the parts of the cluster that have been started and must be ended. */
@@ -54,6 +57,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   // This is checked first, so that an error leaves nothing behind.
   if (options.chain === 'bitcoind' && findBitcoind() === undefined) throw new NoBitcoindError();
   if (options.dashboardPort !== undefined) await assertPortFree(options.dashboardPort, '--dashboard-port');
+  const given = options.file === undefined ? undefined : await readTopology(options.file);
   const flags = (await guest?.prepare()) ?? [];
   const progress = new Progress((text) => (options.json ? process.stderr : process.stdout).write(text));
   const state = new StateFolder(options.keep);
@@ -69,14 +73,15 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   let running: Running | undefined;
   let visit: OpenGuest | undefined;
   const life = async (): Promise<'over'> => {
-    const settings = await chooseSettings(options, state);
-    const edges = channelsOf(settings.topology, settings.nodes, new SeededRandom(`${settings.seed} topology`));
+    const settings = await chooseSettings(options, state, given);
+    const edges = edgesOf(layoutOf(settings));
     running = await bringUp({ options, settings, edges, group, state, progress, flags });
     const { cluster, dashboard } = running;
     await connectAll(cluster, edges, progress);
     if (guest === undefined) {
       const paid = await tryOut(cluster, edges, settings, options, progress);
-      const report = options.check && options.tower ? await withCheat(cluster, paid, progress, signal) : paid;
+      const report =
+        options.check && options.tower && edges.length > 0 ? await withCheat(cluster, paid, progress, signal) : paid;
       hasFailed = report.problems.length > 0;
       show(report, dashboard?.link, options, progress);
     } else {
@@ -136,7 +141,9 @@ interface BringUp {
  * that follows.
  */
 async function bringUp({ options, settings, edges, group, state, progress, flags }: BringUp): Promise<Running> {
-  const { nodes: count, topology, seed, chain } = settings;
+  const { seed, chain } = settings;
+  const count = layoutOf(settings).nodes.length;
+  const topology = settings.layout === undefined ? settings.topology : `${edges.length} channels`;
   const what = chain === 'embedded' ? '' : `, on ${chain}`;
   progress.say(`${count} nodes, ${topology}, seed ${seed}${what}, in ${state.path}`);
   const cluster = await startCluster({
@@ -170,12 +177,16 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
 async function tryOut(
   cluster: Cluster,
   edges: readonly Edge[],
-  { seed, nodes }: Settings,
+  { seed, nodes, layout }: Settings,
   options: ClusterOptions,
   progress: Progress,
 ): Promise<Report> {
   const before = await takeSnapshot(cluster);
-  const plan = planPayments(edges, nodes, options.payments, new SeededRandom(`${seed} payments`));
+  const random = new SeededRandom(`${seed} payments`);
+  const plan =
+    layout === undefined
+      ? planPayments(edges, nodes, options.payments, random)
+      : planOnBalances(before, options.payments, random);
   progress.say(`${plan.length} payments:`);
   const outcomes = await makePayments(cluster, plan, (outcome) => progress.say(renderOutcome(outcome)));
   const after = await takeSnapshot(cluster);

@@ -1,13 +1,22 @@
 /** Chooses the settings of a cluster, with the ports of its nodes. */
+import { createHash } from 'node:crypto';
 import { RunnelError } from '../../protocols/errors.ts';
+import { asJson, type Topology } from '../topology/topology.ts';
 import { choosePorts } from './cluster.ts';
+import { layoutOf } from './layout.ts';
 import type { ClusterOptions } from './options.ts';
 import { StateError, type Settings, type StateFolder } from './state.ts';
 import { range } from './topology.ts';
 
-/** Returns the settings of the folder's earlier run, or those of the command line. */
-export async function chooseSettings(options: ClusterOptions, state: StateFolder): Promise<Settings> {
+/** Returns the settings of the folder's earlier run, or those of the command line and of the topology `given`. */
+export async function chooseSettings(options: ClusterOptions, state: StateFolder, given?: Topology): Promise<Settings> {
   const earlier = state.load();
+  const givenHash =
+    given &&
+    createHash('sha256')
+      .update(JSON.stringify(asJson(given)))
+      .digest('hex');
+  if (earlier !== undefined) assertSameOrigin(earlier, givenHash, options, state);
   for (const name of ['nodes', 'topology', 'seed', 'chain'] as const) {
     if (earlier === undefined || !options.given.has(name) || earlier[name] === options[name]) continue;
     throw new StateError(
@@ -15,7 +24,9 @@ export async function chooseSettings(options: ClusterOptions, state: StateFolder
       `the cluster in ${state.path} has --${name} ${earlier[name]}: leave the option out, or choose another folder`,
     );
   }
-  const { nodes, topology, seed, chain } = earlier ?? options;
+  const { topology, seed, chain } = options;
+  const first = { nodes: given?.nodes.length ?? options.nodes, topology, seed, chain, layout: given, givenHash };
+  const nodes = layoutOf(earlier ?? first).nodes.length;
   const { basePort } = options;
   // The nodes of an earlier run rely on its tower, so a cluster keeps one for good.
   const numTowers = options.tower || earlier?.towerPort !== undefined ? 1 : 0;
@@ -24,9 +35,24 @@ export async function chooseSettings(options: ClusterOptions, state: StateFolder
       ? await choosePorts(nodes, [...(earlier?.ports ?? []), ...[earlier?.towerPort ?? []].flat()], numTowers)
       : portsFrom(basePort, nodes, numTowers);
   const [towerPort] = ports.splice(2 * nodes);
-  const settings = { nodes, topology, seed, chain, ports, ...(towerPort !== undefined && { towerPort }) };
+  const settings = { ...(earlier ?? first), ports, ...(towerPort !== undefined && { towerPort }) };
   state.save(settings);
   return settings;
+}
+
+/** Throws `StateError` if the command line asks for other nodes and channels than the folder's cluster began with. */
+function assertSameOrigin(
+  earlier: Settings,
+  givenHash: string | undefined,
+  options: ClusterOptions,
+  state: StateFolder,
+): void {
+  const [flag] = ['nodes', 'topology'].filter((name) => options.given.has(name) && earlier.givenHash !== undefined);
+  if (flag === undefined && (givenHash === undefined || givenHash === earlier.givenHash)) return;
+  throw new StateError(
+    'other_cluster',
+    `the cluster in ${state.path} began with other nodes or channels: leave --${flag ?? 'file'} out, or choose another folder`,
+  );
 }
 
 /** Each node has three ports. The first is for the mesh; these are the places of the other two. */

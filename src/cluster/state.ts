@@ -1,4 +1,3 @@
-/** Manages the folder with a cluster's state. It is kept for later runs, or deleted when the cluster ends. */
 import {
   chmodSync,
   existsSync,
@@ -15,14 +14,20 @@ import { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
 import { shellWord } from '../input/shell.ts';
 import { lockDataFolder, type DataFolderLock } from '../storage/lock.ts';
+/** Manages the folder with a cluster's state. It is kept for later runs, or deleted when the cluster ends. */
+import { MAX_NODES, asJson, topologySchema } from '../topology/topology.ts';
 import { chainKinds } from './choices.ts';
 import { topologies } from './topology.ts';
 
 const STATE_FILE = 'cluster.json';
 
 const settingsSchema = z.strictObject({
-  nodes: z.int().min(2).max(100),
+  nodes: z.int().min(1).max(MAX_NODES),
   topology: z.enum(topologies),
+  /** The nodes and channels, if they came from a file or were changed. `nodes` and `topology` then count no more. */
+  layout: topologySchema.optional(),
+  /** The hash of the topology that the cluster was given at its first start, if it was given one. */
+  givenHash: z.string().optional(),
   seed: z.string(),
   chain: z.enum(chainKinds).default('embedded'),
   /** The port on which each node listens for peers. */
@@ -68,7 +73,7 @@ export class StateFolder {
 
   save(settings: Settings): void {
     const path = join(this.path, STATE_FILE);
-    writeFileSync(`${path}.new`, `${JSON.stringify(settings, null, 2)}\n`, { mode: 0o600 });
+    writeFileSync(`${path}.new`, `${JSON.stringify(asJson(settings), null, 2)}\n`, { mode: 0o600 });
     renameSync(`${path}.new`, path);
   }
 

@@ -1,12 +1,14 @@
-/** Decides which nodes of a cluster have a channel with each other. Nodes are numbers from 0. */
 import type { Sat } from '../../protocols/units.ts';
+/** Decides which nodes of a cluster have a channel with each other. Nodes are numbers from 0. */
+import type { TopologyChannel } from '../topology/topology.ts';
+import { bothWays, distancesFrom as distancesOver, type Arc } from '../topology/ways.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 export const topologies = ['mesh', 'line', 'ring', 'star', 'small-world'] as const;
-export type Topology = (typeof topologies)[number];
+export type TopologyKind = (typeof topologies)[number];
 
 /** Describes a channel to be opened. */
-export interface Edge {
+export interface Edge extends Partial<Pick<TopologyChannel, 'pushMsat' | 'private' | 'policies'>> {
   readonly opener: number;
   readonly accepter: number;
   readonly capacitySat: Sat;
@@ -26,7 +28,7 @@ const REWIRED_PERCENT = 30;
  * `mesh` is a line of large channels with small ones as shortcuts across it. So small payments take few hops, and
  * payments that are too large for a shortcut go along the line.
  */
-export function channelsOf(topology: Topology, count: number, random: SeededRandom): Edge[] {
+export function channelsOf(topology: TopologyKind, count: number, random: SeededRandom): Edge[] {
   switch (topology) {
     case 'mesh':
       return mesh(count, random);
@@ -81,18 +83,11 @@ function smallWorld(count: number, random: SeededRandom): Edge[] {
  * cannot be reached are missing.
  */
 export function distancesFrom(from: number, edges: readonly Edge[], capacitySat: Sat): Map<number, number> {
-  const distances = new Map([[from, 0]]);
-  const usable = edges.filter((edge) => edge.capacitySat >= capacitySat);
-  // A loop over a Map also visits entries that are added meanwhile, so the Map is the queue of this breadth-first
-  // search.
-  for (const [node, distance] of distances) {
-    for (const { opener, accepter } of usable) {
-      const next = opener === node ? accepter : accepter === node ? opener : undefined;
-      if (next !== undefined && !distances.has(next)) distances.set(next, distance + 1);
-    }
-  }
-  return distances;
+  return distancesOver(from, arcsOf(edges.filter((edge) => edge.capacitySat >= capacitySat)));
 }
+
+const arcsOf = (edges: readonly Edge[]): Arc<number>[] =>
+  bothWays(edges.map(({ opener, accepter }) => ({ from: opener, to: accepter })));
 
 /** Returns a key for a pair of nodes that is the same for both directions. */
 export function pairKey({ opener, accepter }: Pick<Edge, 'opener' | 'accepter'>): string {

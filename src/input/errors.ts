@@ -2,7 +2,12 @@ import { RunnelError } from '../../protocols/errors.ts';
 
 export type InputErrorCode =
   /** The bytes are not text in UTF-8, nor in UTF-16 with a byte-order mark. */
-  'invalid_encoding' | 'invalid_amount' | 'invalid_tower_address' | 'file_unreadable' | 'file_too_large';
+  | 'invalid_encoding'
+  | 'invalid_amount'
+  | 'invalid_tower_address'
+  | 'file_unreadable'
+  | 'file_too_large'
+  | 'invalid_file';
 
 /**
  * Thrown for text from people that cannot be read. The message says what was expected and what to do. It never quotes

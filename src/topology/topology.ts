@@ -6,6 +6,8 @@ import { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
 import { toMsat, type Msat, type Sat } from '../../protocols/units.ts';
 import { MAX_SAT } from '../api/fields.ts';
+import { firstProblems } from '../input/error-size.ts';
+import { fieldProblems } from '../input/field-problems.ts';
 import { amount, fields, nodeName, shortOrLong, type AmountInput } from './fields.ts';
 import { nodeSettings, sidePolicy, type SidePolicy } from './node-settings.ts';
 
@@ -149,19 +151,12 @@ export const topologySchema = fields('a topology', {
   return { nodes, channels };
 }) as unknown as z.ZodType<Topology, TopologyInput>;
 
-/** Returns a field's place as code would write it, such as `channels[2].capacitySat`. */
-export const fieldName = (path: readonly PropertyKey[]): string =>
-  path.map((key, index) => (typeof key === 'number' ? `[${key}]` : `${index === 0 ? '' : '.'}${String(key)}`)).join('');
-
 /** Checks a topology, a node or a channel that code gives. Throws `TopologyError`, which names field and cause. */
 export function checked<Schema extends z.ZodType>(schema: Schema, input: z.input<Schema>): z.output<Schema> {
   const result = schema.safeParse(input);
   if (result.success) return result.data;
-  const problems = result.error.issues.map((issue) => {
-    const path = issue.code === 'unrecognized_keys' ? [...issue.path, ...issue.keys.slice(0, 1)] : issue.path;
-    return path.length === 0 ? issue.message : `${fieldName(path)}: ${issue.message}`;
-  });
-  throw new TopologyError('invalid_topology', problems.slice(0, 10).join('\n'));
+  const problems = fieldProblems(result.error).map(({ text }) => text);
+  throw new TopologyError('invalid_topology', firstProblems(problems).join('\n'));
 }
 
 /** Returns the topology in its long form, with all defaults. Throws `TopologyError`. */

@@ -19,6 +19,7 @@ const TELL_DELAY_MS = 100;
 const TOWER_POLL_MS = 1_000;
 
 export interface ControlOptions {
+  /** The list may change in place. Whoever changes it calls `nodesChanged`. */
   readonly nodes: readonly ControlledNode[];
   readonly tower?: ControlledDaemon;
   readonly cheats: Pick<Cheats, 'last' | 'begin' | 'assertFree' | 'close'>;
@@ -32,8 +33,8 @@ export interface ControlOptions {
 
 export class ClusterControl {
   readonly #options: ControlOptions;
-  readonly #nodes: ReadonlyMap<string, ControlledNode>;
-  readonly #daemons: readonly ControlledDaemon[];
+  /** Each daemon that is followed, with the function that ends this. */
+  readonly #watched = new Map<ControlledDaemon, () => void>();
   readonly #tower: TowerReport | undefined;
   readonly #links: Links;
   readonly #listeners = new Set<(message: ControlMessage) => void>();
@@ -47,22 +48,34 @@ export class ClusterControl {
 
   constructor(options: ControlOptions) {
     this.#options = options;
-    this.#nodes = new Map(options.nodes.map((node) => [node.name, node]));
     this.#links = new Links(options.links);
-    const { nodes, tower, logger } = options;
-    this.#daemons = tower === undefined ? nodes : [...nodes, tower];
+    const { tower, logger } = options;
     this.#tower = tower && new TowerReport(tower, logger);
     const poll = tower && setInterval(() => this.#touch(), TOWER_POLL_MS).unref();
+    this.nodesChanged();
     this.#ends.push(
-      ...this.#daemons.map((daemon) => this.#watch(daemon)),
+      () => this.#watched.forEach((end) => end()),
       options.traffic.onChange(() => this.#touch()),
       () => clearInterval(poll),
       () => options.cheats.close(),
     );
   }
 
+  /** Follows the nodes that have joined the list, and forgets those that have left it. */
+  nodesChanged(): void {
+    const { nodes, tower } = this.#options;
+    const daemons: readonly ControlledDaemon[] = tower === undefined ? nodes : [...nodes, tower];
+    for (const [daemon, end] of this.#watched) {
+      if (daemons.includes(daemon)) continue;
+      end();
+      this.#watched.delete(daemon);
+    }
+    for (const daemon of daemons) if (!this.#watched.has(daemon)) this.#watched.set(daemon, this.#watch(daemon));
+    this.#touch();
+  }
+
   /** Resolves once the event streams of all running nodes are open. */
-  async heard(nodes = this.#daemons): Promise<void> {
+  async heard(nodes = [...this.#watched.keys()]): Promise<void> {
     await Promise.all(nodes.map((node) => this.#unheard.get(node)));
   }
 
@@ -101,9 +114,11 @@ export class ClusterControl {
 
   /** Returns the node with this name. Throws `ApiError` if there is none. */
   node(name: string): ControlledNode {
-    const node = this.#nodes.get(name);
+    const { nodes } = this.#options;
+    const node = nodes.find((each) => each.name === name);
     if (node !== undefined) return node;
-    const hint = `the nodes are ${[...this.#nodes.keys()].slice(0, 10).join(', ')}${this.#nodes.size > 10 ? ', …' : ''}`;
+    const names = nodes.map((each) => each.name);
+    const hint = `the nodes are ${names.slice(0, 10).join(', ')}${names.length > 10 ? ', …' : ''}`;
     throw new ApiError('notFound', 'unknown_node', `this cluster has no node named ${name}`, { hint });
   }
 

@@ -2,9 +2,15 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planPayments } from '../../../src/cluster/payment-plan.ts';
 import { SeededRandom } from '../../../src/cluster/seeded-random.ts';
-import { SHORTCUT_SAT, channelsOf, distancesFrom, topologies, type Topology } from '../../../src/cluster/topology.ts';
+import {
+  SHORTCUT_SAT,
+  channelsOf,
+  distancesFrom,
+  topologies,
+  type TopologyKind,
+} from '../../../src/cluster/topology.ts';
 
-function planOf(topology: Topology, nodes: number, count: number, seed = 'test') {
+function planOf(topology: TopologyKind, nodes: number, count: number, seed = 'test') {
   const edges = channelsOf(topology, nodes, new SeededRandom(seed));
   return { edges, plan: planPayments(edges, nodes, count, new SeededRandom(seed)) };
 }

@@ -1,0 +1,40 @@
+/** Reads and writes a topology as a YAML or JSON file. */
+import { writeFileSync } from 'node:fs';
+import { readDataFile } from '../input/data-file.ts';
+import { TopologyError, asJson, topologySchema, type Topology, type TopologyChannel } from './topology.ts';
+
+export const fileFormats = ['yaml', 'json'] as const;
+export type FileFormat = (typeof fileFormats)[number];
+
+/** Throws `InputError`, which names line, field and cause of each problem. */
+export const readTopology = (path: string): Promise<Topology> => readDataFile(path, topologySchema);
+
+/** Returns the text of a topology's file. It leaves out what a reader would fill in anyway. */
+export async function topologyText({ nodes, channels }: Topology, format: FileFormat): Promise<string> {
+  const short = {
+    nodes: nodes.map((node) => (Object.keys(asJson(node)).length === 1 ? node.name : node)),
+    channels: channels.map(withoutDefaults),
+  };
+  if (format === 'json') return `${JSON.stringify(asJson(short), null, 2)}\n`;
+  const { stringify } = await import('yaml');
+  return stringify(short, { aliasDuplicateObjects: false });
+}
+
+/** Writes JSON if the path ends in `.json`, and else YAML. Throws `TopologyError` if it cannot. */
+export async function writeTopology(path: string, topology: Topology): Promise<void> {
+  const text = await topologyText(topology, /\.json$/i.test(path) ? 'json' : 'yaml');
+  try {
+    writeFileSync(path, text);
+  } catch (cause) {
+    throw new TopologyError('file_unwritable', `${path} cannot be written: ${(cause as Error).message}`, {}, { cause });
+  }
+}
+
+function withoutDefaults({ pushMsat, private: isPrivate, policies, ...rest }: TopologyChannel): object {
+  return {
+    ...rest,
+    ...(pushMsat !== rest.capacitySat * 500n && { pushMsat }),
+    ...(isPrivate && { private: true }),
+    ...(Object.keys(policies).length > 0 && { policies }),
+  };
+}
