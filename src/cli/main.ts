@@ -86,7 +86,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
     );
   addConnectionOptions(program);
   const localVerbs = createLocalVerbs((verb, call) => verb.run({ ...call, ...settings() }));
-  const programVerbs = createProgramVerbs();
+  const programVerbs = createProgramVerbs(surroundings);
   for (const verb of inGroups([...createVerbs(run), ...localVerbs, ...programVerbs])) {
     program.addCommand(verb.copyInheritedSettings(program));
     for (const inner of verb.commands) inner.copyInheritedSettings(program);

@@ -1,11 +1,13 @@
 /** Runs the cluster's chain in a process of its own: the embedded regtest chain, or a bitcoind on regtest. */
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { payments, networks } from 'bitcoinjs-lib';
 import { z } from 'zod';
 import { ChainUnavailableError } from '../chain/errors.ts';
 import { HttpChainRpc } from '../chain/rpc.ts';
+import { writeFileDurably } from '../storage/files.ts';
 import { NoBitcoindError, findBitcoind, regtestArguments, regtestCookieFile } from './bitcoind.ts';
+import { heightOf } from './chain/blocks.ts';
+import { Miner } from './chain/miner.ts';
 import type { ChainKind } from './choices.ts';
 import { freePorts } from './ports.ts';
 import type { ManagedProcess, ProcessGroup } from './process.ts';
@@ -13,8 +15,8 @@ import { waitUntil } from './wait.ts';
 
 const START_TIMEOUT_MS = 30_000;
 
-/** Nobody has the key of this address, so coins mined to it can never be spent. */
-const NOBODY = payments.p2wpkh({ hash: new Uint8Array(20), network: networks.regtest }).address ?? '';
+/** This file in the chain's folder holds the sum of all warps in seconds, so that no later run goes back in time. */
+const WARP_FILE = 'warped-seconds';
 
 export interface ChainOptions {
   readonly kind: ChainKind;
@@ -28,72 +30,127 @@ interface Endpoint {
   readonly cookieFile: string;
 }
 
+/** Holds what is needed to start the chain again. */
+interface Launch {
+  readonly group: ProcessGroup;
+  readonly options: ChainOptions;
+}
+
 export class ChainProcess {
   readonly kind: ChainKind;
-  readonly process: ManagedProcess;
   readonly rpc: HttpChainRpc;
+  readonly miner: Miner;
   readonly url: string;
   readonly cookieFile: string;
+  readonly #port: number;
+  readonly #launch: Launch | undefined;
+  #process: ManagedProcess;
 
-  /** Takes a process that already answers at this endpoint. */
-  constructor(kind: ChainKind, process: ManagedProcess, { port, cookieFile }: Endpoint) {
+  /** Takes a process that answers at this endpoint. */
+  constructor(kind: ChainKind, process: ManagedProcess, { port, cookieFile }: Endpoint, launch?: Launch) {
     this.kind = kind;
-    this.process = process;
+    this.#process = process;
+    this.#port = port;
+    this.#launch = launch;
     this.url = `http://127.0.0.1:${port}`;
     this.cookieFile = cookieFile;
     this.rpc = new HttpChainRpc({ host: '127.0.0.1', port, credentials: { cookieFile } });
+    this.miner = new Miner({ call: (method, params) => this.#callOnTime(method, params) });
   }
 
   /** Starts the chain, and resolves once it answers. Throws `NoBitcoindError` or `ProcessFailedError`. */
-  static start(group: ProcessGroup, options: ChainOptions): Promise<ChainProcess> {
-    return options.kind === 'bitcoind' ? startBitcoind(group, options) : startEmbedded(group, options);
+  static async start(group: ProcessGroup, options: ChainOptions, port?: number): Promise<ChainProcess> {
+    group.warpedSeconds = readNumber(join(options.folder, WARP_FILE));
+    // The port is below those that the system hands out, so that it is still free after a pause.
+    const [rpcPort = 0, zmqPort = 0] = await freePorts(2);
+    const start = options.kind === 'bitcoind' ? startBitcoind : startEmbedded;
+    return start({ group, options }, { rpcPort: port ?? rpcPort, zmqPort });
   }
 
-  /** Mines blocks. They pay to `address`, or by default to an address that nobody can spend from. */
-  async mine(blocks: number, address = NOBODY): Promise<void> {
-    await this.rpc.call('generatetoaddress', [blocks, address]);
+  get process(): ManagedProcess {
+    return this.#process;
   }
 
-  async height(): Promise<number> {
-    return z.int().parse(await this.rpc.call('getblockcount'));
+  /** The clocks of the chain and of all nodes are so far ahead of the machine's. */
+  get warpedSeconds(): number {
+    return this.#launch?.group.warpedSeconds ?? 0;
+  }
+
+  /** Starts the chain on the same port, after its process has ended. */
+  async startAgain(): Promise<void> {
+    const { group, options } = this.#launched();
+    this.#process = (await ChainProcess.start(group, options, this.#port)).process;
+  }
+
+  /** Moves the clocks forward from the chain's next start on. */
+  warp(seconds: number): void {
+    writeFileDurably(join(this.#launched().options.folder, WARP_FILE), `${this.warpedSeconds + seconds}\n`);
+  }
+
+  /** Mines blocks. They pay to `address`, or by default to the faucet. */
+  mine(blocks: number, address?: string): Promise<void> {
+    return this.miner.mine(blocks, address);
+  }
+
+  height(): Promise<number> {
+    return heightOf(this.rpc);
   }
 
   /** Returns the txids of the transactions that wait for a block. */
   async mempool(): Promise<readonly string[]> {
     return z.array(z.string()).parse(await this.rpc.call('getrawmempool'));
   }
+
+  #launched(): Launch {
+    if (this.#launch === undefined) throw new TypeError('somebody else has started this chain');
+    return this.#launch;
+  }
+
+  /** The mock time of a bitcoind stands still, so it is set again before blocks are made. */
+  async #callOnTime(method: string, params?: readonly unknown[]): Promise<unknown> {
+    if (this.kind === 'bitcoind' && this.warpedSeconds > 0 && method.startsWith('generate')) {
+      await this.rpc.call('setmocktime', [mockTimeS(this.warpedSeconds)]);
+    }
+    return this.rpc.call(method, params);
+  }
 }
 
-async function startEmbedded(group: ProcessGroup, { kind, folder, logPath }: ChainOptions): Promise<ChainProcess> {
+type Ports = Readonly<Record<'rpcPort' | 'zmqPort', number>>;
+
+const mockTimeS = (warpedSeconds: number): number => Math.floor(Date.now() / 1_000) + warpedSeconds;
+
+async function startEmbedded(launch: Launch, { rpcPort }: Ports): Promise<ChainProcess> {
+  const { kind, folder, logPath } = launch.options;
   const portFile = join(folder, 'rpcport');
-  // A process that was killed has left its file, which names an old port.
+  // A process that was killed has left its file, although nobody answers.
   rmSync(portFile, { force: true });
-  const process = group.start({ name: 'chain', program: 'chain', args: ['--datadir', folder], logPath });
-  let port = 0;
+  const args = ['--datadir', folder, '--rpcport', String(rpcPort)];
+  const process = launch.group.start({ name: 'chain', program: 'chain', args, logPath });
   await waitUntil('the chain answers', START_TIMEOUT_MS, () => {
     process.assertRunning();
-    port = readPort(portFile);
-    return port === 0 ? `${portFile} has no port yet` : undefined;
+    return readNumber(portFile) === 0 ? `${portFile} has no port yet` : undefined;
   });
-  return new ChainProcess(kind, process, { port, cookieFile: join(folder, '.cookie') });
+  return new ChainProcess(kind, process, { port: rpcPort, cookieFile: join(folder, '.cookie') }, launch);
 }
 
-async function startBitcoind(group: ProcessGroup, { kind, folder, logPath }: ChainOptions): Promise<ChainProcess> {
+async function startBitcoind(launch: Launch, { rpcPort, zmqPort }: Ports): Promise<ChainProcess> {
+  const { group, options } = launch;
+  const { kind, folder, logPath } = options;
   const bitcoind = findBitcoind();
   if (bitcoind === undefined) throw new NoBitcoindError();
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const [rpcPort = 0, zmqPort] = await freePorts(2);
   const cookieFile = regtestCookieFile(folder);
   // A process that was killed has left its cookie, which the new one would refuse.
   rmSync(cookieFile, { force: true });
-  const args = [bitcoind, ...regtestArguments({ folder, rpcPort, zmqPort })];
+  const time = group.warpedSeconds === 0 ? [] : [`-mocktime=${mockTimeS(group.warpedSeconds)}`];
+  const args = [bitcoind, ...regtestArguments({ folder, rpcPort, zmqPort }), ...time];
   const process = group.start({ name: 'chain', program: 'guard', args, logPath });
-  const chain = new ChainProcess(kind, process, { port: rpcPort, cookieFile });
+  const chain = new ChainProcess(kind, process, { port: rpcPort, cookieFile }, launch);
   await waitUntil('bitcoind answers', START_TIMEOUT_MS, async () => {
     process.assertRunning();
     try {
-      await chain.height();
-      return undefined;
+      const { loaded } = z.object({ loaded: z.boolean() }).parse(await chain.rpc.call('getmempoolinfo'));
+      return loaded ? undefined : 'it still loads its mempool';
     } catch (error) {
       if (error instanceof ChainUnavailableError) return error.message;
       throw error;
@@ -102,9 +159,10 @@ async function startBitcoind(group: ProcessGroup, { kind, folder, logPath }: Cha
   return chain;
 }
 
-function readPort(path: string): number {
+/** Returns 0 if the file is missing. */
+function readNumber(path: string): number {
   try {
-    return Number(readFileSync(path, 'utf8'));
+    return Number(readFileSync(path, 'utf8')) || 0;
   } catch {
     return 0;
   }

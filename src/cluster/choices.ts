@@ -5,3 +5,9 @@ export type ChainKind = (typeof chainKinds)[number];
 
 /** The largest number of random payments in a second. */
 export const MAX_PER_SECOND = 100;
+
+/** One command mines at most this many blocks. It is more than any time lock of a channel. */
+export const MAX_BLOCKS = 5_000;
+
+/** Nodes take what 100 blocks confirm as final, so a reorg stays below that. */
+export const MAX_REORG_DEPTH = 99;

@@ -15,7 +15,7 @@ import { TOWER_NAME, TowerProcess } from './tower-process.ts';
 import { forEachLimited } from './wait.ts';
 
 /** This many daemons start at a time, since each uses a whole core meanwhile. */
-const STARTS_AT_ONCE = 2;
+export const STARTS_AT_ONCE = 2;
 /**
  * All nodes together ask the chain at most 50 times a second. In a small cluster, each node asks ten times a second.
  */

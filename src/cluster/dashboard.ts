@@ -8,6 +8,7 @@ import type { Cluster } from './cluster.ts';
 import { ClusterControl } from './control/control.ts';
 import { startControlServer } from './control/server.ts';
 import type { NodeProcess } from './node-process.ts';
+import { warpCluster } from './pause.ts';
 import type { Edge } from './topology.ts';
 import type { Traffic } from './traffic.ts';
 
@@ -44,7 +45,8 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   const links = edges.map((edge) => [nodeAt(cluster, edge.opener), nodeAt(cluster, edge.accepter)] as const);
   const { say = () => {}, cheatPauseMs: pauseMs = CHEAT_PAUSE_MS } = options;
   const cheats = new Cheats({ cluster, pauseMs, say });
-  const control = new ClusterControl({ ...cluster, cheats, links, traffic, blockIntervalSeconds, logger });
+  const warp = (seconds: number): Promise<void> => warpCluster(cluster, seconds);
+  const control = new ClusterControl({ ...cluster, warp, cheats, links, traffic, blockIntervalSeconds, logger });
   try {
     // The first client must already see the current mesh.
     await control.heard();

@@ -6,7 +6,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { RunnelError } from '../../protocols/errors.ts';
-import { endWithParentUrl, programPath, type Program } from './programs.ts';
+import { endWithParentUrl, programPath, shiftedClockUrl, type Program } from './programs.ts';
 
 /** A process has this long to stop. It is longer than the daemon itself needs at most. */
 const STOP_TIMEOUT_MS = 25_000;
@@ -42,13 +42,14 @@ export class ManagedProcess {
   #isExpectedToEnd = false;
   #how: string | undefined;
 
-  constructor({ name, program, args, logPath }: ProcessOptions) {
+  constructor({ name, program, args, logPath }: ProcessOptions, warpedSeconds = 0) {
     this.name = name;
     this.logPath = logPath;
     mkdirSync(dirname(logPath), { recursive: true, mode: 0o700 });
     const log = openSync(logPath, 'a', 0o600);
+    const clock = warpedSeconds === 0 ? [] : ['--import', shiftedClockUrl(warpedSeconds)];
     try {
-      this.#child = spawn(process.execPath, ['--import', endWithParentUrl(), programPath(program), ...args], {
+      this.#child = spawn(process.execPath, ['--import', endWithParentUrl(), ...clock, programPath(program), ...args], {
         // The process has a group of its own. So Ctrl-C reaches only the cluster, which then stops its processes in
         // order.
         detached: true,
@@ -136,6 +137,8 @@ export class ManagedProcess {
 
 /** Holds all processes of a cluster. */
 export class ProcessGroup {
+  /** The clock of each process that starts is so far ahead of the machine's. */
+  warpedSeconds = 0;
   readonly #running = new Set<ManagedProcess>();
   readonly #onFailure: (failed: ManagedProcess) => void;
   #isStopping = false;
@@ -156,7 +159,7 @@ export class ProcessGroup {
 
   start(options: ProcessOptions): ManagedProcess {
     if (this.#isStopping) throw new RunnelError('stopping', `${options.name} is not started: the cluster is stopping`);
-    const child = new ManagedProcess(options);
+    const child = new ManagedProcess(options, this.warpedSeconds);
     this.#running.add(child);
     child.ended.then(
       () => {

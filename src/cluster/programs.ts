@@ -24,6 +24,11 @@ export function endWithParentUrl(): string {
   return pathToFileURL(compiled('src/cluster/end-with-parent.js')).href;
 }
 
+/** Returns the argument for `node --import` with which the clock of a process is so many seconds ahead. */
+export function shiftedClockUrl(seconds: number): string {
+  return `${pathToFileURL(compiled('src/cluster/shifted-clock.js')).href}?seconds=${seconds}`;
+}
+
 function compiled(path: string): string {
   const above = fileURLToPath(new URL('../../', import.meta.url));
   const found = [join(above, path), join(above, 'dist', path)].find((candidate) => existsSync(candidate));

@@ -11,6 +11,7 @@ import { checkCheat } from './cheat/check.ts';
 import { planCheat } from './cheat/plan.ts';
 import { findProblems } from './check.ts';
 import { startCluster, type Cluster } from './cluster.ts';
+import { registerCluster } from './control/registry.ts';
 import { hasDesktop, startDashboard, type Dashboard } from './dashboard.ts';
 import { edgesOf, layoutOf } from './layout.ts';
 import { openChannels, waitForChannels, waitForGossip } from './open-channels.ts';
@@ -72,11 +73,13 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   let hasFailed = true;
   let running: Running | undefined;
   let visit: OpenGuest | undefined;
+  let unregister = (): void => {};
   const life = async (): Promise<'over'> => {
     const settings = await chooseSettings(options, state, given);
     const edges = edgesOf(layoutOf(settings));
     running = await bringUp({ options, settings, edges, group, state, progress, flags });
     const { cluster, dashboard } = running;
+    if (dashboard !== undefined) unregister = registerCluster(state.path, dashboard.link);
     await connectAll(cluster, edges, progress);
     if (guest === undefined) {
       const paid = await tryOut(cluster, edges, settings, options, progress);
@@ -112,6 +115,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
     return !hasFailed;
   } finally {
     if (!options.check || signal.aborted) progress.say('stopping');
+    unregister();
     running?.traffic.set(0);
     try {
       await visit?.close();

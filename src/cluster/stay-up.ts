@@ -10,6 +10,7 @@ import type { Traffic } from './traffic.ts';
 export interface StayUpOptions {
   readonly cluster: Cluster;
   readonly traffic: Traffic;
+  readonly dashboard: Dashboard | undefined;
   readonly options: Pick<ClusterOptions, 'blockInterval' | 'traffic'>;
   /** Resolves when the cluster should stop. */
   readonly until: Promise<unknown>;
@@ -19,13 +20,17 @@ export interface StayUpOptions {
  * Keeps the cluster up until it should stop, and mines blocks meanwhile. Regtest has no miners, and the user's
  * transactions need confirmations.
  */
-export async function stayUp({ cluster, traffic, options, until }: StayUpOptions): Promise<void> {
+export async function stayUp({ cluster, traffic, dashboard, options, until }: StayUpOptions): Promise<void> {
   traffic.set(options.traffic);
   const mine = (): void => {
     // Another part reports when the chain's process ends.
     cluster.chain.mine(1).catch(() => {});
   };
-  const timer = options.blockInterval === 0 ? undefined : setInterval(mine, options.blockInterval * 1_000);
+  // With a dashboard, its control mines.
+  const timer =
+    dashboard !== undefined || options.blockInterval === 0
+      ? undefined
+      : setInterval(mine, options.blockInterval * 1_000);
   try {
     await until;
   } finally {
@@ -56,6 +61,10 @@ export function invitation({
     tower === undefined || dashboard === undefined
       ? ''
       : `  To watch ${tower.name} punish a cheater, select a channel in the dashboard's mesh, and press Cheat.\n\n`;
+  const steering =
+    dashboard === undefined
+      ? ''
+      : `\n  ${first} cluster mine 6           # \`${first} cluster --help\` lists faucet, reorg, fee spike and more`;
   return `The cluster is running, ${blocks}${payments}.
 
 ${page}${cheating}Try this in another terminal:
@@ -69,7 +78,7 @@ ${page}${cheating}Try this in another terminal:
   ${first} route ${nodes.at(-1)?.id ?? ''} 100000 --why
   ${first} close <a channel> --force
   ${first} pending                  # shows when its money is back
-${watching}  ${first} --help
+${watching}  ${first} --help${steering}
 
 ${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
 Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})

@@ -60,8 +60,21 @@ const values: Readonly<Record<string, Values>> = {
   ],
 };
 
+/** Returns nothing unless one cluster runs, or RUNNEL_CLUSTER names one. */
+async function clusterNodes(): Promise<readonly Suggestion[]> {
+  const { ControlClient } = await import('../../cluster/control/client.ts');
+  const { findCluster } = await import('../../cluster/control/registry.ts');
+  try {
+    const cluster = new ControlClient(findCluster(process.env.RUNNEL_CLUSTER || undefined));
+    return (await cluster.mesh(AbortSignal.timeout(PATIENCE_MS))).nodes.map(({ name, state }) => [name, state]);
+  } catch {
+    return [];
+  }
+}
+
 /** Returns nothing if no node answers soon. */
 export async function lookUp(valueName: string, dataDir: string): Promise<readonly Suggestion[]> {
+  if (/^node(s|-a|-b)?$/.test(valueName)) return clusterNodes();
   const find = values[valueName];
   const api = find && findApi(dataDir);
   if (find === undefined || api === undefined) return [];

@@ -2,14 +2,16 @@
 import type { Command, Option } from 'commander';
 import { createChainCommand } from '../../chain/embedded/command.ts';
 import { createClusterCommand, optionsOf } from '../../cluster/options.ts';
+import { addClusterVerbs } from '../../cluster/verbs/verbs.ts';
 import { createDemoVerbs } from '../../demo/demo-verbs.ts';
 import { textBelow } from '../help.ts';
+import type { Surroundings } from '../main.ts';
 import { createDaemonCommand, flagsOf } from '../runneld-flags.ts';
 import { prepareV8 } from '../v8-settings.ts';
 import type { Verb } from '../verbs.ts';
 
 /** Makes the commands. What they run is loaded only when it is needed, so that help answers at once. */
-export function createProgramVerbs(): Verb[] {
+export function createProgramVerbs(surroundings: Pick<Surroundings, 'environment' | 'out'>): Verb[] {
   const daemon = createDaemonCommand().action(async () => {
     prepareV8();
     const { runDaemonProgram } = await import('../daemon-program.ts');
@@ -19,6 +21,7 @@ export function createProgramVerbs(): Verb[] {
     const { runClusterProgram } = await import('../../cluster/program.ts');
     process.exit(await runClusterProgram(optionsOf(cluster)));
   });
+  addClusterVerbs(cluster, surroundings);
   return [
     { words: 'daemon', command: daemon },
     { words: 'cluster', command: cluster },
@@ -32,11 +35,17 @@ export function createProgramVerbs(): Verb[] {
  * program has its own options of these names.
  */
 export function handOverOptions(runnel: Command, verbs: readonly Verb[]): void {
-  for (const { command } of verbs) command.configureHelp({ ...textBelow, showGlobalOptions: false });
+  for (const { command } of verbs) {
+    // An option behind an inner verb is that verb's, even if the program has one of the same name.
+    command.enablePositionalOptions(command.commands.length > 0);
+    for (const each of [command, ...command.commands]) each.configureHelp({ ...textBelow, showGlobalOptions: false });
+  }
   runnel.hook('preSubcommand', (_, command) => {
     if (!verbs.some((verb) => verb.command === command)) return;
     for (const option of runnel.options.filter((each) => runnel.getOptionValueSource(each.attributeName()) === 'cli')) {
       const name = option.attributeName();
+      // A node's own command, such as `alice cluster mine`, names its cluster by the data folder.
+      if (name === 'datadir' && command.commands.some((inner) => inner.name() === runnel.args[1])) continue;
       if (!command.options.some((own: Option) => own.attributeName() === name))
         command.error(`error: unknown option '${option.long}'`);
       command.setOptionValueWithSource(name, runnel.getOptionValue(name), 'cli');

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { towerMethods } from '../../api/contract/tower.ts';
 import type { eventSchema } from '../../api/events.ts';
 import { blockHeight, channelId, channelRef, count, integer, nodeId } from '../../api/fields.ts';
+import { chainRulesSchema } from '../chain/inputs.ts';
 import { cheatSteps } from '../cheat/steps.ts';
 import { MAX_PER_SECOND, chainKinds } from '../choices.ts';
 
@@ -45,6 +46,8 @@ export const meshSchema = z.object({
   chain: z.enum(chainKinds),
   /** The seconds from one automatic block to the next. 0 means that no blocks are mined automatically. */
   blockIntervalSeconds: count,
+  /** Present once a command has changed more than the interval of blocks. */
+  chainRules: chainRulesSchema.optional(),
   traffic: z.object({ perSecond, succeeded: count, failed: count }),
 });
 export type Mesh = z.output<typeof meshSchema>;
@@ -63,5 +66,4 @@ export const linkInput = z.strictObject({ a: nodeName, b: nodeName }).refine(({ 
   path: ['b'],
 });
 export const cheatInput = z.strictObject({ cheater: nodeName, channel: channelRef });
-export const mineInput = z.strictObject({ blocks: integer(1, 200) });
 export const trafficInput = z.strictObject({ perSecond });

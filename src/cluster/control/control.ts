@@ -3,7 +3,10 @@ import { z } from 'zod';
 import { ApiError } from '../../api/errors.ts';
 import { eventSchema } from '../../api/events.ts';
 import type { Logger } from '../../logging.ts';
+import { systemClock } from '../../runtime/clock.ts';
 import type { ChainProcess } from '../chain-process.ts';
+import { ChainControl, type ChainControlOptions } from '../chain/chain-control.ts';
+import { isPlain } from '../chain/inputs.ts';
 import type { Cheats } from '../cheat/cheats.ts';
 import type { NodeState } from '../node-life.ts';
 import type { Traffic } from '../traffic.ts';
@@ -23,7 +26,9 @@ export interface ControlOptions {
   readonly nodes: readonly ControlledNode[];
   readonly tower?: ControlledDaemon;
   readonly cheats: Pick<Cheats, 'last' | 'begin' | 'assertFree' | 'close'>;
-  readonly chain: Pick<ChainProcess, 'kind' | 'mine' | 'height'>;
+  readonly chain: ChainControlOptions['chain'] & Pick<ChainProcess, 'height'>;
+  /** Moves all clocks forward, and ends all processes for that. */
+  readonly warp: (seconds: number) => Promise<void>;
   /** The pairs of nodes that have a channel. */
   readonly links: readonly (readonly [ControlledNode, ControlledNode])[];
   readonly traffic: Traffic;
@@ -32,6 +37,7 @@ export interface ControlOptions {
 }
 
 export class ClusterControl {
+  readonly chain: ChainControl;
   readonly #options: ControlOptions;
   /** Each daemon that is followed, with the function that ends this. */
   readonly #watched = new Map<ControlledDaemon, () => void>();
@@ -42,6 +48,8 @@ export class ClusterControl {
   /** The running nodes whose event stream is not open yet. */
   readonly #unheard = new Map<ControlledDaemon, Promise<void>>();
   #phase: Mesh['phase'] = 'preparing';
+  /** Says why all processes are stopped for a moment. */
+  #pause: string | undefined;
   #blockHeight = 0;
   #told = '';
   #telling: NodeJS.Timeout | undefined;
@@ -51,6 +59,13 @@ export class ClusterControl {
     this.#links = new Links(options.links);
     const { tower, logger } = options;
     this.#tower = tower && new TowerReport(tower, logger);
+    this.chain = new ChainControl({
+      chain: options.chain,
+      clock: systemClock,
+      addressOf: async (name) => (await this.node(name).client.newaddress()).address,
+      warp: (seconds) => this.paused('warps', () => options.warp(seconds)),
+      onError: (error) => logger.debug({ err: error }, 'could not mine'),
+    });
     const poll = tower && setInterval(() => this.#touch(), TOWER_POLL_MS).unref();
     this.nodesChanged();
     this.#ends.push(
@@ -58,6 +73,7 @@ export class ClusterControl {
       options.traffic.onChange(() => this.#touch()),
       () => clearInterval(poll),
       () => options.cheats.close(),
+      () => this.chain.close(),
     );
   }
 
@@ -93,7 +109,8 @@ export class ClusterControl {
 
   /** Returns the current state of the mesh, but with what chain and tower said last. */
   get lastMesh(): Mesh {
-    const { nodes, chain, cheats, traffic, blockIntervalSeconds } = this.#options;
+    const { nodes, chain, cheats, traffic } = this.#options;
+    const { rules } = this.chain;
     return {
       phase: this.#phase,
       nodes: nodes.map((node) => ({
@@ -107,7 +124,8 @@ export class ClusterControl {
       links: this.#links.list(),
       blockHeight: this.#blockHeight,
       chain: chain.kind,
-      blockIntervalSeconds,
+      blockIntervalSeconds: this.#phase === 'ready' ? rules.autoMine.everySeconds : this.#options.blockIntervalSeconds,
+      ...(!isPlain(rules) && { chainRules: rules }),
       traffic: traffic.status,
     };
   }
@@ -130,6 +148,11 @@ export class ClusterControl {
 
   /** Throws `ApiError` while the cluster makes the payments that it checks. Any change would disturb them. */
   assertReady(): void {
+    if (this.#pause !== undefined) {
+      throw new ApiError('conflict', 'cluster_paused', `the cluster is stopped while it ${this.#pause}`, {
+        hint: 'try again once its nodes are up',
+      });
+    }
     if (this.#phase === 'ready') return;
     throw new ApiError('conflict', 'cluster_preparing', 'the cluster is still making its first payments', {
       hint: 'try again once they are done',
@@ -138,6 +161,7 @@ export class ClusterControl {
 
   setReady(): void {
     this.#phase = 'ready';
+    this.chain.autoMine({ everySeconds: this.#options.blockIntervalSeconds, whenWaiting: false });
     this.#touch();
   }
 
@@ -165,10 +189,32 @@ export class ClusterControl {
     await done;
   }
 
-  async mine(blocks: number): Promise<void> {
+  mine(blocks: number): Promise<void> {
+    return this.onChain((chain) => chain.mine(blocks));
+  }
+
+  /** Does a command for chain or time. */
+  async onChain<Result>(command: (chain: ChainControl) => Promise<Result>): Promise<Result> {
     this.assertReady();
-    await this.#options.chain.mine(blocks);
-    this.#touch();
+    try {
+      return await command(this.chain);
+    } finally {
+      this.#touch();
+    }
+  }
+
+  /** Does work that ends all processes and starts them again. Other commands are refused meanwhile. */
+  async paused<Result>(reason: string, work: () => Promise<Result>): Promise<Result> {
+    this.assertReady();
+    for (const { name } of this.#watched.keys()) this.#options.cheats.assertFree(name);
+    this.#pause = reason;
+    try {
+      return await work();
+    } finally {
+      this.#pause = undefined;
+      await this.heard();
+      this.#touch();
+    }
   }
 
   /** Resolves once the cheat has begun. The mesh then shows each of its steps. */

@@ -1,12 +1,13 @@
 /** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
 import { randomBytes } from 'node:crypto';
-import type { FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { invalidRequest, problemsOf } from '../../api/errors.ts';
 import { createHttpServer } from '../../api/http-server.ts';
 import { addDashboard } from '../../dashboard/serve.ts';
 import type { Logger } from '../../logging.ts';
-import { cheatInput, linkInput, mineInput, nodeInput, trafficInput, type Mesh } from './contract.ts';
+import { addChainRoutes } from './chain-routes.ts';
+import { cheatInput, linkInput, nodeInput, trafficInput } from './contract.ts';
 import type { ClusterControl } from './control.ts';
 import { MessageStream } from './message-stream.ts';
 import { addProxy } from './proxy.ts';
@@ -28,6 +29,20 @@ export interface ControlServer {
   close(): Promise<void>;
 }
 
+type AddRoute = <Schema extends z.ZodType>(
+  path: string,
+  schema: Schema,
+  act: (input: z.output<Schema>) => unknown,
+) => void;
+
+export interface Routes {
+  readonly app: FastifyInstance;
+  /** Adds a route that changes something and answers with the mesh after the change. */
+  readonly post: AddRoute;
+  /** Adds a route that changes something and answers with what `act` returns. */
+  readonly answer: AddRoute;
+}
+
 /** Starts the server with a new token. Throws `ApiError` if it cannot listen. */
 export async function startControlServer({
   control,
@@ -45,24 +60,20 @@ export async function startControlServer({
   });
   const { app } = server;
 
-  /** Adds a route that changes something and answers with the mesh after the change. */
-  const post = <Schema extends z.ZodType>(
-    path: string,
-    schema: Schema,
-    act: (input: z.output<Schema>) => unknown,
-  ): void => {
-    app.post(path, async (request): Promise<Mesh> => {
-      await act(inputOf(schema, request));
+  const answer: AddRoute = (path, schema, act) => void app.post(path, async (request) => act(inputOf(schema, request)));
+  const post: AddRoute = (path, schema, act) =>
+    answer(path, schema, async (input) => {
+      await act(input);
       return control.mesh();
     });
-  };
+  const routes: Routes = { app, post, answer };
   app.get('/cluster/mesh', () => control.mesh());
   post('/cluster/nodes/:name/kill', nodeInput, ({ name }) => control.command(name, 'kill'));
   post('/cluster/nodes/:name/stop', nodeInput, ({ name }) => control.command(name, 'stop'));
   post('/cluster/nodes/:name/restart', nodeInput, ({ name }) => control.command(name, 'restart'));
   post('/cluster/links/cut', linkInput, ({ a, b }) => control.cut(a, b));
   post('/cluster/links/mend', linkInput, ({ a, b }) => control.mend(a, b));
-  post('/cluster/mine', mineInput, ({ blocks }) => control.mine(blocks));
+  addChainRoutes(routes, control);
   post('/cluster/traffic', trafficInput, ({ perSecond }) => control.setTraffic(perSecond));
   post('/cluster/cheat', cheatInput, ({ cheater, channel }) => control.cheat(cheater, channel));
   await addDashboard(app, { kind: 'cluster', version });

@@ -7,6 +7,7 @@ import { WebSocket } from 'ws';
 import { createClient } from '../../../src/api/client.ts';
 import type { Api } from '../../../src/api/contract.ts';
 import type { ApiServer } from '../../../src/api/server.ts';
+import { Miner } from '../../../src/cluster/chain/miner.ts';
 import { meshSchema, type ControlMessage, type Mesh } from '../../../src/cluster/control/contract.ts';
 import { ClusterControl } from '../../../src/cluster/control/control.ts';
 import type { ControlledNode } from '../../../src/cluster/control/controlled-node.ts';
@@ -105,17 +106,18 @@ export async function startRig({ overrides = {} as Partial<Api>, isReady = true 
   await Promise.all([alice.restart(), bob.restart()]);
   const mined: number[] = [];
   const height = async (): Promise<number> => 100 + mined.reduce((sum, blocks) => sum + blocks, 0);
-  const mine = async (blocks: number): Promise<void> => void mined.push(blocks);
+  const rpc = { call: async (_method: string, [blocks]: readonly unknown[] = []) => mined.push(Number(blocks)) };
   const traffic = new Traffic([alice, bob], new SeededRandom('test'));
   const made = { alice, bob, traffic, mined, log: '' } as Rig;
   const logger = createLogger({ level: 'debug', format: 'json' }, { write: (line) => void (made.log += line) });
   const control = new ClusterControl({
     nodes: [alice, bob],
-    chain: { kind: 'embedded', mine, height },
+    chain: { kind: 'embedded', rpc, miner: new Miner(rpc), height, warpedSeconds: 0 },
+    warp: async () => {},
     cheats: { last: undefined, begin: async () => {}, assertFree() {}, close() {} },
     links: [[alice, bob]],
     traffic,
-    blockIntervalSeconds: 5,
+    blockIntervalSeconds: 500,
     logger,
   });
   if (isReady) control.setReady();

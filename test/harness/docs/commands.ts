@@ -17,9 +17,11 @@ import { configKeys } from '../../../src/config/keys.ts';
 /** Returns the whole page. Throws for a verb that no topic has, or that a topic has and the program does not. */
 export function commandsDocument(): string {
   const verbs = new Map(
-    [...createVerbs(async () => {}), ...createLocalVerbs(async () => {}), ...createProgramVerbs()].map(
-      ({ words, command }) => [words, command],
-    ),
+    [
+      ...createVerbs(async () => {}),
+      ...createLocalVerbs(async () => {}),
+      ...createProgramVerbs({ environment: {}, out() {} }),
+    ].map(({ words, command }) => [words, command]),
   );
   const listed = topics.flatMap(([, words]) => words);
   const unlisted = [...verbs.keys()].filter((words) => !listed.includes(words));
@@ -94,6 +96,7 @@ function verbSection(words: string, command: Command): string[] {
     ...(args.length + command.options.length === 0
       ? []
       : [...table(['', ''], [...args, ...optionRows(command.options)]), '']),
+    ...command.commands.flatMap((inner) => verbSection(`${words} ${inner.name()}`, inner)),
   ];
 }
 

@@ -60,7 +60,7 @@ describe('the mesh', () => {
       links: [{ a: 'alice', b: 'bob', isCut: false }],
       blockHeight: 100,
       chain: 'embedded',
-      blockIntervalSeconds: 5,
+      blockIntervalSeconds: 500,
       traffic: { perSecond: 0, succeeded: 0, failed: 0 },
     });
   });
@@ -130,7 +130,7 @@ describe('what is asked of a mesh', () => {
     ['/cluster/links/cut', { a: 'alice', b: 'carol' }, 404, 'unknown_node'],
     ['/cluster/links/mend', { a: ['alice'], b: 'bob' }, 400, 'invalid_request'],
     ['/cluster/mine', { blocks: 0 }, 400, 'invalid_request'],
-    ['/cluster/mine', { blocks: 201 }, 400, 'invalid_request'],
+    ['/cluster/mine', { blocks: 5_001 }, 400, 'invalid_request'],
     ['/cluster/mine', { blocks: 1.5 }, 400, 'invalid_request'],
     ['/cluster/mine', { blocks: '1' }, 400, 'invalid_request'],
     ['/cluster/mine', {}, 400, 'invalid_request'],

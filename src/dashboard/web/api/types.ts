@@ -1,10 +1,11 @@
+import type { z } from 'zod';
+import type { Contract, MethodName } from '../../../api/contract.ts';
+import type { eventSchema } from '../../../api/events.ts';
 /**
  * Describes the API's types as JSON has them, with amounts as decimal strings. This file has only types, so that the
  * page does not load the schemas.
  */
-import type { z } from 'zod';
-import type { Contract, MethodName } from '../../../api/contract.ts';
-import type { eventSchema } from '../../../api/events.ts';
+import type { AutoMine, Spike } from '../../../cluster/chain/texts.ts';
 import type { CheatStep } from '../../../cluster/cheat/steps.ts';
 
 export type { MethodName };
@@ -37,6 +38,13 @@ export interface ClusterMesh {
   readonly chain: string;
   /** 0 means that no blocks are mined automatically. */
   readonly blockIntervalSeconds: number;
+  /** Present once a command has changed more than the interval of blocks. */
+  readonly chainRules?: {
+    readonly autoMine: AutoMine;
+    readonly fees: Spike;
+    readonly withheld: readonly { readonly txid: string; readonly untilHeight: number }[];
+    readonly warpedSeconds: number;
+  };
   /** The random payments that the cluster makes for people to watch. */
   readonly traffic: { readonly perSecond: number; readonly succeeded: number; readonly failed: number };
 }

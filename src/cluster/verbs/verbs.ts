@@ -1,0 +1,50 @@
+/** Adds the verbs that steer a running cluster to `runnel cluster`. */
+import { Command } from 'commander';
+import type { Surroundings } from '../../cli/main.ts';
+import { json } from '../../cli/text.ts';
+import { chainVerbs } from './chain-verbs.ts';
+import { nodeVerbs } from './node-verbs.ts';
+import type { ClusterVerb } from './verb.ts';
+
+const topics: readonly (readonly [topic: string, verbs: readonly ClusterVerb[]])[] = [
+  ['The nodes of a running cluster', nodeVerbs],
+  ['Its chain and time', chainVerbs],
+];
+
+type Output = Pick<Surroundings, 'environment' | 'out'>;
+
+export function addClusterVerbs(cluster: Command, surroundings: Output): void {
+  for (const [topic, verbs] of topics) {
+    for (const verb of verbs) cluster.addCommand(createCommand(verb, surroundings).helpGroup(`${topic}:`));
+  }
+  cluster.usage('[options]\n       runnel cluster <verb> [arguments]');
+  // The options that start a cluster mean nothing to one that runs.
+  cluster.hook('preSubcommand', (_, verb) => {
+    const given = cluster.options.find(
+      (option) => option.long !== '--json' && cluster.getOptionValueSource(option.attributeName()) === 'cli',
+    );
+    if (given !== undefined) verb.error(`error: ${given.long} is for the start of a cluster, not for ${verb.name()}`);
+  });
+}
+
+function createCommand(verb: ClusterVerb, surroundings: Output): Command {
+  const description = [`${verb.summary}.`, verb.description].filter(Boolean).join('\n\n');
+  const command = new Command(verb.name).summary(verb.summary).description(description);
+  command.addHelpText('after', `\nExample:\n  $ ${verb.example}`);
+  for (const argument of verb.args ?? []) command.addArgument(argument);
+  for (const option of verb.options ?? []) command.addOption(option);
+  command.option(
+    '--cluster <folder>',
+    "Folder of the cluster, or its dashboard's link (default: RUNNEL_CLUSTER, or the only cluster that runs)",
+  );
+  command.option('--json', 'Print JSON, for scripts');
+  return command.action(async () => {
+    const { ControlClient } = await import('../control/client.ts');
+    const { findCluster } = await import('../control/registry.ts');
+    const given = command.optsWithGlobals<{ cluster?: string; datadir?: string; json?: boolean }>();
+    const named = given.cluster ?? given.datadir ?? (surroundings.environment.RUNNEL_CLUSTER || undefined);
+    const [cluster, options] = [new ControlClient(findCluster(named)), command.opts()];
+    const answer = await verb.run({ args: command.processedArgs as (string | undefined)[], options, cluster });
+    surroundings.out(`${given.json === true ? json(answer.json) : answer.text}\n`);
+  });
+}
