@@ -94,7 +94,8 @@ for (const { program, offersOf, beginsUnannounced } of peers)
         const offer = await theirs.offer(AMOUNT, world.runnel.id);
         expect(await pay(ann, offer)).toEqual([world.runnel.id]);
         expect(await pay(ann, offer)).toEqual([world.runnel.id]);
-        expect((await world.runnel.client.forwards({ status: 'settled' })).total).toBe(2);
+        // The payer has the preimage before the forwarder's channels have dropped the HTLC.
+        await expect.poll(async () => (await world.runnel.client.forwards({ status: 'settled' })).total).toBe(2);
         expect(await pay(world.runnel, offer)).toHaveLength(1);
       });
 
