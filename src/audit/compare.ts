@@ -24,6 +24,8 @@ export interface CompareReport {
   readonly failure?: {
     readonly code: 'audit_does_not_hold' | 'audit_other_channel' | 'audit_no_overlap';
     readonly reason: string;
+    /** Present if nothing is wrong with the files, but they are not the two ends of one channel. */
+    readonly isMixUp?: true;
   };
 }
 
@@ -113,9 +115,13 @@ function failureOf([a, b]: CompareReport['files'], [mine, theirs]: readonly Audi
     };
   }
   if (!same(mine.channelId, theirs.channelId) || !same(mine.chainHash, theirs.chainHash))
-    return otherChannel('the files belong to different channels');
+    return mixUp(`the files are of two different channels, ${nameOf(a)} and ${nameOf(b)}`);
+  if (same(mine.localNodeId, theirs.localNodeId))
+    return mixUp(
+      same(mine, theirs) ? 'both are the same file' : `both files are from the node ${hexOf(mine.localNodeId)}`,
+    );
   if (!same(mine.localNodeId, theirs.remoteNodeId) || !same(mine.remoteNodeId, theirs.localNodeId)) {
-    return otherChannel('expected one file from each of the two nodes of the channel');
+    return otherChannel('the files name different nodes for the same channel, so at least one of them is forged');
   }
   // Each file is signed only with its own node's keys. So the node could have invented the other end's keys.
   const isOneChannel =
@@ -140,6 +146,8 @@ const keysOf = ({
 }: SideParameters) => [fundingPubkey, revocationBasepoint, paymentBasepoint, delayedPaymentBasepoint, htlcBasepoint];
 
 const otherChannel = (reason: string): CompareReport['failure'] => ({ code: 'audit_other_channel', reason });
+const mixUp = (reason: string): CompareReport['failure'] => ({ code: 'audit_other_channel', reason, isMixUp: true });
+const nameOf = ({ channel }: AuditReport): string => channel?.shortChannelId ?? channel?.channelId.slice(0, 16) ?? '';
 const same = (a: unknown, b: unknown): boolean => encodeJson(a) === encodeJson(b);
 
 /** Holds the commitments of one owner, from its own file and from the other side's. */

@@ -1,3 +1,4 @@
+import { concat, fromString } from 'uint8arrays';
 import { z } from 'zod';
 import type { Funding, SideParameters } from '../../machines/channel/data.ts';
 import { hash256 } from '../../protocols/crypto/hash.ts';
@@ -88,8 +89,7 @@ const auditHeader = object<AuditHeader>({
 const headerSignatures = object<HeaderSignatures>({ funding: bytes(64), node: bytes(64) });
 
 /** Returns the hash that both keys sign: BOLT 7's double SHA-256, over the header's text. */
-export const headerHash = (text: string): Uint8Array =>
-  hash256(new Uint8Array(Buffer.concat([DOMAIN, Buffer.from(text)])));
+export const headerHash = (text: string): Uint8Array => hash256(concat([DOMAIN, fromString(text)]));
 
 /** Proves that the maker of the file has two keys: the node's, and its funding key of this channel. */
 export interface HeaderSignatures {

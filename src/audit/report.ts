@@ -71,6 +71,8 @@ export interface AuditFailure {
   readonly line: number;
   readonly code: string;
   readonly reason: string;
+  /** The time and the content of the entry as the file has them, if it can be read. */
+  readonly entry?: { readonly timeMs: number; readonly timeIso?: string | undefined; readonly text: string };
 }
 
 export interface Audited {

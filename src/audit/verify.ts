@@ -2,8 +2,10 @@ import { equals } from 'uint8arrays';
 import { negotiated } from '../../machines/channel/context.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../protocols/errors.ts';
+import { entryWords } from '../channels/entry-words.ts';
 import type { JournalEntry } from '../channels/journal.ts';
 import { ChannelReplay } from '../channels/replay.ts';
+import { isoTime } from '../iso-time.ts';
 import { committedIn, type Committed } from './committed.ts';
 import { expectConserved, expectWhole } from './conservation.ts';
 import { readEntryLine } from './entry-line.ts';
@@ -11,7 +13,7 @@ import { AuditError } from './errors.ts';
 import { expectProven } from './first-checkpoint.ts';
 import { checkGossip, isPeerProven } from './gossip.ts';
 import { readHeader, type AuditHeader } from './header.ts';
-import { openLines, type Line } from './lines.ts';
+import type { Line } from './lines.ts';
 import { expectFresh, expectSameChannel } from './parameters.ts';
 import { reportOf, type AuditReport } from './report.ts';
 import { expectSigned } from './spend.ts';
@@ -33,17 +35,7 @@ export interface VerifyOptions {
 /** Progress is reported after this many entries. */
 const PROGRESS_EVERY = 200;
 
-/**
- * Checks an audit file from its first byte to its last, line by line. Returns what holds, and the first fault if there
- * is one. Throws `AuditError` for a file that cannot be read or is not an audit file (`audit_unreadable`,
- * `audit_not_one`, `audit_newer`).
- */
-export function verifyAudit(path: string, options: VerifyOptions = {}): AuditReport {
-  const { size, lines } = openLines(path);
-  return verifyLines(lines, size, options);
-}
-
-/** Checks the lines of a file, which has `size` bytes in all. */
+/** Checks the lines of a file, which has `size` bytes in all. Throws `AuditError` if they are no audit file's. */
 export function verifyLines(
   lines: Iterator<Line> & Iterable<Line>,
   size: number,
@@ -83,6 +75,8 @@ class Audit {
   readonly #replay = new ChannelReplay();
   readonly #options: VerifyOptions;
   #isPeerProven = false;
+  /** The entry that is being checked. */
+  #entry: JournalEntry | undefined;
   #times: { readonly firstMs: number; readonly lastMs: number } | undefined;
 
   constructor(options: VerifyOptions) {
@@ -98,6 +92,7 @@ class Audit {
     const { header } = this;
     if (header === undefined) throw new RangeError('the header comes first');
     const { entry, hash, text } = readEntryLine(line);
+    this.#entry = entry;
     const { entries } = this.tally.counts;
     if (entries === header.numEntries)
       throw new AuditError('audit_chain', `expected ${header.numEntries} entries, as the header says, got more`);
@@ -117,6 +112,7 @@ class Audit {
     }
     this.tally.take(step, data, commitments);
     this.#times = { firstMs: this.#times?.firstMs ?? entry.time, lastMs: entry.time };
+    this.#entry = undefined;
   }
 
   end(): void {
@@ -152,13 +148,15 @@ class Audit {
     const isPlaced =
       failure !== undefined && this.header !== undefined && failure.line > 1 && entries < this.header.numEntries;
     const sequence = isPlaced ? (this.header?.firstSequence ?? 0) + entries : undefined;
+    const timeMs = this.#entry?.time ?? 0;
+    const entry = this.#entry && { timeMs, timeIso: isoTime(timeMs), text: entryWords(this.#entry) };
     return reportOf({
       header: this.header,
       replay: entries > 0 ? this.#replay : undefined,
       checked: this.tally.counts,
       times: this.#times,
       isPeerProven: this.#isPeerProven,
-      failure: failure && { ...failure, ...(sequence !== undefined && { sequence }) },
+      failure: failure && { ...failure, ...(sequence !== undefined && { sequence }), ...(entry && { entry }) },
     });
   }
 }

@@ -175,7 +175,7 @@ export class ChannelReplay {
       return;
     }
     this.#hash = hashEntry(this.#hash, text);
-    expect(equals(this.#hash, hash), 'the entry does not hash to its place in the chain');
+    expect(equals(this.#hash, hash), 'the entry was changed after it was written: its text does not give its hash');
   }
 
   /** Gives the entry's event to the machine, and returns the messages that it sent. */

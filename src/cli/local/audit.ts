@@ -46,7 +46,7 @@ export const auditCompareVerb: LocalVerb = {
   description:
     'Verifies both files, then compares every commitment transaction that both contain: its outputs and its ' +
     'signatures. If they differ, the report shows both versions of the first difference, and who signed what.\n\n' +
-    'The exit status is 1 if the files differ or one is wrong, and 2 if one is not an exported channel.',
+    'The exit status is 1 if the files differ or one is wrong, and 2 if they are not the two ends of one channel.',
   example: compareExample,
   args: [new Argument('<file>', 'Export of one side'), new Argument('<other-file>', 'Export of the other side')],
   options: [],
@@ -60,6 +60,10 @@ export const auditCompareVerb: LocalVerb = {
     const verify = await verifier(surroundings, asJson);
     const report = compareAudits([(options) => verify(one, options), (options) => verify(other, options)]);
     surroundings.out(`${asJson ? json(report) : renderCompare(report, [one, other])}\n`);
+    if (report.failure?.isMixUp) {
+      const hint = 'compare your export of a channel with the export that its peer has made';
+      throw new NotDoneError(exitStatus.usage, report.failure.code, report.failure.reason, hint);
+    }
     if (!report.agrees)
       throw new NotDoneError(exitStatus.failed, report.failure?.code ?? 'audit_divergence', 'the files do not agree');
   },
@@ -88,7 +92,7 @@ type Verify = (file: string, options: VerifyOptions) => AuditReport;
 /** Verifies with progress on a terminal. Throws `NotDoneError` if the file is not an exported channel. */
 async function verifier({ terminal }: Surroundings, asJson: boolean): Promise<Verify> {
   const [{ verifyAudit }, { AuditError }] = await Promise.all([
-    import('../../audit/verify.ts'),
+    import('../../audit/audit-file.ts'),
     import('../../audit/errors.ts'),
   ]);
   const progress = createProgress(asJson ? undefined : terminal);

@@ -51,8 +51,15 @@ export function renderReport(report: AuditReport): string {
   return parts.join('\n\n');
 }
 
-function failureText({ sequence, line, code, reason }: NonNullable<AuditReport['failure']>): string {
-  return list({ ...(sequence !== undefined && { entry: sequence }), line, code, reason });
+function failureText({ sequence, line, code, reason, entry }: NonNullable<AuditReport['failure']>): string {
+  return list({
+    entry: sequence,
+    line,
+    'its time': entry && localTime(entry.timeMs),
+    'it says': entry?.text,
+    code,
+    reason,
+  });
 }
 
 function channelText({ channel, state, entries }: AuditReport): string[] {
@@ -111,7 +118,9 @@ export function renderCompare(
 ): string {
   const headline = agrees
     ? 'Both files are correct, and agree on every commitment that both contain.'
-    : 'The files do not agree.';
+    : failure?.isMixUp
+      ? 'This is a mix-up: each file is correct, but they are not the two ends of one channel.'
+      : 'The files do not agree.';
   const rows = files.map(({ channel, entries, holds }, index) => [
     names[index],
     channel?.nodeId,

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encodeJson } from '../../../protocols/json.ts';
 import { decodeMessage } from '../../../protocols/wire/messages.ts';
+import { verifyAudit } from '../../../src/audit/audit-file.ts';
 import { inOrder } from '../../../src/audit/commitment-log.ts';
 import type { Committed } from '../../../src/audit/committed.ts';
 import { AuditError } from '../../../src/audit/errors.ts';
-import { verifyAudit } from '../../../src/audit/verify.ts';
 import type { JournalEntry } from '../../../src/channels/journal.ts';
 import { Seeded } from '../../../src/testing/seeded.ts';
 import { verifyTexts } from '../../../src/testing/simulated/audit-lines.ts';
@@ -65,6 +65,11 @@ const resigned = ({ end }: Segment, entries: readonly JournalEntry[]): string[] 
 const numbered = (entries: readonly JournalEntry[]): JournalEntry[] =>
   entries.map((entry, index) => ({ ...entry, sequence: (entries[0]?.sequence ?? 0) + index }));
 
+const withSmallHex = (file: Uint8Array): string =>
+  Buffer.from(file)
+    .toString('latin1')
+    .replaceAll(/(?<="\$x":")[0-9a-fA-F]+/g, (hex) => hex.toLowerCase());
+
 describe('an audit file', () => {
   it('holds as it is, in each of its parts', () => {
     expect(segments.length).toBeGreaterThan(10);
@@ -83,6 +88,8 @@ describe('an audit file', () => {
       const file = Buffer.from(`${lines.join('\n')}\n`);
       const at = random.between(0, file.length - 1);
       const [kind, forged] = changedAt(file, at, random);
+      // The case of a hex digit has no meaning.
+      if (withSmallHex(forged) === withSmallHex(file)) continue;
       writeFileSync(path, forged);
       try {
         if (verifyAudit(path).holds) missed.push(`${kind} at ${at} of ${file.length}`);

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { unsignedAnnouncement } from '../../../machines/channel/announcing.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
@@ -10,11 +11,11 @@ import {
 } from '../../../protocols/gossip/channel-announcement.ts';
 import { signChannelUpdate } from '../../../protocols/gossip/channel-update.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import { verifyAudit } from '../../../src/audit/audit-file.ts';
 import { entryLine } from '../../../src/audit/entry-line.ts';
 import { AuditError } from '../../../src/audit/errors.ts';
 import { headerLine, type HeaderSignatures } from '../../../src/audit/header.ts';
 import { MAX_LINE_BYTES } from '../../../src/audit/lines.ts';
-import { verifyAudit } from '../../../src/audit/verify.ts';
 import { entryText, hashEntry } from '../../../src/channels/journal.ts';
 import { auditLines, verifyTexts } from '../../../src/testing/simulated/audit-lines.ts';
 import { auditedChannel, entriesOf, linesOf, type Ends } from '../../harness/audit/audited-channel.ts';
@@ -218,13 +219,43 @@ describe('a file that somebody else made', () => {
     }
   });
 
-  it.each<[string, (text: string) => string]>([
+  it.each<[string, (text: string) => string | Uint8Array]>([
     ['without its last line break', (text) => text.trimEnd()],
     ['with a blank line at its end', (text) => `${text}\n`],
     ['with line breaks of Windows and a mark', (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`],
+    ['with hex in upper case', (text) => text.replaceAll(/(?<="\$x":")[0-9a-f]+/g, (hex) => hex.toUpperCase())],
+    ['packed by gzip', (text) => gzipSync(text)],
   ])('holds %s, which an editor changes', (_name, save) => {
     const text = linesOf(ends[0]).map((line) => `${line}\n`);
     expect(verifyAudit(inFile(save(text.join(''))))).toMatchObject({ holds: true });
+  });
+
+  it.each<[string, (text: string) => string | Uint8Array]>([
+    ['this is a zip: unpack it', (text) => `PK\u0003\u0004${text}`],
+    ['this is a spreadsheet or a document', () => 'PK\u0003\u0004[Content_Types].xml'],
+    ['a spreadsheet has saved', (text) => text.replaceAll(/^.+$/gm, (line) => `"${line.replaceAll('"', '""')}"`)],
+    ['a spreadsheet has saved', (text) => text.replaceAll(',', '\t')],
+    ['a spreadsheet has saved', (text) => text.replaceAll('"', '')],
+    ['laid out the JSON', (text) => JSON.stringify(JSON.parse(text.split('\n')[0]!), undefined, 2)],
+    ['were wrapped', (text) => text.replaceAll(/.{76}/g, '$&\r\n')],
+    ['as on an old Mac', (text) => text.replaceAll('\n', '\r')],
+    ['this gzip is damaged', (text) => gzipSync(text).subarray(0, -100)],
+    ['this gzip holds more than 256 MB', () => Buffer.concat(Array(257).fill(gzipSync(new Uint8Array(2 ** 20))))],
+  ])('that cannot be read as it was written is told: %s (%#)', (cause, save) => {
+    expect(() => verifyAudit(inFile(save(`${linesOf(ends[0]).join('\n')}\n`)))).toThrow(cause);
+  });
+
+  it('with a changed entry is told by the time and the content of that entry', () => {
+    const lines = linesOf(ends[0]);
+    const at = lines.findIndex((line) => line.includes('"type":"addHtlc"'));
+    const changed = lines.with(
+      at,
+      lines[at]!.replace(/"amountMsat":\{"\$n":"\d+/, () => '"amountMsat":{"$n":"7001'),
+    );
+    expect(verifyAudit(fileOf(changed)).failure).toMatchObject({
+      reason: expect.stringContaining('was changed after it was written'),
+      entry: { timeMs: entriesOf(ends[0])[at - 1]!.entry.time, text: expect.stringMatching(/^addHtlc .*7\.001 sat/) },
+    });
   });
 
   it('in UTF-16 is refused with the encoding, and accuses nobody', () => {

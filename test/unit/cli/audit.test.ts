@@ -123,6 +123,16 @@ describe('runnel audit verify and compare', () => {
     expect(parted.stdout).toContain('signed both');
   });
 
+  it('call it a mix-up if both files are of one end', async () => {
+    const file = write('same.audit', linesOf(ends[0]));
+    const { status, stdout, stderr } = await runnel('audit', 'compare', file, file);
+    expect([status, stdout, stderr]).toEqual([
+      2,
+      expect.stringContaining('mix-up'),
+      expect.stringContaining('the same file'),
+    ]);
+  });
+
   it('end with exit status 2 for what is no audit, and for a file that is not there', async () => {
     const file = write('notes.txt', ['these are notes']);
     for (const path of [file, join(dataDir, 'nothing')]) {

@@ -1,0 +1,37 @@
+/** Says in words what an entry of a journal is about, and why a channel failed. */
+import type { ChannelFailure } from '../../machines/channel/data.ts';
+import { formatMsat } from '../amounts.ts';
+import { decodeEntry, decodeWire, type DecodedField } from './decoded.ts';
+import type { JournalEntry } from './journal.ts';
+
+type Told = Pick<JournalEntry, 'event' | 'wire' | 'signed'>;
+
+/** Returns the names of the signed messages that left with an entry. A checkpoint only repeats an earlier one. */
+export const sentWith = ({ event, signed }: Told): string[] =>
+  event.type === 'checkpoint' ? [] : signed.map((bytes) => decodeWire(bytes).name);
+
+/** Returns an entry's event with its amounts, numbers and short texts, and what the node sent with it. */
+export function entryWords(entry: Told): string {
+  const { name, fields } = decodeEntry(entry);
+  const facts = fields.flatMap(fieldWords).join(', ');
+  const event = `${entry.wire === undefined ? '' : 'the peer sent '}${name}${facts === '' ? '' : ` (${facts})`}`;
+  const sent = sentWith(entry).map((each) => `the node sent ${each}`);
+  return [...(name === 'turnEnded' && sent.length > 0 ? [] : [event]), ...sent].join('; ');
+}
+
+const MAX_TEXT = 80;
+
+function fieldWords({ name, type, value, unit }: DecodedField): string[] {
+  if (type === 'amount') return [`${name} ${unit === 'sat' ? value : `${value} = ${formatMsat(BigInt(value))} sat`}`];
+  if (type === 'hex') return name === 'paymentHash' ? [`${name} ${value.slice(0, 16)}…`] : [];
+  return type === 'list' ? [] : [`${name} ${value.slice(0, MAX_TEXT)}`];
+}
+
+/** Quotes a peer's text. The peer means itself by "this node" or "we", which a reader would take for their own node. */
+export function peersWords(text: string): string {
+  const self = /\b(?:this node|we|our|us)\b/i.exec(text)?.[0];
+  return `“${text}”${self === undefined ? '' : ` (by “${self}” the peer means itself)`}`;
+}
+
+export const failureWords = ({ code, reason }: ChannelFailure): string =>
+  code === 'peer_error' ? `the peer says: ${peersWords(reason)}` : reason;
