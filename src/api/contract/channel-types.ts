@@ -154,6 +154,7 @@ export const journalEntry = z
     sequence: count.meta({ description: "Number of the entry in the channel's journal, counted from 0 without gaps" }),
     ...withIso({ timeMs: unixMs.meta({ description: "Unix time in milliseconds by the node's clock" }) }),
     event: z.string().meta({ description: "What happened: the name of the peer's message, or of an event" }),
+    sent: z.array(z.string()).optional().meta({ description: 'Names of the signed messages that we sent with it' }),
     wire: hex.optional().meta({ description: "The peer's message as received" }),
     decoded: decoded.optional().meta({ description: 'The event or the message by field; present if `decode` was set' }),
     transitions: z

@@ -208,6 +208,18 @@ export const htlcDeadline = z
   })
   .meta({ id: 'HtlcDeadline', description: 'An HTLC of an open channel that expires soon' });
 
+export const waitingHtlcs = z
+  .object({
+    channelId,
+    shortChannelId: shortChannelId.optional(),
+    numHtlcs: count,
+    amountMsat: msat,
+    peerOnline: z.boolean(),
+    cltvExpiry: blockHeight.meta({ description: 'Height at which the first of them expires' }),
+    blocksLeft,
+  })
+  .meta({ id: 'WaitingHtlcs', description: 'The HTLCs of one open channel that are neither settled nor failed' });
+
 export const alarm = z
   .object({
     code: z.string().meta({ description: 'Stable name of the alarm, for programs' }),

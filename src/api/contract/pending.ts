@@ -3,7 +3,14 @@ import { z } from 'zod';
 import { blockHeight } from '../fields.ts';
 import { method } from '../method.ts';
 import { BOB, CHANNEL, FUNDING_TXID, HASH, SCID, SECRET } from './examples.ts';
-import { alarm, htlcDeadline, pendingChannel, pendingTotals, waitingTransaction } from './pending-types.ts';
+import {
+  alarm,
+  htlcDeadline,
+  pendingChannel,
+  pendingTotals,
+  waitingHtlcs,
+  waitingTransaction,
+} from './pending-types.ts';
 import { stream } from './streams.ts';
 
 const exampleTotals = { limboSat: '98745', recoveredSat: '0', lostSat: '0', feesSat: '2810' };
@@ -63,7 +70,7 @@ export const pendingMethods = {
     summary: 'Show channels that open or close, and when their money arrives',
     description:
       'Lists each channel that is opening, closing or has failed, with what each of its outputs on chain waits ' +
-      'for. Also lists HTLCs of open channels that expire within 24 blocks, and alarms: problems that the node ' +
+      'for. Also lists open channels with HTLCs, each HTLC that expires within 24 blocks, and alarms: problems that the node ' +
       'cannot solve by itself. Withdrawals and deposits that wait for a block are listed too.',
     http: { method: 'GET', path: '/v1/pending' },
     needs: ['read'],
@@ -73,6 +80,7 @@ export const pendingMethods = {
         blockHeight,
         channels: z.array(pendingChannel),
         deadlines: z.array(htlcDeadline),
+        waitingHtlcs: z.array(waitingHtlcs).optional(),
         transactions: z
           .array(waitingTransaction)
           .meta({ description: 'Other transactions of the on-chain wallet that wait for a block' }),

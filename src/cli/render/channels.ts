@@ -2,6 +2,7 @@
 import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../amounts.ts';
 import type { Output, StateValue } from '../../api/client.ts';
+import { entryTitle } from '../../entry-title.ts';
 import { localTimeToMs } from '../../local-time.ts';
 import { list, section, table, time, type Cell } from '../text.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
@@ -204,10 +205,10 @@ export function renderJournal({ entries, total, channelId }: Output<'journal'>):
 /** Renders entries, each with the fields of its event. */
 function renderDecodedEntries(entries: readonly JournalEntry[]): string {
   return entries
-    .map(({ sequence, timeMs, event, transitions, htlcs, hash, decoded }) => {
+    .map(({ sequence, timeMs, transitions, htlcs, hash, decoded, ...entry }) => {
       const changes = list({ 'new states': renderChanges(transitions, htlcs), hash });
       const fields = decoded === undefined || decoded.fields.length === 0 ? [] : [renderDecoded(decoded)];
-      return section(`${sequence}  ${localTimeToMs(timeMs)}  ${event}`, [...fields, changes].join('\n'));
+      return section(`${sequence}  ${localTimeToMs(timeMs)}  ${entryTitle(entry)}`, [...fields, changes].join('\n'));
     })
     .join('\n\n');
 }
@@ -226,7 +227,7 @@ function renderEntries(entries: readonly JournalEntry[]): string {
   const rows = entries.map((entry) => [
     entry.sequence,
     localTimeToMs(entry.timeMs),
-    entry.event,
+    entryTitle(entry),
     renderChanges(entry.transitions, entry.htlcs),
     entry.hash.slice(0, 16),
   ]);

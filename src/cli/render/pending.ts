@@ -14,6 +14,7 @@ type Alarm = Pending['alarms'][number];
 export function renderPending({
   channels,
   deadlines,
+  waitingHtlcs = [],
   transactions,
   streams = [],
   alarms,
@@ -25,6 +26,7 @@ export function renderPending({
     ...channels.map(renderPendingChannel),
     ...(transactions.length > 0 ? [section('on chain, waiting for a block', renderTransactions(transactions))] : []),
     ...(streams.length > 0 ? [section('stream channels', renderStreams({ streams }))] : []),
+    ...(waitingHtlcs.length > 0 ? [section('HTLCs in open channels', renderWaiting(waitingHtlcs))] : []),
     ...(deadlines.length > 0 ? [section('HTLCs that expire soon', renderDeadlines(deadlines))] : []),
   ];
   if (channels.length > 0) parts.push(section(`total, at height ${blockHeight}`, renderTotals(totals, channels)));
@@ -114,6 +116,18 @@ const renderTransactions = (transactions: Pending['transactions']): string =>
     transactions.map(({ txid, kind, amountSat, feeSat }) => [txid, kind, amountSat, feeSat]),
     'none',
   );
+
+function renderWaiting(channels: NonNullable<Pending['waitingHtlcs']>): string {
+  const rows = channels.map((each) => [
+    each.shortChannelId ?? each.channelId.slice(0, 16),
+    each.numHtlcs,
+    formatMsat(each.amountMsat),
+    each.peerOnline ? 'online' : 'offline',
+    `in ${each.blocksLeft} blocks, at ${each.cltvExpiry}`,
+  ]);
+  const advice = '`runnel channel <channel>` shows each. The node takes one to the chain if it is not settled in time.';
+  return `${table(['CHANNEL', 'HTLCS', 'SAT', 'PEER', 'FIRST EXPIRY'], rows, 'none')}\n${advice}`;
+}
 
 function renderDeadlines(deadlines: Pending['deadlines']): string {
   return table(

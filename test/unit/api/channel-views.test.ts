@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { localCommitment } from '../../../machines/channel/requests.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
@@ -157,8 +157,8 @@ describe('why a channel ended', () => {
       data: new TextEncoder().encode('<b>out of\u001b money</b>'),
     });
     const detail = await detailOf(here);
-    expect(detail.why?.text).toBe('The peer ended the channel with an error, saying: <b>out of? money</b>.');
-    expect(trace(detail)).toEqual(['the peer sent an error: <b>out of? money</b>']);
+    expect(detail.why?.text).toBe('The peer ended the channel with an error, saying: “<b>out of? money</b>”.');
+    expect(trace(detail)).toEqual(['the peer sent an error: “<b>out of? money</b>”']);
     await expectEvidence(here, detail);
   });
 
@@ -344,6 +344,8 @@ describe('the tree of closing transactions', () => {
 
   it('shows what a mutual close pays to whom', async () => {
     const here = world();
+    // The bench makes up the address of a close, where a node takes one of its wallet.
+    vi.spyOn(here.bench.wallet, 'owns').mockReturnValue(true);
     const at = here.bench.left.length;
     await here.close();
     here.alice.settle(at);

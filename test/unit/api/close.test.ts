@@ -231,6 +231,7 @@ describe('what is pending beside channels', () => {
     expect(pending).toMatchObject({
       channels: [],
       deadlines: [{ channelId: here.channel, direction: 'received', cltvExpiry: 500, blocksLeft: 20 }],
+      waitingHtlcs: [{ channelId: here.channel, numHtlcs: 1, cltvExpiry: 500, blocksLeft: 20 }],
       alarms: [
         { code: 'no_fee_coins', message: 'fund the wallet', channelId: here.channel },
         { code: 'fee_reserve_low', message: 'little is left' },

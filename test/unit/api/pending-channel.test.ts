@@ -196,7 +196,8 @@ describe('a channel that closes by our commitment', () => {
       },
     });
     pair.settle();
-    const said = 'ended by the peer, which says: this node was told to close the channel without its peer';
+    const said =
+      'ended by the peer, which says: “this node was told to close the channel without its peer” (by “this node” the peer means itself)';
     expect(look(pair.bob, 120).view.reason).toEqual({ by: 'remote', code: 'peer_error', text: said });
     expect(view.outputs.map(({ kind, state, account }) => [kind, state, account]).sort()).toEqual([
       ['anchor', 'unconfirmed', 'none'],

@@ -12,6 +12,7 @@ import { toMsat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { ChannelManager } from '../../../channels/channel-manager.ts';
 import { decodeEntry } from '../../../channels/decoded.ts';
+import { failureWords, sentWith } from '../../../channels/entry-words.ts';
 import { entryText, type ChainedEntry } from '../../../channels/journal.ts';
 import { lifecycleOf } from '../../../channels/live-channel.ts';
 import { settlementOf } from '../../../channels/settlement.ts';
@@ -68,7 +69,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   const isNegotiated = data.remote !== undefined;
   const { localMsat, remoteMsat, pending: unsettled } = settlementOf(snapshot, committed);
   const alias = aliasOf(node, nodeId);
-  const reason = data.failure?.reason ?? error;
+  const reason = data.failure === undefined ? error : failureWords(data.failure);
   return {
     channelId: hexOf(channelIdOf(data)),
     ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
@@ -157,10 +158,12 @@ const keysOf = (node: ChannelDetails, { channelIndex }: ChannelData, live: Shown
 
 /** With `isDecoded` the view also has the message field by field. */
 export function entryView({ entry, hash }: ChainedEntry, isDecoded = false): JournalEntryView {
+  const sent = sentWith(entry);
   return {
     sequence: entry.sequence,
     timeMs: entry.time,
     event: entry.event.type === 'message' && 'name' in entry.event ? entry.event.name : entry.event.type,
+    ...(sent.length > 0 && { sent }),
     ...(entry.wire && { wire: hexOf(entry.wire) }),
     ...(isDecoded && { decoded: decodeEntry(entry) }),
     transitions: entry.transitions as JournalEntryView['transitions'],

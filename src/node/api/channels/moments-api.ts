@@ -10,6 +10,7 @@ import type { NodeApi, Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { ChannelStore } from '../../../channels/channel-store.ts';
 import { decodedMessage, decodeEntry } from '../../../channels/decoded.ts';
+import { failureWords } from '../../../channels/entry-words.ts';
 import { lifecycleOf } from '../../../channels/live-channel.ts';
 import { replayTo, type Moment } from '../../../channels/moment.ts';
 import { settlementOf } from '../../../channels/settlement.ts';
@@ -103,7 +104,7 @@ function momentView(
     ...(commitments && { commitments }),
     outputs: data.outputs.map(outputView),
     hash: hexOf(hash),
-    ...(data.failure && { error: data.failure.reason }),
+    ...(data.failure && { error: failureWords(data.failure) }),
   };
 }
 

@@ -94,7 +94,7 @@ export function closingOf(subject: PendingSubject, here: Here): Closing | undefi
     ...(txid !== undefined && { txid }),
     ...(feeSat !== undefined && { feeSat }),
     ...(kind === 'mutual' && transaction && !data.isRecovered && { ownFeeSat: ownFeeOf(data, transaction) }),
-    ...(kind === 'mutual' && !isWalletScript(data.localShutdownScript) && { toOtherWallet: true }),
+    ...(kind === 'mutual' && !data.isRecovered && !isWalletScript(data.localShutdownScript) && { toOtherWallet: true }),
     confirmations: isWaiting ? 0 : Math.max(0, height - confirmedAt + 1),
     confirmationsNeeded,
     blocksLeft: isWaiting ? confirmationsNeeded : blocksUntil(heightOfDepth(confirmedAt, confirmationsNeeded), height),

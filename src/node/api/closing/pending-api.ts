@@ -56,6 +56,7 @@ export function pendingApi(node: EndingParts & RaisedAlarms & StreamTransactionP
         blockHeight: node.height,
         channels,
         deadlines: all.flatMap((channel) => deadlinesOf(channel, node.height)),
+        waitingHtlcs: all.flatMap((channel) => waitingHtlcsOf(channel, node.height)),
         transactions: otherTransactions(node, channels),
         streams: node.streams
           .all()
@@ -194,6 +195,27 @@ export function deadlinesOf(channel: Pick<LiveChannel, 'data' | 'value' | 'htlcs
       ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
       ...deadlineOf(row, height),
     }));
+}
+
+/** Sums up the HTLCs of an open channel, which may have a thousand. Returns nothing for one without any. */
+function waitingHtlcsOf(
+  { data, lifecycle, value, htlcs }: LiveChannel,
+  height: number,
+): NonNullable<Pending['waitingHtlcs']> {
+  if (lifecycle !== 'normal' || htlcs.size === 0) return [];
+  const all = [...htlcs.rows()].map(({ details }) => details);
+  const cltvExpiry = Math.min(...all.map((each) => each.cltvExpiry));
+  return [
+    {
+      channelId: hexOf(channelIdOf(data)),
+      ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+      numHtlcs: all.length,
+      amountMsat: sumOf(all.map(({ amountMsat }) => amountMsat)),
+      peerOnline: value.connection === 'online',
+      cltvExpiry,
+      blocksLeft: blocksUntil(cltvExpiry, height),
+    },
+  ];
 }
 
 function deadlineOf({ details }: HtlcRow, height: number): Omit<Deadline, 'channelId' | 'shortChannelId'> {

@@ -7,6 +7,7 @@ import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import { peersWords } from '../../../channels/entry-words.ts';
 import { lifecycleOf } from '../../../channels/live-channel.ts';
 import { settlementOf } from '../../../channels/settlement.ts';
 import {
@@ -201,6 +202,6 @@ const outlookOf = (data: ChannelData, from: Here): Outlook => ({
 
 /** Says in a sentence why a channel ended, and who ended it. */
 function reasonText({ by, code, reason }: ChannelFailure): string {
-  if (code === 'peer_error') return `ended by the peer, which says: ${reason}`;
+  if (code === 'peer_error') return `ended by the peer, which says: ${peersWords(reason)}`;
   return `ended by ${by === 'local' ? 'us' : 'the peer'}: ${reason}`;
 }

@@ -4,6 +4,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { printableText } from '../../../../protocols/wire/text.ts';
 import type { Output } from '../../../api/contract.ts';
+import { peersWords } from '../../../channels/entry-words.ts';
 import type { JournalEntry } from '../../../channels/journal.ts';
 import { closingKindOf, closingText, type PendingSubject } from './closing-view.ts';
 import type { EndingEntries } from './ending-entries.ts';
@@ -69,7 +70,7 @@ function failureSentence(
     case 'force_close':
       return 'This node was told to close the channel without its peer';
     case 'peer_error':
-      return `The peer ended the channel with an error, saying: ${reason === '' ? 'nothing' : reason}`;
+      return `The peer ended the channel with an error, saying: ${reason === '' ? 'nothing' : peersWords(reason)}`;
     case 'htlc_timed_out':
     case 'fulfilment_deadline':
       return `An HTLC had to be brought to the chain in time: ${reason}`;
@@ -137,7 +138,7 @@ function evidenceOf(
 
 function messageText(name: string, wire: Uint8Array | undefined, state: string, data: ChannelData): string {
   const message = wire === undefined ? undefined : decodeMessage(wire);
-  if (message?.type === 'error') return `the peer sent an error: ${printableText(message.data)}`;
+  if (message?.type === 'error') return `the peer sent an error: ${peersWords(printableText(message.data))}`;
   if (name === 'shutdown') return 'the peer sent shutdown';
   if (name === 'closing_complete') return 'the peer proposed a closing transaction whose fee it pays, and we signed it';
   if (name === 'closing_sig') return 'the peer signed a closing transaction whose fee we pay';

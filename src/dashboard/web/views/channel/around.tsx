@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import { useEffect } from 'preact/hooks';
+import { entryTitle } from '../../../../entry-title.ts';
 import { Loader } from '../../api/loader.ts';
 import type { NodeClient } from '../../api/types.ts';
 import type { Output } from '../../api/types.ts';
@@ -41,7 +42,7 @@ export function Around(props: {
             aria-current={entry.sequence === at ? 'step' : undefined}
             onClick={() => onMove(entry.sequence)}
           >
-            <span class="muted">{entry.sequence}</span> <strong>{harmless(words(entry.event), 60)}</strong>{' '}
+            <span class="muted">{entry.sequence}</span> <strong>{harmless(words(entryTitle(entry)), 100)}</strong>{' '}
             <span class="muted">{changesOf(entry)}</span>
           </button>
         </li>

@@ -21,7 +21,9 @@ export function Entry({ moment }: { readonly moment: Moment }) {
   return (
     <Panel title={`Entry ${sequence}`} aside={<span class="mono muted">hash {shortId(hash)}</span>}>
       <div class="grid">
-        <Message decoded={event} title={event.bolt === undefined ? 'What happened' : 'The peer sent'} />
+        {(event.name !== 'turnEnded' || sent.length === 0) && (
+          <Message decoded={event} title={event.bolt === undefined ? 'What happened' : 'The peer sent'} />
+        )}
         {sent.map((message, index) => (
           <Message key={index} decoded={message} title="We sent" />
         ))}

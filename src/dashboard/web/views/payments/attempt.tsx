@@ -6,6 +6,13 @@ import { Status } from '../../ui/badge.tsx';
 
 type Attempt = Output<'payment'>['attempts'][number];
 
+/** A node has its fee only once the payment has arrived. */
+const FEE_WORDS: Readonly<Record<Attempt['status'], string>> = {
+  succeeded: 'keeps',
+  inFlight: 'will keep',
+  failed: 'would have kept',
+};
+
 /**
  * Shows one attempt or part of a payment: its route hop by hop, where it failed, and what the node learned from that.
  */
@@ -25,7 +32,8 @@ export function AttemptPanel(props: {
         <h3>{index + 1}.</h3>
         <Status status={status} />
         <span>
-          <Sat msat={msatOf(route.amountMsat)} />, fee <Sat msat={msatOf(route.feeMsat)} />
+          <Sat msat={msatOf(route.amountMsat)} />, fee {status === 'failed' && 'would have been '}
+          <Sat msat={msatOf(route.feeMsat)} />
         </span>
         <button type="button" aria-pressed={isShown} onClick={onShow}>
           {isShown ? 'Shown on the mesh' : 'Show on the mesh'}
@@ -46,7 +54,13 @@ export function AttemptPanel(props: {
             <span class="number">
               <Sat msat={msatOf(hop.amountMsat)} />
             </span>
-            <span class="number muted">{hop.feeMsat !== '0' && <>keeps {<Sat msat={msatOf(hop.feeMsat)} />}</>}</span>
+            <span class="number muted">
+              {hop.feeMsat !== '0' && (
+                <>
+                  {FEE_WORDS[status]} {<Sat msat={msatOf(hop.feeMsat)} />}
+                </>
+              )}
+            </span>
             {place === failedHop && <span class="problem">failed here</span>}
           </li>
         ))}
