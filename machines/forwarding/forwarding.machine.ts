@@ -126,7 +126,7 @@ export const forwardingMachine = setup({
     },
     waiting: {
       description:
-        'Other forwards of the incoming peer take its share of the slots of the outgoing channel. This one waits for ' +
+        'Other forwards of the incoming peer take its share of the outgoing channel. This one waits for ' +
         'one of them to end, for half a minute at most. (BOLT 2, "Forwarding HTLCs")',
       on: {
         forward: [

@@ -238,8 +238,8 @@ export const configSchema = z.strictObject({
       liquidityPercent: integer(1, 100)
         .default(DEFAULT_PEER_SHARES.liquidityPercent)
         .describe(
-          "Share of what a channel can send, in percent, at which a peer's held forwards stop its further ones; 100 " +
-            'sets no limit',
+          'Share of what a channel can send, in percent, at which forwards from one peer stop while one of them is ' +
+            'held; 100 sets no limit',
         ),
       heldSeconds: integer(1, 1_209_600)
         .default(DEFAULT_PEER_SHARES.heldSeconds)

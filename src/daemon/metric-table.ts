@@ -228,7 +228,7 @@ export const metrics: readonly Metric<Facts>[] = [
   },
   {
     name: 'runnel_forwards_waiting',
-    help: "Forwards that wait because their peer has its share of the outgoing channel's slots",
+    help: 'Forwards that wait because their peer has its share of the outgoing channel',
     type: 'gauge',
     read: ({ lanes }) => lanes.waiting,
   },

@@ -269,7 +269,7 @@ export class Circuits {
     else this.#admit(circuit, request.next, directory.byShortChannelId(actor.data.outgoing.shortChannelId));
   }
 
-  /** Tells the circuit's lane of its new state. A slot that it leaves goes to those that wait. */
+  /** Tells the circuit's lane of its new state. The room that it leaves goes to those that wait. */
   #move(circuit: LiveCircuit, from: Place): void {
     const { lane, key, actor, createdAtMs } = circuit;
     const to = PLACES[actor.state];

@@ -18,7 +18,7 @@ export interface LaneForward {
 
 /** The forwards that come from one peer and leave over one channel. */
 export class Lane<Forward extends LaneForward> implements PeerUse {
-  /** These forwards wait for a slot, the oldest first. */
+  /** These forwards wait for room, the oldest first. */
   readonly waiting = new Set<Forward>();
   readonly key: string;
   readonly peer: NodeId;
@@ -67,7 +67,7 @@ export class Lane<Forward extends LaneForward> implements PeerUse {
 
 const laneKey = (peer: NodeId, channelIndex: number): string => `${peer}/${channelIndex}`;
 
-/** A forward has its outgoing HTLC, waits for a slot, or does neither. */
+/** A forward has its outgoing HTLC, waits for room, or does neither. */
 export type Place = 'passing' | 'waiting' | undefined;
 
 /** The numbers for the node's metrics. */

@@ -107,11 +107,13 @@ describe.each(isThorough ? [8, 483] : [8])('a channel with %i slots', { timeout:
 
 describe('the limits by peer', () => {
   it('refuse a peer whose held forwards take most of the liquidity, and no other', async () => {
-    const { mesh, mallory, alice, carol, pay, forwards, end } = await setUp(483);
+    const { mesh, mallory, alice, carol, pay, forwards, states, end } = await setUp(483);
     await pay(mallory, carol, { amountMsat: 600_000_000n, isHeld: true });
     await mesh.runFor(90_000);
-    expect(await pay(mallory, carol, { amountMsat: 200_000_000n, isHeld: true })).toEqual(['inFlight']);
     expect(await pay(mallory, carol)).toEqual(['succeeded']);
+    await pay(mallory, carol, { amountMsat: 200_000_000n, isHeld: true });
+    await pay(mallory, carol);
+    expect(await states()).toEqual(['offered', 'offered', 'waiting']);
     await mesh.runFor(90_000);
     expect([await pay(mallory, carol), await pay(alice, carol)]).toEqual([['failed'], ['succeeded']]);
     expect((await forwards('failed'))[0]).toMatchObject({ limit: 'liquidity' });

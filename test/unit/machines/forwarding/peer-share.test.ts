@@ -25,9 +25,10 @@ describe("a peer's share of a channel", () => {
     ]);
   });
 
-  it('counts the liquidity of held forwards alone, to the msat', () => {
+  it('is three quarters of the liquidity, but only while a forward is held', () => {
     const held = (heldMsat: bigint) => decide({ count: 2, amountMsat: 3_000n, heldCount: 1, heldMsat });
-    expect([held(2_999n), held(3_000n)]).toEqual(['pass', 'liquidity']);
+    expect([held(2_999n), held(3_000n)]).toEqual(['wait', 'liquidity']);
+    expect(decide({ count: 2, amountMsat: 2_999n, heldCount: 1, heldMsat: 1n }, { freeMsat: 1_001n })).toBe('pass');
     expect(decide({ count: 1, amountMsat: 3_000n }, { freeMsat: 0n })).toBe('pass');
   });
 
