@@ -50,7 +50,7 @@ export async function addProxy(app: FastifyInstance, control: ClusterControl): P
   return () => agent.destroy();
 }
 
-function assertUp({ name, state }: ControlledDaemon): void {
+export function assertUp({ name, state }: ControlledDaemon): void {
   if (state === 'up') return;
   if (state === 'starting')
     throw new ApiError('unavailable', 'node_starting', `${name} is starting`, { hint: 'try again in a moment' });

@@ -9,6 +9,7 @@ import type { Logger } from '../../logging.ts';
 import { addChainRoutes } from './chain-routes.ts';
 import { cheatInput, linkInput, nodeInput, trafficInput } from './contract.ts';
 import type { ClusterControl } from './control.ts';
+import { addHoldRoutes } from './hold-routes.ts';
 import { MessageStream } from './message-stream.ts';
 import { addProxy } from './proxy.ts';
 
@@ -74,6 +75,7 @@ export async function startControlServer({
   post('/cluster/links/cut', linkInput, ({ a, b }) => control.cut(a, b));
   post('/cluster/links/mend', linkInput, ({ a, b }) => control.mend(a, b));
   addChainRoutes(routes, control);
+  addHoldRoutes(routes, control);
   post('/cluster/traffic', trafficInput, ({ perSecond }) => control.setTraffic(perSecond));
   post('/cluster/cheat', cheatInput, ({ cheater, channel }) => control.cheat(cheater, channel));
   await addDashboard(app, { kind: 'cluster', version });

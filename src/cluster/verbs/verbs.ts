@@ -3,12 +3,14 @@ import { Command } from 'commander';
 import type { Surroundings } from '../../cli/main.ts';
 import { json } from '../../cli/text.ts';
 import { chainVerbs } from './chain-verbs.ts';
+import { holdVerbs } from './hold-verbs.ts';
 import { nodeVerbs } from './node-verbs.ts';
 import type { ClusterVerb } from './verb.ts';
 
 const topics: readonly (readonly [topic: string, verbs: readonly ClusterVerb[]])[] = [
   ['The nodes of a running cluster', nodeVerbs],
   ['Its chain and time', chainVerbs],
+  ['Held HTLCs', holdVerbs],
 ];
 
 type Output = Pick<Surroundings, 'environment' | 'out'>;
