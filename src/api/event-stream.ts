@@ -77,7 +77,7 @@ function isHeard(event: NodeEvent, { types, caller }: Interest): boolean {
  * Returns the types that a client asks for. Without a choice it gets all that it may hear. Throws `ApiError` for a type
  * that does not exist or that the client may not hear.
  */
-function parseTypes(query: URLSearchParams, caller: Token | undefined): ReadonlySet<EventType> {
+export function parseTypes(query: URLSearchParams, caller: Token | undefined): ReadonlySet<EventType> {
   const unknown = [...query.keys()].filter((key) => key !== 'types');
   const asked = query.get('types')?.split(',') ?? eventTypes.filter((type) => isAllowed(caller, heardBy[type]));
   const wrong = asked.filter((type) => !(eventTypes as readonly string[]).includes(type));

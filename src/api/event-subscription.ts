@@ -32,16 +32,12 @@ export async function subscribe(
 }
 
 function queueEvents(socket: WebSocket, url: string): EventQueue {
-  const queue = new EventQueue(() => socket.terminate());
+  const queue = new EventQueue(url, () => socket.terminate());
 
   socket.on('message', (data) => {
     // A newer node may send events of a type that this client does not know. They are ignored.
     const event = eventSchema.safeDecode(parseJson(String(data)) as z.input<typeof eventSchema>);
-    if (event.success && !queue.push(event.data)) {
-      queue.end(
-        new ConnectionError('stream_closed', url, `more than ${MAX_QUEUED_EVENTS} events were waiting to be read`),
-      );
-    }
+    if (event.success) queue.push(event.data);
   });
   socket.on('close', (code, reason) => {
     queue.end(
@@ -52,27 +48,31 @@ function queueEvents(socket: WebSocket, url: string): EventQueue {
 }
 
 /** Holds a limited number of events between the socket and one reader. */
-class EventQueue implements EventSubscription {
+export class EventQueue implements EventSubscription {
   readonly #events: NodeEvent[] = [];
   readonly #readers: {
     readonly resolve: (result: IteratorResult<NodeEvent, undefined>) => void;
     readonly reject: (error: unknown) => void;
   }[] = [];
+  readonly #url: string;
   readonly #onEnd: () => void;
   #ended: { readonly error: Error | undefined } | undefined;
 
-  constructor(onEnd: () => void) {
+  constructor(url: string, onEnd: () => void) {
+    this.#url = url;
     this.#onEnd = onEnd;
   }
 
-  /** Adds an event. Returns false if the queue is full. */
-  push(value: NodeEvent): boolean {
-    if (this.#ended !== undefined) return true;
+  /** Adds an event. The stream ends if the queue is full. */
+  push(value: NodeEvent): void {
+    if (this.#ended !== undefined) return;
     const reader = this.#readers.shift();
     if (reader !== undefined) reader.resolve({ done: false, value });
-    else if (this.#events.length >= MAX_QUEUED_EVENTS) return false;
-    else this.#events.push(value);
-    return true;
+    else if (this.#events.length < MAX_QUEUED_EVENTS) this.#events.push(value);
+    else {
+      const message = `more than ${MAX_QUEUED_EVENTS} events were waiting to be read`;
+      this.end(new ConnectionError('stream_closed', this.#url, message));
+    }
   }
 
   end(error?: Error): void {

@@ -78,6 +78,8 @@ export interface HttpServer {
    * (`port_in_use`, or `listen_failed`) if it cannot listen.
    */
   listen(port: number): Promise<number>;
+  /** Starts to answer without a port of its own. The caller listens at `port`, and passes its connections to the result. */
+  answerFor(port: number): Promise<(socket: Duplex) => void>;
   /** Starts to answer other machines as well, and resolves with the addresses. Throws as `listen` does. */
   listenRemotely(): Promise<readonly string[]>;
   /** The fingerprint of the key with which the server answers other machines now, if it does. */
@@ -119,6 +121,8 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     },
   });
   let guard: Guard | undefined;
+  const guardOf = (port: number): Guard =>
+    new Guard({ token, tokenHint, limited, port, names: remote?.names ?? [], origins });
   const check = (request: IncomingMessage, isPublic: boolean): Token | undefined => {
     if (guard === undefined) throw new ApiError('unavailable', 'starting', 'the API is starting');
     guard.checkOrigin(request);
@@ -187,8 +191,13 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
         throw listenError(error, port, portFlag);
       }
       const address = app.server.address() as AddressInfo;
-      guard = new Guard({ token, tokenHint, limited, port: address.port, names: remote?.names ?? [], origins });
+      guard = guardOf(address.port);
       return address.port;
+    },
+    async answerFor(port) {
+      await app.ready();
+      guard = guardOf(port);
+      return (socket) => void app.server.emit('connection', socket);
     },
     async listenRemotely() {
       try {

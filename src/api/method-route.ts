@@ -7,7 +7,7 @@ import type { MethodSpec } from './method.ts';
 import { fieldOf, jsonFromText } from './text-input.ts';
 
 /** Offers a method of the contract as an HTTP route. */
-export function addRoute(app: FastifyInstance, name: MethodName, answerer: Answerer): void {
+export function addRoute(app: FastifyInstance, name: MethodName, answerer: Pick<Answerer, 'answer'>): void {
   const spec: MethodSpec = contract[name];
   app.route({
     method: spec.http.method,

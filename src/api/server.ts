@@ -12,13 +12,13 @@ import { EventStream } from './event-stream.ts';
 import type { NodeEvents } from './events.ts';
 import type { RunningNode } from './facade.ts';
 import { noLimitedTokens, type LimitedTokens } from './guard.ts';
-import { createHttpServer } from './http-server.ts';
+import { createHttpServer, type HttpServer } from './http-server.ts';
 import { addRoute } from './method-route.ts';
 import { describeApi } from './openapi.ts';
 import { rights } from './rights.ts';
 import type { RemoteAccess } from './tls-listeners.ts';
 
-const EVENTS_PATH = '/v1/events';
+export const EVENTS_PATH = '/v1/events';
 
 export interface ApiServer {
   /** The port on 127.0.0.1. */
@@ -54,9 +54,12 @@ export interface ApiServerOptions {
   readonly clock?: Clock;
 }
 
-/** Starts to answer. Throws `ApiError` (`port_in_use`, or `listen_failed`) if it cannot listen. */
-export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
-  const { api, events, token, limited = noLimitedTokens, remote, origins = [], logger, clock = systemClock } = options;
+/** Makes the server with all routes and streams. It does not listen yet. */
+export async function createApiServer(
+  options: Omit<ApiServerOptions, 'api' | 'port'>,
+  answerer: Pick<Answerer, 'answer'>,
+): Promise<HttpServer> {
+  const { events, token, limited = noLimitedTokens, remote, origins = [], logger, clock = systemClock } = options;
   const routeHint = 'GET /openapi.json describes all methods';
   const server = createHttpServer({
     token,
@@ -69,7 +72,6 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     clock,
   });
   const { app } = server;
-  const answerer = new Answerer(api, events, clock);
   for (const name of methodNames) addRoute(app, name, answerer);
   // Few nodes are ever asked for the description, and making it takes time and memory.
   let description: unknown;
@@ -81,7 +83,13 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   await addDashboard(app, { kind: options.isTowerOnly === true ? 'tower' : 'node', version: options.version });
   server.addStream(EVENTS_PATH, new EventStream(events, limited, logger), rights);
   server.addStream(CALLS_PATH, new CallStream({ answerer, limited, logger, clock }), rights);
+  return server;
+}
 
+/** Starts to answer. Throws `ApiError` (`port_in_use`, or `listen_failed`) if it cannot listen. */
+export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
+  const answerer = new Answerer(options.api, options.events, options.clock ?? systemClock);
+  const server = await createApiServer(options, answerer);
   const close = async (): Promise<void> => {
     answerer.close();
     await server.close();

@@ -4,15 +4,14 @@
  */
 import { mkdirSync } from 'node:fs';
 import { loadOrCreateToken, removeApiFile, writeApiFile } from '../api/access.ts';
-import { methodNames, type Api, type MethodName, type Output } from '../api/contract.ts';
 import type { RecoveryFiles, RunningNode, StartNode } from '../api/facade.ts';
 import { startApiServer, type ApiServer } from '../api/server.ts';
 import type { Config } from '../config/config.ts';
+import { apiOf, type Place } from '../daemon/daemon-api.ts';
 import { remoteAccess } from '../daemon/remote-access.ts';
 import type { SystemdNotices } from '../daemon/systemd-notices.ts';
-import { setLogLevel, type Logger } from '../logging.ts';
+import type { Logger } from '../logging.ts';
 import { systemClock } from '../runtime/clock.ts';
-import type { Token } from '../tokens/token.ts';
 
 /** An orderly stop may take this long. After it the process ends, as in a crash. */
 const STOP_DEADLINE_MS = 20_000;
@@ -143,37 +142,6 @@ async function showStart(
     isShown = false;
     clearInterval(timer);
   }
-}
-
-/** The ports and addresses at which the API answers. */
-type Place = Pick<Output<'getinfo'>, 'apiPort' | 'remote'>;
-
-/** Returns the node's methods, together with those that the daemon itself answers. */
-function apiOf(
-  node: RunningNode,
-  daemon: { readonly version: string; readonly logger: Logger; place(): Place; stop(): void },
-): Api {
-  const own: Pick<Api, 'getinfo' | 'stop' | 'debuglevel'> = {
-    getinfo: async (input) => {
-      const [info, startup] = await Promise.all([node.api.getinfo(input), node.startup()]);
-      return { ...info, version: daemon.version, ...daemon.place(), startup };
-    },
-    stop: async () => {
-      const startup = await node.startup();
-      // The answer must leave first, since closing the server waits for it.
-      setImmediate(() => daemon.stop());
-      return { startup };
-    },
-    debuglevel: ({ level }) => {
-      if (level !== undefined) setLogLevel(daemon.logger, level);
-      return Promise.resolve({ level: level ?? (daemon.logger.level as Config['log']['level']) });
-    },
-  };
-  type Method = (input: unknown, caller?: Token) => Promise<unknown>;
-  const all = { ...(own as Partial<Record<MethodName, Method>>) };
-  const nodes = node.api as unknown as Record<MethodName, Method>;
-  for (const name of methodNames) all[name] ??= (input, caller) => nodes[name](input, caller);
-  return all as unknown as Api;
 }
 
 /**

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { bytesOf, hexOf } from '../../protocols/hex.ts';
 import { AddressResolver } from '../addresses/address-resolver.ts';
@@ -23,6 +22,7 @@ import { SignaturePool } from '../signatures/signature-pool.ts';
 import { openDatabase } from '../storage/database.ts';
 import { lockDataFolder } from '../storage/lock.ts';
 import { nodeCashier } from '../tower/guests/node-cashier.ts';
+import { behaviourOf } from './behaviour.ts';
 import { connectChain } from './chain-connection.ts';
 import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
@@ -82,7 +82,6 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     );
     const events = new EventHub((error) => logger.error({ err: error }, 'an event listener failed'));
     events.subscribe(eventLog(logger));
-    const { followMinPpm, followMaxPpm } = config.policy;
     const { promise: failed, reject: fail } = Promise.withResolvers<never>();
     // A caller need not wait for `failed`. Without this handler its rejection would end the process.
     failed.catch(() => {});
@@ -98,7 +97,6 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       chainHash,
       network,
       towerTransport: new TcpTowerTransport(systemClock),
-      towerMinGainSat: config.tower.minGainSat,
       addresses,
       clock: systemClock,
       signatures: new SignaturePool({
@@ -107,25 +105,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       randomBytes: pooledRandomBytes(),
       logger,
       events,
-      channelPolicy: channelPolicy(config),
-      zeroConfPeers: config.channel.zeroConfPeers,
-      ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
-      legacyClose: config.legacyClose,
-      forwardingPolicy: {
-        feeBaseMsat: Number(config.policy.feeBaseMsat),
-        feeProportionalMillionths: config.policy.feePpm,
-        cltvExpiryDelta: config.policy.cltvExpiryDelta,
-        ...(followMinPpm !== undefined &&
-          followMaxPpm !== undefined && { follow: { minPpm: followMinPpm, maxPpm: followMaxPpm } }),
-      },
-      feeUpdateRate: { intervalMs: config.policy.followIntervalSeconds * 1_000, burst: config.policy.followBurst },
-      weights: {
-        attemptCostMsat: Number(config.routing.attemptCostMsat),
-        attemptCostPpm: config.routing.attemptCostPpm,
-        timeValuePpb: config.routing.timeValuePpb,
-      },
-      peerShares: config.jamming,
-      journalLimits: config.journal,
+      ...behaviourOf(config),
       profile: {
         alias: config.alias ?? hexOf(signer.node.nodeId).slice(0, 16),
         rgbColor: bytesOf(config.color.slice(1)),
@@ -197,19 +177,4 @@ function addressResolver({ addresses }: Config): AddressResolver | undefined {
   const resolver = fromHostPort(addresses.resolver ?? '');
   const trustAnchors = addresses.trustAnchors.length === 0 ? ROOT_ANCHORS : addresses.trustAnchors;
   return resolver && new AddressResolver({ ...addresses, resolver, trustAnchors, clock: systemClock });
-}
-
-function channelPolicy({ channel }: Config): ChannelPolicy {
-  return {
-    ...defaultPolicy,
-    dustLimitSatoshis: channel.dustLimitSat,
-    htlcMinimumMsat: channel.htlcMinimumMsat,
-    maxHtlcValueInFlightPpm: BigInt(channel.maxInFlightPpm),
-    reservePpm: BigInt(channel.reservePpm),
-    maxAcceptedHtlcs: channel.maxAcceptedHtlcs,
-    toSelfDelay: channel.toSelfDelay,
-    minimumDepth: channel.minDepth,
-    minFundingSatoshis: channel.minFundingSat,
-    maxFundingSatoshis: channel.maxFundingSat,
-  };
 }

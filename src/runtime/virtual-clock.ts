@@ -1,3 +1,5 @@
+// A test that fakes the global timers must not stop this clock.
+import { setImmediate } from 'node:timers';
 import type { Clock } from './clock.ts';
 
 interface Timer {
@@ -167,7 +169,7 @@ function before(a: Timer, b: Timer): boolean {
 }
 
 /** Resolves once all promise jobs that can run now have run: an immediate comes after the microtask queue is empty. */
-function settled(): Promise<void> {
+export function settled(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
   });

@@ -172,8 +172,10 @@ class SqliteDatabase implements Database {
   }
 
   migrate(component: string, migrations: readonly Migration[]): void {
-    applyMigrations(this, component, migrations, (sql) => this.#guarded('migrating', () => this.#native.exec(sql)));
-    this.#statements.clear(); // prepared for the schema before the migration
+    applyMigrations(this, component, migrations, (sql) => {
+      this.#guarded('migrating', () => this.#native.exec(sql));
+      this.#statements.clear(); // prepared for the schema before the migration
+    });
   }
 
   close(): void {

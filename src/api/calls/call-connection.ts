@@ -15,7 +15,7 @@ import { readCall } from './read-call.ts';
 const STOPPING = 'the node is stopping';
 
 export interface CallParts {
-  readonly answerer: Answerer;
+  readonly answerer: Pick<Answerer, 'answer'>;
   readonly limited: LimitedTokens;
   readonly logger: Logger;
   readonly clock: Clock;

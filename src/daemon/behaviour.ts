@@ -1,0 +1,48 @@
+import type { z } from 'zod';
+import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
+import type { configSchema } from '../config/keys.ts';
+import type { NodeOptions } from '../node/node-options.ts';
+
+type Config = z.output<typeof configSchema>;
+
+/** Returns the options that say how a node behaves. Daemons and the nodes of a test mesh both get theirs here. */
+export function behaviourOf(config: Config) {
+  const { followMinPpm, followMaxPpm } = config.policy;
+  return {
+    towerMinGainSat: config.tower.minGainSat,
+      channelPolicy: channelPolicy(config),
+      zeroConfPeers: config.channel.zeroConfPeers,
+      ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
+      legacyClose: config.legacyClose,
+      forwardingPolicy: {
+        feeBaseMsat: Number(config.policy.feeBaseMsat),
+        feeProportionalMillionths: config.policy.feePpm,
+        cltvExpiryDelta: config.policy.cltvExpiryDelta,
+        ...(followMinPpm !== undefined &&
+          followMaxPpm !== undefined && { follow: { minPpm: followMinPpm, maxPpm: followMaxPpm } }),
+      },
+      feeUpdateRate: { intervalMs: config.policy.followIntervalSeconds * 1_000, burst: config.policy.followBurst },
+      weights: {
+        attemptCostMsat: Number(config.routing.attemptCostMsat),
+        attemptCostPpm: config.routing.attemptCostPpm,
+        timeValuePpb: config.routing.timeValuePpb,
+      },
+      peerShares: config.jamming,
+      journalLimits: config.journal,
+  } satisfies Partial<NodeOptions>;
+}
+
+function channelPolicy({ channel }: Config): ChannelPolicy {
+  return {
+    ...defaultPolicy,
+    dustLimitSatoshis: channel.dustLimitSat,
+    htlcMinimumMsat: channel.htlcMinimumMsat,
+    maxHtlcValueInFlightPpm: BigInt(channel.maxInFlightPpm),
+    reservePpm: BigInt(channel.reservePpm),
+    maxAcceptedHtlcs: channel.maxAcceptedHtlcs,
+    toSelfDelay: channel.toSelfDelay,
+    minimumDepth: channel.minDepth,
+    minFundingSatoshis: channel.minFundingSat,
+    maxFundingSatoshis: channel.maxFundingSat,
+  };
+}

@@ -1,0 +1,37 @@
+import { methodNames, type Api, type MethodName, type Output } from '../api/contract.ts';
+import type { RunningNode } from '../api/facade.ts';
+import type { Config } from '../config/config.ts';
+import { setLogLevel, type Logger } from '../logging.ts';
+import type { Token } from '../tokens/token.ts';
+
+/** The ports and addresses at which the API answers. */
+export type Place = Pick<Output<'getinfo'>, 'apiPort' | 'remote'>;
+
+/** Returns the node's methods, together with those that the daemon itself answers. */
+export function apiOf(
+  node: Pick<RunningNode, 'api' | 'startup'>,
+  daemon: { readonly version: string; readonly logger: Logger; place(): Place; stop(): void },
+): Api {
+  const own: Pick<Api, 'getinfo' | 'stop' | 'debuglevel'> = {
+    getinfo: async (input) => {
+      const [info, startup] = await Promise.all([node.api.getinfo(input), node.startup()]);
+      return { ...info, version: daemon.version, ...daemon.place(), startup };
+    },
+    stop: async () => {
+      const startup = await node.startup();
+      // The answer must leave first, since closing the server waits for it.
+      setImmediate(() => daemon.stop());
+      return { startup };
+    },
+    debuglevel: ({ level }) => {
+      if (level !== undefined) setLogLevel(daemon.logger, level);
+      return Promise.resolve({ level: level ?? (daemon.logger.level as Config['log']['level']) });
+    },
+  };
+  type Method = (input: unknown, caller?: Token) => Promise<unknown>;
+  const all = { ...(own as Partial<Record<MethodName, Method>>) };
+  const nodes = node.api as unknown as Record<MethodName, Method>;
+  for (const name of methodNames) all[name] ??= (input, caller) => nodes[name](input, caller);
+  return all as unknown as Api;
+}
+
