@@ -6,18 +6,16 @@ import type { IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { fastify, type FastifyInstance, type FastifyReply } from 'fastify';
-import { RunnelError } from '../../protocols/errors.ts';
-import { abridged } from '../input/error-size.ts';
 import type { Logger } from '../logging.ts';
 import { systemClock, type Clock } from '../runtime/clock.ts';
 import type { Token } from '../tokens/token.ts';
 import { addAllowedPages } from './allowed-pages.ts';
-import { ApiError, errorKinds, hintOf, kindOf, kindOfStatus, type ErrorBody } from './errors.ts';
+import { answerTo } from './error-answer.ts';
+import { ApiError } from './errors.ts';
 import { Guard, noLimitedTokens, type LimitedTokens } from './guard.ts';
 import { readJsonBodies } from './json-body.ts';
 import {
   BODY_LIMIT_BYTES,
-  limitRefusal,
   PATH_FIELD_LIMIT,
   rawAnswer,
   refuseUnreadable,
@@ -26,7 +24,6 @@ import {
 import { requireRight, type Needs } from './rights.ts';
 import { TlsListeners, type RemoteAccess } from './tls-listeners.ts';
 
-const UNSUPPORTED_MEDIA_TYPE = 415;
 /** When the server closes, requests that are under way have this long to end. Then their connections are closed. */
 export const CLOSE_GRACE_MS = 5_000;
 
@@ -221,45 +218,6 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
       cancel();
     },
   };
-}
-
-/**
- * Turns an error into status and body. An untyped error is a bug: the caller learns only that, and `onUnexpected` gets
- * the error.
- */
-export function answerTo(
-  error: unknown,
-  onUnexpected: (error: unknown) => void,
-  bodyLimitBytes?: number,
-): { status: number; body: ErrorBody } {
-  if (error instanceof RunnelError) {
-    const { code, message, details } = error;
-    return {
-      status: errorKinds[kindOf(error)],
-      body: { code, message: abridged(message), details: jsonSafe(details), hint: hintOf(error) },
-    };
-  }
-  const overLimit = limitRefusal(error, bodyLimitBytes);
-  if (overLimit !== undefined) return overLimit;
-  const status = (error as { statusCode?: unknown } | null)?.statusCode;
-  if (typeof status === 'number' && status >= 400 && status < 500) {
-    // These are Fastify's own errors: the body is not JSON, or has another content type.
-    const code = status === errorKinds.tooLarge ? 'request_too_large' : 'invalid_request';
-    const message =
-      status === UNSUPPORTED_MEDIA_TYPE
-        ? 'expected a JSON body with the header `Content-Type: application/json`'
-        : abridged((error as Error).message);
-    return { status: errorKinds[kindOfStatus(status)], body: { code, message, details: {} } };
-  }
-  onUnexpected(error);
-  const message = 'the node could not answer because of a bug; its log has the details';
-  return { status: errorKinds.internal, body: { code: 'internal_error', message, details: {} } };
-}
-
-/** Converts the details of an error to JSON, since they may contain amounts as bigint. */
-function jsonSafe(details: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const text = JSON.stringify(details, (_, value: unknown) => (typeof value === 'bigint' ? value.toString() : value));
-  return JSON.parse(text) as Record<string, unknown>;
 }
 
 function refuseUpgrade(socket: Duplex, error: unknown): void {

@@ -10,25 +10,25 @@ export function behaviourOf(config: Config) {
   const { followMinPpm, followMaxPpm } = config.policy;
   return {
     towerMinGainSat: config.tower.minGainSat,
-      channelPolicy: channelPolicy(config),
-      zeroConfPeers: config.channel.zeroConfPeers,
-      ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
-      legacyClose: config.legacyClose,
-      forwardingPolicy: {
-        feeBaseMsat: Number(config.policy.feeBaseMsat),
-        feeProportionalMillionths: config.policy.feePpm,
-        cltvExpiryDelta: config.policy.cltvExpiryDelta,
-        ...(followMinPpm !== undefined &&
-          followMaxPpm !== undefined && { follow: { minPpm: followMinPpm, maxPpm: followMaxPpm } }),
-      },
-      feeUpdateRate: { intervalMs: config.policy.followIntervalSeconds * 1_000, burst: config.policy.followBurst },
-      weights: {
-        attemptCostMsat: Number(config.routing.attemptCostMsat),
-        attemptCostPpm: config.routing.attemptCostPpm,
-        timeValuePpb: config.routing.timeValuePpb,
-      },
-      peerShares: config.jamming,
-      journalLimits: config.journal,
+    channelPolicy: channelPolicy(config),
+    zeroConfPeers: config.channel.zeroConfPeers,
+    ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
+    legacyClose: config.legacyClose,
+    forwardingPolicy: {
+      feeBaseMsat: Number(config.policy.feeBaseMsat),
+      feeProportionalMillionths: config.policy.feePpm,
+      cltvExpiryDelta: config.policy.cltvExpiryDelta,
+      ...(followMinPpm !== undefined &&
+        followMaxPpm !== undefined && { follow: { minPpm: followMinPpm, maxPpm: followMaxPpm } }),
+    },
+    feeUpdateRate: { intervalMs: config.policy.followIntervalSeconds * 1_000, burst: config.policy.followBurst },
+    weights: {
+      attemptCostMsat: Number(config.routing.attemptCostMsat),
+      attemptCostPpm: config.routing.attemptCostPpm,
+      timeValuePpb: config.routing.timeValuePpb,
+    },
+    peerShares: config.jamming,
+    journalLimits: config.journal,
   } satisfies Partial<NodeOptions>;
 }
 

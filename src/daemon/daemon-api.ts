@@ -34,4 +34,3 @@ export function apiOf(
   for (const name of methodNames) all[name] ??= (input, caller) => nodes[name](input, caller);
   return all as unknown as Api;
 }
-

@@ -29,9 +29,10 @@ export class Metrics<Facts> {
     readonly reset: () => void;
   }[];
 
-  constructor(metrics: readonly Metric<Facts>[]) {
+  /** The collectors of a process's metrics cannot be stopped, so a node that shares its process does without them. */
+  constructor(metrics: readonly Metric<Facts>[], hasOwnProcess = true) {
     const registers = [this.registry];
-    collectDefaultMetrics({ register: this.registry });
+    if (hasOwnProcess) collectDefaultMetrics({ register: this.registry });
     this.#own = metrics.map((metric) => {
       const { name, help, type, label } = metric;
       const settings = { name, help, registers, labelNames: label === undefined ? [] : [label] };

@@ -6,7 +6,7 @@ import { toStorageError } from './errors.ts';
  * Writes a small file for its owner alone (mode 0600). Once this returns, the whole file is on the disk. A crash before
  * that leaves the old file. Throws `StorageError`.
  */
-export function writeFileDurably(path: string, content: string): void {
+export function writeFileDurably(path: string, content: string | Uint8Array): void {
   const temporary = `${path}.new`;
   try {
     rmSync(temporary, { force: true });

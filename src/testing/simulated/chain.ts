@@ -1,5 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
 import { displayHash } from '../../../protocols/hex.ts';
 import type { ChainRpc } from '../../chain/chain.ts';
 import { decodeTransaction } from '../../chain/embedded/consensus/transaction.ts';
@@ -33,16 +35,49 @@ function sharedHistory(): readonly ChainRecord[] {
   return (history = records);
 }
 
+/** Holds all that a chain needs to come into being again. */
+export interface ChainImage {
+  readonly records: readonly ChainRecord[];
+  readonly mempool: readonly Uint8Array[];
+  readonly floorSatPerKvb: bigint;
+  readonly estimateSatPerKvb?: bigint | undefined;
+  readonly fundedHeight: number;
+}
+
 /** The embedded chain of a simulation, with a faucet and a miner. */
 export class MeshChain {
   readonly rpc: ChainRpc;
+  /** These are called when the chain has another tip. */
+  readonly tipListeners = new Set<() => void>();
   readonly #chain: EmbeddedChain;
+  readonly #records: ChainRecord[];
   /** Where the faucet paid. */
   #fundedHeight = 0;
 
-  constructor(clock: VirtualClock) {
-    this.#chain = new EmbeddedChain({ clock }, sharedHistory());
+  constructor(clock: VirtualClock, image?: ChainImage) {
+    this.#records = [...(image?.records ?? sharedHistory())];
+    const log = {
+      append: (record: ChainRecord) => void this.#records.push(record),
+      sync: () => this.tipListeners.forEach((listener) => listener()),
+    };
+    this.#chain = new EmbeddedChain({ clock, log }, this.#records);
     this.rpc = embeddedRpc(this.#chain);
+    if (image === undefined) return;
+    this.#fundedHeight = image.fundedHeight;
+    this.#chain.loadMempool(image.mempool);
+    this.#chain.floor.set(image.floorSatPerKvb);
+    this.#chain.feeEstimateSatPerKvb = image.estimateSatPerKvb;
+  }
+
+  image(): ChainImage {
+    const chain = this.#chain;
+    return {
+      records: [...this.#records],
+      mempool: chain.dumpMempool(),
+      floorSatPerKvb: chain.floor.feerate(chain.nowS),
+      estimateSatPerKvb: chain.feeEstimateSatPerKvb,
+      fundedHeight: this.#fundedHeight,
+    };
   }
 
   get height(): number {
@@ -89,20 +124,26 @@ export class MeshChain {
     );
   }
 
-  /** Pays each script from the first coinbase, in a block of its own. To be called once. */
-  fund(scripts: readonly Uint8Array[], amountSat: bigint): void {
-    const coinbase = this.#chain.state.at(1)?.block.transactions[0];
-    if (coinbase === undefined) throw new Error('expected a first block');
+  /** Pays these outputs from the faucet, whose coin is the first coinbase, and mines a block. */
+  fund(outputs: readonly { readonly script: Uint8Array; readonly amountSat: bigint }[]): void {
+    const coin = this.#faucetCoin();
     const transaction = new Transaction();
     transaction.version = 2;
-    transaction.addInput(coinbase.transaction.getHash(), 0);
-    for (const script of scripts) transaction.addOutput(script, amountSat);
-    const spentSat = amountSat * BigInt(scripts.length) + FAUCET_FEE_SAT;
-    transaction.addOutput(faucetOutput, this.#output(coinbase.txid, 0).value - spentSat);
+    transaction.addInput(coin.hash, coin.index);
     transaction.setWitness(0, [faucetScript]);
+    for (const { script, amountSat } of outputs) transaction.addOutput(script, amountSat);
+    const change = transaction.outs[transaction.addOutput(faucetOutput, 0n)] as { value: bigint };
+    const satPerKvb = this.#chain.floor.feerate(this.#chain.nowS) + 1_000n;
+    const feeSat = (BigInt(transaction.virtualSize()) * satPerKvb) / 1_000n;
+    const paidSat = outputs.reduce((total, { amountSat }) => total + amountSat, 0n);
+    change.value = coin.valueSat - paidSat - (feeSat > FAUCET_FEE_SAT ? feeSat : FAUCET_FEE_SAT);
+    if (change.value < FAUCET_FEE_SAT) {
+      const message = `the wallets need ${paidSat} sat, and the faucet has ${coin.valueSat}: choose smaller channels`;
+      throw new RunnelError('faucet_empty', message);
+    }
     this.#chain.accept(decodeTransaction(transaction.toBuffer()));
     this.#chain.generate(1, minerOutput);
-    this.#fundedHeight = this.height;
+    this.#fundedHeight ||= this.height;
   }
 
   mine(count: number): void {
@@ -145,6 +186,20 @@ export class MeshChain {
     for (let left = depth + 1; left > 0; left--) {
       this.mineOnly(left > depth ? transactions : []);
     }
+  }
+
+  /** Follows the faucet's coin from the first coinbase through each payment's change. */
+  #faucetCoin() {
+    const blocks = Array.from({ length: this.height }, (_, index) => this.#chain.state.at(index + 1)?.block);
+    const waiting = this.#chain.dumpMempool().map((raw) => decodeTransaction(raw));
+    const isChange = ({ script }: { script: Uint8Array }): boolean => equals(script, faucetOutput);
+    const last = [...blocks.flatMap((block) => block?.transactions ?? []), ...waiting].findLast(({ transaction }) =>
+      transaction.outs.some(isChange),
+    );
+    if (last === undefined) throw new RunnelError('faucet_empty', 'this chain has no coin of the faucet');
+    const { transaction } = last;
+    const index = transaction.outs.findIndex(isChange);
+    return { hash: transaction.getHash(), index, valueSat: transaction.outs[index]?.value ?? 0n };
   }
 
   #output(txid: string, index: number) {

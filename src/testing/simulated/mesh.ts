@@ -1,15 +1,18 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
+import type { Signer } from '../../keys/signer-api.ts';
 import { createMemoryHub, type MemoryHub } from '../../network/memory-network.ts';
 import type { HoldTerms } from '../../payments/invoice-maker.ts';
-import { VirtualClock } from '../../runtime/virtual-clock.ts';
 import type { StreamMargins } from '../../streams/margins.ts';
 import { addressToScript, bitcoinNetwork } from '../../wallet/address.ts';
 import { Seeded } from '../seeded.ts';
-import { MeshChain, START_MS } from './chain.ts';
+import { MeshChain, START_MS, type ChainImage } from './chain.ts';
+import { MeshClock } from './clock.ts';
+import { DatabaseLoans } from './databases.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
 import type { MeshProgram } from './program.ts';
+import { Story } from './story.ts';
 import { TowerHub } from './tower-hub.ts';
 
 export interface MeshOptions {
@@ -29,6 +32,14 @@ export interface MeshOptions {
   readonly trusts?: Readonly<Record<string, readonly string[]>>;
   /** Each coin of the wallets has this amount. `faultsOf` knows only the default, `COIN_SAT`. */
   readonly coinSat?: bigint;
+  /** The clock begins at this time (default `START_MS`). */
+  readonly startMs?: number;
+  /** The chain begins in this state. */
+  readonly chain?: ChainImage | undefined;
+  /** See `ProgramWorld.isStrict` (default true). */
+  readonly isStrict?: boolean;
+  /** See `ProgramWorld.hasBlockNotices` (default false). */
+  readonly hasBlockNotices?: boolean;
 }
 
 export interface OpenOptions {
@@ -50,17 +61,17 @@ const MAX_TIMERS = 100_000;
 
 /** A mesh of whole nodes in one process on virtual time, over links in memory and one embedded chain. */
 export class Mesh {
-  readonly clock = new VirtualClock(START_MS);
+  readonly clock: MeshClock;
   readonly random: Seeded;
   readonly hub: MemoryHub;
   readonly chain: MeshChain;
-  readonly nodes: readonly MeshNode[];
   /** The towers beside the mesh. */
   readonly watchers: MeshProgram<unknown>[] = [];
   readonly world: MeshWorld;
   /** What must not happen and did. */
   readonly problems: string[] = [];
-  readonly #trace: { readonly atMs: number; readonly line: () => string }[] = [];
+  readonly #story: Story;
+  #nodes: readonly MeshNode[];
   readonly #cuts = new Set<readonly [MeshNode, MeshNode]>();
 
   constructor({
@@ -70,22 +81,31 @@ export class Mesh {
     maxDelayMs = 20,
     policyOf = () => ({}),
     streamMargins = {},
+    startMs = START_MS,
+    chain,
+    isStrict = true,
+    hasBlockNotices = false,
   }: MeshOptions) {
+    this.clock = new MeshClock(startMs);
+    this.#story = new Story(this.clock);
     this.random = new Seeded(seed);
     const links = this.random.fork('links');
-    this.hub = createMemoryHub({ clock: this.clock, random: () => links.next(), minDelayMs, maxDelayMs });
-    this.chain = new MeshChain(this.clock);
+    this.hub = createMemoryHub({ clock: this.clock.forWork, random: () => links.next(), minDelayMs, maxDelayMs });
+    this.chain = new MeshChain(this.clock, chain);
     this.world = {
       clock: this.clock,
       hub: this.hub,
       chain: this.chain,
       towers: new TowerHub(this.clock),
+      databases: new DatabaseLoans(),
+      isStrict,
+      hasBlockNotices,
       policyOf,
       streamMargins,
       trace: (line) => this.trace(line),
-      problem: (what) => void this.problems.push(`${this.#moment(this.clock.now())} ${what}`),
+      problem: (what) => void this.problems.push(`${this.#story.moment()} ${what}`),
     };
-    this.nodes = nodes.map((name) => new MeshNode(name, this.world, this.random.fork(name)));
+    this.#nodes = nodes.map((name) => new MeshNode(name, this.world, this.random.fork(name)));
   }
 
   /** A mesh whose nodes run and have coins. */
@@ -103,18 +123,42 @@ export class Mesh {
         addressToScript(node.wallet.newAddress().address, bitcoinNetwork('regtest')),
       ),
     );
-    mesh.chain.fund(scripts, options.coinSat ?? COIN_SAT);
+    mesh.chain.fund(scripts.map((script) => ({ script, amountSat: options.coinSat ?? COIN_SAT })));
     await mesh.everybodySees();
     return mesh;
   }
 
+  get nodes(): readonly MeshNode[] {
+    return this.#nodes;
+  }
+
+  /** Adds a node, which is down and has no coins. */
+  add(name: string, signer?: Signer): MeshNode {
+    const node = new MeshNode(name, this.world, this.random.fork(name), signer);
+    this.#nodes = [...this.#nodes, node];
+    return node;
+  }
+
+  /** Kills a node and forgets it. */
+  remove(node: MeshNode): void {
+    node.crash();
+    this.#nodes = this.#nodes.filter((other) => other !== node);
+  }
+
+  /** Kills all programs and passes their databases on to later meshes. Only the story can be read afterwards. */
+  end(): void {
+    for (const program of [...this.nodes, ...this.watchers]) program.crash();
+    this.clock.stop();
+    this.world.databases.giveBack();
+  }
+
   trace(line: () => string): void {
-    this.#trace.push({ atMs: this.clock.now(), line });
+    this.#story.add(line);
   }
 
   /** Everything that happened, a line each. */
   story(): string {
-    return this.#trace.map(({ atMs, line }) => `${this.#moment(atMs)} ${line()}`).join('\n');
+    return this.#story.text();
   }
 
   named(name: string): MeshNode {
@@ -257,10 +301,6 @@ export class Mesh {
       // Only what waits for blocks gets them: HTLCs that are out must not expire.
       if (this.chain.hasUnconfirmed || this.nodes.some(waitsForBlocks)) await this.mine(1);
     }
-  }
-
-  #moment(atMs: number): string {
-    return `${((atMs - START_MS) / 1_000).toFixed(3)}s`;
   }
 }
 

@@ -1,6 +1,3 @@
-import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { DEFAULT_PEER_SHARES, type PeerShares } from '../../../machines/forwarding/peer-share.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -12,13 +9,15 @@ import type { Signer } from '../../keys/signer-api.ts';
 import type { MemoryHub } from '../../network/memory-network.ts';
 import type { Network } from '../../network/network.ts';
 import type { Recovery } from '../../node/channels/backups.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
 import { createNode, type Node } from '../../node/node.ts';
 import type { ChosenPolicy } from '../../node/policies/forwarding-policies.ts';
 import { inlineSignatures } from '../../signatures/signature-checker.ts';
-import { APPLICATION_ID } from '../../storage/database-file.ts';
-import { openDatabase, type Database } from '../../storage/database.ts';
+import { imageOf } from '../../storage/database-image.ts';
+import type { Database } from '../../storage/database.ts';
 import type { StreamMargins } from '../../streams/margins.ts';
 import type { Seeded } from '../seeded.ts';
+import type { DatabaseLoans } from './databases.ts';
 import type { MeshProcess } from './process.ts';
 import { MeshProgram, type Launched, type ProgramWorld } from './program.ts';
 import { signerOf } from './signers.ts';
@@ -26,6 +25,7 @@ import { signerOf } from './signers.ts';
 /** What all nodes of a mesh share. */
 export interface MeshWorld extends ProgramWorld {
   readonly hub: MemoryHub;
+  readonly databases: DatabaseLoans;
   readonly policyOf: (name: string) => Partial<ChannelPolicy>;
   readonly streamMargins: Partial<StreamMargins>;
 }
@@ -40,7 +40,8 @@ export const MESH_POLICY = { ...defaultPolicy, minimumDepth: 1, reasonableDepth:
 /** One node of a mesh through all its lives: what outlives a process, and the process that runs now, if one does. */
 export class MeshNode extends MeshProgram<Node> {
   readonly nodeId: NodeId;
-  database: Database = openDatabase({ path: ':memory:' });
+  /** Its next process has these options in place of the simulation's. */
+  options: Partial<NodeOptions> = {};
   /** The channel backup in its data folder. */
   backup: string | undefined;
   /** What its next process is to bring back. */
@@ -59,12 +60,22 @@ export class MeshNode extends MeshProgram<Node> {
   loses: (type: string, to: NodeId) => boolean = () => false;
   readonly #world: MeshWorld;
   readonly #signer: Signer;
+  #database: Database | undefined;
 
-  constructor(name: string, world: MeshWorld, random: Seeded) {
+  constructor(name: string, world: MeshWorld, random: Seeded, signer = signerOf(name)) {
     super(name, world, random);
     this.#world = world;
-    this.#signer = signerOf(name);
+    this.#signer = signer;
     this.nodeId = hexOf(this.#signer.node.nodeId);
+  }
+
+  get database(): Database {
+    return (this.#database ??= this.#world.databases.take());
+  }
+
+  /** The next process finds this database in its data folder. */
+  set database(database: Database) {
+    this.#database = database;
   }
 
   /** The node that runs now. */
@@ -78,17 +89,13 @@ export class MeshNode extends MeshProgram<Node> {
 
   /** The data folder is gone, all but the seed. To be called while the node is down. */
   loseData(): void {
-    this.database = openDatabase({ path: ':memory:' });
+    this.#database = undefined;
     this.backup = undefined;
   }
 
-  /** The database as it is now, to be put back: a file in a folder of its own. */
+  /** Returns a copy of the database as it is now, which a test may put back later. */
   copyDatabase(): Database {
-    const folder = mkdtempSync(join(tmpdir(), 'runnel-mesh-'));
-    const path = join(folder, 'copy.db');
-    this.database.run(`PRAGMA application_id = ${APPLICATION_ID}`);
-    this.database.run('VACUUM INTO ?', path);
-    return openDatabase({ path });
+    return this.#world.databases.take(imageOf(this.database));
   }
 
   protected launch(process: MeshProcess): Launched<Node> {
@@ -132,12 +139,13 @@ export class MeshNode extends MeshProgram<Node> {
         setAside: () => 'aside',
       },
       ...(this.recovery && { recovery: this.recovery }),
+      ...this.options,
     });
     return node;
   }
 
   #traced(network: Network): Network {
-    const { trace, problem } = this.#world;
+    const { trace, problem, isStrict } = this.#world;
     const send = (nodeId: NodeId, messages: readonly Uint8Array[]): void => {
       const leaving = messages.filter((message) => !this.loses(typeOf(message), nodeId));
       for (const message of leaving) {
@@ -146,7 +154,9 @@ export class MeshNode extends MeshProgram<Node> {
         if (type !== 'error' && type !== 'warning') continue;
         const text = Buffer.from(message.subarray(36)).toString();
         // Whoever was away while a channel came to its end asks for it in vain.
-        if (text !== 'unknown channel') problem(`${this.name} sends ${type} to ${nodeId.slice(0, 6)}: ${text}`);
+        const line = `${this.name} sends ${type} to ${nodeId.slice(0, 6)}: ${text}`;
+        if (isStrict && text !== 'unknown channel') problem(line);
+        else trace(() => line);
       }
       if (leaving.length > 0) network.send(nodeId, leaving);
     };

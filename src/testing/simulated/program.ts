@@ -1,6 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import type { ChainRpc } from '../../chain/chain.ts';
 import { ChainUnavailableError } from '../../chain/errors.ts';
+import type { BlockNotices } from '../../chain/follower.ts';
 import { RpcChain } from '../../chain/rpc-chain.ts';
 import type { Logger } from '../../logging.ts';
 import type { VirtualClock } from '../../runtime/virtual-clock.ts';
@@ -18,6 +19,10 @@ export interface ProgramWorld {
   readonly trace: (line: () => string) => void;
   /** What must not happen between honest nodes whose disks work. */
   readonly problem: (what: string) => void;
+  /** If true, an error that a program logs or sends to a peer is a problem. A user's test may well mean to cause one. */
+  readonly isStrict: boolean;
+  /** If true, the chain tells programs of each block, as bitcoind does by ZMQ. Otherwise they only poll. */
+  readonly hasBlockNotices: boolean;
 }
 
 /** A program has been made for a process, and has not started yet. */
@@ -39,12 +44,14 @@ export abstract class MeshProgram<Running> {
   readonly broadcasts = new Set<string>();
   /** Its chain backend does not answer. */
   isChainAway = false;
+  /** These are called when its present process ends, and are forgotten then. */
+  readonly endListeners = new Set<() => void>();
   protected readonly world: ProgramWorld;
   readonly #random: Seeded;
   #lives = 0;
   #crashes = 0;
   #failedCommits = 0;
-  #life: { readonly process: MeshProcess; readonly launched: Launched<Running> } | undefined;
+  #life: { readonly process: MeshProcess; readonly launched: Launched<Running>; isReady: boolean } | undefined;
 
   constructor(name: string, world: ProgramWorld, random: Seeded) {
     this.name = name;
@@ -54,6 +61,11 @@ export abstract class MeshProgram<Running> {
 
   get isUp(): boolean {
     return this.#life?.process.isAlive === true;
+  }
+
+  /** Whether its process runs and has finished its start. */
+  get isReady(): boolean {
+    return this.isUp && this.#life?.isReady === true;
   }
 
   /** The last block that it has processed. */
@@ -79,6 +91,9 @@ export abstract class MeshProgram<Running> {
         trace(() => `${this.name} ends`);
         this.ended();
         towers.crash(process);
+        const listeners = [...this.endListeners];
+        this.endListeners.clear();
+        for (const listener of listeners) listener();
       },
       commitFailed: () => {
         this.#failedCommits += 1;
@@ -89,10 +104,13 @@ export abstract class MeshProgram<Running> {
     trace(() => `${this.name} starts its process ${life}`);
     process.run(() => {
       const launched = this.launch(process);
-      this.#life = { process, launched };
-      launched.start().catch((error: unknown) => {
-        if (process.isAlive) problem(`${this.name} did not start: ${String(error)}`);
-      });
+      const current = (this.#life = { process, launched, isReady: false as boolean });
+      launched.start().then(
+        () => void (current.isReady = true),
+        (error: unknown) => {
+          if (process.isAlive) problem(`${this.name} did not start: ${String(error)}`);
+        },
+      );
     });
   }
 
@@ -172,9 +190,24 @@ export abstract class MeshProgram<Running> {
   }
 
   protected chainOf(process: MeshProcess, onAvailability: (reason: Error | undefined) => void = () => {}): RpcChain {
-    const { chain, clock } = this.world;
+    const { chain, hasBlockNotices } = this.world;
+    const clock = process.clock(this.world.clock);
+    const notices: BlockNotices = (onBlock, onListening) => {
+      const listener = (): void => void clock.setTimer(0, onBlock);
+      const end = (): void => void chain.tipListeners.delete(listener);
+      chain.tipListeners.add(listener);
+      this.endListeners.add(end);
+      onListening(true);
+      return end;
+    };
     const rpc = process.rpc(this.#noted(chain.rpc));
-    return new RpcChain({ rpc, clock: process.clock(clock), pollIntervalMs: POLL_INTERVAL_MS, onAvailability });
+    return new RpcChain({
+      rpc,
+      clock,
+      pollIntervalMs: POLL_INTERVAL_MS,
+      onAvailability,
+      ...(hasBlockNotices && { notices }),
+    });
   }
 
   #noted(rpc: ChainRpc): ChainRpc {
@@ -189,14 +222,14 @@ export abstract class MeshProgram<Running> {
   }
 
   #logger(process: MeshProcess): Logger {
-    const { trace, problem } = this.world;
+    const { trace, problem, isStrict } = this.world;
     const note =
       (level: string) =>
       (fields: unknown, message?: string): void => {
         if (!process.isAlive) return;
         const text = (): string => `${this.name} ${level}: ${message ?? ''} ${describe(fields)}`;
         trace(text);
-        if (level === 'error' && !process.hasFailedCommit && !isJam(fields)) problem(text());
+        if (level === 'error' && isStrict && !process.hasFailedCommit && !isJam(fields)) problem(text());
       };
     const silent = (): void => {};
     return {

@@ -1,7 +1,9 @@
 import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { seedFromMnemonic } from '../../keys/mnemonic.ts';
 import type { Signer } from '../../keys/signer-api.ts';
 import { createSigner } from '../../keys/signer.ts';
 
+const MAX_SIGNERS = 1_000;
 const signers = new Map<string, Signer>();
 
 /** Returns the 64 bytes from which a simulated node has its keys. Anybody who knows the name knows them. */
@@ -11,9 +13,16 @@ export function seedOf(name: string): Uint8Array {
 }
 
 /** Returns the signer of a name. It remembers its keys, since deriving them costs more than a small simulation. */
-export function signerOf(name: string): Signer {
-  return remembered(signers, name, () => {
-    const made = createSigner(seedOf(name), 'regtest');
+export const signerOf = (name: string): Signer => rememberedSigner(`name ${name}`, () => seedOf(name));
+
+/** Returns the signer of 24 words, as a daemon would have it. */
+export const signerOfWords = (words: string): Signer =>
+  rememberedSigner(`words ${words}`, () => seedFromMnemonic(words));
+
+function rememberedSigner(key: string, seed: () => Uint8Array): Signer {
+  if (signers.size >= MAX_SIGNERS) signers.clear();
+  return remembered(signers, key, () => {
+    const made = createSigner(seed(), 'regtest');
     const channels = new Map<number, ReturnType<Signer['channel']>>();
     const publicKeys = new Map<string, Uint8Array>();
     return {

@@ -1,9 +1,5 @@
-import { rmSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { closeChannel } from '../../../src/node/api/closing/close-api.ts';
-import type { Database } from '../../../src/storage/database.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import {
   anchorOf,
   channelsOf,
@@ -16,20 +12,6 @@ import {
 
 const TIMEOUT_MS = 120_000;
 
-const copies: Database[] = [];
-afterEach(() => {
-  for (const copy of copies.splice(0)) {
-    copy.close();
-    rmSync(dirname(copy.path), { recursive: true });
-  }
-});
-
-function copyOf(node: MeshNode): Database {
-  const copy = node.copyDatabase();
-  copies.push(copy);
-  return copy;
-}
-
 /** The database of one of the two is put back to where it was before some payments; it is down then. */
 async function goBack(name: 'alice' | 'bob') {
   const lossy = await LossyMesh.create(`behind ${name}`, ['alice', 'bob']);
@@ -37,7 +19,7 @@ async function goBack(name: 'alice' | 'bob') {
   await lossy.openAndPay(alice, bob);
   const behind = lossy.named(name);
   const peer = behind === alice ? bob : alice;
-  const old = copyOf(behind);
+  const old = behind.copyDatabase();
   const oldLocal = channelsOf(behind)[0]!.data.localCommitmentNumber;
   for (let payment = 0; payment < 3; payment++) await lossy.pay(alice, bob, 11_000_000n + BigInt(payment));
   expect(channelsOf(behind)[0]!.data.localCommitmentNumber).toBeGreaterThan(oldLocal);
@@ -129,7 +111,7 @@ describe('an old database with an HTLC whose deadline has passed since', () => {
     await mesh.until('bob has the HTLC', () =>
       [...channelsOf(bob)[0]!.htlcs.rows()].some(({ removal }) => removal?.kind === 'fulfilled'),
     );
-    const old = copyOf(alice);
+    const old = alice.copyDatabase();
     expect(channelsOf(alice)[0]!.htlcs.size).toBe(1);
     bob.loses = () => false;
     bob.crash();

@@ -1,7 +1,4 @@
-import { rmSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { Transaction } from 'bitcoinjs-lib';
-import { onTestFinished } from 'vitest';
 import { parsePurse, type PurseContent } from '../../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import type { StreamMargins } from '../../../../src/streams/margins.ts';
@@ -68,10 +65,6 @@ export class Play {
   copyDatabase(side: Side): () => Promise<void> {
     const node = this.stage.pair[side];
     const copy = node.copyDatabase();
-    onTestFinished(() => {
-      copy.close();
-      rmSync(dirname(copy.path), { recursive: true });
-    });
     return () => {
       this.stage.leave(side);
       node.database = copy;

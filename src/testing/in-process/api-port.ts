@@ -1,0 +1,59 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import type { NodeLife } from './node-life.ts';
+
+type Accept = (socket: Socket) => void;
+
+/**
+ * Holds a node's port through all its processes, so that its URL stays. A process gets its HTTP server only with its
+ * first connection: most tests use the typed client alone, and a server costs more than the node.
+ */
+export class ApiPort {
+  readonly #server: Server = createServer({ pauseOnConnect: true, noDelay: true }, (socket) => void this.#take(socket));
+  readonly #servers = new WeakMap<NodeLife, Promise<Accept>>();
+  readonly #token: string;
+  readonly #lifeNow: () => NodeLife | undefined;
+  port = 0;
+
+  /** `lifeNow` returns undefined while the node is down. */
+  constructor(token: string, lifeNow: () => NodeLife | undefined) {
+    this.#token = token;
+    this.#lifeNow = lifeNow;
+  }
+
+  get url(): string {
+    return `http://127.0.0.1:${this.port}`;
+  }
+
+  async open(): Promise<void> {
+    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
+    this.port = (this.#server.address() as AddressInfo).port;
+  }
+
+  /** Frees the port. Connections end with the node's process. */
+  async close(): Promise<void> {
+    await new Promise((resolve) => this.#server.close(resolve));
+  }
+
+  async #take(socket: Socket): Promise<void> {
+    // Until the HTTP server has the socket, nobody else listens for its errors.
+    socket.on('error', () => {});
+    const life = this.#lifeNow();
+    if (life === undefined) return void socket.resetAndDestroy();
+    socket.once(
+      'close',
+      life.onEnd(() => socket.destroy()),
+    );
+    const server = this.#servers.get(life) ?? this.#serve(life);
+    this.#servers.set(life, server);
+    const accept = await server;
+    if (socket.destroyed) return;
+    accept(socket);
+    socket.resume();
+  }
+
+  async #serve(life: NodeLife): Promise<Accept> {
+    const { serveApi } = await import('./serve-api.ts');
+    return serveApi(life, this.port, this.#token);
+  }
+}

@@ -1,0 +1,69 @@
+import type { Topology } from '../../topology/topology.ts';
+import { MeshError } from '../mesh-error.ts';
+import type { MeshImage } from '../mesh-image.ts';
+import { faultsOf } from '../simulated/invariants.ts';
+import type { TestMesh } from '../test-mesh.ts';
+import { MeshHost, type HostOptions } from './host.ts';
+import { openChannels } from './open-channels.ts';
+import { snapshotCommands } from './snapshots.ts';
+
+/** Starts a mesh in this process, from a topology or from an image. The host gives access to the simulation beneath. */
+export async function startInProcess(
+  origin: Topology | MeshImage,
+  options: HostOptions,
+): Promise<{ readonly mesh: TestMesh; readonly host: MeshHost }> {
+  const host = new MeshHost(options);
+  try {
+    const mesh = inProcessMesh(host);
+    if ('chain' in origin) await host.restore(origin);
+    else {
+      await host.add(...origin.nodes);
+      await openChannels(
+        host,
+        origin.channels,
+        origin.nodes.map(({ name }) => name),
+      );
+    }
+    return { mesh, host };
+  } catch (error) {
+    await host.stop();
+    throw error;
+  }
+}
+
+function inProcessMesh(host: MeshHost): TestMesh {
+  return {
+    ...snapshotCommands(host),
+
+    seed: host.seed,
+    get nodes() {
+      return host.nodes;
+    },
+    node: (name) => host.node(name),
+    async kill(node) {
+      host.simulated(node).crash();
+      await host.quiet();
+    },
+    async shutDown(node) {
+      await host.simulation.outcome(host.simulated(node).stop());
+      await host.quiet();
+    },
+    async restart(node) {
+      host.simulated(node).crash();
+      await host.start([host.simulated(node)]);
+    },
+    async wait(durationMs) {
+      if (!Number.isFinite(durationMs) || durationMs < 0)
+        throw new MeshError('invalid_duration', `expected milliseconds, 0 or more, got ${String(durationMs)}`);
+      const { clock } = host.simulation;
+      await clock.run({ untilMs: clock.now() + durationMs });
+    },
+    async settle() {
+      await host.simulation.settle();
+      await host.quiet();
+    },
+    faults: async () => faultsOf(host.simulation),
+    story: () => host.story(),
+    stop: () => host.stop(),
+  };
+}

@@ -1,0 +1,47 @@
+/** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
+import { randomBytes } from 'node:crypto';
+import { topologyOf, type TopologyInput } from '../topology/topology.ts';
+import { startInProcess } from './in-process/mesh.ts';
+import { MeshError } from './mesh-error.ts';
+import { readMeshFile } from './mesh-file.ts';
+import { withNamedNodes, type MeshWith, type NamesOf } from './named-nodes.ts';
+import { START_MS } from './simulated/chain.ts';
+
+export { ApiError, ConnectionError } from '../api/errors.ts';
+export { TopologyError, type TopologyInput } from '../topology/topology.ts';
+export { MeshError } from './mesh-error.ts';
+export type { MeshWith, NamesOf } from './named-nodes.ts';
+export type { NodeName, Snapshot, TestMesh, TestNode } from './test-mesh.ts';
+
+export interface MeshOptions extends TopologyInput {
+  /** The mesh begins as `save` wrote it to this file, instead of with `nodes` and `channels`. */
+  readonly from?: string | undefined;
+  /** The same seed, date and calls give the same journals. The default is a new seed. */
+  readonly seed?: string | undefined;
+  /** The date that the nodes' clock shows. The default is `today`, or a fixed day in 2023 if a seed is given. */
+  readonly date?: Date | 'today' | undefined;
+}
+
+/** Starts a mesh, and resolves once its channels can be used and every node knows them. `stop` ends it. */
+export async function startMesh<const Options extends MeshOptions>(
+  options: Options,
+): Promise<MeshWith<NamesOf<Options>>> {
+  const { from, nodes, channels, seed = randomBytes(4).toString('hex') } = options;
+  if (from !== undefined && (nodes ?? channels) !== undefined)
+    throw new MeshError('invalid_options', 'expected either from, or nodes and channels: a saved mesh has its own');
+  const origin = from === undefined ? topologyOf(options) : readMeshFile(from);
+  const { mesh } = await startInProcess(origin, { seed, date: dateOf(options) });
+  return withNamedNodes(mesh);
+}
+
+function dateOf({ seed, date }: MeshOptions): number | 'today' {
+  if (date === undefined) return seed === undefined ? 'today' : START_MS;
+  if (date === 'today') return date;
+  // The chain's first blocks are of that day, and a block's time has 32 bits.
+  if (date instanceof Date && date.getTime() >= START_MS && date.getUTCFullYear() < 2_100) return date.getTime();
+  const earliest = new Date(START_MS).toISOString();
+  throw new MeshError(
+    'invalid_options',
+    `date: expected 'today' or a Date from ${earliest} to 2099, got ${String(date)}`,
+  );
+}
