@@ -1,4 +1,3 @@
-/** Starts the dashboard of a whole cluster: the control server, and the page that it serves. */
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { packageVersion } from '../cli/version.ts';
@@ -7,6 +6,8 @@ import { Cheats } from './cheat/cheats.ts';
 import type { Cluster } from './cluster.ts';
 import { ClusterControl } from './control/control.ts';
 import { startControlServer } from './control/server.ts';
+/** Starts the dashboard of a whole cluster: the control server, and the page that it serves. */
+import { TopologyControl, type TopologyControlOptions } from './control/topology-control.ts';
 import type { NodeProcess } from './node-process.ts';
 import { warpCluster } from './pause.ts';
 import type { Edge } from './topology.ts';
@@ -27,12 +28,15 @@ export interface DashboardOptions {
   /** Gets a line for each step of a cheat. */
   readonly say?: (text: string) => void;
   readonly cheatPauseMs?: number;
+  /** With this, nodes and channels can be added and taken away. */
+  readonly changeable?: Pick<TopologyControlOptions, 'cluster' | 'state' | 'basePort'>;
 }
 
 export interface Dashboard {
   /** The page's address with the token, which gives full access to whoever opens it. */
   readonly link: string;
   readonly control: ClusterControl;
+  readonly topology: TopologyControl | undefined;
   close(): Promise<void>;
 }
 
@@ -47,16 +51,17 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   const cheats = new Cheats({ cluster, pauseMs, say });
   const warp = (seconds: number): Promise<void> => warpCluster(cluster, seconds);
   const control = new ClusterControl({ ...cluster, warp, cheats, links, traffic, blockIntervalSeconds, logger });
+  const topology = options.changeable && new TopologyControl({ ...options.changeable, control, traffic });
   try {
     // The first client must already see the current mesh.
     await control.heard();
     await control.mesh();
-    const server = await startControlServer({ control, port, version: packageVersion(), logger });
+    const server = await startControlServer({ control, topology, port, version: packageVersion(), logger });
     const close = async (): Promise<void> => {
       control.close();
       await server.close();
     };
-    return { link: server.link, control, close };
+    return { link: server.link, control, topology, close };
   } catch (error) {
     control.close();
     throw error;

@@ -1,7 +1,8 @@
 import type { Output } from '../api/client.ts';
 /** Opens the channels of the topology that are missing, and waits until they are usable and every node knows them. */
 import { openChannel } from '../topology/open.ts';
-import type { TopologyChannel } from '../topology/topology.ts';
+import { isLasting, isUsable } from '../topology/site.ts';
+import { depthFor, type TopologyChannel } from '../topology/topology.ts';
 import type { Cluster } from './cluster.ts';
 import { fundWallets, waitForChain } from './funding.ts';
 import { channelOf } from './layout.ts';
@@ -9,13 +10,9 @@ import type { NodeProcess } from './node-process.ts';
 import { distancesFrom, pairKey, type Edge } from './topology.ts';
 import { forEachLimited, patienceMs, waitUntil } from './wait.ts';
 
-/** BOLT 7, "The announcement_signatures Message": channels are announced from six confirmations on. */
-const ANNOUNCEMENT_DEPTH = 6;
 const OPENINGS_AT_ONCE = 2;
 
 export type Channel = Output<'channels'>['channels'][number];
-
-const lasting: readonly Channel['state'][] = ['opening', 'confirming', 'normal'];
 
 interface Link {
   readonly opener: NodeProcess;
@@ -24,7 +21,7 @@ interface Link {
 }
 
 /** Opens the missing channels and mines blocks. Returns how many were opened. */
-export async function openChannels(cluster: Cluster, edges: readonly Edge[]): Promise<number> {
+export async function openChannels(cluster: Cluster, edges: readonly Edge[], depth = depthFor([])): Promise<number> {
   const links = edges.map((edge) => linkOf(cluster, edge));
   await forEachLimited(links, OPENINGS_AT_ONCE, connect);
   const missing = await linksWithout(links);
@@ -43,7 +40,7 @@ export async function openChannels(cluster: Cluster, edges: readonly Edge[]): Pr
   }
   // This is needed even if no channel was opened, since an earlier run may have ended before its channels were deep
   // enough.
-  await cluster.chain.mine(ANNOUNCEMENT_DEPTH);
+  await cluster.chain.mine(depth);
   await waitForChain(cluster);
   return missing.length;
 }
@@ -59,8 +56,7 @@ export async function waitForChannels(cluster: Cluster, edges: readonly Edge[]):
         [accepter, opener],
       ] as const) {
         const { channels } = await node.client.channels({ nodeId: peer.id });
-        const usable = channels.filter(({ state, connection }) => state === 'normal' && connection === 'online');
-        if (usable.length >= wanted) continue;
+        if (channels.filter(isUsable).length >= wanted) continue;
         const seen = channels.map(
           (channel) =>
             `${channel.state}, ${channel.connection}${channel.error === undefined ? '' : `: ${channel.error}`}`,
@@ -108,9 +104,7 @@ async function linksWithout(links: readonly Link[]): Promise<Link[]> {
     const missing: Link[] = [];
     for (const link of some) {
       const { channels } = await link.opener.client.channels({ nodeId: link.accepter.id });
-      const found = channels.find(
-        (each) => lasting.includes(each.state) && !taken.has(each.channelId) && fits(each, link),
-      );
+      const found = channels.find((each) => isLasting(each) && !taken.has(each.channelId) && fits(each, link));
       if (found === undefined) missing.push(link);
       else taken.add(found.channelId);
     }

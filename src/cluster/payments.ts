@@ -23,6 +23,8 @@ export interface PaymentOutcome {
   readonly elapsedMs: number;
   /** The reason why the payment failed. */
   readonly failure?: string;
+  /** The code of that reason, such as `no_route`. */
+  readonly reason?: string;
   /** The amount in msat that the payee reports, or undefined if the payee knows nothing of the payment. */
   readonly receivedMsat?: Msat;
 }
@@ -70,12 +72,20 @@ export async function makePayment(
       feeMsat,
       parts,
       elapsedMs,
-      ...(failure === undefined ? {} : { failure: failure.message }),
+      ...(failure === undefined ? {} : { failure: failure.message, reason: failure.code }),
       ...(receivedMsat === undefined ? {} : { receivedMsat }),
     };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    return { ...about, status: 'failed', feeMsat: 0n, parts: [], elapsedMs: elapsed(), failure: error.message };
+    return {
+      ...about,
+      status: 'failed',
+      feeMsat: 0n,
+      parts: [],
+      elapsedMs: elapsed(),
+      failure: error.message,
+      reason: error.code,
+    };
   }
 }
 

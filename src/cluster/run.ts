@@ -5,6 +5,7 @@ import { openPage } from '../cli/local/dashboard.ts';
  * balances, stays up and stops.
  */
 import { readTopology } from '../topology/file.ts';
+import { depthFor, type Topology } from '../topology/topology.ts';
 import { planOnBalances } from './balance-plan.ts';
 import { NoBitcoindError, findBitcoind } from './bitcoind.ts';
 import { checkCheat } from './cheat/check.ts';
@@ -80,7 +81,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
     running = await bringUp({ options, settings, edges, group, state, progress, flags });
     const { cluster, dashboard } = running;
     if (dashboard !== undefined) unregister = registerCluster(state.path, dashboard.link);
-    await connectAll(cluster, edges, progress);
+    await connectAll(cluster, layoutOf(settings), progress);
     if (guest === undefined) {
       const paid = await tryOut(cluster, edges, settings, options, progress);
       const report =
@@ -159,11 +160,13 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     onStarted: (name) => progress.say(`${name} is up`),
   });
   const traffic = new Traffic(cluster.nodes, new SeededRandom(`${seed} traffic`));
+  traffic.follow(layoutOf(settings));
   if (options.check || !options.dashboard) return { cluster, traffic, dashboard: undefined };
   const dashboard = await startDashboard({
     cluster,
     edges,
     traffic,
+    changeable: { cluster, state, basePort: options.basePort },
     blockIntervalSeconds: options.blockInterval,
     port: options.dashboardPort ?? 0,
     logPath: state.logPath('dashboard'),
@@ -211,9 +214,10 @@ async function withCheat(cluster: Cluster, report: Report, progress: Progress, s
   return { ...report, cheat, problems: [...report.problems, ...cheat.problems] };
 }
 
-async function connectAll(cluster: Cluster, edges: readonly Edge[], progress: Progress): Promise<void> {
+async function connectAll(cluster: Cluster, layout: Topology, progress: Progress): Promise<void> {
+  const edges = edgesOf(layout);
   progress.say('connecting the nodes and opening channels');
-  const opened = await openChannels(cluster, edges);
+  const opened = await openChannels(cluster, edges, depthFor(layout.nodes));
   await waitForChannels(cluster, edges);
   const kept = edges.length - opened;
   progress.say(`${edges.length} channels are usable${kept > 0 ? `, ${kept} of them from an earlier run` : ''}`);

@@ -1,10 +1,11 @@
-/** Chooses the settings of a cluster, with the ports of its nodes. */
 import { createHash } from 'node:crypto';
 import { RunnelError } from '../../protocols/errors.ts';
 import { asJson, type Topology } from '../topology/topology.ts';
-import { choosePorts } from './cluster.ts';
+import { choosePorts, type NodePorts } from './cluster.ts';
 import { layoutOf } from './layout.ts';
 import type { ClusterOptions } from './options.ts';
+/** Chooses the settings of a cluster, with the ports of its nodes. */
+import { freePorts } from './ports.ts';
 import { StateError, type Settings, type StateFolder } from './state.ts';
 import { range } from './topology.ts';
 
@@ -70,6 +71,20 @@ function portsFrom(basePort: number, nodes: number, numTowers: number): number[]
     ...[0, LIGHTNING].flatMap((use) => range(0, nodes).map((node) => portOf(basePort, node) + use)),
     ...range(nodes, nodes + numTowers).map((tower) => portOf(basePort, tower)),
   ];
+}
+
+/** Returns the ports for a node that joins a running cluster. With `--base-port` they are the first three unused ones. */
+export async function portsForAnother({ ports, towerPort }: Settings, basePort?: number): Promise<NodePorts> {
+  // A node that is down does not hold its ports, but will need them again.
+  const isUnused = (port: number): boolean => !ports.includes(port) && port !== towerPort;
+  if (basePort === undefined) {
+    const [port = 0, lightningPort = 0] = (await freePorts(ports.length + 3)).filter(isUnused);
+    return { port, lightningPort, apiPort: 0 };
+  }
+  let port = basePort;
+  while (!isUnused(port)) port = portOf(port, 1);
+  if (port + LIGHTNING <= 65_535) return { port, lightningPort: port + LIGHTNING, apiPort: port + API };
+  throw new RunnelError('no_ports', `--base-port ${basePort} leaves no ports for another node`);
 }
 
 /** Returns the ports of the APIs of so many daemons that `--base-port` leads to, or none without it. */

@@ -1,4 +1,6 @@
 /** Makes random small payments between a cluster's nodes, at a rate that the user chooses. */
+import type { Topology } from '../topology/topology.ts';
+import { bothWays, waysFrom, type Arc } from '../topology/ways.ts';
 import type { NodeProcess } from './node-process.ts';
 import { makePayment } from './payments.ts';
 import type { SeededRandom } from './seeded-random.ts';
@@ -16,6 +18,8 @@ export interface TrafficStatus {
   readonly perSecond: number;
   readonly succeeded: number;
   readonly failed: number;
+  /** The number of failed payments for each reason. Absent while none has failed. */
+  readonly failures?: Readonly<Record<string, number>> | undefined;
 }
 
 type Party = Pick<NodeProcess, 'name' | 'id' | 'state' | 'client'>;
@@ -29,6 +33,9 @@ export class Traffic {
   #inFlight = 0;
   #succeeded = 0;
   #failed = 0;
+  readonly #failures = new Map<string, number>();
+  /** Without it, any node may pay any other. */
+  #arcs: readonly Arc<string>[] | undefined;
 
   constructor(nodes: readonly Party[], random: SeededRandom) {
     this.#nodes = nodes;
@@ -36,7 +43,17 @@ export class Traffic {
   }
 
   get status(): TrafficStatus {
-    return { perSecond: this.#perSecond, succeeded: this.#succeeded, failed: this.#failed };
+    return {
+      perSecond: this.#perSecond,
+      succeeded: this.#succeeded,
+      failed: this.#failed,
+      ...(this.#failed > 0 && { failures: Object.fromEntries(this.#failures) }),
+    };
+  }
+
+  /** Makes payments only between nodes that these channels join, from now on. */
+  follow({ channels }: Pick<Topology, 'channels'>): void {
+    this.#arcs = bothWays(channels);
   }
 
   /** Makes this many payments a second from now on. 0 stops them. */
@@ -55,17 +72,24 @@ export class Traffic {
   }
 
   async #pay(): Promise<void> {
-    const up = this.#nodes.filter(({ state }) => state === 'up');
+    const arcs = this.#arcs;
+    const up = this.#nodes.filter(
+      ({ name, state }) => state === 'up' && arcs?.some((arc) => arc.from === name) !== false,
+    );
     const from = this.#random.pick(up);
-    const to = this.#random.pick(up.filter((node) => node !== from));
+    const ways = from && arcs && waysFrom(from.name, arcs);
+    const to = this.#random.pick(up.filter((node) => node !== from && ways?.has(node.name) !== false));
     if (from === undefined || to === undefined || this.#inFlight >= MAX_IN_FLIGHT) return;
     const amountMsat = BigInt(LEAST_MSAT + this.#random.below(MOST_MSAT - LEAST_MSAT));
-    const kind = this.#random.below(2) === 0 ? 'invoice' : 'keysend';
+    const kind = this.#random.below(2) === 0 || ways?.get(to.name)?.needsInvoice === true ? 'invoice' : 'keysend';
     this.#inFlight++;
     try {
-      const { status } = await makePayment(from, to, { kind, amountMsat }, PAYMENT_TIMEOUT_SECONDS);
+      const { status, reason = status } = await makePayment(from, to, { kind, amountMsat }, PAYMENT_TIMEOUT_SECONDS);
       if (status === 'succeeded') this.#succeeded++;
-      else this.#failed++;
+      else {
+        this.#failed++;
+        this.#failures.set(reason, (this.#failures.get(reason) ?? 0) + 1);
+      }
     } finally {
       this.#inFlight--;
       this.#tell();

@@ -45,8 +45,10 @@ export function amount(unit: 'sat' | 'msat', least = 0n, most = MAX_SAT) {
 export function fields<Shape extends z.ZodRawShape>(what: string, shape: Shape) {
   const keys = Object.keys(shape).join(', ');
   return z.strictObject(shape, {
-    error: ({ code }) =>
-      code === 'unrecognized_keys' ? `unknown field; ${what} has ${keys}` : `expected ${what}, with the fields ${keys}`,
+    error: (issue) =>
+      issue.code === 'unrecognized_keys'
+        ? `${what} has no field ${issue.keys[0]}, only ${keys}`
+        : `expected ${what}, with the fields ${keys}`,
   });
 }
 

@@ -1,11 +1,12 @@
-/**
- * Defines a topology: the nodes of a test mesh and the channels between them. Code, files, the control API and the
- * command line share these schemas. What they give out they also take in.
- */
 import { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
 import { toMsat, type Msat, type Sat } from '../../protocols/units.ts';
 import { MAX_SAT } from '../api/fields.ts';
+/**
+ * Defines a topology: the nodes of a test mesh and the channels between them. Code, files, the control API and the
+ * command line share these schemas. What they give out they also take in.
+ */
+import { configSchema } from '../config/keys.ts';
 import { firstProblems } from '../input/error-size.ts';
 import { fieldProblems } from '../input/field-problems.ts';
 import { amount, fields, nodeName, shortOrLong, type AmountInput } from './fields.ts';
@@ -109,6 +110,32 @@ const shortChannel = z
 export const channelSchema = shortOrLong(Array.isArray, shortChannel, channelFields);
 export type ChannelInput = z.input<typeof channelSchema>;
 
+const usualTerms = configSchema.shape.channel.parse({});
+/** BOLT 7, "The announcement_signatures Message": channels are announced from six confirmations on. */
+const ANNOUNCEMENT_DEPTH = 6;
+
+/** Returns the number of blocks after which any channel between these nodes is usable and announced. */
+export const depthFor = (nodes: readonly TopologyNode[]): number =>
+  Math.max(ANNOUNCEMENT_DEPTH, ...nodes.map(({ channel }) => channel?.minDepth ?? 0));
+
+/** Says which of its two nodes would refuse a channel for its size, and what to do then. */
+export function capacityProblem(
+  { from, to, capacitySat }: TopologyChannel,
+  nodes: readonly TopologyNode[],
+): string | undefined {
+  for (const { name, implementation, channel: terms } of nodes) {
+    if (implementation !== undefined || (name !== from && name !== to)) continue;
+    const { minFundingSat, maxFundingSat } = { ...usualTerms, ...terms };
+    if (capacitySat > maxFundingSat) {
+      return `${name} takes at most ${maxFundingSat} sat: choose less, or give both nodes a higher channel.maxFundingSat`;
+    }
+    if (name === to && capacitySat < minFundingSat) {
+      return `${name} takes at least ${minFundingSat} sat: choose more, or give ${name} a lower channel.minFundingSat`;
+    }
+  }
+  return undefined;
+}
+
 export interface Topology {
   readonly nodes: readonly TopologyNode[];
   readonly channels: readonly TopologyChannel[];
@@ -140,6 +167,8 @@ export const topologySchema = fields('a topology', {
     if (names.indexOf(name) < index) refuse(['nodes', index], `expected each name once, got ${name} again`);
   }
   for (const [index, channel] of channels.entries()) {
+    const problem = capacityProblem(channel, nodes);
+    if (problem !== undefined) refuse(['channels', index, 'capacitySat'], problem);
     for (const side of ['from', 'to'] as const) {
       if (names.includes(channel[side])) continue;
       refuse(

@@ -48,7 +48,7 @@ export const meshSchema = z.object({
   blockIntervalSeconds: count,
   /** Present once a command has changed more than the interval of blocks. */
   chainRules: chainRulesSchema.optional(),
-  traffic: z.object({ perSecond, succeeded: count, failed: count }),
+  traffic: z.object({ perSecond, succeeded: count, failed: count, failures: z.record(z.string(), count).optional() }),
 });
 export type Mesh = z.output<typeof meshSchema>;
 

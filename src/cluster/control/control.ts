@@ -1,9 +1,10 @@
-/** Does the work behind the control server's routes: it shows and changes a running cluster. */
 import { z } from 'zod';
 import { ApiError } from '../../api/errors.ts';
 import { eventSchema } from '../../api/events.ts';
 import type { Logger } from '../../logging.ts';
 import { systemClock } from '../../runtime/clock.ts';
+/** Does the work behind the control server's routes: it shows and changes a running cluster. */
+import type { Topology } from '../../topology/topology.ts';
 import type { ChainProcess } from '../chain-process.ts';
 import { ChainControl, type ChainControlOptions } from '../chain/chain-control.ts';
 import { isPlain } from '../chain/inputs.ts';
@@ -50,6 +51,8 @@ export class ClusterControl {
   #phase: Mesh['phase'] = 'preparing';
   /** Says why all processes are stopped for a moment. */
   #pause: string | undefined;
+  /** Resolves when the last change of nodes or channels is over. */
+  #change: Promise<unknown> = Promise.resolve();
   #blockHeight = 0;
   #told = '';
   #telling: NodeJS.Timeout | undefined;
@@ -88,6 +91,15 @@ export class ClusterControl {
     }
     for (const daemon of daemons) if (!this.#watched.has(daemon)) this.#watched.set(daemon, this.#watch(daemon));
     this.#touch();
+  }
+
+  /** Like `nodesChanged`, and lists a link for each of these channels. */
+  layoutChanged({ channels }: Topology): void {
+    this.#links.follow(
+      this.#options.nodes,
+      channels.map(({ from, to }) => [this.node(from), this.node(to)]),
+    );
+    this.nodesChanged();
   }
 
   /** Resolves once the event streams of all running nodes are open. */
@@ -209,12 +221,22 @@ export class ClusterControl {
     for (const { name } of this.#watched.keys()) this.#options.cheats.assertFree(name);
     this.#pause = reason;
     try {
+      await this.#change;
       return await work();
     } finally {
       this.#pause = undefined;
       await this.heard();
       this.#touch();
     }
+  }
+
+  /** Does work that adds or removes nodes or channels, for which it needs the nodes of these names. */
+  changing(names: readonly string[], work: () => Promise<void>): Promise<void> {
+    this.assertReady();
+    for (const name of names) this.#options.cheats.assertFree(name);
+    const done = work();
+    this.#change = done.catch(() => {});
+    return done;
   }
 
   /** Resolves once the cheat has begun. The mesh then shows each of its steps. */

@@ -21,6 +21,14 @@ export class Links {
     for (const [a, b] of pairs) this.#link(a, b);
   }
 
+  /** Lists the links of these pairs, and of the others only those that are not whole and join two of `nodes`. */
+  follow(nodes: readonly ControlledNode[], pairs: readonly (readonly [ControlledNode, ControlledNode])[]): void {
+    for (const [key, { a, b, state }] of this.#links) {
+      if (state === 'whole' || !nodes.includes(a) || !nodes.includes(b)) this.#links.delete(key);
+    }
+    for (const [a, b] of pairs) this.#link(a, b);
+  }
+
   list(): { a: string; b: string; isCut: boolean }[] {
     return [...this.#links.values()].map(({ a, b, state }) => ({ a: a.name, b: b.name, isCut: state === 'cut' }));
   }

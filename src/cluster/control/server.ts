@@ -1,4 +1,3 @@
-/** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
 import { randomBytes } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
@@ -12,9 +11,14 @@ import type { ClusterControl } from './control.ts';
 import { addHoldRoutes } from './hold-routes.ts';
 import { MessageStream } from './message-stream.ts';
 import { addProxy } from './proxy.ts';
+/** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
+import type { TopologyControl } from './topology-control.ts';
+import { addTopologyRoutes } from './topology-routes.ts';
 
 export interface ControlServerOptions {
   readonly control: ClusterControl;
+  /** Without it, the server has no routes for the topology. */
+  readonly topology?: TopologyControl | undefined;
   /** The port to listen on. With 0, any free port is used. */
   readonly port: number;
   readonly version: string;
@@ -40,6 +44,8 @@ export interface Routes {
   readonly app: FastifyInstance;
   /** Adds a route that changes something and answers with the mesh after the change. */
   readonly post: AddRoute;
+  /** Adds a route like `post`, with the method DELETE. */
+  readonly remove: AddRoute;
   /** Adds a route that changes something and answers with what `act` returns. */
   readonly answer: AddRoute;
 }
@@ -47,6 +53,7 @@ export interface Routes {
 /** Starts the server with a new token. Throws `ApiError` if it cannot listen. */
 export async function startControlServer({
   control,
+  topology,
   port: wanted,
   version,
   logger,
@@ -67,7 +74,12 @@ export async function startControlServer({
       await act(input);
       return control.mesh();
     });
-  const routes: Routes = { app, post, answer };
+  const remove: AddRoute = (path, schema, act) =>
+    void app.delete(path, async (request) => {
+      await act(inputOf(schema, request));
+      return control.mesh();
+    });
+  const routes: Routes = { app, post, remove, answer };
   app.get('/cluster/mesh', () => control.mesh());
   post('/cluster/nodes/:name/kill', nodeInput, ({ name }) => control.command(name, 'kill'));
   post('/cluster/nodes/:name/stop', nodeInput, ({ name }) => control.command(name, 'stop'));
@@ -76,6 +88,7 @@ export async function startControlServer({
   post('/cluster/links/mend', linkInput, ({ a, b }) => control.mend(a, b));
   addChainRoutes(routes, control);
   addHoldRoutes(routes, control);
+  if (topology !== undefined) addTopologyRoutes(routes, topology);
   post('/cluster/traffic', trafficInput, ({ perSecond }) => control.setTraffic(perSecond));
   post('/cluster/cheat', cheatInput, ({ cheater, channel }) => control.cheat(cheater, channel));
   await addDashboard(app, { kind: 'cluster', version });

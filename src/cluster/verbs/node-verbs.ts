@@ -15,9 +15,14 @@ const status: ClusterVerb = {
       ({ name, state, apiPort, nodeId }) => [name, state, `127.0.0.1:${apiPort}`, nodeId],
     );
     const paying = traffic.perSecond === 0 ? '' : `, ${traffic.perSecond} random payments a second`;
+    const reasons = Object.entries(traffic.failures ?? {}).map(([reason, count]) => `${count} ${reason}`);
+    const failed =
+      reasons.length === 0
+        ? ''
+        : ` ${traffic.succeeded} random payments arrived, ${traffic.failed} failed: ${reasons.join(', ')}.`;
     return {
       json: mesh,
-      text: `${table(['NODE', 'STATE', 'API', 'ID'], rows, 'No nodes.')}\n\nBlock ${blockHeight}${paying}.`,
+      text: `${table(['NODE', 'STATE', 'API', 'ID'], rows, 'No nodes.')}\n\nBlock ${blockHeight}${paying}.${failed}`,
     };
   },
 };

@@ -4,6 +4,7 @@ import { ApiError, ConnectionError } from '../../../src/api/errors.ts';
 import type { NodeState } from '../../../src/cluster/node-life.ts';
 import { SeededRandom } from '../../../src/cluster/seeded-random.ts';
 import { Traffic } from '../../../src/cluster/traffic.ts';
+import { topologyOf, type ChannelInput } from '../../../src/topology/topology.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -93,11 +94,34 @@ describe('payments for show', () => {
     const unsubscribe = traffic.onChange(told);
     traffic.set(4);
     await seconds(2);
-    expect(traffic.status).toEqual({ perSecond: 4, succeeded: 0, failed: 8 });
+    expect(traffic.status).toEqual({
+      perSecond: 4,
+      succeeded: 0,
+      failed: 8,
+      failures: { failed: 2, inFlight: 2, no_route: 2, unreachable: 2 },
+    });
     expect(told).toHaveBeenCalledTimes(9);
     unsubscribe();
     await seconds(1);
     expect(told).toHaveBeenCalledTimes(9);
+  });
+
+  it('go only where channels lead, and to a private node by invoice', async () => {
+    const { nodes, paid } = mesh();
+    const traffic = new Traffic(nodes, new SeededRandom('test'));
+    const pairs = async (...channels: ChannelInput[]): Promise<string[]> => {
+      traffic.follow(topologyOf({ channels }));
+      await seconds(10);
+      return [...new Set(paid.splice(0).map((line) => line.replace(/ [0-9]+$/, '')))].sort();
+    };
+    traffic.set(10);
+    expect(await pairs(['alice', 'bob'])).toEqual(['alice bob', 'bob alice']);
+    nodes[0]!.client.keysend = () => Promise.reject(new ApiError('refused', 'no_route', 'carol is not in the graph'));
+    nodes[1]!.state = 'down';
+    const hidden = await pairs(['alice', 'bob'], { from: 'carol', to: 'bob', private: true });
+    expect(hidden).toEqual(['alice carol', 'carol alice']);
+    expect(traffic.status.failed).toBe(0);
+    traffic.set(0);
   });
 
   it('do not pile up where they hang', async () => {

@@ -7,8 +7,12 @@ import { grouped } from '../lib/amounts.ts';
 import { ActionButton, Field, FormAction } from '../ui/action.tsx';
 
 /** Calls the control server, which always answers with the mesh after the call. */
-async function control(path: string, body: unknown = {}): Promise<ClusterMesh> {
-  const mesh = (await send('POST', path, body)) as ClusterMesh;
+export async function control(
+  path: string,
+  body: unknown = {},
+  method: 'POST' | 'DELETE' = 'POST',
+): Promise<ClusterMesh> {
+  const mesh = (await send(method, path, body)) as ClusterMesh;
   clusterMesh.value = mesh;
   return mesh;
 }
@@ -16,7 +20,7 @@ async function control(path: string, body: unknown = {}): Promise<ClusterMesh> {
 /**
  * Tells whether the cluster is making the payments that it checks to the msat. Its server allows no other change then.
  */
-const isPreparing = (): boolean => clusterMesh.value?.phase === 'preparing';
+export const isPreparing = (): boolean => clusterMesh.value?.phase === 'preparing';
 
 export function NodeControls({ node: { name, state } }: { readonly node: ClusterDaemon }) {
   if (isPreparing()) return null;

@@ -1,8 +1,9 @@
-/** Shows the selected node or channel of the mesh, with its actions. */
 import { useSignal } from '@preact/signals';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
 import { LinkControl, NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
 import { InvoiceAndPay, Keysend, MakeInvoice, PayInvoice } from '../../actions/payment-actions.tsx';
+/** Shows the selected node or channel of the mesh, with its actions. */
+import { RemoveChannels, RemoveNode } from '../../actions/topology-actions.tsx';
 import { clusterMesh, isCluster, nodeClient } from '../../api/server.ts';
 import { formatRoute } from '../../lib/route.ts';
 import { BalanceBar, Sat } from '../../ui/amount.tsx';
@@ -47,6 +48,7 @@ function NodePanel({ node, mesh }: { readonly node: MeshNode; readonly mesh: Mes
             Its overview
           </a>
           <NodeControls node={inCluster} />
+          <RemoveNode name={inCluster.name} />
         </div>
       )}
       {node.isOwn ? (
@@ -172,6 +174,7 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
             <ConnectPeer client={nodeClient(ownerName)} nodeId={peer.id} name={peerName} />
           )}
           {isCluster.value && <LinkControl a={nameA} b={nameB} />}
+          {isCluster.value && look === 'open' && <RemoveChannels a={nameA} b={nameB} />}
           {look === 'open' && <StartCheat channelId={channelId} ends={[nameA, nameB]} />}
         </div>
       )}

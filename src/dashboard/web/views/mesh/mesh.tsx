@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { MineBlocks, TrafficControl } from '../../actions/cluster-actions.tsx';
+import { TopologyControls } from '../../actions/topology-actions.tsx';
 import { replace, route } from '../../api/location.ts';
 import { clusterMesh, isCluster } from '../../api/server.ts';
 import { counted } from '../../lib/text.ts';
@@ -45,6 +46,7 @@ export function MeshPage() {
         </p>
         {isCluster.value && (
           <div class="end buttons">
+            <TopologyControls />
             <TrafficControl />
             <MineBlocks />
           </div>

@@ -50,7 +50,9 @@ export function ClusterSummary() {
   useEffect(() => end, [end]);
   const mesh = clusterMesh.value;
   if (mesh === undefined) return <Waiting />;
-  const known = [...views.value.values()];
+  // The last overview of a node that was removed counts no more.
+  const listed = [...views.value].filter(([name]) => mesh.nodes.some((node) => node.name === name));
+  const known = listed.map(([, view]) => view);
   const sum = (amountOf: (view: View) => bigint): bigint => known.reduce((total, view) => total + amountOf(view), 0n);
   const unheard = mesh.nodes.filter(({ name }) => !views.value.has(name)).map(({ name }) => name);
   const down = mesh.nodes.filter(({ state }) => state === 'down').length;
@@ -66,7 +68,7 @@ export function ClusterSummary() {
           <MineBlocks />
         </div>
       </div>
-      {[...views.value].map(([name, { alarms }]) => (
+      {listed.map(([name, { alarms }]) => (
         <Alarms key={name} alarms={alarms} node={name} />
       ))}
       {unheard.length > 0 && known.length > 0 && (

@@ -1,0 +1,24 @@
+/** Adds the routes that show and change which nodes and channels a cluster has. */
+import { z } from 'zod';
+import { fields, nodeName } from '../../topology/fields.ts';
+import { topologyText } from '../../topology/file.ts';
+import { MAX_NODES, asJson, channelSchema, channelFields, nodeFields } from '../../topology/topology.ts';
+import { nodeInput } from './contract.ts';
+import type { Routes } from './server.ts';
+import type { TopologyControl } from './topology-control.ts';
+
+const newNodeInput = fields('a node', {
+  ...nodeFields.shape,
+  channels: z.array(channelSchema, { error: 'expected a list of channels' }).max(MAX_NODES).default([]),
+});
+
+export function addTopologyRoutes({ app, post, remove }: Routes, topology: TopologyControl): void {
+  app.get('/cluster/topology', async () => asJson(await topology.survey()));
+  app.get('/cluster/topology/yaml', async () => ({ text: await topologyText(await topology.survey(), 'yaml') }));
+  post('/cluster/nodes', newNodeInput, ({ channels, ...node }) => topology.addNode(node, channels));
+  remove('/cluster/nodes/:name', nodeInput, ({ name }) => topology.removeNode(name));
+  post('/cluster/channels', channelFields, (channel) => topology.addChannel(channel));
+  remove('/cluster/channels/:a/:b', z.strictObject({ a: nodeName, b: nodeName }), ({ a, b }) =>
+    topology.removeChannel(a, b),
+  );
+}

@@ -1,0 +1,136 @@
+/** Offers the actions that change which nodes and channels a cluster has, and saves them as a file. */
+import { send } from '../api/request.ts';
+import { clusterMesh } from '../api/server.ts';
+import { ActionButton, Field, FormAction } from '../ui/action.tsx';
+import { control, isPreparing } from './cluster-actions.tsx';
+
+const FILE_NAME = 'topology.yaml';
+
+/** Returns the terms of a channel from the fields of `ChannelTerms`. The server reads the amounts. */
+const termsOf = ({ capacitySat, pushMsat = '', private: isPrivate }: Readonly<Record<string, string>>) => ({
+  capacitySat,
+  // People think in sat here, as in the field above.
+  ...(pushMsat.trim() !== '' && { pushMsat: /[a-z%]/i.test(pushMsat) ? pushMsat : `${pushMsat} sat` }),
+  private: isPrivate !== undefined,
+});
+
+function ChannelTerms() {
+  return (
+    <>
+      <Field name="capacitySat" label="Capacity, sat" value="1 000 000" required hint="The faucet pays for it" />
+      <Field name="pushMsat" label="On the other node's side" value="50%" hint="A share, or an amount in sat" />
+      <label class="check">
+        <input type="checkbox" name="private" /> Private: other nodes do not hear of it
+      </label>
+    </>
+  );
+}
+
+/** Lets the user choose one of the nodes that are up, or `none` if that text is given. */
+function NodeChoice(props: {
+  readonly name: string;
+  readonly label: string;
+  readonly at: number;
+  readonly none?: string;
+}) {
+  const names = (clusterMesh.value?.nodes ?? []).filter(({ state }) => state === 'up').map(({ name }) => name);
+  return (
+    <div class="field">
+      <label for={`field-${props.name}`}>{props.label}</label>
+      <select id={`field-${props.name}`} name={props.name}>
+        {names.map((name) => (
+          <option key={name} value={name} {...{ defaultSelected: name === names.at(props.at) }}>
+            {name}
+          </option>
+        ))}
+        {props.none !== undefined && <option value="">{props.none}</option>}
+      </select>
+    </div>
+  );
+}
+
+export function TopologyControls() {
+  if (isPreparing()) return null;
+  return (
+    <>
+      <FormAction
+        title="Add a node"
+        button="Add node …"
+        submit="Add"
+        act={async ({ name: typed = '', to = '', ...terms }) => {
+          const name = typed.trim().toLowerCase();
+          await control('/cluster/nodes', {
+            name,
+            ...(to !== '' && { channels: [{ from: name, to, ...termsOf(terms) }] }),
+          });
+          return to === '' ? `${name} is up` : `${name} is up, and has a channel with ${to}`;
+        }}
+      >
+        <Field name="name" label="Name" required hint="Small letters and digits, such as shop" />
+        <NodeChoice name="to" label="It opens a channel with" at={0} none="no node" />
+        <ChannelTerms />
+      </FormAction>
+      <FormAction
+        title="Add a channel"
+        button="Add channel …"
+        submit="Add"
+        act={async ({ from, to, ...terms }) => {
+          await control('/cluster/channels', { from, to, ...termsOf(terms) });
+          return `${from} and ${to} can use their new channel`;
+        }}
+      >
+        <NodeChoice name="from" label="Opener" at={0} />
+        <NodeChoice name="to" label="Other node" at={-1} />
+        <ChannelTerms />
+      </FormAction>
+      <ActionButton act={saveAsFile}>Save as file</ActionButton>
+    </>
+  );
+}
+
+async function saveAsFile(): Promise<string> {
+  const { text } = (await send('GET', '/cluster/topology/yaml')) as { text: string };
+  const link = document.createElement('a');
+  link.href = `data:application/yaml,${encodeURIComponent(text)}`;
+  link.download = FILE_NAME;
+  link.click();
+  return `Start an equal cluster with: runnel cluster --file ${FILE_NAME}`;
+}
+
+export function RemoveNode({ name }: { readonly name: string }) {
+  if (isPreparing()) return null;
+  return (
+    <FormAction
+      title={`Remove ${name}`}
+      button="Remove …"
+      submit="Remove"
+      isDangerous
+      act={async () => {
+        await control(`/cluster/nodes/${encodeURIComponent(name)}`, {}, 'DELETE');
+        return `${name} is removed`;
+      }}
+    >
+      <p>This closes the channels of {name} by agreement, stops it and deletes its data.</p>
+    </FormAction>
+  );
+}
+
+export function RemoveChannels({ a, b }: { readonly a: string; readonly b: string }) {
+  if (isPreparing()) return null;
+  return (
+    <FormAction
+      title={`Remove the channels of ${a} and ${b}`}
+      button="Remove …"
+      submit="Remove"
+      isDangerous
+      act={async () => {
+        await control(`/cluster/channels/${encodeURIComponent(a)}/${encodeURIComponent(b)}`, {}, 'DELETE');
+        return `${a} and ${b} have no channel any more`;
+      }}
+    >
+      <p>
+        This closes all their channels by agreement, and mines. A later run of the cluster does not open them again.
+      </p>
+    </FormAction>
+  );
+}
