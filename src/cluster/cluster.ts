@@ -1,6 +1,6 @@
+/** Starts the chain, nodes and tower of a cluster. Only a few nodes start at a time, so that two cores are enough. */
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
-/** Starts the chain, nodes and tower of a cluster. Only a few nodes start at a time, so that two cores are enough. */
 import { flagsOf } from '../topology/node-settings.ts';
 import type { TopologyNode } from '../topology/topology.ts';
 import { ChainProcess } from './chain-process.ts';

@@ -1,3 +1,4 @@
+/** Starts the dashboard of a whole cluster: the control server, and the page that it serves. */
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { packageVersion } from '../cli/version.ts';
@@ -6,7 +7,6 @@ import { Cheats } from './cheat/cheats.ts';
 import type { Cluster } from './cluster.ts';
 import { ClusterControl } from './control/control.ts';
 import { startControlServer } from './control/server.ts';
-/** Starts the dashboard of a whole cluster: the control server, and the page that it serves. */
 import { TopologyControl, type TopologyControlOptions } from './control/topology-control.ts';
 import type { NodeProcess } from './node-process.ts';
 import { warpCluster } from './pause.ts';

@@ -1,5 +1,5 @@
-import type { Output } from '../api/client.ts';
 /** Opens the channels of the topology that are missing, and waits until they are usable and every node knows them. */
+import type { Output } from '../api/client.ts';
 import { openChannel } from '../topology/open.ts';
 import { isLasting, isUsable } from '../topology/site.ts';
 import { depthFor, type TopologyChannel } from '../topology/topology.ts';

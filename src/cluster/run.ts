@@ -1,9 +1,9 @@
-import { RunnelError } from '../../protocols/errors.ts';
-import { openPage } from '../cli/local/dashboard.ts';
 /**
  * Runs a cluster from start to end: it starts the nodes, funds them, opens channels, makes payments, checks the
  * balances, stays up and stops.
  */
+import { RunnelError } from '../../protocols/errors.ts';
+import { openPage } from '../cli/local/dashboard.ts';
 import { readTopology } from '../topology/file.ts';
 import { depthFor, type Topology } from '../topology/topology.ts';
 import { planOnBalances } from './balance-plan.ts';

@@ -1,10 +1,10 @@
+/** Chooses the settings of a cluster, with the ports of its nodes. */
 import { createHash } from 'node:crypto';
 import { RunnelError } from '../../protocols/errors.ts';
 import { asJson, type Topology } from '../topology/topology.ts';
 import { choosePorts, type NodePorts } from './cluster.ts';
 import { layoutOf } from './layout.ts';
 import type { ClusterOptions } from './options.ts';
-/** Chooses the settings of a cluster, with the ports of its nodes. */
 import { freePorts } from './ports.ts';
 import { StateError, type Settings, type StateFolder } from './state.ts';
 import { range } from './topology.ts';

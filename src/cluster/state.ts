@@ -1,3 +1,4 @@
+/** Manages the folder with a cluster's state. It is kept for later runs, or deleted when the cluster ends. */
 import {
   chmodSync,
   existsSync,
@@ -14,7 +15,6 @@ import { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
 import { shellWord } from '../input/shell.ts';
 import { lockDataFolder, type DataFolderLock } from '../storage/lock.ts';
-/** Manages the folder with a cluster's state. It is kept for later runs, or deleted when the cluster ends. */
 import { MAX_NODES, asJson, topologySchema } from '../topology/topology.ts';
 import { chainKinds } from './choices.ts';
 import { topologies } from './topology.ts';

@@ -1,5 +1,5 @@
-import type { Sat } from '../../protocols/units.ts';
 /** Decides which nodes of a cluster have a channel with each other. Nodes are numbers from 0. */
+import type { Sat } from '../../protocols/units.ts';
 import type { TopologyChannel } from '../topology/topology.ts';
 import { bothWays, distancesFrom as distancesOver, type Arc } from '../topology/ways.ts';
 import type { SeededRandom } from './seeded-random.ts';

@@ -1,11 +1,11 @@
-import { z } from 'zod';
-import { RunnelError } from '../../protocols/errors.ts';
-import { toMsat, type Msat, type Sat } from '../../protocols/units.ts';
-import { MAX_SAT } from '../api/fields.ts';
 /**
  * Defines a topology: the nodes of a test mesh and the channels between them. Code, files, the control API and the
  * command line share these schemas. What they give out they also take in.
  */
+import { z } from 'zod';
+import { RunnelError } from '../../protocols/errors.ts';
+import { toMsat, type Msat, type Sat } from '../../protocols/units.ts';
+import { MAX_SAT } from '../api/fields.ts';
 import { configSchema } from '../config/keys.ts';
 import { firstProblems } from '../input/error-size.ts';
 import { fieldProblems } from '../input/field-problems.ts';

@@ -1,9 +1,9 @@
+/** Does the work behind the control server's routes: it shows and changes a running cluster. */
 import { z } from 'zod';
 import { ApiError } from '../../api/errors.ts';
 import { eventSchema } from '../../api/events.ts';
 import type { Logger } from '../../logging.ts';
 import { systemClock } from '../../runtime/clock.ts';
-/** Does the work behind the control server's routes: it shows and changes a running cluster. */
 import type { Topology } from '../../topology/topology.ts';
 import type { ChainProcess } from '../chain-process.ts';
 import { ChainControl, type ChainControlOptions } from '../chain/chain-control.ts';

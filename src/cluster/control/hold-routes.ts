@@ -1,5 +1,5 @@
-import type { Input } from '../../api/contract.ts';
 /** Adds the control server's routes by which a node keeps HTLCs and gives them back. */
+import type { Input } from '../../api/contract.ts';
 import { keepTerms } from '../../api/contract/keep-htlcs.ts';
 import { nodeInput } from './contract.ts';
 import type { ClusterControl } from './control.ts';

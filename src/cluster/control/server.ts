@@ -1,3 +1,4 @@
+/** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
 import { randomBytes } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
@@ -11,7 +12,6 @@ import type { ClusterControl } from './control.ts';
 import { addHoldRoutes } from './hold-routes.ts';
 import { MessageStream } from './message-stream.ts';
 import { addProxy } from './proxy.ts';
-/** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
 import type { TopologyControl } from './topology-control.ts';
 import { addTopologyRoutes } from './topology-routes.ts';
 

@@ -1,10 +1,10 @@
+/** Adds the verbs that steer a running cluster to `runnel cluster`. */
 import { Command } from 'commander';
 import type { Surroundings } from '../../cli/main.ts';
 import { json } from '../../cli/text.ts';
 import { chainVerbs } from './chain-verbs.ts';
 import { holdVerbs } from './hold-verbs.ts';
 import { nodeVerbs } from './node-verbs.ts';
-/** Adds the verbs that steer a running cluster to `runnel cluster`. */
 import { topologyVerbs } from './topology-verbs.ts';
 import type { ClusterVerb } from './verb.ts';
 

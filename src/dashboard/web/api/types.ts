@@ -1,10 +1,10 @@
-import type { z } from 'zod';
-import type { Contract, MethodName } from '../../../api/contract.ts';
-import type { eventSchema } from '../../../api/events.ts';
 /**
  * Describes the API's types as JSON has them, with amounts as decimal strings. This file has only types, so that the
  * page does not load the schemas.
  */
+import type { z } from 'zod';
+import type { Contract, MethodName } from '../../../api/contract.ts';
+import type { eventSchema } from '../../../api/events.ts';
 import type { AutoMine, Spike } from '../../../cluster/chain/texts.ts';
 import type { CheatStep } from '../../../cluster/cheat/steps.ts';
 

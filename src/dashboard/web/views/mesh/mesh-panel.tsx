@@ -1,8 +1,8 @@
+/** Shows the selected node or channel of the mesh, with its actions. */
 import { useSignal } from '@preact/signals';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
 import { LinkControl, NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
 import { InvoiceAndPay, Keysend, MakeInvoice, PayInvoice } from '../../actions/payment-actions.tsx';
-/** Shows the selected node or channel of the mesh, with its actions. */
 import { RemoveChannels, RemoveNode } from '../../actions/topology-actions.tsx';
 import { clusterMesh, isCluster, nodeClient } from '../../api/server.ts';
 import { formatRoute } from '../../lib/route.ts';
