@@ -21,14 +21,14 @@ const hold: ClusterVerb = {
   options: [
     new Option('--share <share>', 'Part of the payments to keep, such as 0.5 or 50% (default: all)'),
     new Option('--until-blocks <n>', 'Blocks after which the node fails all and keeps no more'),
-    new Option('--each <time>', 'Time for which each HTLC is kept at most, such as 20s'),
+    new Option('--seconds <n>', 'Seconds for which each HTLC is kept at most'),
     new Option('--past-expiry', 'Keep HTLCs beyond their expiry, so that the peer has to close the channel'),
   ],
-  async run({ args: [node = ''], options: { share = '1', untilBlocks, each, pastExpiry }, cluster }) {
+  async run({ args: [node = ''], options: { share = '1', untilBlocks, seconds, pastExpiry }, cluster }) {
     const terms = {
       share: shareIn(String(share)),
       untilBlocks: numberIn(untilBlocks),
-      seconds: typeof each === 'string' ? (parseSeconds(each) ?? each) : undefined,
+      seconds: typeof seconds === 'string' ? (parseSeconds(seconds) ?? seconds) : undefined,
       pastExpiry,
     };
     const json = await cluster.request('POST', pathOf(node, 'hold'), terms);
