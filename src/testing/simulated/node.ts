@@ -1,5 +1,4 @@
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { DEFAULT_PEER_SHARES, type PeerShares } from '../../../machines/forwarding/peer-share.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { MESSAGE_TYPE_NUMBERS } from '../../../protocols/wire/messages.ts';
@@ -48,8 +47,6 @@ export class MeshNode extends MeshProgram<Node> {
   recovery: Recovery | undefined;
   /** What its next process asks for forwarding, other than all do. */
   forwarding: Partial<ChosenPolicy> = {};
-  /** Its next process lets one peer's forwards take this much of a channel. */
-  peerShares: PeerShares = DEFAULT_PEER_SHARES;
   /** Its next process takes zero-conf channels from these peers. */
   zeroConfPeers: readonly NodeId[] = [];
   /** What its next process holds back from towers of other people. */
@@ -125,7 +122,6 @@ export class MeshNode extends MeshProgram<Node> {
       channelPolicy: { ...MESH_POLICY, ...this.#world.policyOf(name) },
       zeroConfPeers: this.zeroConfPeers,
       legacyClose: this.legacyClose,
-      peerShares: this.peerShares,
       streamMargins: this.#world.streamMargins,
       forwardingPolicy: { ...MESH_FORWARDING, ...this.forwarding },
       feeUpdateRate: MESH_FEE_UPDATE_RATE,

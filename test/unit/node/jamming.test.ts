@@ -23,7 +23,7 @@ async function setUp(slots: number, peerShares = DEFAULT_PEER_SHARES) {
     bob.start();
     await mesh.runFor(5_000);
   };
-  bob.peerShares = peerShares;
+  bob.options = { peerShares };
   await restart();
   for (const [from, to, amountSat] of [
     [mallory, bob, 2_500_000n],
