@@ -9,6 +9,7 @@ import { START_MS } from './simulated/chain.ts';
 
 export { ApiError, ConnectionError } from '../api/errors.ts';
 export { TopologyError, type TopologyInput } from '../topology/topology.ts';
+export type { HoldTerms } from './hold-commands.ts';
 export { MeshError } from './mesh-error.ts';
 export type { MeshWith, NamesOf } from './named-nodes.ts';
 export type { NodeName, Snapshot, TestMesh, TestNode } from './test-mesh.ts';

@@ -1,4 +1,5 @@
 import type { Topology } from '../../topology/topology.ts';
+import { holdCommands } from '../hold-commands.ts';
 import { MeshError } from '../mesh-error.ts';
 import type { MeshImage } from '../mesh-image.ts';
 import { faultsOf } from '../simulated/invariants.ts';
@@ -34,6 +35,7 @@ export async function startInProcess(
 function inProcessMesh(host: MeshHost): TestMesh {
   return {
     ...snapshotCommands(host),
+    ...holdCommands((name) => host.node(name)),
 
     seed: host.seed,
     get nodes() {
