@@ -1,4 +1,5 @@
-import { entropyToMnemonic, mnemonicToSeedSync, validateMnemonic } from '@scure/bip39';
+import { pbkdf2Sync } from 'node:crypto';
+import { entropyToMnemonic, validateMnemonic } from '@scure/bip39';
 import { wordlist } from '@scure/bip39/wordlists/english.js';
 import type { RandomBytes } from '../runtime/clock.ts';
 import { KeysError } from './errors.ts';
@@ -30,5 +31,6 @@ export function normalizeMnemonic(words: string): string {
  * it is a secret.
  */
 export function seedFromMnemonic(mnemonic: string): Uint8Array {
-  return mnemonicToSeedSync(mnemonic);
+  // BIP 39, "From mnemonic to seed". Node.js does it some twenty times as fast as JavaScript.
+  return new Uint8Array(pbkdf2Sync(mnemonic.normalize('NFKD'), 'mnemonic', 2_048, 64, 'sha512'));
 }

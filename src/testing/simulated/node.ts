@@ -13,10 +13,10 @@ import { createNode, type Node } from '../../node/node.ts';
 import type { ChosenPolicy } from '../../node/policies/forwarding-policies.ts';
 import { inlineSignatures } from '../../signatures/signature-checker.ts';
 import { imageOf } from '../../storage/database-image.ts';
-import type { Database } from '../../storage/database.ts';
+import type { Database, Migration } from '../../storage/database.ts';
 import type { StreamMargins } from '../../streams/margins.ts';
 import type { Seeded } from '../seeded.ts';
-import type { DatabaseLoans } from './databases.ts';
+import { learnMigrations, type DatabaseLoans } from './databases.ts';
 import type { MeshProcess } from './process.ts';
 import { MeshProgram, type Launched, type ProgramWorld } from './program.ts';
 import { signerOf } from './signers.ts';
@@ -102,6 +102,10 @@ export class MeshNode extends MeshProgram<Node> {
 
   protected override ended(): void {
     this.#world.hub.crash(this.nodeId);
+  }
+
+  protected override migrated(component: string, migrations: readonly Migration[]): void {
+    learnMigrations(component, migrations);
   }
 
   #make(process: MeshProcess): Node {

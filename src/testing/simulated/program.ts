@@ -5,6 +5,7 @@ import type { BlockNotices } from '../../chain/follower.ts';
 import { RpcChain } from '../../chain/rpc-chain.ts';
 import type { Logger } from '../../logging.ts';
 import type { VirtualClock } from '../../runtime/virtual-clock.ts';
+import type { Migration } from '../../storage/database.ts';
 import type { Seeded } from '../seeded.ts';
 import type { MeshChain } from './chain.ts';
 import { MeshProcess } from './process.ts';
@@ -95,6 +96,7 @@ export abstract class MeshProgram<Running> {
         this.endListeners.clear();
         for (const listener of listeners) listener();
       },
+      migrated: (component, migrations) => this.migrated(component, migrations),
       commitFailed: () => {
         this.#failedCommits += 1;
         trace(() => `a commit of ${this.name} fails`);
@@ -170,6 +172,9 @@ export abstract class MeshProgram<Running> {
 
   /** Called when a process ends. */
   protected ended(): void {}
+
+  /** Called when a process has migrated a part of its database. */
+  protected migrated(_component: string, _migrations: readonly Migration[]): void {}
 
   /** Returns the options that nodes and towers have in common, for the process that begins. */
   protected surroundings(process: MeshProcess) {
