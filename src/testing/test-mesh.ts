@@ -1,6 +1,7 @@
 /** Declares what a test can do with a mesh. The nodes may share the test's process, or each have their own. */
 import type { Client } from '../api/client.ts';
 import type { HoldCommands } from './hold-commands.ts';
+import type { TopologyCommands } from './topology-commands.ts';
 
 /** A node's typed client, with what an app in another language needs to reach the same API. */
 export interface TestNode extends Client {
@@ -38,7 +39,7 @@ export interface SnapshotCommands {
   save(path: string): Promise<void>;
 }
 
-export interface TestMesh extends NodeCommands, SnapshotCommands, HoldCommands {
+export interface TestMesh extends NodeCommands, TopologyCommands, SnapshotCommands, HoldCommands {
   /** In one process, the same seed and the same calls give the same journals. */
   readonly seed: string;
   /** Lets the mesh run for this time. Virtual time passes as fast as the nodes can work. */

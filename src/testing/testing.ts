@@ -1,6 +1,7 @@
 /** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
 import { randomBytes } from 'node:crypto';
-import { topologyOf, type TopologyInput } from '../topology/topology.ts';
+import { readTopology } from '../topology/file.ts';
+import { topologyOf, type Topology, type TopologyInput } from '../topology/topology.ts';
 import { startInProcess } from './in-process/mesh.ts';
 import { MeshError } from './mesh-error.ts';
 import { readMeshFile } from './mesh-file.ts';
@@ -8,13 +9,22 @@ import { withNamedNodes, type MeshWith, type NamesOf } from './named-nodes.ts';
 import { START_MS } from './simulated/chain.ts';
 
 export { ApiError, ConnectionError } from '../api/errors.ts';
-export { TopologyError, type TopologyInput } from '../topology/topology.ts';
+export { InputError } from '../input/errors.ts';
+export {
+  TopologyError,
+  type ChannelInput,
+  type NodeInput,
+  type Topology,
+  type TopologyInput,
+} from '../topology/topology.ts';
 export type { HoldTerms } from './hold-commands.ts';
 export { MeshError } from './mesh-error.ts';
 export type { MeshWith, NamesOf } from './named-nodes.ts';
 export type { NodeName, Snapshot, TestMesh, TestNode } from './test-mesh.ts';
 
 export interface MeshOptions extends TopologyInput {
+  /** A YAML or JSON file gives the nodes and channels. */
+  readonly file?: string | undefined;
   /** The mesh begins as `save` wrote it to this file, instead of with `nodes` and `channels`. */
   readonly from?: string | undefined;
   /** The same seed, date and calls give the same journals. The default is a new seed. */
@@ -27,13 +37,20 @@ export interface MeshOptions extends TopologyInput {
 export async function startMesh<const Options extends MeshOptions>(
   options: Options,
 ): Promise<MeshWith<NamesOf<Options>>> {
-  const { from, nodes, channels, seed = randomBytes(4).toString('hex') } = options;
-  if (from !== undefined && (nodes ?? channels) !== undefined)
-    throw new MeshError('invalid_options', 'expected either from, or nodes and channels: a saved mesh has its own');
-  const origin = from === undefined ? topologyOf(options) : readMeshFile(from);
+  const { seed = randomBytes(4).toString('hex') } = options;
+  assertOneOrigin(options);
+  const origin = options.from === undefined ? await topologyIn(options) : readMeshFile(options.from);
   const { mesh } = await startInProcess(origin, { seed, date: dateOf(options) });
   return withNamedNodes(mesh);
 }
+
+function assertOneOrigin({ from, file, nodes, channels }: MeshOptions): void {
+  if ([from, file, nodes ?? channels].filter((origin) => origin !== undefined).length <= 1) return;
+  throw new MeshError('invalid_options', 'expected either from, or file, or nodes and channels: each gives all nodes');
+}
+
+const topologyIn = async (options: MeshOptions): Promise<Topology> =>
+  options.file === undefined ? topologyOf(options) : readTopology(options.file);
 
 function dateOf({ seed, date }: MeshOptions): number | 'today' {
   if (date === undefined) return seed === undefined ? 'today' : START_MS;

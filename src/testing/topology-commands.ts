@@ -5,7 +5,7 @@ import type { NodeName, TestNode } from './test-mesh.ts';
 export interface TopologyCommands {
   /** Starts a new node, which has no channel yet. */
   addNode(node: NodeInput): Promise<TestNode>;
-  /** Closes the node's channels by agreement, ends the node and deletes its data. */
+  /** Closes the node's channels by agreement, and ends it for good. */
   removeNode(node: NodeName): Promise<void>;
   /** Funds and opens a channel, and mines. Resolves once every node that runs can pay through it. */
   addChannel(channel: ChannelInput): Promise<void>;

@@ -26,7 +26,7 @@ export async function openChannel(from: Party, to: Party, channel: TopologyChann
     return channelId;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    const message = `the channel of ${capacitySat} sat from ${from.name} to ${to.name}: ${error.message}`;
+    const message = `${from.name} could not open a channel of ${capacitySat} sat with ${to.name}: ${error.message}`;
     throw new ApiError(error.kind, error.code, message, { details: error.details, hint: error.hint, cause: error });
   }
 }

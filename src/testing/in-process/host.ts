@@ -1,4 +1,4 @@
-import type { z } from 'zod';
+import { z } from 'zod';
 import { imageOf } from '../../storage/database-image.ts';
 import type { TopologyNode } from '../../topology/topology.ts';
 import { MeshError } from '../mesh-error.ts';
@@ -38,6 +38,8 @@ export class MeshHost {
   /** A node that has left keeps its port and client, since a revert may bring it back. */
   readonly #members = new Map<string, Member>();
   readonly #kept = new Map<string, Kept<unknown>>();
+  /** These nodes were removed. They stay in the simulation, out of a test's sight, since `faults` needs their books. */
+  #removed = new Set<string>();
   #world: World;
   #generation = 0;
   #isStopped = false;
@@ -47,6 +49,10 @@ export class MeshHost {
     this.seed = options.seed;
     this.#options = options;
     this.#world = this.#makeWorld(options.date === 'today' ? Date.now() : options.date);
+    this.keep('removed', z.array(z.string()), {
+      save: () => [...this.#removed],
+      restore: (names) => (this.#removed = new Set(names)),
+    });
   }
 
   /** The simulation beneath. A revert replaces it, so nobody may keep it. */
@@ -56,7 +62,7 @@ export class MeshHost {
   }
 
   get nodes(): TestNode[] {
-    return this.#world.simulation.nodes.map(({ name }) => this.node(name));
+    return this.#names.map((name) => this.node(name));
   }
 
   node(node: NodeName): TestNode {
@@ -80,24 +86,29 @@ export class MeshHost {
     return this.#world.pace.quiet();
   }
 
-  /** Adds nodes and starts them. They have no coins. */
+  /** Adds nodes and starts them. They have no coins, unless they were removed before: then their data is back. */
   async add(...nodes: readonly TopologyNode[]): Promise<void> {
     for (const { name, implementation } of nodes) {
       if (implementation !== undefined) {
         const message = `${name} is to be ${implementation}, which needs a process: start with { processes: true }`;
         throw new MeshError('needs_processes', message);
       }
-      if (this.simulation.nodes.some((node) => node.name === name))
+      if (this.#names.includes(name))
         throw new MeshError('node_exists', `the mesh has ${name} already: choose another name`);
     }
     const identities = nodes.map((settings) => ({ settings, words: wordsOf(settings.name) }));
     await this.#enrol(identities);
-    await this.start(identities.map((identity) => this.#simulate(identity)));
+    const simulatedOf = (identity: Identity): MeshNode =>
+      this.#removed.delete(identity.settings.name) ? this.#readmit(identity) : this.#simulate(identity);
+    await this.start(identities.map(simulatedOf));
   }
 
-  /** Kills a node and forgets its data. */
-  remove(node: NodeName): void {
-    this.simulation.remove(this.simulated(node));
+  /** Ends a node in order, and hides it from the test. */
+  async remove(node: NodeName): Promise<void> {
+    const simulated = this.simulated(node);
+    await this.simulation.outcome(simulated.stop());
+    this.#removed.add(simulated.name);
+    await this.quiet();
   }
 
   /** Starts those of these nodes that are down, and resolves when they have met their peers. */
@@ -131,7 +142,7 @@ export class MeshHost {
       timeMs: simulation.clock.now(),
       chain: simulation.chain.image(),
       nodes: simulation.nodes.map((node) => ({
-        ...this.#member(node.name).identity,
+        ...this.#member(node.name, this.#allNames).identity,
         isUp: running.includes(node),
         database: imageOf(node.database),
         backup: node.backup,
@@ -180,7 +191,7 @@ export class MeshHost {
 
   async #enrol(identities: readonly Identity[]): Promise<void> {
     for (const identity of identities.filter(({ settings }) => !this.#members.has(settings.name))) {
-      const member = new Member(identity, () => this.#world);
+      const member = new Member(identity, () => (this.#removed.has(identity.settings.name) ? undefined : this.#world));
       this.#members.set(identity.settings.name, member);
       await member.open();
     }
@@ -189,15 +200,30 @@ export class MeshHost {
   #simulate(identity: Identity): MeshNode {
     const node = this.simulation.add(identity.settings.name, signerOfWords(identity.words));
     node.options = optionsOf(identity.settings);
-    const member = this.#member(node.name);
+    const member = this.#member(node.name, this.#allNames);
     member.identity = identity;
     member.nodeId = node.nodeId;
     return node;
   }
 
-  #member(node: NodeName): Member {
+  #readmit({ settings }: Identity): MeshNode {
+    const [node, member] = [this.simulated(settings.name), this.#member(settings.name)];
+    node.crash();
+    node.options = optionsOf(settings);
+    member.identity = { ...member.identity, settings };
+    return node;
+  }
+
+  get #allNames(): string[] {
+    return this.#world.simulation.nodes.map(({ name }) => name);
+  }
+
+  get #names(): string[] {
+    return this.#allNames.filter((name) => !this.#removed.has(name));
+  }
+
+  #member(node: NodeName, names = this.#names): Member {
     const name = typeof node === 'string' ? node : node.name;
-    const names = this.#world.simulation.nodes.map((each) => each.name);
     const member = names.includes(name) ? this.#members.get(name) : undefined;
     if (member !== undefined) return member;
     throw new MeshError('node_unknown', `the mesh has no node ${name}: it has ${names.join(', ')}`);

@@ -17,7 +17,8 @@ export interface Identity {
 /** Holds what stays of a node through restarts and reverts: its client, its URL and its token. */
 export class Member {
   readonly #name: string;
-  readonly #worldNow: () => World;
+  /** Gives undefined while the node is removed. */
+  readonly #worldNow: () => World | undefined;
   /** Other users of the machine can reach the port, so the token does not follow from the seed. */
   readonly #token = hexOf(randomBytes(32));
   readonly #port = new ApiPort(this.#token, () => this.#lifeNow());
@@ -26,7 +27,7 @@ export class Member {
   identity: Identity;
   nodeId = '';
 
-  constructor(identity: Identity, worldNow: () => World) {
+  constructor(identity: Identity, worldNow: () => World | undefined) {
     this.#name = identity.settings.name;
     this.identity = identity;
     this.#worldNow = worldNow;
@@ -60,6 +61,7 @@ export class Member {
   #lifeNow(): NodeLife | undefined {
     if (this.#life?.isOver === false) return this.#life;
     const world = this.#worldNow();
+    if (world === undefined) return undefined;
     const simulated = world.simulation.nodes.find(({ name }) => name === this.#name);
     return (this.#life = simulated?.isUp === true ? new NodeLife(world, simulated, this.#port) : undefined);
   }

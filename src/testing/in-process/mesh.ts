@@ -7,6 +7,7 @@ import type { TestMesh } from '../test-mesh.ts';
 import { MeshHost, type HostOptions } from './host.ts';
 import { openChannels } from './open-channels.ts';
 import { snapshotCommands } from './snapshots.ts';
+import { topologyCommands } from './topology.ts';
 
 /** Starts a mesh in this process, from a topology or from an image. The host gives access to the simulation beneath. */
 export async function startInProcess(
@@ -35,6 +36,7 @@ export async function startInProcess(
 function inProcessMesh(host: MeshHost): TestMesh {
   return {
     ...snapshotCommands(host),
+    ...topologyCommands(host),
     ...holdCommands((name) => host.node(name)),
 
     seed: host.seed,

@@ -1,4 +1,5 @@
 import type { Sat } from '../../../protocols/units.ts';
+import { openChannel, type Party } from '../../topology/open.ts';
 import type { TopologyChannel } from '../../topology/topology.ts';
 import { addressToScript, bitcoinNetwork } from '../../wallet/address.ts';
 import { MeshError } from '../mesh-error.ts';
@@ -21,13 +22,9 @@ export async function openChannels(
   newcomers: readonly string[] = [],
 ): Promise<void> {
   const { simulation } = host;
-  const coin = (name: string, amountSat: Sat) => {
-    const { address } = host.simulated(name).node.wallet.newAddress();
-    return { script: addressToScript(address, bitcoinNetwork('regtest')), amountSat };
-  };
   simulation.chain.fund([
-    ...newcomers.flatMap((name) => Array.from({ length: COINS_PER_NODE }, () => coin(name, COIN_SAT))),
-    ...channels.map(({ from, capacitySat }) => coin(from, capacitySat + FEES_SAT)),
+    ...newcomers.flatMap((name) => Array.from({ length: COINS_PER_NODE }, () => coinFor(host, name, COIN_SAT))),
+    ...channels.map(({ from, capacitySat }) => coinFor(host, from, capacitySat + FEES_SAT)),
   ]);
   await simulation.everybodySees();
   if (channels.length === 0) return host.quiet();
@@ -37,13 +34,19 @@ export async function openChannels(
   await spreadGossip(host);
 }
 
-async function open(host: MeshHost, { from, to, capacitySat, pushMsat, private: isPrivate }: TopologyChannel) {
-  const [opener, { nodeId }] = [host.node(from), host.node(to)];
+/** Returns a payment to a new address of a node, for the chain's faucet. */
+export function coinFor(host: MeshHost, name: string, amountSat: Sat) {
+  const { address } = host.simulated(name).node.wallet.newAddress();
+  return { script: addressToScript(address, bitcoinNetwork('regtest')), amountSat };
+}
+
+async function open(host: MeshHost, channel: TopologyChannel) {
+  const { from, to } = channel;
+  const party = (name: string): Party => ({ name, id: host.node(name).nodeId, client: host.node(name) });
   try {
-    await opener.connect({ nodeId });
-    await opener.open({ nodeId, amountSat: capacitySat, pushMsat, private: isPrivate });
+    await host.node(from).connect({ nodeId: host.node(to).nodeId });
+    await openChannel(party(from), party(to), channel);
   } catch (cause) {
-    const message = `${from} could not open a channel of ${capacitySat} sat with ${to}: ${(cause as Error).message}`;
-    throw new MeshError('channel_refused', message, { from, to }, { cause });
+    throw new MeshError('channel_refused', (cause as Error).message, { from, to }, { cause });
   }
 }

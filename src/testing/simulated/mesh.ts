@@ -139,12 +139,6 @@ export class Mesh {
     return node;
   }
 
-  /** Kills a node and forgets it. */
-  remove(node: MeshNode): void {
-    node.crash();
-    this.#nodes = this.#nodes.filter((other) => other !== node);
-  }
-
   /** Kills all programs and passes their databases on to later meshes. Only the story can be read afterwards. */
   end(): void {
     for (const program of [...this.nodes, ...this.watchers]) program.crash();
