@@ -1,5 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { faultsOf, journalFaults, journalHashes, paymentsOf } from '../../src/testing/simulated/invariants.ts';
+import { faultsOf, journalFaults, journalHashes } from '../../src/testing/simulated/invariants.ts';
+import { paymentsOf } from '../../src/testing/simulated/invariants/payments.ts';
 import type { Mesh } from '../../src/testing/simulated/mesh.ts';
 import { effort } from '../harness/effort.ts';
 import { play } from './scenario.ts';

@@ -18,6 +18,8 @@ export interface HostOptions {
   readonly date: number | 'today';
   /** These options of the simulation replace those that suit the tests of an app. */
   readonly simulation?: Pick<MeshOptions, 'minDelayMs' | 'maxDelayMs' | 'isStrict' | 'hasBlockNotices'>;
+  /** Changes what a node's settings cannot. */
+  readonly adjust?: (options: MeshNode['options']) => MeshNode['options'];
 }
 
 /** A command's own state goes into snapshots and files by these two. */
@@ -179,6 +181,7 @@ export class MeshHost {
     const seed = `${this.seed}/${this.#generation}`;
     const options = { ...FOR_APPS, ...this.#options.simulation, seed, nodes: [], startMs, chain: image?.chain };
     const simulation = new Mesh(options);
+    simulation.allowsHardship = true;
     const onError = (error: unknown): void =>
       simulation.world.problem(`a timer threw ${error instanceof Error ? error.stack : String(error)}`);
     return { simulation, pace: new Pace(simulation.clock, { isToday: this.#options.date === 'today', onError }) };
@@ -199,7 +202,8 @@ export class MeshHost {
 
   #simulate(identity: Identity): MeshNode {
     const node = this.simulation.add(identity.settings.name, signerOfWords(identity.words));
-    node.options = optionsOf(identity.settings);
+    const options = optionsOf(identity.settings);
+    node.options = this.#options.adjust?.(options) ?? options;
     const member = this.#member(node.name, this.#allNames);
     member.identity = identity;
     member.nodeId = node.nodeId;

@@ -115,6 +115,12 @@ export class MeshChain {
     );
   }
 
+  /** The transactions of all blocks, with coinbases. */
+  get confirmed(): readonly { readonly txid: string; readonly transaction: Transaction }[] {
+    const heights = Array.from({ length: this.height }, (_, index) => index + 1);
+    return heights.flatMap((height) => this.#chain.state.at(height)?.block.transactions ?? []);
+  }
+
   /** What a confirmed transaction paid to the miner. */
   feeSat(transaction: Transaction): bigint {
     const outSat = transaction.outs.reduce((total, { value }) => total + value, 0n);

@@ -1,6 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { FULFILMENT_BLOCKS } from '../../../machines/channel/deadlines.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
+import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Signer } from '../../keys/signer-api.ts';
 import { createMemoryHub, type MemoryHub } from '../../network/memory-network.ts';
 import type { HoldTerms } from '../../payments/invoice-maker.ts';
@@ -10,6 +12,7 @@ import { Seeded } from '../seeded.ts';
 import { MeshChain, START_MS, type ChainImage } from './chain.ts';
 import { MeshClock } from './clock.ts';
 import { DatabaseLoans } from './databases.ts';
+import { isHardship } from './hardships.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
 import type { MeshProgram } from './program.ts';
 import { Story } from './story.ts';
@@ -56,6 +59,9 @@ const FEERATE_PER_KW = 1_000;
 const PATIENCE_MS = 30 * 60_000;
 /** Of blocks that a mesh may need until all is settled. */
 const MAX_ROUNDS = 60;
+/** The delay of a forced close is up to 2,016 blocks. */
+const MAX_ROUNDS_OF_CLOSES = 300;
+const MAX_SKIPPED_BLOCKS = 12;
 /** Of timers. What takes more runs in circles. */
 const MAX_TIMERS = 100_000;
 
@@ -72,6 +78,10 @@ export class Mesh {
   readonly problems: string[] = [];
   readonly #story: Story;
   #nodes: readonly MeshNode[];
+  /** Owners may close by force, and the world may be hard enough for a deadline or an alarm: see `isHardship`. */
+  allowsHardship = false;
+  /** These would be problems without `allowsHardship`. */
+  readonly hardships: string[] = [];
   readonly #cuts = new Set<readonly [MeshNode, MeshNode]>();
 
   constructor({
@@ -103,7 +113,10 @@ export class Mesh {
       policyOf,
       streamMargins,
       trace: (line) => this.trace(line),
-      problem: (what) => void this.problems.push(`${this.#story.moment()} ${what}`),
+      problem: (what) => {
+        const list = this.allowsHardship && isHardship(what) ? this.hardships : this.problems;
+        list.push(`${this.#story.moment()} ${what}`);
+      },
     };
     this.#nodes = nodes.map((name) => new MeshNode(name, this.world, this.random.fork(name)));
   }
@@ -290,10 +303,15 @@ export class Mesh {
   /** Mends what is broken and lets everything come to an end, with blocks where something waits for them. */
   async settle(): Promise<void> {
     this.mend();
-    for (let round = 0; round < MAX_ROUNDS && !this.isAtRest && this.problems.length === 0; round++) {
+    let maxRounds = MAX_ROUNDS;
+    for (let round = 0; round < maxRounds && !this.isAtRest && this.problems.length === 0; round++) {
       await this.runFor(5_000);
+      const channels = this.nodes.flatMap((node) => (node.isUp ? [...node.node.channels.all()] : []));
+      const isLong = this.allowsHardship && channels.some(({ lifecycle }) => lifecycle === 'closing');
+      if (isLong) maxRounds = MAX_ROUNDS_OF_CLOSES;
       // Only what waits for blocks gets them: HTLCs that are out must not expire.
-      if (this.chain.hasUnconfirmed || this.nodes.some(waitsForBlocks)) await this.mine(1);
+      if (this.chain.hasUnconfirmed) await this.mine(1);
+      else if (channels.some(waitsForBlocks)) await this.mine(isLong ? blocksToSkip(channels, this.chain.height) : 1);
     }
   }
 }
@@ -315,5 +333,14 @@ function isAtRest({ node }: MeshNode): boolean {
 export const isVoid = ({ isOpener, confirmation }: ChannelData, lifecycle: unknown): boolean =>
   !isOpener && confirmation === undefined && lifecycle === 'failed';
 
-const waitsForBlocks = ({ node }: MeshNode): boolean =>
-  [...node.channels.all()].some(({ lifecycle }) => lifecycle === 'confirming' || lifecycle === 'closing');
+const waitsForBlocks = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'confirming' || lifecycle === 'closing';
+
+/** Returns how many blocks may come at once while closes wait: none of them passes the deadline of an HTLC. */
+function blocksToSkip(channels: readonly LiveChannel[], height: number): number {
+  const expiries = channels.flatMap(({ htlcs, data }) =>
+    data.ending === undefined
+      ? [...htlcs.rows()].map(({ details }) => details.cltvExpiry - FULFILMENT_BLOCKS)
+      : data.outputs.flatMap(({ htlc, state }) => (htlc && state !== 'resolved' ? [htlc.cltvExpiry] : [])),
+  );
+  return Math.max(1, Math.min(MAX_SKIPPED_BLOCKS, ...expiries.map((expiry) => expiry - height)));
+}

@@ -4,7 +4,7 @@ import type { Clock } from '../../runtime/clock.ts';
 import { StorageError, type Database, type Migration, type StorageErrorCode } from '../../storage/database.ts';
 
 /** Thrown into a process that has ended, where it would otherwise write on. */
-class ProcessEnded extends Error {}
+export class ProcessEnded extends Error {}
 
 const never = new Promise<never>(() => {});
 

@@ -47,6 +47,12 @@ export abstract class MeshProgram<Running> {
   isChainAway = false;
   /** These are called when its present process ends, and are forgotten then. */
   readonly endListeners = new Set<() => void>();
+  /** Its chain backend answers this much later. */
+  chainLagMs = 0;
+  /** Its clock is this much ahead of the mesh's, or behind if negative. */
+  clockSkewMs = 0;
+  /** Its disk is slow: each turn ends this much later, and what comes meanwhile shares it. */
+  diskDelayMs = 0;
   protected readonly world: ProgramWorld;
   readonly #random: Seeded;
   #lives = 0;
@@ -178,14 +184,15 @@ export abstract class MeshProgram<Running> {
 
   /** Returns the options that nodes and towers have in common, for the process that begins. */
   protected surroundings(process: MeshProcess) {
-    const clock = process.clock(this.world.clock);
+    const { setTimer } = process.clock(this.world.clock);
+    const clock = { setTimer, now: () => this.world.clock.now() + this.clockSkewMs };
     const turns = this.#random.fork(`turns ${this.#lives}`);
     const random = this.#random.fork(`secrets ${this.#lives}`);
     return {
       clock,
       randomBytes: (size: number) => random.bytes(size),
       logger: this.#logger(process),
-      schedule: (run: () => void) => void clock.setTimer(turns.between(0, MAX_TURN_DELAY_MS), run),
+      schedule: (run: () => void) => void clock.setTimer(turns.between(0, MAX_TURN_DELAY_MS) + this.diskDelayMs, run),
       onFatal: (error: unknown) => {
         if (process.isAlive && !process.hasFailedCommit)
           this.world.problem(`${this.name} cannot go on: ${String(error)}`);
@@ -221,7 +228,12 @@ export abstract class MeshProgram<Running> {
         if (this.isChainAway) throw new ChainUnavailableError('the chain was made to be away');
         const raw = method === 'sendrawtransaction' || method === 'submitpackage' ? [parameters].flat(2) : [];
         for (const hex of raw) if (typeof hex === 'string') this.broadcasts.add(Transaction.fromHex(hex).getId());
-        return rpc.call(method, parameters);
+        const answer = rpc.call(method, parameters);
+        const { chainLagMs } = this;
+        if (chainLagMs === 0) return answer;
+        return answer.finally(
+          () => new Promise<void>((resolve) => void this.world.clock.setTimer(chainLagMs, resolve)),
+        );
       },
     };
   }

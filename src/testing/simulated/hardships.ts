@@ -1,0 +1,21 @@
+/** Tells the problems that a hard world causes for sound nodes from those that show a fault in a node. */
+import type { AlarmCode } from '../../alarms/alarms.ts';
+
+/** These alarms report the world, not the node: its chain, its miners, its wallet's funds. */
+const ALARMS = [
+  'chain_away',
+  'chain_old',
+  'fee_reserve_low',
+  'no_fee_coins',
+  'fee_budget_exceeded',
+  'unconfirmed',
+  'feerate_refused',
+  'closing_fee_refused',
+] satisfies AlarmCode[];
+
+/** A node says this to its peer when its owner, or the deadline of an HTLC, makes it close by force. */
+const FORCED_CLOSE =
+  /sends error to \w+: (this node was told to close|the peer still holds HTLC|the peer has not removed HTLC)/;
+const ALARM = new RegExp(`"alarm":"(${ALARMS.join('|')})"`);
+
+export const isHardship = (problem: string): boolean => FORCED_CLOSE.test(problem) || ALARM.test(problem);
