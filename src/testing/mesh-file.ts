@@ -15,6 +15,8 @@ import type { MeshImage } from './mesh-image.ts';
 
 const VERSION = 1;
 const FIRST_LINE = /^runnel-mesh ([0-9]{1,6})\n/;
+/** A file leaves this table out: each of its rows has 64 kB that do not pack, and peers send their backups again. */
+const PEERS_BACKUPS = 'peer_blobs';
 const MIB = 1_024 * 1_024;
 export const MAX_FILE_BYTES = 32 * MIB;
 export const MAX_UNPACKED_BYTES = 128 * MIB;
@@ -75,7 +77,11 @@ const imageSchema = z.object({
 
 /** Replaces the file as a whole, and makes its folder. Throws `MeshError`. */
 export function writeMeshFile(path: string, image: MeshImage): void {
-  const nodes = image.nodes.map((each) => ({ ...each, settings: asJson(each.settings) }));
+  const nodes = image.nodes.map(({ settings, database: { schema, tables }, ...rest }) => ({
+    ...rest,
+    settings: asJson(settings),
+    database: { schema, tables: tables.filter(({ name }) => name !== PEERS_BACKUPS) },
+  }));
   const json = Buffer.from(JSON.stringify({ ...image, nodes }, jsonOf));
   const content = Buffer.concat([Buffer.from(`runnel-mesh ${VERSION}\n`), gzipSync(json)]);
   if (json.length > MAX_UNPACKED_BYTES || content.length > MAX_FILE_BYTES) throw tooLarge(path);

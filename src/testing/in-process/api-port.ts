@@ -13,6 +13,8 @@ export class ApiPort {
   readonly #servers = new WeakMap<NodeLife, Promise<Accept>>();
   readonly #token: string;
   readonly #lifeNow: () => NodeLife | undefined;
+  /** Resolves when the system has given a free port. */
+  readonly opened = this.#open();
   port = 0;
 
   /** `lifeNow` returns undefined while the node is down. */
@@ -25,14 +27,15 @@ export class ApiPort {
     return `http://127.0.0.1:${this.port}`;
   }
 
-  async open(): Promise<void> {
-    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
-    this.port = (this.#server.address() as AddressInfo).port;
-  }
-
   /** Frees the port. Connections end with the node's process. */
   async close(): Promise<void> {
+    await Promise.allSettled([this.opened]);
     await new Promise((resolve) => this.#server.close(resolve));
+  }
+
+  async #open(): Promise<void> {
+    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
+    this.port = (this.#server.address() as AddressInfo).port;
   }
 
   async #take(socket: Socket): Promise<void> {

@@ -10,7 +10,7 @@ import type { NodeName, TestNode } from '../test-mesh.ts';
 import { Member, type Identity } from './member.ts';
 import type { World } from './node-life.ts';
 import { optionsOf, wordsOf } from './node-options.ts';
-import { caughtUp, Pace } from './pace.ts';
+import { caughtUp, Pace, todayMs } from './pace.ts';
 
 export interface HostOptions {
   readonly seed: string;
@@ -50,7 +50,7 @@ export class MeshHost {
   constructor(options: HostOptions) {
     this.seed = options.seed;
     this.#options = options;
-    this.#world = this.#makeWorld(options.date === 'today' ? Date.now() : options.date);
+    this.#world = this.#makeWorld(options.date === 'today' ? todayMs() : options.date);
     this.keep('removed', z.array(z.string()), {
       save: () => [...this.#removed],
       restore: (names) => (this.#removed = new Set(names)),
@@ -193,20 +193,19 @@ export class MeshHost {
   }
 
   async #enrol(identities: readonly Identity[]): Promise<void> {
-    for (const identity of identities.filter(({ settings }) => !this.#members.has(settings.name))) {
-      const member = new Member(identity, () => (this.#removed.has(identity.settings.name) ? undefined : this.#world));
-      this.#members.set(identity.settings.name, member);
-      await member.open();
+    for (const identity of identities) {
+      const { name } = identity.settings;
+      const worldNow = (): World | undefined => (this.#removed.has(name) ? undefined : this.#world);
+      if (!this.#members.has(name)) this.#members.set(name, new Member(identity, worldNow));
     }
+    await Promise.all([...this.#members.values()].map((member) => member.opened));
   }
 
   #simulate(identity: Identity): MeshNode {
     const node = this.simulation.add(identity.settings.name, signerOfWords(identity.words));
     const options = optionsOf(identity.settings);
     node.options = this.#options.adjust?.(options) ?? options;
-    const member = this.#member(node.name, this.#allNames);
-    member.identity = identity;
-    member.nodeId = node.nodeId;
+    this.#member(node.name, this.#allNames).become(identity, node.nodeId);
     return node;
   }
 
@@ -214,7 +213,7 @@ export class MeshHost {
     const [node, member] = [this.simulated(settings.name), this.#member(settings.name)];
     node.crash();
     node.options = optionsOf(settings);
-    member.identity = { ...member.identity, settings };
+    member.become({ ...member.identity, settings }, node.nodeId);
     return node;
   }
 

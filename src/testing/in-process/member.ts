@@ -24,13 +24,29 @@ export class Member {
   readonly #port = new ApiPort(this.#token, () => this.#lifeNow());
   #life: NodeLife | undefined;
   #client: TestNode | undefined;
-  identity: Identity;
-  nodeId = '';
+  #identity: Identity;
+  #nodeId = '';
 
   constructor(identity: Identity, worldNow: () => World | undefined) {
     this.#name = identity.settings.name;
-    this.identity = identity;
+    this.#identity = identity;
     this.#worldNow = worldNow;
+  }
+
+  /** Resolves when the node has its port. */
+  get opened(): Promise<void> {
+    return this.#port.opened;
+  }
+
+  get identity(): Identity {
+    return this.#identity;
+  }
+
+  /** A node that was removed may come back under its name, with other settings or keys. */
+  become(identity: Identity, nodeId: string): void {
+    if (nodeId !== this.#nodeId) this.#client = undefined;
+    this.#identity = identity;
+    this.#nodeId = nodeId;
   }
 
   get client(): TestNode {
@@ -44,14 +60,10 @@ export class Member {
     return (this.#client ??= {
       ...directClient(url, lifeNow),
       name: this.#name,
-      nodeId: this.nodeId,
+      nodeId: this.#nodeId,
       url,
       token: this.#token,
     });
-  }
-
-  open(): Promise<void> {
-    return this.#port.open();
   }
 
   close(): Promise<void> {

@@ -7,6 +7,7 @@ import type { TestMesh } from '../test-mesh.ts';
 import { MeshHost, type HostOptions } from './host.ts';
 import { openChannels } from './open-channels.ts';
 import { snapshotCommands } from './snapshots.ts';
+import { spreadGossip } from './spread-gossip.ts';
 import { topologyCommands } from './topology.ts';
 
 /** Starts a mesh in this process, from a topology or from an image. The host gives access to the simulation beneath. */
@@ -17,8 +18,11 @@ export async function startInProcess(
   const host = new MeshHost(options);
   try {
     const mesh = inProcessMesh(host);
-    if ('chain' in origin) await host.restore(origin);
-    else {
+    if ('chain' in origin) {
+      await host.restore(origin);
+      // Nodes renew their announcements if the file is old.
+      await spreadGossip(host);
+    } else {
       await host.add(...origin.nodes);
       await openChannels(
         host,

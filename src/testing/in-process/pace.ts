@@ -19,8 +19,11 @@ export interface PaceOptions {
   readonly onError: (error: unknown) => void;
 }
 
+/** Returns the system's time, also while a test fakes `Date`. */
+export const todayMs: () => number = Date.now;
+
 /** Returns the time at which a clock that shows today's date goes on, after it has stood at `clockMs`. */
-export const caughtUp = (clockMs: number): number => (Date.now() - clockMs > MAX_LAG_MS ? Date.now() : clockMs);
+export const caughtUp = (clockMs: number): number => (todayMs() - clockMs > MAX_LAG_MS ? todayMs() : clockMs);
 
 /**
  * Moves a mesh's clock, so that no test has to. Work passes at once: messages, turns, blocks. Waiting takes real time:

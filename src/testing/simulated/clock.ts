@@ -1,5 +1,6 @@
 import type { Clock } from '../../runtime/clock.ts';
 import { VirtualClock } from '../../runtime/virtual-clock.ts';
+import { MeshError } from '../mesh-error.ts';
 
 /** A timer that is shorter than this is part of some work, such as a turn. A longer one waits, as a timeout does. */
 const WORK_MS = 1_000;
@@ -13,6 +14,8 @@ export class MeshClock extends VirtualClock {
   };
   /** Called when a timer is set that counts as work. */
   onWork: () => void = () => {};
+  /** Called before each timer of a run. It returns true if it has resolved promises, whose jobs must come first. */
+  beforeTimer: () => boolean = () => false;
   #work = 0;
   #runs = 0;
   #isStopped = false;
@@ -31,9 +34,6 @@ export class MeshClock extends VirtualClock {
     return delayMs < WORK_MS ? this.#setWork(delayMs, callback) : super.setTimer(delayMs, callback);
   }
 
-  /** Called before each timer of a run. It returns true if it has resolved promises, whose jobs must come first. */
-  beforeTimer: () => boolean = () => false;
-
   override async run(limits: Parameters<VirtualClock['run']>[0] = {}): Promise<number> {
     const { until = () => false, maxTimers = Infinity } = limits;
     this.#runs += 1;
@@ -43,7 +43,8 @@ export class MeshClock extends VirtualClock {
       const ends = (): boolean => this.#isStopped || (isInterrupted = this.beforeTimer()) || until();
       for (;;) {
         count += await super.run({ ...limits, until: ends, maxTimers: maxTimers - count });
-        if (this.#isStopped || !isInterrupted) return count;
+        this.assertGoing();
+        if (!isInterrupted) return count;
       }
     } finally {
       this.#runs -= 1;
@@ -51,7 +52,12 @@ export class MeshClock extends VirtualClock {
     }
   }
 
-  /** Ends all runs for good. */
+  /** Throws once the mesh has ended: its databases may then be another mesh's. */
+  assertGoing(): void {
+    if (this.#isStopped) throw new MeshError('mesh_stopped', 'the mesh was stopped or reverted while this was under way');
+  }
+
+  /** Ends all runs for good. They reject as `assertGoing` does. */
   stop(): void {
     this.#isStopped = true;
   }

@@ -4,16 +4,16 @@ import { ChainUnavailableError } from '../../chain/errors.ts';
 import type { BlockNotices } from '../../chain/follower.ts';
 import { RpcChain } from '../../chain/rpc-chain.ts';
 import type { Logger } from '../../logging.ts';
-import type { VirtualClock } from '../../runtime/virtual-clock.ts';
 import type { Migration } from '../../storage/database.ts';
 import type { Seeded } from '../seeded.ts';
 import type { MeshChain } from './chain.ts';
+import type { MeshClock } from './clock.ts';
 import { MeshProcess } from './process.ts';
 import type { TowerHub } from './tower-hub.ts';
 
 /** All programs of a mesh share these. */
 export interface ProgramWorld {
-  readonly clock: VirtualClock;
+  readonly clock: MeshClock;
   readonly chain: MeshChain;
   readonly towers: TowerHub;
   /** Notes what happens, for whoever must find out why a seed fails. */
@@ -91,6 +91,7 @@ export abstract class MeshProgram<Running> {
   /** Begins a process, which may end while it starts. */
   start(): void {
     if (this.isUp) return;
+    this.world.clock.assertGoing();
     const { trace, problem, towers } = this.world;
     const process: MeshProcess = new MeshProcess({
       ended: () => {
