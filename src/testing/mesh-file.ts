@@ -115,7 +115,15 @@ export function readMeshFile(path: string): MeshImage {
   }
 }
 
-export const damagedFile = (path: string, cause: unknown): MeshError =>
+/** Returns the error for a file that could be read, but whose chain or databases no mesh could start with. */
+export function loadingError(path: string, error: unknown): unknown {
+  const { code, syscall } = error as NodeJS.ErrnoException;
+  if (syscall !== undefined || code === 'needs_processes') return error;
+  if (code === 'storage_newer') return refusal('newer', path, 'was saved by a newer version: update Runnel', error);
+  return damagedFile(path, error);
+}
+
+const damagedFile = (path: string, cause: unknown): MeshError =>
   refusal('damaged', path, `is damaged (${(cause as Error).message.slice(0, 300)}): save the mesh again`, cause);
 
 function contentOf(path: string): Buffer {

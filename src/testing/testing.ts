@@ -4,7 +4,7 @@ import { readTopology } from '../topology/file.ts';
 import { topologyOf, type Topology, type TopologyInput } from '../topology/topology.ts';
 import { startInProcess } from './in-process/mesh.ts';
 import { MeshError } from './mesh-error.ts';
-import { readMeshFile } from './mesh-file.ts';
+import { loadingError, readMeshFile } from './mesh-file.ts';
 import { withNamedNodes, type MeshWith, type NamesOf } from './named-nodes.ts';
 import { START_MS } from './simulated/chain.ts';
 
@@ -37,11 +37,29 @@ export interface MeshOptions extends TopologyInput {
 export async function startMesh<const Options extends MeshOptions>(
   options: Options,
 ): Promise<MeshWith<NamesOf<Options>>> {
-  const { seed = randomBytes(4).toString('hex') } = options;
+  checkOptions(options);
+  const { from, seed = randomBytes(4).toString('hex') } = options;
   assertOneOrigin(options);
-  const origin = options.from === undefined ? await topologyIn(options) : readMeshFile(options.from);
-  const { mesh } = await startInProcess(origin, { seed, date: dateOf(options) });
+  const origin = from === undefined ? await topologyIn(options) : readMeshFile(from);
+  const { mesh } = await startInProcess(origin, { seed, date: dateOf(options) }).catch((error: unknown) => {
+    throw from === undefined ? error : loadingError(from, error);
+  });
   return withNamedNodes(mesh);
+}
+
+const OPTIONS: Record<keyof MeshOptions, true> = { nodes: true, channels: true, file: true, from: true, seed: true, date: true };
+
+/** Plain JavaScript has no compiler to find a misspelt option. */
+function checkOptions(options: MeshOptions): void {
+  const refuse = (message: string): never => {
+    throw new MeshError('invalid_options', message);
+  };
+  if (typeof options !== 'object' || options === null || Array.isArray(options))
+    refuse("expected options, such as { channels: [['alice', 'bob']] }");
+  for (const key of Object.keys(options))
+    if (!Object.hasOwn(OPTIONS, key)) refuse(`${key} is no option: expected ${Object.keys(OPTIONS).join(', ')}`);
+  for (const key of ['seed', 'file', 'from'] as const)
+    if (options[key] !== undefined && typeof options[key] !== 'string') refuse(`${key}: expected a string`);
 }
 
 function assertOneOrigin({ from, file, nodes, channels }: MeshOptions): void {

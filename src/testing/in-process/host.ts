@@ -90,11 +90,7 @@ export class MeshHost {
 
   /** Adds nodes and starts them. They have no coins, unless they were removed before: then their data is back. */
   async add(...nodes: readonly TopologyNode[]): Promise<void> {
-    for (const { name, implementation } of nodes) {
-      if (implementation !== undefined) {
-        const message = `${name} is to be ${implementation}, which needs a process: start with { processes: true }`;
-        throw new MeshError('needs_processes', message);
-      }
+    for (const { name } of nodes) {
       if (this.#names.includes(name))
         throw new MeshError('node_exists', `the mesh has ${name} already: choose another name`);
     }
@@ -193,6 +189,12 @@ export class MeshHost {
   }
 
   async #enrol(identities: readonly Identity[]): Promise<void> {
+    for (const { name, implementation } of identities.map(({ settings }) => settings)) {
+      if (implementation !== undefined) {
+        const message = `${name} is to be ${implementation}, which needs a process: start with { processes: true }`;
+        throw new MeshError('needs_processes', message);
+      }
+    }
     for (const identity of identities) {
       const { name } = identity.settings;
       const worldNow = (): World | undefined => (this.#removed.has(name) ? undefined : this.#world);

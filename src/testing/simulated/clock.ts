@@ -54,7 +54,8 @@ export class MeshClock extends VirtualClock {
 
   /** Throws once the mesh has ended: its databases may then be another mesh's. */
   assertGoing(): void {
-    if (this.#isStopped) throw new MeshError('mesh_stopped', 'the mesh was stopped or reverted while this was under way');
+    if (this.#isStopped)
+      throw new MeshError('mesh_stopped', 'the mesh was stopped or reverted while this was under way');
   }
 
   /** Ends all runs for good. They reject as `assertGoing` does. */

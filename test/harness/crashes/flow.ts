@@ -96,6 +96,8 @@ export async function live(flow: CrashFlow, mishap: Mishap): Promise<FlowEnd> {
     };
   } catch (error) {
     throw new Error(`${error instanceof Error ? error.stack : String(error)}\n${endOf(mesh)}`, { cause: error });
+  } finally {
+    mesh.end();
   }
 }
 

@@ -62,7 +62,7 @@ export async function openFor(mesh: Mesh, end: EndingCase): Promise<{ channel: C
   return { channel, htlc };
 }
 
-/** A failure comes with what happened before it. */
+/** Plays a mesh's life and ends the mesh. A failure comes with what happened before it. */
 export async function telling(mesh: Mesh, play: () => Promise<string[]>): Promise<string[]> {
   try {
     return await play();
@@ -74,6 +74,8 @@ export async function telling(mesh: Mesh, play: () => Promise<string[]>): Promis
     throw new Error(`${error instanceof Error ? error.stack : String(error)}\n${story.slice(-80).join('\n')}`, {
       cause: error,
     });
+  } finally {
+    mesh.end();
   }
 }
 

@@ -15,7 +15,11 @@ function filled(): Database {
   database.migrate('test', [{ name: 'all', sql: SCHEMA }]);
   database.run('INSERT INTO parent (amount_msat) VALUES (?), (1)', 2n ** 60n + 1n);
   database.run('DELETE FROM parent WHERE id = 2');
-  database.run('INSERT INTO child (rowid, parent, id_u64, data, share) VALUES (7, 1, ?, ?, 0.5)', u64(2n ** 64n - 1n), Uint8Array.of(0, 1));
+  database.run(
+    'INSERT INTO child (rowid, parent, id_u64, data, share) VALUES (7, 1, ?, ?, 0.5)',
+    u64(2n ** 64n - 1n),
+    Uint8Array.of(0, 1),
+  );
   return database;
 }
 
@@ -40,7 +44,9 @@ it.each([
 it('the blank image leaves nothing, and a damaged one changes nothing', () => {
   const database = filled();
   const image = imageOf(database);
-  expect(() => restoreImage(database, { schema: ['CREATE TABLE a AS SELECT 1'], tables: [] })).toThrow('expected a definition');
+  expect(() => restoreImage(database, { schema: ['CREATE TABLE a AS SELECT 1'], tables: [] })).toThrow(
+    'expected a definition',
+  );
   expect(imageOf(database)).toEqual(image);
   restoreImage(database, BLANK_IMAGE);
   expect(imageOf(database)).toEqual(BLANK_IMAGE);

@@ -93,7 +93,10 @@ describe('a saved mesh', () => {
 
   const refusalOf = (content: string | Uint8Array): Promise<unknown> => {
     writeFileSync(join(folder, 'other.mesh'), content);
-    return startMesh({ from: join(folder, 'other.mesh') }).then((mesh) => mesh.stop(), ({ code }) => code);
+    return startMesh({ from: join(folder, 'other.mesh') }).then(
+      (mesh) => mesh.stop(),
+      ({ code }) => code,
+    );
   };
   const packed = (json: string | Uint8Array): Buffer => Buffer.concat([Buffer.from(FIRST_LINE), gzipSync(json)]);
   const edited = (from: string | RegExp, to: string): Buffer =>
@@ -111,7 +114,9 @@ describe('a saved mesh', () => {
 
   it('is refused if it is foreign, newer, damaged or too large', async () => {
     const good = readFileSync(path);
-    await expect(startMesh({ from: join(folder, 'none.mesh') })).rejects.toMatchObject({ code: 'mesh_file_unreadable' });
+    await expect(startMesh({ from: join(folder, 'none.mesh') })).rejects.toMatchObject({
+      code: 'mesh_file_unreadable',
+    });
     await expect(startMesh({ from: folder })).rejects.toMatchObject({ code: 'mesh_file_unreadable' });
     expect(await refusalOf('')).toBe('mesh_file_foreign');
     expect(await refusalOf('nodes: [alice]\n')).toBe('mesh_file_foreign');
@@ -123,7 +128,9 @@ describe('a saved mesh', () => {
     expect(await refusalOf(edited(/"raw":\{"hex":"[0-9a-f]{200}/, '"raw":{"hex":"'))).toBe('mesh_file_damaged');
     expect(await refusalOf(edited('"name":"channels"', '"name":"no_such_table"'))).toBe('mesh_file_damaged');
     truncateSync(join(folder, 'other.mesh'), MAX_FILE_BYTES + 1);
-    await expect(startMesh({ from: join(folder, 'other.mesh') })).rejects.toMatchObject({ code: 'mesh_file_too_large' });
+    await expect(startMesh({ from: join(folder, 'other.mesh') })).rejects.toMatchObject({
+      code: 'mesh_file_too_large',
+    });
     const megabyte = gzipSync(Buffer.alloc(2 ** 20, ' '));
     const members = Array.from({ length: MAX_UNPACKED_BYTES / 2 ** 20 }, () => megabyte);
     expect(await refusalOf(Buffer.concat([packed(' '), ...members]))).toBe('mesh_file_too_large');

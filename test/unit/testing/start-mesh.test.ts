@@ -98,7 +98,8 @@ describe('the time of a mesh', () => {
     const { invoice, paymentHash, createdAtMs } = await mesh.bob.holdinvoice({ amountMsat: 5_000n });
     expect(Math.abs(createdAtMs - Date.now())).toBeLessThan(60_000);
     const paying = mesh.alice.pay({ invoice });
-    for await (const event of await mesh.bob.events(['invoice'])) if ('status' in event && event.status === 'accepted') break;
+    for await (const event of await mesh.bob.events(['invoice']))
+      if ('status' in event && event.status === 'accepted') break;
     await sleep(300);
     await mesh.bob.settleinvoice({ paymentHash });
     expect((await paying).status).toBe('succeeded');
