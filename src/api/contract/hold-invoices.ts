@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { integer, paymentHash, paymentRef, preimage } from '../fields.ts';
 import { method } from '../method.ts';
 import { HASH, PREIMAGE } from './examples.ts';
-import { exampleInvoice, invoice, invoiceTerms } from './invoices.ts';
+import { exampleInvoice, invoice, invoiceTerms, newInvoice } from './invoices.ts';
 
 export const holdInvoicesMethods = {
   holdinvoice: method({
@@ -23,7 +23,7 @@ export const holdInvoicesMethods = {
         description: 'Blocks that you have at least to settle the payment, 1 to 1008 (default: 144, about a day)',
       }),
     }),
-    output: invoice,
+    output: newInvoice,
     cli: {
       args: ['amountMsat'],
       flags: { amountMsat: '<sat>', expirySeconds: '--expiry <seconds>', holdBlocks: '--hold-blocks <n>' },

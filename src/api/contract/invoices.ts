@@ -58,6 +58,11 @@ export const invoice = z
   })
   .meta({ id: 'Invoice' });
 
+/** An invoice that this node has just made always has its text. */
+export const newInvoice = invoice
+  .extend({ invoice: z.string().meta({ description: 'Invoice of BOLT 11' }) })
+  .meta({ id: 'NewInvoice' });
+
 export const exampleInvoice = {
   paymentHash: HASH,
   invoice: INVOICE,
@@ -96,7 +101,7 @@ export const invoicesMethods = {
         .optional()
         .meta({ description: 'Delete the invoice an hour after it expired, unless it is paid' }),
     }),
-    output: invoice,
+    output: newInvoice,
     cli: {
       args: ['amountMsat'],
       flags: { amountMsat: '<sat>', expirySeconds: '--expiry <seconds>' },

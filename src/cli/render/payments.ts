@@ -21,7 +21,7 @@ export const anyOr = (amountMsat: Msat | undefined): string =>
 const NOT_HIDDEN =
   'NOT hidden: a path begins at this node. Hiding needs a peer that has route blinding and other announced channels';
 
-function hidingText({ hidden, payerKey }: Output<'invoice'>): string | undefined {
+function hidingText({ hidden, payerKey }: Output<'settleinvoice'>): string | undefined {
   if (hidden === true) return 'the payer does not learn which node this is';
   // Every invoice of BOLT 12 has blinded paths, also one whose owner never asked to hide.
   return payerKey === undefined ? NOT_HIDDEN : undefined;
@@ -37,7 +37,7 @@ export const requestLines = (facts: Output<'invoice' | 'payment' | 'fetchinvoice
   "payer's key": facts.payerKey,
 });
 
-export function renderInvoice(invoice: Output<'invoice'>): string {
+export function renderInvoice(invoice: Output<'settleinvoice'>): string {
   return list({
     invoice: invoice.invoice,
     'payment hash': invoice.paymentHash,

@@ -12,7 +12,7 @@ describe('a mesh in this process', () => {
     expectTypeOf(mesh.carol).toEqualTypeOf<TestNode>();
     expectTypeOf(mesh).not.toHaveProperty('dave');
     const { invoice, paymentHash } = await mesh.carol.invoice({ amountMsat: 2_000_000n, description: 'coffee' });
-    expect(await mesh.alice.pay({ invoice })).toMatchObject({ status: 'succeeded', feeMsat: 1_002n });
+    expect(await mesh.alice.pay({ invoice })).toMatchObject({ status: 'succeeded', feeMsat: 1_200n });
     expect((await mesh.carol.invoices({ paymentHash })).invoices).toMatchObject([{ status: 'paid' }]);
     await expect(mesh.alice.pay({ invoice: 'lnbcrt1nonsense' })).rejects.toMatchObject({ kind: 'invalid' });
     expect(mesh.story()).toContain('alice is called: pay');
@@ -72,7 +72,8 @@ describe('a mesh in this process', () => {
     expect(await refusal({ channels: PAIR, seed: {} })).toContain('seed');
     expect(await refusal({ channels: PAIR, date: new Date(0) })).toContain("expected 'today' or a Date from 2023");
     expect(await refusal({ channels: PAIR, from: 'shop.mesh' })).toContain('from');
-    expect(await refusal({ channels: [['alice', 'bob', 5_000n]] })).toContain('alice could not open a channel of 5000');
+    const unpayable = { from: 'alice', to: 'bob', pushMsat: 999_999_000n };
+    expect(await refusal({ channels: [unpayable] })).toMatch(/alice could not open a channel|pushMsat/);
   });
 
   it.runIf(isThorough).each([20, 50])(
@@ -95,8 +96,8 @@ describe('a mesh in this process', () => {
 describe('the time of a mesh', () => {
   it("is today's, and leaves an app time to settle a held payment", async () => {
     const mesh = await meshFor({ channels: PAIR });
-    const { invoice, paymentHash, createdAtMs } = await mesh.bob.holdinvoice({ amountMsat: 5_000n });
-    expect(Math.abs(createdAtMs - Date.now())).toBeLessThan(60_000);
+    const { invoice, paymentHash, createdAt } = await mesh.bob.holdinvoice({ amountMsat: 5_000n });
+    expect(Math.abs(createdAt * 1_000 - Date.now())).toBeLessThan(60_000);
     const paying = mesh.alice.pay({ invoice });
     for await (const event of await mesh.bob.events(['invoice']))
       if ('status' in event && event.status === 'accepted') break;

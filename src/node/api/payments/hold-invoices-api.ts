@@ -2,7 +2,7 @@ import { bytesOf } from '../../../../protocols/hex.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import type { PaymentHub } from '../../../payments/hub.ts';
 import { findHash } from '../refs/find-hash.ts';
-import { defined, invoiceView } from './payment-views.ts';
+import { defined, invoiceView, newInvoiceView } from './payment-views.ts';
 
 /** The parts of a node that these methods use. */
 export interface HoldInvoicesApiParts {
@@ -18,7 +18,9 @@ export const holdInvoicesApi = ({
       ...(paymentHash !== undefined && { paymentHash: bytesOf(paymentHash) }),
       ...(holdBlocks !== undefined && { blocks: holdBlocks }),
     };
-    return invoiceView(await payments.createInvoice({ ...defined(terms), ...defined({ tokenId: caller?.id }), hold }));
+    return newInvoiceView(
+      await payments.createInvoice({ ...defined(terms), ...defined({ tokenId: caller?.id }), hold }),
+    );
   },
   settleinvoice: async ({ paymentHash, preimage }) =>
     invoiceView(

@@ -18,7 +18,7 @@ type RouteView = PaymentView['attempts'][number]['route'];
 const isWorthMoney = ({ payoutId }: { readonly payoutId?: string | undefined }, isPaid: boolean): boolean =>
   payoutId !== undefined && !isPaid;
 
-export function invoiceView(invoice: InvoiceRecord): Output<'invoice'> {
+export function invoiceView(invoice: InvoiceRecord): Output<'settleinvoice'> {
   const {
     paymentHash,
     status,
@@ -167,4 +167,11 @@ export function defined<T extends object>(value: T): { [K in keyof T]: Exclude<T
   return Object.fromEntries(Object.entries(value).filter(([, item]) => item !== undefined)) as {
     [K in keyof T]: Exclude<T[K], undefined>;
   };
+}
+
+export function newInvoiceView(record: InvoiceRecord): Output<'invoice'> {
+  const view = invoiceView(record);
+  const { invoice } = view;
+  if (invoice === undefined) throw new Error('expected the text of an invoice that was just made');
+  return { ...view, invoice };
 }

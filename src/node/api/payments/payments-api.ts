@@ -11,7 +11,7 @@ import { findCode } from '../refs/find-code.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 import { pageOf } from './list-query.ts';
-import { defined, invoiceView, paymentView } from './payment-views.ts';
+import { defined, invoiceView, newInvoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
 
 type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'keysend' | 'payments' | 'payment' | 'label'>;
@@ -47,7 +47,7 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
   const view = (payment: PaymentRecord): PaymentView => paymentView(payment, node);
   return {
     invoice: async ({ temporary: isTemporary = false, ...terms }, caller) =>
-      invoiceView(await payments.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms }))),
+      newInvoiceView(await payments.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms }))),
     invoices: async ({ paymentHash, label, status, offer, ...query }, caller) => {
       if (label !== undefined) {
         const invoice = payments.invoiceLabelled(label);

@@ -2,7 +2,7 @@ import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { RawRecord } from '../../../../protocols/wire/tlv.ts';
 import type { Output } from '../../../api/contract.ts';
 
-type RecordsView = Pick<Output<'invoice'>, 'records'>;
+type RecordsView = Pick<Output<'settleinvoice'>, 'records'>;
 
 /** Reads `<type>=<value in hex>`, which the API has checked. */
 export function readRecord(text: string): RawRecord {

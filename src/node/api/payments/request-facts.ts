@@ -7,7 +7,7 @@ import type { Output } from '../../../api/contract.ts';
 import type { requestFacts } from '../../../api/contract/offer-fields.ts';
 import { isBolt12 } from '../../../payments/desk.ts';
 
-type RequestFacts = Pick<Output<'invoice'>, keyof typeof requestFacts>;
+type RequestFacts = Pick<Output<'settleinvoice'>, keyof typeof requestFacts>;
 
 /**
  * Returns what an invoice of BOLT 12 repeats of its request, and nothing for any other. This node has made or checked

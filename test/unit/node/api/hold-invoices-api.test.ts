@@ -22,7 +22,7 @@ async function after<T>(call: Promise<T>): Promise<T> {
 }
 
 /** The answer as a client gets it. */
-const sent = (answer: Output<'invoice'>): unknown => z.encode(contract.invoice.output as z.ZodType, answer);
+const sent = (answer: Output<'settleinvoice'>): unknown => z.encode(contract.settleinvoice.output as z.ZodType, answer);
 
 it('a hold invoice is made, settled and shown through the API', async () => {
   const api = holdInvoicesApi({ payments: net.node('bob').hub });

@@ -35,7 +35,7 @@ async function send(records: string[]): Promise<Output<'payment'>> {
   return call;
 }
 
-async function received(): Promise<Output<'invoice'>> {
+async function received(): Promise<Output<'settleinvoice'>> {
   const { invoices } = await apiOf(net.node('payee')).invoices({});
   return invoices[0]!;
 }
