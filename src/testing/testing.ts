@@ -47,7 +47,14 @@ export async function startMesh<const Options extends MeshOptions>(
   return withNamedNodes(mesh);
 }
 
-const OPTIONS: Record<keyof MeshOptions, true> = { nodes: true, channels: true, file: true, from: true, seed: true, date: true };
+const OPTIONS: Record<keyof MeshOptions, true> = {
+  nodes: true,
+  channels: true,
+  file: true,
+  from: true,
+  seed: true,
+  date: true,
+};
 
 /** Plain JavaScript has no compiler to find a misspelt option. */
 function checkOptions(options: MeshOptions): void {

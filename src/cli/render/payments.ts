@@ -28,7 +28,7 @@ function hidingText({ hidden, payerKey }: Output<'settleinvoice'>): string | und
 }
 
 /** Returns the lines for what an invoice of BOLT 12 repeats of its request. */
-export const requestLines = (facts: Output<'invoice' | 'payment' | 'fetchinvoice'>) => ({
+export const requestLines = (facts: Output<'settleinvoice' | 'payment' | 'fetchinvoice'>) => ({
   'offer id': facts.offerId,
   'payout id': facts.payoutId,
   issuer: facts.issuer,

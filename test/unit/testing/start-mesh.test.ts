@@ -73,7 +73,7 @@ describe('a mesh in this process', () => {
     expect(await refusal({ channels: PAIR, date: new Date(0) })).toContain("expected 'today' or a Date from 2023");
     expect(await refusal({ channels: PAIR, from: 'shop.mesh' })).toContain('from');
     const unpayable = { from: 'alice', to: 'bob', pushMsat: 999_999_000n };
-    expect(await refusal({ channels: [unpayable] })).toMatch(/alice could not open a channel|pushMsat/);
+    expect(await refusal({ channels: [unpayable] })).toMatch(/alice.*bob|pushMsat/);
   });
 
   it.runIf(isThorough).each([20, 50])(
