@@ -26,6 +26,9 @@ export type ChainRecord =
   | { readonly type: 'block'; readonly raw: Uint8Array; readonly verified: boolean }
   | { readonly type: 'invalidate' | 'reconsider'; readonly hash: string };
 
+/** Simulations replay the same records at each start and revert, and decoding is half of that work. */
+const replayedBlocks = new WeakMap<ChainRecord, ChainBlock>();
+
 /** Stores the chain's records. `append` may delay its writes, but when `sync` returns, all records are on disk. */
 export interface ChainLog {
   append(record: ChainRecord): void;
@@ -213,7 +216,9 @@ export class EmbeddedChain {
 
   #replay(record: ChainRecord): void {
     if (record.type === 'block') {
-      this.state.accept(decodeBlock(record.raw), Infinity, record.verified);
+      const block = replayedBlocks.get(record) ?? decodeBlock(record.raw);
+      replayedBlocks.set(record, block);
+      this.state.accept(block, Infinity, record.verified);
       this.state.activate(() => {});
       return;
     }

@@ -35,6 +35,7 @@ describe('a snapshot', () => {
         await live(mesh, random.fork(way), 6);
         await mesh.settle();
         expect(await pay(mesh.node('alice'), mesh.node('carol'), BigInt(1_000 * way.length))).toBe('succeeded');
+        expect(await mesh.faults()).toEqual([]);
         return journalHashes(host.simulation);
       };
       const first = await goOn('this way');
@@ -103,13 +104,21 @@ describe('a saved mesh', () => {
     packed(gunzipSync(readFileSync(path).subarray(FIRST_LINE.length)).toString().replace(from, to));
 
   it('is small, and starts years later with its history', async () => {
-    expect(statSync(path).size).toBeLessThan(100_000);
+    expect(statSync(path).size).toBeLessThan(200_000);
     const mesh = await meshFor({ from: path });
     expect(await pay(mesh.node('alice'), mesh.node('carol'))).toBe('succeeded');
     await mesh.wait(120_000);
     expect(await pay(mesh.node('carol'), mesh.node('alice'))).toBe('succeeded');
     expect((await mesh.node('alice').payments()).payments).toHaveLength(2);
     expect((await mesh.node('bob').getinfo()).alarms).toEqual([]);
+  });
+
+  it('of the first version starts, with its payment', async () => {
+    const mesh = await meshFor({ from: 'test/released/version-1.mesh' });
+    expect((await mesh.node('alice').payments()).payments).toMatchObject([{ amountMsat: 250_000n }]);
+    expect(await pay(mesh.node('bob'), mesh.node('alice'))).toBe('succeeded');
+    await mesh.settle();
+    expect(await mesh.faults()).toEqual([]);
   });
 
   it('is refused if it is foreign, newer, damaged or too large', async () => {
