@@ -1,8 +1,5 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import type { ChannelData } from '../../../machines/channel/data.ts';
-import { FULFILMENT_BLOCKS } from '../../../machines/channel/deadlines.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Signer } from '../../keys/signer-api.ts';
 import { createMemoryHub, type MemoryHub } from '../../network/memory-network.ts';
 import type { HoldTerms } from '../../payments/invoice-maker.ts';
@@ -15,6 +12,7 @@ import { DatabaseLoans } from './databases.ts';
 import { isHardship } from './hardships.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
 import type { MeshProgram } from './program.ts';
+import { blocksToSkip, isAtRest, waitsForBlocks } from './rest.ts';
 import { Story } from './story.ts';
 import { TowerHub } from './tower-hub.ts';
 
@@ -22,10 +20,10 @@ export interface MeshOptions {
   /** The same seed and the same calls give the same journals. */
   readonly seed: string;
   readonly nodes: readonly string[];
-  /** How long a message takes (milliseconds, chosen anew for each). */
+  /** Each message takes a time between these two, drawn anew. */
   readonly minDelayMs?: number;
   readonly maxDelayMs?: number;
-  /** What a node asks of its channels, other than all do. */
+  /** Returns where a node's terms for channels differ from `MESH_POLICY`. */
   readonly policyOf?: (name: string) => Partial<ChannelPolicy>;
   /** No node offers option_simple_close. */
   readonly legacyClose?: boolean;
@@ -33,7 +31,7 @@ export interface MeshOptions {
   readonly streamMargins?: Partial<StreamMargins>;
   /** Each node takes zero-conf channels from the nodes that are named for it. */
   readonly trusts?: Readonly<Record<string, readonly string[]>>;
-  /** Each coin of the wallets has this amount. `faultsOf` knows only the default, `COIN_SAT`. */
+  /** Each coin of the wallets has this amount (default `COIN_SAT`). */
   readonly coinSat?: bigint;
   /** The clock begins at this time (default `START_MS`). */
   readonly startMs?: number;
@@ -51,30 +49,29 @@ export interface OpenOptions {
   readonly isZeroConf?: boolean;
 }
 
-/** What each node's wallet gets at the start, in as many coins. */
+/** Each wallet begins with several coins, so that an opening need not wait for the change of another. */
 export const COINS_PER_NODE = 4;
 export const COIN_SAT = 3_000_000n;
 const FEERATE_PER_KW = 1_000;
-/** Of virtual time. What takes longer hangs. */
+/** Whatever takes longer than this on the virtual clock counts as hanging. */
 const PATIENCE_MS = 30 * 60_000;
-/** Of blocks that a mesh may need until all is settled. */
+/** `settle` gives up after this many rounds, each with at most one block. */
 const MAX_ROUNDS = 60;
 /** The delay of a forced close is up to 2,016 blocks. */
 const MAX_ROUNDS_OF_CLOSES = 300;
-const MAX_SKIPPED_BLOCKS = 12;
-/** Of timers. What takes more runs in circles. */
+/** A run that needs more timers than this goes in circles. */
 const MAX_TIMERS = 100_000;
 
-/** A mesh of whole nodes in one process on virtual time, over links in memory and one embedded chain. */
+/** Runs whole nodes in one process on virtual time, over links in memory and one embedded chain. */
 export class Mesh {
   readonly clock: MeshClock;
   readonly random: Seeded;
   readonly hub: MemoryHub;
   readonly chain: MeshChain;
-  /** The towers beside the mesh. */
+  /** These towers run beside the nodes. */
   readonly watchers: MeshProgram<unknown>[] = [];
   readonly world: MeshWorld;
-  /** What must not happen and did. */
+  /** Each line tells of something that must not happen, and did. */
   readonly problems: string[] = [];
   readonly #story: Story;
   #nodes: readonly MeshNode[];
@@ -121,7 +118,7 @@ export class Mesh {
     this.#nodes = nodes.map((name) => new MeshNode(name, this.world, this.random.fork(name)));
   }
 
-  /** A mesh whose nodes run and have coins. */
+  /** Returns a mesh whose nodes run and have coins. */
   static async create(options: MeshOptions): Promise<Mesh> {
     const mesh = new Mesh(options);
     for (const [name, trusted] of Object.entries(options.trusts ?? {}))
@@ -163,7 +160,7 @@ export class Mesh {
     this.#story.add(line);
   }
 
-  /** Everything that happened, a line each. */
+  /** Returns what has happened, one line for each thing. */
   story(): string {
     return this.#story.text();
   }
@@ -196,7 +193,7 @@ export class Mesh {
     return promise;
   }
 
-  /** Every node and tower that runs has worked through the chain. */
+  /** Resolves when every node and tower that runs has worked through the chain. */
   async everybodySees(): Promise<void> {
     await this.until('all see the tip', () =>
       [...this.nodes, ...this.watchers].every(
@@ -295,7 +292,7 @@ export class Mesh {
 
   // How it comes to rest.
 
-  /** Whether nothing is under way any more: all is connected, confirmed and settled. */
+  /** Tells whether nothing is under way any more: all is connected, confirmed and settled. */
   get isAtRest(): boolean {
     return !this.chain.hasUnconfirmed && this.nodes.every((node) => node.isUp && isAtRest(node));
   }
@@ -314,33 +311,4 @@ export class Mesh {
       else if (channels.some(waitsForBlocks)) await this.mine(isLong ? blocksToSkip(channels, this.chain.height) : 1);
     }
   }
-}
-
-function isAtRest({ node }: MeshNode): boolean {
-  const { payments, invoices, circuits } = node.payments.liveActors;
-  if (payments + invoices + circuits > 0) return false;
-  return [...node.channels.all()].every(
-    ({ isUsable, htlcs, data, lifecycle }) =>
-      (isUsable && htlcs.size === 0 && data.feeUpdates.length === 0) || isVoid(data, lifecycle),
-  );
-}
-
-/**
- * The accepter's end of a channel whose opener forgot it before anything was at stake (its process ended before
- * `funding_signed` came): it was failed when the opener said that it knows no such channel, and its funding never
- * existed.
- */
-export const isVoid = ({ isOpener, confirmation }: ChannelData, lifecycle: unknown): boolean =>
-  !isOpener && confirmation === undefined && lifecycle === 'failed';
-
-const waitsForBlocks = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'confirming' || lifecycle === 'closing';
-
-/** Returns how many blocks may come at once while closes wait: none of them passes the deadline of an HTLC. */
-function blocksToSkip(channels: readonly LiveChannel[], height: number): number {
-  const expiries = channels.flatMap(({ htlcs, data }) =>
-    data.ending === undefined
-      ? [...htlcs.rows()].map(({ details }) => details.cltvExpiry - FULFILMENT_BLOCKS)
-      : data.outputs.flatMap(({ htlc, state }) => (htlc && state !== 'resolved' ? [htlc.cltvExpiry] : [])),
-  );
-  return Math.max(1, Math.min(MAX_SKIPPED_BLOCKS, ...expiries.map((expiry) => expiry - height)));
 }

@@ -21,7 +21,7 @@ import type { MeshProcess } from './process.ts';
 import { MeshProgram, type Launched, type ProgramWorld } from './program.ts';
 import { signerOf } from './signers.ts';
 
-/** What all nodes of a mesh share. */
+/** All nodes of a mesh share these. */
 export interface MeshWorld extends ProgramWorld {
   readonly hub: MemoryHub;
   readonly databases: DatabaseLoans;
@@ -29,31 +29,31 @@ export interface MeshWorld extends ProgramWorld {
   readonly streamMargins: Partial<StreamMargins>;
 }
 
-/** Fees that tell one hop from another, so that a wrong one does not cancel out. */
+/** These odd fees tell one hop from another, so that a wrong one does not cancel out. */
 export const MESH_FORWARDING = { feeBaseMsat: 1_001, feeProportionalMillionths: 1_003, cltvExpiryDelta: 34 };
 /** Fees that follow balances change often enough to be met with in a short life. */
 export const MESH_FEE_UPDATE_RATE = { intervalMs: 60_000, burst: 2 };
 /** One block is deep enough where nobody cheats; the rest is what a daemon has. */
 export const MESH_POLICY = { ...defaultPolicy, minimumDepth: 1, reasonableDepth: 2, irrevocableDepth: 3 };
 
-/** One node of a mesh through all its lives: what outlives a process, and the process that runs now, if one does. */
+/** Simulates one node through all its processes. Its fields stand for the data folder and the settings. */
 export class MeshNode extends MeshProgram<Node> {
   readonly nodeId: NodeId;
-  /** Its next process has these options in place of the simulation's. */
+  /** The next process has these options in place of the simulation's. */
   options: Partial<NodeOptions> = {};
-  /** The channel backup in its data folder. */
+  /** This text stands for the channel backup in the data folder. */
   backup: string | undefined;
-  /** What its next process is to bring back. */
+  /** The next process restores this. */
   recovery: Recovery | undefined;
-  /** What its next process asks for forwarding, other than all do. */
+  /** The next process asks this for forwarding, in place of `MESH_FORWARDING`. */
   forwarding: Partial<ChosenPolicy> = {};
-  /** Its next process takes zero-conf channels from these peers. */
+  /** The next process takes zero-conf channels from these peers. */
   zeroConfPeers: readonly NodeId[] = [];
-  /** What its next process holds back from towers of other people. */
+  /** The next process has this as `CoverOptions.minGainSat`. */
   towerMinGainSat = 0n;
-  /** Its next process does not offer option_simple_close. */
+  /** The next process does not offer option_simple_close. */
   legacyClose = false;
-  /** Asked of each message before it leaves, by its type and the peer's id: whether it is lost. */
+  /** Decides for each message that leaves whether it is lost. */
   loses: (type: string, to: NodeId) => boolean = () => false;
   readonly #world: MeshWorld;
   readonly #signer: Signer;
@@ -75,7 +75,7 @@ export class MeshNode extends MeshProgram<Node> {
     this.#database = database;
   }
 
-  /** The node that runs now. */
+  /** Returns the node of the present process. Throws while the node is down. */
   get node(): Node {
     return this.running;
   }
@@ -84,7 +84,7 @@ export class MeshNode extends MeshProgram<Node> {
     return this.node.feed.tip?.hash;
   }
 
-  /** The data folder is gone, all but the seed. To be called while the node is down. */
+  /** Empties the data folder, all but the seed. The node must be down. */
   loseData(): void {
     this.#database = undefined;
     this.backup = undefined;
@@ -129,7 +129,7 @@ export class MeshNode extends MeshProgram<Node> {
       streamMargins: this.#world.streamMargins,
       forwardingPolicy: { ...MESH_FORWARDING, ...this.forwarding },
       feeUpdateRate: MESH_FEE_UPDATE_RATE,
-      // Many checkpoints, each of which must be what follows from the journal before it.
+      // Checkpoints come often, so that a short life checks many against the journal before them.
       journalLimits: { checkpointEntries: 12, keepEntries: 0 },
       profile: { alias: name, rgbColor: Uint8Array.of(1, 2, 3), announce: [] },
       addressGap: 4,
@@ -153,8 +153,8 @@ export class MeshNode extends MeshProgram<Node> {
         trace(() => `${this.name} sends ${type} to ${nodeId.slice(0, 6)}`);
         if (type !== 'error' && type !== 'warning') continue;
         const text = Buffer.from(message.subarray(36)).toString();
-        // Whoever was away while a channel came to its end asks for it in vain.
         const line = `${this.name} sends ${type} to ${nodeId.slice(0, 6)}: ${text}`;
+        // Whoever was away while a channel came to its end asks for it in vain.
         if (isStrict && text !== 'unknown channel') problem(line);
         else trace(() => line);
       }

@@ -8,7 +8,7 @@ export class ProcessEnded extends Error {}
 
 const never = new Promise<never>(() => {});
 
-/** Who is told what happened to a process. */
+/** A process tells its program of these events. */
 export interface MeshProcessEvents {
   ended(): void;
   commitFailed(): void;
@@ -16,8 +16,8 @@ export interface MeshProcessEvents {
 }
 
 /**
- * One life of a node, as far as the world can tell: whatever the node does to the world passes one of these doors, and
- * each time that something is about to pass is an *effect boundary*, at which the process may end as by `kill -9`.
+ * Simulates one process of a node, by wrapping its clock, database, chain and network. Each time that something is about
+ * to pass a wrapper to the world is an *effect boundary*, at which the process may end as by `kill -9`.
  * Whatever code still runs then has no effect any more: its writes are refused, its messages vanish, its promises stay
  * open and its timers are dead.
  */
@@ -38,7 +38,7 @@ export class MeshProcess {
     return this.#alive;
   }
 
-  /** How many effect boundaries it has come to, and how many commits it has made. */
+  /** Counts the effect boundaries that the process has come to, and its commits. */
   get progress(): { readonly boundaries: number; readonly commits: number } {
     return { boundaries: this.#boundaries, commits: this.#commits };
   }
@@ -56,7 +56,7 @@ export class MeshProcess {
     this.#failure = failure;
   }
 
-  /** Whether a commit was made to fail. */
+  /** Tells whether a commit was made to fail. */
   get hasFailedCommit(): boolean {
     return this.#commits >= this.#failingCommit;
   }
@@ -180,7 +180,7 @@ export class MeshProcess {
     if (!this.passes()) throw new ProcessEnded();
   }
 
-  /** False if the process has ended, or ends right here. */
+  /** Comes to an effect boundary. Returns false if the process has ended, or ends right here. */
   passes(): boolean {
     if (!this.#alive) return false;
     this.#boundaries += 1;
@@ -189,7 +189,7 @@ export class MeshProcess {
     return false;
   }
 
-  /** As a promise looks to the process: it is not told any more once it has ended. */
+  /** Passes a promise's outcome on, unless the process has ended by then. */
   async #promise<T>(promise: Promise<T>): Promise<T> {
     try {
       const value = await promise;

@@ -18,7 +18,7 @@ export interface ProgramWorld {
   readonly towers: TowerHub;
   /** Notes what happens, for whoever must find out why a seed fails. */
   readonly trace: (line: () => string) => void;
-  /** What must not happen between honest nodes whose disks work. */
+  /** Reports what must not happen between honest nodes whose disks work. */
   readonly problem: (what: string) => void;
   /** If true, an error that a program logs or sends to a peer is a problem. A user's test may well mean to cause one. */
   readonly isStrict: boolean;
@@ -33,25 +33,25 @@ export interface Launched<Running> {
   stop(): Promise<void>;
 }
 
-/** How often programs look for blocks: each look costs more than anything else that happens in quiet times. */
+/** Programs look for blocks only this often, since each look costs more than anything else that happens in quiet times. */
 const POLL_INTERVAL_MS = 2_000;
 /** A busy program takes its turns late: what comes meanwhile shares one. */
 const MAX_TURN_DELAY_MS = 3;
 
-/** A node or a tower of a mesh through all its lives: what outlives a process, and the process that runs now. */
+/** Runs a node or a tower of a mesh as one simulated process after another, and holds what outlives them. */
 export abstract class MeshProgram<Running> {
   readonly name: string;
-  /** The ids of the transactions that it has given to the chain. */
+  /** The program has given the transactions with these ids to the chain. */
   readonly broadcasts = new Set<string>();
-  /** Its chain backend does not answer. */
+  /** If true, the program's chain backend does not answer. */
   isChainAway = false;
-  /** These are called when its present process ends, and are forgotten then. */
+  /** These are called when the present process ends, and are forgotten then. */
   readonly endListeners = new Set<() => void>();
-  /** Its chain backend answers this much later. */
+  /** The chain backend answers this much later. */
   chainLagMs = 0;
-  /** Its clock is this much ahead of the mesh's, or behind if negative. */
+  /** The program's clock is this much ahead of the mesh's, or behind if negative. */
   clockSkewMs = 0;
-  /** Its disk is slow: each turn ends this much later, and what comes meanwhile shares it. */
+  /** The disk is slow: each turn ends this much later, and what comes meanwhile shares it. */
   diskDelayMs = 0;
   protected readonly world: ProgramWorld;
   readonly #random: Seeded;
@@ -70,20 +70,20 @@ export abstract class MeshProgram<Running> {
     return this.#life?.process.isAlive === true;
   }
 
-  /** Whether its process runs and has finished its start. */
+  /** Tells whether a process runs and has finished its start. */
   get isReady(): boolean {
     return this.isUp && this.#life?.isReady === true;
   }
 
-  /** The last block that it has processed. */
+  /** Returns the hash of the last block that the program has processed. */
   abstract get tipHash(): string | undefined;
 
-  /** How often its process was ended, and how often a commit was made to fail. */
+  /** Counts the processes that ended, and the commits that were made to fail. */
   get mishaps(): { readonly crashes: number; readonly failedCommits: number } {
     return { crashes: this.#crashes, failedCommits: this.#failedCommits };
   }
 
-  /** What its present process has come to: see `MeshProcess.progress`. */
+  /** Returns `MeshProcess.progress` of the present process. */
   get progress(): { readonly boundaries: number; readonly commits: number } {
     return this.#life?.process.progress ?? { boundaries: 0, commits: 0 };
   }
@@ -129,7 +129,7 @@ export abstract class MeshProgram<Running> {
     this.#life?.process.run(() => action(running));
   }
 
-  /** `kill -9`. */
+  /** Ends the process as `kill -9` does. */
   crash(): void {
     this.#life?.process.end();
   }
@@ -158,7 +158,7 @@ export abstract class MeshProgram<Running> {
     if (!process.hasFailedCommit) process.failCommit(Infinity, 'storage_full');
   }
 
-  /** An orderly end. */
+  /** Ends the process in order. */
   async stop(): Promise<void> {
     if (this.#life === undefined || !this.isUp) return;
     const { launched, process } = this.#life;

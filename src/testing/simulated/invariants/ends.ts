@@ -1,8 +1,9 @@
 /** Reads the channels of a mesh from the nodes' databases, and finds the two ends of each. */
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { isVoid, type Mesh } from '../mesh.ts';
+import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
+import { isVoid } from '../rest.ts';
 
 /** This limit of a list is more than any simulation makes. */
 export const ALL = { limit: 1_000_000 };
