@@ -17,5 +17,8 @@ const ALARMS = [
 const FORCED_CLOSE =
   /sends error to \w+: (this node was told to close|the peer still holds HTLC|the peer has not removed HTLC)/;
 const ALARM = new RegExp(`"alarm":"(${ALARMS.join('|')})"`);
+/** The mempool is full, or holds the peer's rival transaction, which pays more. */
+const OUTBID = /(<= old feerate|less fees than conflicting|mempool min fee not met).*"alarm":"broadcast_rejected"/;
 
-export const isHardship = (problem: string): boolean => FORCED_CLOSE.test(problem) || ALARM.test(problem);
+export const isHardship = (problem: string): boolean =>
+  [FORCED_CLOSE, ALARM, OUTBID].some((pattern) => pattern.test(problem));

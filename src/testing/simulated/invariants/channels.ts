@@ -1,6 +1,5 @@
 /** Compares what the two ends of a channel say about it. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc } from '../../../../machines/onchain/output.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { settlementOf, type Settlement } from '../../../channels/settlement.ts';
@@ -12,7 +11,8 @@ const HONEST_FAILURES: ReadonlySet<string> = new Set(['force_close', 'htlc_timed
 /** Tells whether a block holds a commitment of the channel. */
 export const isForced = ({ snapshot }: ChannelEnd): boolean => snapshot.data.ending !== undefined;
 
-export const sharesOf = ({ snapshot }: ChannelEnd): Settlement => settlementOf(snapshot, new HtlcTable(snapshot.htlcs));
+export const sharesOf = ({ snapshot }: ChannelEnd): Settlement =>
+  settlementOf(snapshot, { rows: () => snapshot.htlcs });
 
 /** Both ends agree on what each has, or on how the channel ended. */
 export function channelFaults(channel: MeshChannel, allowsForcedClose: boolean): string[] {
