@@ -9,6 +9,7 @@ import { NoBitcoindError, findBitcoind, regtestArguments, regtestCookieFile } fr
 import { heightOf } from './chain/blocks.ts';
 import { Miner } from './chain/miner.ts';
 import type { ChainKind } from './choices.ts';
+import { sharingArguments } from './foreign/shared-chain.ts';
 import { freePorts } from './ports.ts';
 import type { ManagedProcess, ProcessGroup } from './process.ts';
 import { waitUntil } from './wait.ts';
@@ -23,6 +24,8 @@ export interface ChainOptions {
   /** The folder with the chain's data. It is created if it is missing. */
   readonly folder: string;
   readonly logPath: string;
+  /** True for a bitcoind that also serves nodes of other implementations. */
+  readonly isShared?: boolean;
 }
 
 interface Endpoint {
@@ -143,7 +146,12 @@ async function startBitcoind(launch: Launch, { rpcPort, zmqPort }: Ports): Promi
   // A process that was killed has left its cookie, which the new one would refuse.
   rmSync(cookieFile, { force: true });
   const time = group.warpedSeconds === 0 ? [] : [`-mocktime=${mockTimeS(group.warpedSeconds)}`];
-  const args = [bitcoind, ...regtestArguments({ folder, rpcPort, zmqPort }), ...time];
+  const [zmqBlockPort = 0, zmqTransactionPort = 0] = options.isShared === true ? await freePorts(2) : [];
+  const own =
+    options.isShared === true
+      ? [...regtestArguments({ folder, rpcPort }), ...sharingArguments(zmqBlockPort, zmqTransactionPort)]
+      : regtestArguments({ folder, rpcPort, zmqPort });
+  const args = [bitcoind, ...own, ...time];
   const process = group.start({ name: 'chain', program: 'guard', args, logPath });
   const chain = new ChainProcess(kind, process, { port: rpcPort, cookieFile }, launch);
   await waitUntil('bitcoind answers', START_TIMEOUT_MS, async () => {

@@ -1,5 +1,6 @@
 /** Checks whether every node has exactly what the payments should have left it. */
 import { toMsat, type Msat } from '../../protocols/units.ts';
+import { isWithin, roundingMsat } from './foreign/rounding.ts';
 import type { PaymentOutcome } from './payments.ts';
 import { channelBalance, channelEnds, type NodeSnapshot } from './snapshot.ts';
 
@@ -10,7 +11,7 @@ export function findProblems(
   outcomes: readonly PaymentOutcome[],
 ): string[] {
   return [
-    ...outcomes.flatMap(paymentProblems),
+    ...outcomes.flatMap((outcome) => paymentProblems(outcome, tellsRoutes(after, outcome.from))),
     ...balanceProblems(before, after, outcomes),
     ...channelProblems(before, after),
   ];
@@ -44,20 +45,39 @@ export function earnings(outcomes: readonly PaymentOutcome[]): Map<string, bigin
   return earned;
 }
 
-function paymentProblems({
-  from,
-  to,
-  status,
-  amountMsat,
-  receivedMsat,
-  feeMsat,
-  parts,
-  failure,
-}: PaymentOutcome): string[] {
+/** Core Lightning and eclair do not tell what each hop of a payment took. */
+const tellsRoutes = (nodes: readonly NodeSnapshot[], payer: string): boolean =>
+  !nodes.some(
+    ({ name, implementation }) => name === payer && (implementation === 'cln' || implementation === 'eclair'),
+  );
+
+/**
+ * Returns what each node should have gained, by name. Where routes are missing, each node's own word for what it has
+ * earned stands in for them. The sum of all gains then shows whether the payers paid just that.
+ */
+function gainsOf(
+  before: readonly NodeSnapshot[],
+  after: readonly NodeSnapshot[],
+  outcomes: readonly PaymentOutcome[],
+): Map<string, bigint> {
+  if (outcomes.every(({ from }) => tellsRoutes(after, from))) return expectedGains(after, outcomes);
+  const gains = expectedGains(
+    after,
+    outcomes.map((outcome) => ({ ...outcome, parts: [] })),
+  );
+  for (const [index, { name, earnedMsat = 0n }] of after.entries()) {
+    gains.set(name, (gains.get(name) ?? 0n) + earnedMsat - (before[index]?.earnedMsat ?? 0n));
+  }
+  return gains;
+}
+
+function paymentProblems(outcome: PaymentOutcome, hasRoutes: boolean): string[] {
+  const { from, to, status, amountMsat, receivedMsat, feeMsat, parts, failure } = outcome;
   const what = `the payment of ${amountMsat} msat from ${from} to ${to}`;
   if (status !== 'succeeded') return [`${what} is ${status}${failure === undefined ? '' : `: ${failure}`}`];
   const problems: string[] = [];
   if (receivedMsat !== amountMsat) problems.push(`${what} succeeded, but ${to} received ${receivedMsat ?? 'nothing'}`);
+  if (!hasRoutes) return problems;
   const delivered = parts.reduce((sum, hops) => sum + (hops.at(-1)?.amountMsat ?? 0n), 0n);
   if (delivered !== amountMsat) problems.push(`the routes of ${what} deliver ${delivered} msat`);
   const fees = parts.flat().reduce((sum, hop) => sum + hop.feeMsat, 0n);
@@ -71,7 +91,7 @@ function balanceProblems(
   outcomes: readonly PaymentOutcome[],
 ): string[] {
   const problems: string[] = [];
-  const gains = expectedGains(after, outcomes);
+  const gains = gainsOf(before, after, outcomes);
   let sum = 0n;
   for (const [index, node] of after.entries()) {
     const earlier = before[index];
@@ -79,7 +99,8 @@ function balanceProblems(
     const gained = channelBalance(node) - channelBalance(earlier);
     const expected = gains.get(node.name) ?? 0n;
     sum += gained;
-    if (gained !== expected) problems.push(`${node.name}'s channels gained ${gained} msat, expected ${expected}`);
+    if (!isWithin(gained - expected, roundingMsat(node, after)))
+      problems.push(`${node.name}'s channels gained ${gained} msat, expected ${expected}`);
     if (node.onchainSat !== earlier.onchainSat) {
       problems.push(
         `${node.name} had ${earlier.onchainSat} sat on chain and now has ${node.onchainSat} by paying in channels`,

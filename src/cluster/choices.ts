@@ -11,3 +11,18 @@ export const MAX_BLOCKS = 5_000;
 
 /** Nodes take what 100 blocks confirm as final, so a reorg stays below that. */
 export const MAX_REORG_DEPTH = 99;
+
+/** A cluster can run nodes of these other implementations of Lightning. */
+export const implementations = ['lnd', 'cln', 'eclair'] as const;
+export type Implementation = (typeof implementations)[number];
+
+export const implementationTitles: Readonly<Record<Implementation, string>> = {
+  lnd: 'lnd',
+  cln: 'Core Lightning',
+  eclair: 'eclair',
+};
+
+/** Returns a node's name, with its implementation if that is not Runnel: `carol (lnd)`. */
+export function labelOf(node: { readonly name: string; readonly implementation?: Implementation | undefined }): string {
+  return node.implementation === undefined ? node.name : `${node.name} (${implementationTitles[node.implementation]})`;
+}

@@ -4,13 +4,18 @@ import { dirname } from 'node:path';
 import { flagsOf } from '../topology/node-settings.ts';
 import type { TopologyNode } from '../topology/topology.ts';
 import { ChainProcess } from './chain-process.ts';
+import { labelOf } from './choices.ts';
 import type { DaemonProcess } from './daemon-process.ts';
+import { QUICK_GOSSIP_FLAGS, chainFor, implementationsOf, notMixed } from './foreign/mixed.ts';
+import { ownCommandPath } from './foreign/own-command.ts';
+import { FIRST_USABLE_HEIGHT } from './foreign/shared-chain.ts';
 import { layoutOf } from './layout.ts';
 import { NodeProcess } from './node-process.ts';
 import { freePorts, isPortFree } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
 import { programPath } from './programs.ts';
-import { writeCommand, type Settings, type StateFolder } from './state.ts';
+import { writeScript } from './script.ts';
+import { type Settings, type StateFolder } from './state.ts';
 import { TOWER_NAME, TowerProcess } from './tower-process.ts';
 import { forEachLimited } from './wait.ts';
 
@@ -61,11 +66,16 @@ export async function startCluster({
   onStarted,
 }: ClusterStart): Promise<StartedCluster> {
   const listed = layoutOf(settings).nodes;
+  const foreign = implementationsOf(listed);
+  const isMixed = foreign.length > 0;
   const chain = await ChainProcess.start(group, {
-    kind: settings.chain,
+    kind: chainFor(foreign, settings.chain),
+    isShared: isMixed,
     folder: state.chain,
     logPath: state.logPath('chain'),
   });
+  // lnd and eclair also wait for a chain whose last block is old, so at least one is mined.
+  if (isMixed) await chain.mine(Math.max(1, FIRST_USABLE_HEIGHT - (await chain.height())));
   onStarted?.('chain');
   const optionsOf = (name: string, apiPort = 0) => ({
     name,
@@ -76,10 +86,11 @@ export async function startCluster({
     chainPollMs: chainPollMs(listed.length),
   });
   const announced = <Daemon extends DaemonProcess>(daemon: Daemon): Daemon => {
-    const { name, dataDir } = daemon.options;
+    const { name, dataDir, implementation } = daemon.options;
     mkdirSync(dirname(state.commandPath(name)), { recursive: true });
-    writeCommand(state.commandPath(name), programPath('runnel'), ['--datadir', dataDir]);
-    onStarted?.(name);
+    writeScript(state.commandPath(name), [process.execPath, programPath('runnel'), '--datadir', dataDir]);
+    if (implementation !== undefined) writeScript(state.commandPath(`${name}-cli`), [ownCommandPath(dataDir)]);
+    onStarted?.(labelOf(daemon.options));
     return daemon;
   };
   // The tower comes first: a node of an earlier run asks it at its start whether its database is old.
@@ -93,9 +104,12 @@ export async function startCluster({
           }),
         );
   const startNode = async (given: TopologyNode, { apiPort, ...ports }: NodePorts): Promise<NodeProcess> => {
-    const options = { ...optionsOf(given.name, apiPort), ...ports, flags: [...flags, ...flagsOf(given)] };
+    const { name, implementation } = given;
+    if (implementation !== undefined && !isMixed) throw notMixed(implementation);
+    const own = [...flags, ...(isMixed ? QUICK_GOSSIP_FLAGS : []), ...flagsOf(given)];
+    const options = { ...optionsOf(name, apiPort), ...ports, implementation, flags: own };
     const node = await NodeProcess.start(group, options);
-    await tower?.watchFor(node);
+    if (implementation === undefined) await tower?.watchFor(node);
     return announced(node);
   };
   const nodes: NodeProcess[] = [];

@@ -5,11 +5,14 @@ import { createActor, waitFor, type ActorRefFrom } from 'xstate';
 import { API_FILE, removeApiFile } from '../api/access.ts';
 import { createClient, findApi, type Client } from '../api/client.ts';
 import type { ChainProcess } from './chain-process.ts';
+import type { Implementation } from './choices.ts';
 import { nodeLifeMachine, nodeStateOf, type NodeLifeEvent, type NodeState } from './node-life.ts';
 import type { ManagedProcess, ProcessGroup } from './process.ts';
 import { waitUntil } from './wait.ts';
 
 const START_TIMEOUT_MS = 60_000;
+/** Java starts slowly, and another implementation answers only once it has read the chain. */
+const FOREIGN_START_TIMEOUT_MS = 240_000;
 /** The daemons ask the chain for blocks at this interval. It is short, since the chain is on the same machine. */
 const CHAIN_POLL_MS = 100;
 
@@ -27,6 +30,8 @@ export interface DaemonOptions {
   readonly chain: ChainProcess;
   /** The interval at which the daemon asks the chain for blocks. */
   readonly chainPollMs?: number;
+  /** With this, the process is an adapter that runs another implementation and answers Runnel's API for it. */
+  readonly implementation?: Implementation | undefined;
 }
 
 export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOptions> {
@@ -128,9 +133,10 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
   }
 
   async #waitForApi(): Promise<void> {
-    const { dataDir, name } = this.options;
+    const { dataDir, name, implementation } = this.options;
+    const timeoutMs = implementation === undefined ? START_TIMEOUT_MS : FOREIGN_START_TIMEOUT_MS;
     const { process } = this;
-    await waitUntil(`${name} answers`, START_TIMEOUT_MS, () => {
+    await waitUntil(`${name} answers`, timeoutMs, () => {
       process.assertRunning();
       return existsSync(join(dataDir, API_FILE)) ? undefined : `${dataDir} has no ${API_FILE} yet`;
     });
@@ -148,7 +154,7 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
 
 function spawnDaemon(
   group: ProcessGroup,
-  { name, dataDir, logPath, apiPort, chain, chainPollMs = CHAIN_POLL_MS }: DaemonOptions,
+  { name, dataDir, logPath, apiPort, chain, chainPollMs = CHAIN_POLL_MS, implementation }: DaemonOptions,
   flags: readonly string[],
 ): ManagedProcess {
   // A daemon that was killed has left its file, which could be mistaken for the new one's.
@@ -162,5 +168,6 @@ function spawnDaemon(
     '--chain-poll-interval-ms': chainPollMs,
   };
   const args = Object.entries(config).flatMap(([flag, value]) => [flag, String(value)]);
-  return group.start({ name, program: 'runneld', args: [...args, ...flags], logPath });
+  const program = implementation === undefined ? 'runneld' : 'adapter';
+  return group.start({ name, program, args: [...args, ...flags], logPath });
 }

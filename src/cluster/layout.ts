@@ -5,12 +5,16 @@ import { SeededRandom } from './seeded-random.ts';
 import type { Settings } from './state.ts';
 import { channelsOf, range, type Edge } from './topology.ts';
 
-/** Returns the topology of a cluster: its own, or the one that `--nodes`, `--topology` and `--seed` make. */
-export function layoutOf({ layout, nodes, topology, seed }: Omit<Settings, 'ports' | 'chain'>): Topology {
+/** Returns the topology of a cluster: its own, or the one that `--nodes`, `--with`, `--topology` and `--seed` make. */
+export function layoutOf(settings: Omit<Settings, 'ports' | 'chain'>): Topology {
+  const { layout, nodes, with: foreign = [], topology, seed } = settings;
   if (layout !== undefined) return layout;
-  const edges = channelsOf(topology, nodes, new SeededRandom(`${seed} topology`));
+  const edges = channelsOf(topology, nodes + foreign.length, new SeededRandom(`${seed} topology`));
   return {
-    nodes: range(0, nodes).map((index) => ({ name: nameOf(index) })),
+    nodes: [
+      ...range(0, nodes).map((index) => ({ name: nameOf(index) })),
+      ...foreign.map((implementation, index) => ({ name: nameOf(nodes + index), implementation })),
+    ],
     channels: edges.map((edge) => channelOf(edge, nameOf(edge.opener), nameOf(edge.accepter))),
   };
 }

@@ -1,26 +1,34 @@
 /** Runs a node of the cluster. */
 import type { Client } from '../api/client.ts';
+import { isMultiaddr } from '../api/fields.ts';
+import type { Implementation } from './choices.ts';
 import { DaemonProcess, type DaemonOptions } from './daemon-process.ts';
+import { programFlags } from './foreign/mixed.ts';
 import type { ProcessGroup } from './process.ts';
 
 export interface NodeProcessOptions extends DaemonOptions {
   /** The port for connections from Lightning nodes. With 0, any free port is used. */
   readonly lightningPort?: number;
-  /** Further flags for the daemon. */
+  /** Further flags for the daemon, if that is Runnel's. */
   readonly flags?: readonly string[];
 }
 
 export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
   #id: string | undefined;
+  #lightningAddress: string | undefined;
 
   /**
    * Starts a node with the state in its data folder, or with a new one. Resolves once its API answers. Throws
    * `ProcessFailedError`.
    */
   static async start(group: ProcessGroup, options: NodeProcessOptions): Promise<NodeProcess> {
-    const { name, port, lightningPort = 0, flags = [] } = options;
+    const { name, port, lightningPort = 0, flags = [], implementation } = options;
     const listen = ['--listen', addressOf(port), '--lightning-listen', `127.0.0.1:${lightningPort}`];
-    const node = new NodeProcess(group, options, ['--alias', name, ...listen, ...flags]);
+    const own =
+      implementation === undefined
+        ? [...listen, ...flags]
+        : [...programFlags(implementation), '--port', String(lightningPort || port)];
+    const node = new NodeProcess(group, options, ['--alias', name, ...own]);
     await node.restart();
     return node;
   }
@@ -29,15 +37,27 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
     return this.started(this.#id);
   }
 
-  /** The multiaddr for the node's peers. */
+  /** Undefined for a node of Runnel. */
+  get implementation(): Implementation | undefined {
+    return this.options.implementation;
+  }
+
+  /** The address at which a node of Runnel reaches this one: a multiaddr, or host:port of another implementation. */
   get address(): string {
-    return addressOf(this.options.port);
+    return this.addressFor({});
+  }
+
+  /** Other implementations speak BOLT 8 only, so a connection with one needs the address as host:port. */
+  addressFor(dialer: { readonly implementation?: Implementation | undefined }): string {
+    const isMesh = this.implementation === undefined && dialer.implementation === undefined;
+    return isMesh ? addressOf(this.options.port) : this.started(this.#lightningAddress);
   }
 
   /** A node that still waits for its chain answers too, but does not listen for peers yet. */
   protected async lack(client: Client): Promise<string | undefined> {
     const { nodeId, addresses } = await client.getinfo();
     this.#id = nodeId;
+    this.#lightningAddress = addresses.find((address) => !isMultiaddr(address));
     return addresses.length > 0 ? undefined : 'it waits for its chain';
   }
 }

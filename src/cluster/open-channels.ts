@@ -4,6 +4,7 @@ import { openChannel } from '../topology/open.ts';
 import { isLasting, isUsable } from '../topology/site.ts';
 import { depthFor, type TopologyChannel } from '../topology/topology.ts';
 import type { Cluster } from './cluster.ts';
+import { retelling } from './foreign/retell.ts';
 import { fundWallets, waitForChain } from './funding.ts';
 import { channelOf } from './layout.ts';
 import type { NodeProcess } from './node-process.ts';
@@ -77,7 +78,7 @@ export async function waitForGossip({ nodes }: Cluster, all: readonly Edge[]): P
     const part = distancesFrom(index, all, 0n);
     return { node, edges: all.filter((edge) => edge.private !== true && part.has(edge.opener)) };
   });
-  await waitUntil('the gossip has reached every node', patienceMs(nodes), async () => {
+  const unheard = async (): Promise<string | undefined> => {
     for (const { node, edges } of heard.filter((each) => each.edges.length > 0)) {
       const withChannel = new Set(edges.flatMap(({ opener, accepter }) => [opener, accepter]));
       const graph = await node.client.graph();
@@ -90,11 +91,12 @@ export async function waitForGossip({ nodes }: Cluster, all: readonly Edge[]): P
       }
     }
     return undefined;
-  });
+  };
+  await waitUntil('the gossip has reached every node', patienceMs(nodes), retelling(nodes, unheard));
 }
 
 async function connect({ opener, accepter }: Link): Promise<void> {
-  await opener.client.connect({ nodeId: accepter.id, address: accepter.address });
+  await opener.client.connect({ nodeId: accepter.id, address: accepter.addressFor(opener) });
 }
 
 /** Returns the links that have no channel. Two nodes may have several, so each channel counts for one link only. */

@@ -1,10 +1,13 @@
 import { resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { MAX_PER_SECOND, chainKinds, type ChainKind } from './choices.ts';
+import { MAX_PER_SECOND, chainKinds, type ChainKind, type Implementation } from './choices.ts';
+import { implementationList } from './foreign/option.ts';
 import { topologies, type TopologyKind } from './topology.ts';
 
 export interface ClusterOptions {
   readonly nodes: number;
+  /** Nodes of these implementations follow Runnel's. */
+  readonly with?: Implementation[];
   readonly topology: TopologyKind;
   /** A file with a topology, which takes the place of `nodes` and `topology`. */
   readonly file?: string;
@@ -43,6 +46,7 @@ Exit status:
 Examples:
   $ ${program}
   $ ${program} --nodes 8 --topology small-world --seed 7
+  $ ${program} --with lnd,cln,eclair    # three more nodes, of other implementations
   $ ${program} --file shop.yaml         # your own nodes, channels and fees
   $ ${program} --chain bitcoind
   $ ${program} --nodes 20 --traffic 5   # watch it in the browser
@@ -59,6 +63,14 @@ export function createClusterCommand(program: string): Command {
         'payments between them. Ctrl+C stops it.',
     )
     .option('--nodes <n>', 'Number of nodes, 2 to 100', integer(2, 100), 5)
+    .addOption(
+      new Option(
+        '--with <implementations>',
+        'Add a node of each of these, on a bitcoind: lnd, cln (Core Lightning), eclair; their programs must be installed',
+      )
+        .argParser(implementationList)
+        .conflicts('file'),
+    )
     .addOption(
       new Option('--topology <kind>', 'Which nodes have channels with each other').choices(topologies).default('mesh'),
     )

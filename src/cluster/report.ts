@@ -3,6 +3,7 @@ import { formatMsat } from '../amounts.ts';
 import { section, table } from '../cli/text.ts';
 import type { CheatReport } from './cheat/check.ts';
 import { earnings } from './check.ts';
+import { labelOf } from './choices.ts';
 import type { PaymentOutcome } from './payments.ts';
 import { channelBalance, channelEnds, type NodeSnapshot } from './snapshot.ts';
 
@@ -29,11 +30,12 @@ export function reportData({ nodes, outcomes, cheat, problems }: Report): Record
   return {
     nodes: nodes.map((node) => ({
       alias: node.name,
+      implementation: node.implementation,
       nodeId: node.id,
       apiPort: node.apiPort,
       onchainSat: node.onchainSat.toString(),
       channelsMsat: channelBalance(node).toString(),
-      earnedMsat: (earned.get(node.id) ?? 0n).toString(),
+      earnedMsat: (node.earnedMsat ?? earned.get(node.id) ?? 0n).toString(),
     })),
     channels: channelEnds(nodes).map(({ channel, opener, accepter }) => ({
       shortChannelId: channel.shortChannelId,
@@ -82,8 +84,9 @@ export function renderOutcome({
 }: PaymentOutcome): string {
   const what = `${from} → ${to}  ${formatMsat(amountMsat)} sat by ${kind}`;
   if (status !== 'succeeded') return `${what}: ${status}${failure === undefined ? '' : `: ${failure}`}`;
-  const hops = hopsOf(rest);
-  return `${what}  ${hops} ${hops === 1 ? 'hop' : 'hops'}, fee ${formatMsat(feeMsat)} sat, ${elapsedMs} ms`;
+  const hops = hopsOf({ status, ...rest });
+  const length = hops === undefined ? '' : `${hops} ${hops === 1 ? 'hop' : 'hops'}, `;
+  return `${what}  ${length}fee ${formatMsat(feeMsat)} sat, ${elapsedMs} ms`;
 }
 
 function nodeTable(nodes: readonly NodeSnapshot[], outcomes: readonly PaymentOutcome[]): string {
@@ -91,13 +94,13 @@ function nodeTable(nodes: readonly NodeSnapshot[], outcomes: readonly PaymentOut
   return table(
     ['NODE', 'ID', 'API PORT', 'CHANNELS', 'ON CHAIN (SAT)', 'IN CHANNELS (SAT)', 'EARNED (SAT)'],
     nodes.map((node) => [
-      node.name,
+      labelOf(node),
       node.id,
       node.apiPort,
       node.channels.length,
       node.onchainSat,
       formatMsat(channelBalance(node)),
-      formatMsat(earned.get(node.id) ?? 0n),
+      formatMsat(node.earnedMsat ?? earned.get(node.id) ?? 0n),
     ]),
     'none',
   );
@@ -127,7 +130,7 @@ function paymentTable(nodes: readonly NodeSnapshot[], outcomes: readonly Payment
       outcome.to,
       outcome.kind,
       formatMsat(outcome.amountMsat),
-      outcome.status === 'succeeded' ? hopsOf(outcome) : outcome.status,
+      outcome.status === 'succeeded' ? (hopsOf(outcome) ?? '?') : outcome.status,
       formatMsat(outcome.feeMsat),
       outcome.elapsedMs,
       outcome.parts
@@ -146,7 +149,8 @@ function cheatTable({ cheater, victim, stolenSat, gainedSat, feesSat }: CheatRep
   );
 }
 
-/** Returns the number of hops of the longest part. */
-function hopsOf({ parts }: Pick<PaymentOutcome, 'parts'>): number {
+/** Returns the number of hops of the longest part, or undefined if the payer does not tell its routes. */
+function hopsOf({ status, parts }: Pick<PaymentOutcome, 'status' | 'parts'>): number | undefined {
+  if (status === 'succeeded' && parts.length === 0) return undefined;
   return Math.max(0, ...parts.map((hops) => hops.length));
 }

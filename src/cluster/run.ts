@@ -14,6 +14,8 @@ import { findProblems } from './check.ts';
 import { startCluster, type Cluster } from './cluster.ts';
 import { registerCluster } from './control/registry.ts';
 import { hasDesktop, startDashboard, type Dashboard } from './dashboard.ts';
+import { chainFor, implementationsOf } from './foreign/mixed.ts';
+import { roundingMsat } from './foreign/rounding.ts';
 import { edgesOf, layoutOf } from './layout.ts';
 import { openChannels, waitForChannels, waitForGossip } from './open-channels.ts';
 import type { ClusterOptions } from './options.ts';
@@ -60,6 +62,8 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   if (options.chain === 'bitcoind' && findBitcoind() === undefined) throw new NoBitcoindError();
   if (options.dashboardPort !== undefined) await assertPortFree(options.dashboardPort, '--dashboard-port');
   const given = options.file === undefined ? undefined : await readTopology(options.file);
+  const foreign = options.with ?? implementationsOf(given?.nodes ?? []);
+  const chain = chainFor(foreign, options.given.has('chain') || foreign.length === 0 ? options.chain : undefined);
   const flags = (await guest?.prepare()) ?? [];
   const progress = new Progress((text) => (options.json ? process.stderr : process.stdout).write(text));
   const state = new StateFolder(options.keep);
@@ -76,7 +80,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   let visit: OpenGuest | undefined;
   let unregister = (): void => {};
   const life = async (): Promise<'over'> => {
-    const settings = await chooseSettings(options, state, given);
+    const settings = await chooseSettings({ ...options, chain }, state, given);
     const edges = edgesOf(layoutOf(settings));
     running = await bringUp({ options, settings, edges, group, state, progress, flags });
     const { cluster, dashboard } = running;
@@ -84,8 +88,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
     await connectAll(cluster, layoutOf(settings), progress);
     if (guest === undefined) {
       const paid = await tryOut(cluster, edges, settings, options, progress);
-      const report =
-        options.check && options.tower && edges.length > 0 ? await withCheat(cluster, paid, progress, signal) : paid;
+      const report = options.check && options.tower ? await withCheat(cluster, paid, progress, signal) : paid;
       hasFailed = report.problems.length > 0;
       show(report, dashboard?.link, options, progress);
     } else {
@@ -184,7 +187,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
 async function tryOut(
   cluster: Cluster,
   edges: readonly Edge[],
-  { seed, nodes, layout }: Settings,
+  { seed, layout }: Settings,
   options: ClusterOptions,
   progress: Progress,
 ): Promise<Report> {
@@ -192,7 +195,7 @@ async function tryOut(
   const random = new SeededRandom(`${seed} payments`);
   const plan =
     layout === undefined
-      ? planPayments(edges, nodes, options.payments, random)
+      ? planPayments(edges, cluster.nodes.length, options.payments, random)
       : planOnBalances(before, options.payments, random);
   progress.say(`${plan.length} payments:`);
   const outcomes = await makePayments(cluster, plan, (outcome) => progress.say(renderOutcome(outcome)));
@@ -200,9 +203,11 @@ async function tryOut(
   return { nodes: after, outcomes, problems: findProblems(before, after, outcomes) };
 }
 
-/** Lets the side with the largest balance in any channel cheat, and adds the faults that this shows. */
+/** Lets the side with the largest balance in a channel between two nodes of Runnel cheat, and adds the faults that this shows. */
 async function withCheat(cluster: Cluster, report: Report, progress: Progress, signal: AbortSignal): Promise<Report> {
-  const richest = channelEnds(report.nodes)
+  const ofRunnel = channelEnds(report.nodes.filter(({ implementation }) => implementation === undefined));
+  if (ofRunnel.length === 0) return report;
+  const richest = ofRunnel
     .flatMap(({ channel: { channelId, localMsat, remoteMsat }, opener, accepter }) => [
       { name: opener.name, channelId, balanceMsat: localMsat },
       { name: accepter.name, channelId, balanceMsat: remoteMsat },
@@ -229,9 +234,10 @@ function show(report: Report, dashboard: string | undefined, { json }: ClusterOp
   process.stdout.write(
     json ? `${JSON.stringify({ ...reportData(report), dashboard }, null, 2)}\n` : `\n${renderReport(report)}\n\n`,
   );
-  const { problems, outcomes, cheat } = report;
+  const { problems, outcomes, cheat, nodes } = report;
   for (const problem of problems) progress.say(`OFF: ${problem}`);
   if (problems.length > 0) return;
   const punished = cheat === undefined ? '' : ` the tower punished ${cheat.cheater},`;
-  progress.say(`all ${outcomes.length} payments arrived,${punished} and every balance is right to the msat`);
+  const rounded = nodes.some((node) => roundingMsat(node, nodes) > 0n) ? ', between two lnds to the sat' : '';
+  progress.say(`all ${outcomes.length} payments arrived,${punished} and every balance is right to the msat${rounded}`);
 }

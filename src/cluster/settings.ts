@@ -1,7 +1,7 @@
 /** Chooses the settings of a cluster, with the ports of its nodes. */
 import { createHash } from 'node:crypto';
 import { RunnelError } from '../../protocols/errors.ts';
-import { asJson, type Topology } from '../topology/topology.ts';
+import { MAX_NODES, asJson, type Topology } from '../topology/topology.ts';
 import { choosePorts, type NodePorts } from './cluster.ts';
 import { layoutOf } from './layout.ts';
 import type { ClusterOptions } from './options.ts';
@@ -18,16 +18,27 @@ export async function chooseSettings(options: ClusterOptions, state: StateFolder
       .update(JSON.stringify(asJson(given)))
       .digest('hex');
   if (earlier !== undefined) assertSameOrigin(earlier, givenHash, options, state);
-  for (const name of ['nodes', 'topology', 'seed', 'chain'] as const) {
-    if (earlier === undefined || !options.given.has(name) || earlier[name] === options[name]) continue;
+  for (const name of ['nodes', 'with', 'topology', 'seed', 'chain'] as const) {
+    if (earlier === undefined || !options.given.has(name) || String(earlier[name]) === String(options[name])) continue;
+    const had = earlier[name] === undefined ? `no --${name}` : `--${name} ${String(earlier[name])}`;
     throw new StateError(
       'other_cluster',
-      `the cluster in ${state.path} has --${name} ${earlier[name]}: leave the option out, or choose another folder`,
+      `the cluster in ${state.path} has ${had}: leave the option out, or choose another folder`,
     );
   }
-  const { topology, seed, chain } = options;
-  const first = { nodes: given?.nodes.length ?? options.nodes, topology, seed, chain, layout: given, givenHash };
+  const { topology, seed, chain, with: foreign } = options;
+  const first = {
+    nodes: given?.nodes.length ?? options.nodes,
+    with: foreign,
+    topology,
+    seed,
+    chain,
+    layout: given,
+    givenHash,
+  };
   const nodes = layoutOf(earlier ?? first).nodes.length;
+  if (nodes > MAX_NODES)
+    throw new RunnelError('too_many_nodes', `--nodes and --with make ${nodes} nodes: choose at most ${MAX_NODES}`);
   const { basePort } = options;
   // The nodes of an earlier run rely on its tower, so a cluster keeps one for good.
   const numTowers = options.tower || earlier?.towerPort !== undefined ? 1 : 0;

@@ -1,7 +1,9 @@
 /** Records what the nodes of a cluster own at a moment when no payment is under way. */
 import type { Msat, Sat } from '../../protocols/units.ts';
 import type { Output } from '../api/client.ts';
+import type { Implementation } from './choices.ts';
 import type { Cluster } from './cluster.ts';
+import { withExactBalances } from './foreign/rounding.ts';
 import type { Channel } from './open-channels.ts';
 import { patienceMs, waitUntil } from './wait.ts';
 
@@ -9,6 +11,10 @@ export interface NodeSnapshot {
   readonly name: string;
   readonly id: string;
   readonly apiPort: number;
+  /** Undefined for a node of Runnel. */
+  readonly implementation?: Implementation | undefined;
+  /** What the node says it has earned by forwarding so far. It is asked only in a cluster with other implementations. */
+  readonly earnedMsat?: Msat;
   readonly onchainSat: Sat;
   readonly channels: readonly Channel[];
 }
@@ -16,6 +22,7 @@ export interface NodeSnapshot {
 /** Waits until no HTLC is pending and both ends of each channel agree, then returns what each node has. */
 export async function takeSnapshot({ nodes }: Cluster): Promise<NodeSnapshot[]> {
   let snapshot: NodeSnapshot[] = [];
+  const isMixed = nodes.some(({ implementation }) => implementation !== undefined);
   await waitUntil('all HTLCs are settled', patienceMs(nodes), async () => {
     snapshot = [];
     for (const node of nodes) {
@@ -23,8 +30,11 @@ export async function takeSnapshot({ nodes }: Cluster): Promise<NodeSnapshot[]> 
         node.client.channels({ state: 'normal' }),
         node.client.balance(),
       ]);
-      snapshot.push({ name: node.name, id: node.id, apiPort: node.apiPort, onchainSat: onchainOf(onchain), channels });
+      const { name, id, apiPort, implementation } = node;
+      const earned = isMixed && { earnedMsat: (await node.client.overview()).fees.totalMsat };
+      snapshot.push({ name, id, apiPort, implementation, onchainSat: onchainOf(onchain), channels, ...earned });
     }
+    snapshot = withExactBalances(snapshot);
     return unsettled(snapshot);
   });
   return snapshot;

@@ -1,28 +1,20 @@
 /** Manages the folder with a cluster's state. It is kept for later runs, or deleted when the cluster ends. */
-import {
-  chmodSync,
-  existsSync,
-  mkdtempSync,
-  readFileSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
-import { shellWord } from '../input/shell.ts';
 import { lockDataFolder, type DataFolderLock } from '../storage/lock.ts';
 import { MAX_NODES, asJson, topologySchema } from '../topology/topology.ts';
-import { chainKinds } from './choices.ts';
+import { chainKinds, implementations } from './choices.ts';
 import { topologies } from './topology.ts';
 
 const STATE_FILE = 'cluster.json';
 
 const settingsSchema = z.strictObject({
   nodes: z.int().min(1).max(MAX_NODES),
+  /** Nodes of these implementations follow Runnel's. */
+  with: z.array(z.enum(implementations)).optional(),
   topology: z.enum(topologies),
   /** The nodes and channels, if they came from a file or were changed. `nodes` and `topology` then count no more. */
   layout: topologySchema.optional(),
@@ -114,11 +106,4 @@ function jsonOf(path: string): unknown {
       { cause: error },
     );
   }
-}
-
-/** Writes a shell command that runs `program` with Node.js. These arguments come before the user's. */
-export function writeCommand(path: string, program: string, args: readonly string[]): void {
-  const command = [process.execPath, program, ...args].map((word) => shellWord(word, 'linux')).join(' ');
-  writeFileSync(path, `#!/bin/sh\nexec ${command} "$@"\n`);
-  chmodSync(path, 0o755);
 }

@@ -1,6 +1,7 @@
 /** Keeps the cluster running after its first payments, and says what to try then. */
 import { dirname } from 'node:path';
 import { shellWord } from '../input/shell.ts';
+import { labelOf } from './choices.ts';
 import type { Cluster } from './cluster.ts';
 import type { Dashboard } from './dashboard.ts';
 import type { ClusterOptions } from './options.ts';
@@ -57,6 +58,11 @@ export function invitation({
   const payments = traffic === 0 ? '' : ` and ${traffic} random payments a second`;
   const page = dashboard === undefined ? '' : `  Dashboard of all nodes:  ${dashboard.link}\n\n`;
   const watching = tower === undefined ? '' : `  ${first} towers                   # and: ${tower.name} tower guests\n`;
+  const foreign = nodes.find(({ implementation }) => implementation !== undefined);
+  const own =
+    foreign === undefined
+      ? ''
+      : `  ${foreign.name}-cli getinfo            # the own command line of ${labelOf(foreign)}\n`;
   const cheating =
     tower === undefined || dashboard === undefined
       ? ''
@@ -78,7 +84,7 @@ ${page}${cheating}Try this in another terminal:
   ${first} route ${nodes.at(-1)?.id ?? ''} 100000 --why
   ${first} close <a channel> --force
   ${first} pending                  # shows when its money is back
-${watching}  ${first} --help${steering}
+${watching}${own}  ${first} --help${steering}
 
 ${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
 Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
 import { toMsat, type Msat, type Sat } from '../../protocols/units.ts';
 import { MAX_SAT } from '../api/fields.ts';
+import { implementations } from '../cluster/choices.ts';
 import { configSchema } from '../config/keys.ts';
 import { firstProblems } from '../input/error-size.ts';
 import { fieldProblems } from '../input/field-problems.ts';
@@ -20,8 +21,6 @@ const MIN_CAPACITY_SAT = 1_000n;
 /** A wallet funds each channel from one block's reward. */
 const MAX_CAPACITY_SAT = 1_000_000_000n;
 
-export const implementations = ['lnd', 'cln', 'eclair'] as const;
-
 /** Thrown for a topology, or a change of one, that cannot be built. */
 export class TopologyError extends RunnelError {}
 
@@ -30,6 +29,12 @@ export const nodeFields = fields('a node', {
   /** Without it, the node is Runnel's. */
   implementation: z.enum(implementations, { error: `expected one of ${implementations.join(', ')}` }).optional(),
   ...nodeSettings,
+}).superRefine(({ name: _name, implementation, ...settings }, context) => {
+  if (implementation === undefined) return;
+  for (const [key] of Object.entries(settings).filter(([, value]) => value !== undefined)) {
+    const message = `expected none for a node of ${implementation}: these are Runnel's settings; fees go into a channel's policies`;
+    context.addIssue({ code: 'custom', path: [key], message });
+  }
 });
 export type TopologyNode = Readonly<z.output<typeof nodeFields>>;
 

@@ -29,10 +29,12 @@ export async function planCheat({ chain, nodes, tower }: Cluster, name: string, 
   const cheater = nodes.find((node) => node.name === name);
   if (cheater === undefined) throw new ApiError('notFound', 'unknown_node', `this cluster has no node named ${name}`);
   assertUp(cheater);
+  assertOfRunnel(cheater);
   const { channelId, nodeId, state, connection, spendableMsat } = await cheater.client.channel({ channel });
   const victim = nodes.find(({ id }) => id === nodeId);
   if (victim === undefined) throw refusal('the peer of this channel is no node of the cluster');
   assertUp(victim);
+  assertOfRunnel(victim);
   assertUp(tower);
   if (state !== 'normal' || connection !== 'online')
     throw refusal(`this channel cannot carry a payment: it is ${state === 'normal' ? connection : state}`);
@@ -44,6 +46,10 @@ export async function planCheat({ chain, nodes, tower }: Cluster, name: string, 
 
 const refusal = (message: string): ApiError =>
   new ApiError('refused', 'cannot_cheat', message, { hint: 'choose another channel or cheater' });
+
+function assertOfRunnel({ name, implementation }: NodeProcess): void {
+  if (implementation !== undefined) throw refusal(`a cheat needs two nodes of Runnel, and ${name} is none`);
+}
 
 function assertUp({ name, state }: DaemonProcess): void {
   if (state !== 'up')

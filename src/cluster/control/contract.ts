@@ -5,7 +5,7 @@ import type { eventSchema } from '../../api/events.ts';
 import { blockHeight, channelId, channelRef, count, integer, nodeId } from '../../api/fields.ts';
 import { chainRulesSchema } from '../chain/inputs.ts';
 import { cheatSteps } from '../cheat/steps.ts';
-import { MAX_PER_SECOND, chainKinds } from '../choices.ts';
+import { MAX_PER_SECOND, chainKinds, implementations } from '../choices.ts';
 
 const nodeName = z.string().regex(/^[a-z][a-z0-9]{0,31}$/, { error: "expected a node's name, such as alice" });
 
@@ -37,7 +37,7 @@ export const meshSchema = z.object({
    * `preparing` while the cluster makes the payments that it checks to the msat. Nobody else may change anything then.
    */
   phase: z.enum(['preparing', 'ready']),
-  nodes: z.array(daemon.extend({ nodeId })),
+  nodes: z.array(daemon.extend({ nodeId, implementation: z.enum(implementations).optional() })),
   tower: tower.optional(),
   /** The cheat that is being played, or the last one. */
   cheat: cheat.optional(),

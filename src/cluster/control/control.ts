@@ -128,6 +128,7 @@ export class ClusterControl {
       nodes: nodes.map((node) => ({
         name: node.name,
         nodeId: node.id,
+        ...(node.implementation && { implementation: node.implementation }),
         state: this.#stateOf(node),
         apiPort: node.apiPort,
       })),

@@ -7,4 +7,6 @@ export type ControlledDaemon = Pick<
   'name' | 'apiPort' | 'api' | 'client' | 'state' | 'onChange' | 'restart' | 'stop' | 'kill'
 >;
 
-export type ControlledNode = ControlledDaemon & Pick<NodeProcess, 'id' | 'address'>;
+export type ControlledNode = ControlledDaemon &
+  Pick<NodeProcess, 'id' | 'address'> &
+  Partial<Pick<NodeProcess, 'implementation'>>;

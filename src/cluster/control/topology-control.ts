@@ -7,6 +7,7 @@ import { assertRoomFor, oneAtATime, type Site } from '../../topology/site.ts';
 import { surveyTopology } from '../../topology/survey.ts';
 import type { Topology, TopologyChannel, TopologyNode } from '../../topology/topology.ts';
 import type { StartedCluster } from '../cluster.ts';
+import { retelling } from '../foreign/retell.ts';
 import { waitForChain } from '../funding.ts';
 import { layoutOf } from '../layout.ts';
 import type { NodeProcess } from '../node-process.ts';
@@ -139,8 +140,8 @@ export class TopologyControl {
           return { name, id, client, settings, isUp: state === 'up' };
         }),
       connect: async (from, to) => {
-        const { id, address } = this.#process(to.name);
-        await from.client.connect({ nodeId: id, address });
+        const address = this.#process(to.name).addressFor(this.#process(from.name));
+        await from.client.connect({ nodeId: to.id, address });
       },
       fund: async ({ name }, amountSat) => {
         // A cluster that began without channels has a chain so short that the faucet's coins cannot be spent yet.
@@ -152,7 +153,12 @@ export class TopologyControl {
         await control.chain.mine(blocks);
         await waitForChain({ ...cluster, nodes: cluster.nodes.filter(({ state }) => state === 'up') });
       },
-      until: (what, missing) => waitUntil(what, patienceMs(cluster.nodes), missing),
+      until: (what, missing) =>
+        waitUntil(
+          what,
+          patienceMs(cluster.nodes),
+          retelling(cluster.nodes, async () => missing()),
+        ),
     };
   }
 }

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { fields, nodeName } from '../../topology/fields.ts';
 import { topologyText } from '../../topology/file.ts';
-import { MAX_NODES, asJson, channelSchema, channelFields, nodeFields } from '../../topology/topology.ts';
+import { MAX_NODES, asJson, channelSchema, channelFields, checked, nodeFields } from '../../topology/topology.ts';
 import { nodeInput } from './contract.ts';
 import type { Routes } from './server.ts';
 import type { TopologyControl } from './topology-control.ts';
@@ -15,7 +15,9 @@ const newNodeInput = fields('a node', {
 export function addTopologyRoutes({ app, post, remove }: Routes, topology: TopologyControl): void {
   app.get('/cluster/topology', async () => asJson(await topology.survey()));
   app.get('/cluster/topology/yaml', async () => ({ text: await topologyText(await topology.survey(), 'yaml') }));
-  post('/cluster/nodes', newNodeInput, ({ channels, ...node }) => topology.addNode(node, channels));
+  post('/cluster/nodes', newNodeInput, ({ channels, ...node }) =>
+    topology.addNode(checked(nodeFields, node), channels),
+  );
   remove('/cluster/nodes/:name', nodeInput, ({ name }) => topology.removeNode(name));
   post('/cluster/channels', channelFields, (channel) => topology.addChannel(channel));
   remove('/cluster/channels/:a/:b', z.strictObject({ a: nodeName, b: nodeName }), ({ a, b }) =>

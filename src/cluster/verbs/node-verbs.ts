@@ -1,6 +1,7 @@
-/** The verbs that show a running cluster, and end or start its nodes. */
 import { Argument } from 'commander';
 import { table } from '../../cli/text.ts';
+/** The verbs that show a running cluster, and end or start its nodes. */
+import { labelOf } from '../choices.ts';
 import { MAX_PER_SECOND } from '../choices.ts';
 import { numberIn, type ClusterVerb } from './verb.ts';
 
@@ -11,9 +12,12 @@ const status: ClusterVerb = {
   async run({ cluster }) {
     const mesh = await cluster.mesh();
     const { nodes, tower, blockHeight, traffic } = mesh;
-    const rows = [...nodes, ...(tower === undefined ? [] : [{ nodeId: '', ...tower }])].map(
-      ({ name, state, apiPort, nodeId }) => [name, state, `127.0.0.1:${apiPort}`, nodeId],
-    );
+    const rows = [...nodes, ...(tower === undefined ? [] : [{ nodeId: '', ...tower }])].map((node) => [
+      labelOf(node),
+      node.state,
+      `127.0.0.1:${node.apiPort}`,
+      node.nodeId,
+    ]);
     const paying = traffic.perSecond === 0 ? '' : `, ${traffic.perSecond} random payments a second`;
     const reasons = Object.entries(traffic.failures ?? {}).map(([reason, count]) => `${count} ${reason}`);
     const failed =

@@ -1,7 +1,7 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { replace, route, routeNode } from './api/location.ts';
-import { isCluster, isTowerOnly, served, viewedNode } from './api/server.ts';
+import { clusterMesh, implementationOf, isCluster, isTowerOnly, served, viewedNode } from './api/server.ts';
 import { token } from './api/session.ts';
 import type { View } from './lib/route.ts';
 import { Lazy } from './ui/lazy.tsx';
@@ -22,6 +22,14 @@ const loads: Readonly<Record<View, () => Promise<ComponentType>>> = {
   streams: async () => (await import('./views/streams/streams.tsx')).Streams,
   charts: async () => (await import('./views/charts.tsx')).Charts,
   chart: async () => (await import('./views/charts.tsx')).ChartPage,
+};
+
+const notOfForeign = async () => (await import('./views/foreign.tsx')).NotOfForeign;
+/** A node of another implementation has these pages in the place of the usual ones. */
+const foreignLoads: Partial<typeof loads> = {
+  channel: async () => (await import('./views/foreign.tsx')).ForeignChannel,
+  trade: notOfForeign,
+  streams: notOfForeign,
 };
 
 export function App() {
@@ -108,5 +116,8 @@ function CurrentView() {
       </>
     );
   }
-  return <Lazy key={`${view} ${id} ${node}`} load={loads[view]} />;
+  // The mesh tells which implementation a node is.
+  if (node !== undefined && isCluster.value && clusterMesh.value === undefined) return <Waiting />;
+  const load = (implementationOf(node) && foreignLoads[view]) ?? loads[view];
+  return <Lazy key={`${view} ${id} ${node}`} load={load} />;
 }

@@ -22,6 +22,10 @@ export const clusterMesh = signal<ClusterMesh | undefined>(undefined);
 export const nameOfNode = (nodeId: string): string =>
   clusterMesh.value?.nodes.find((node) => node.nodeId === nodeId)?.name ?? shortId(nodeId);
 
+/** Returns the implementation of a cluster's node, unless that is Runnel. */
+export const implementationOf = (name: string | undefined) =>
+  clusterMesh.value?.nodes.find((node) => node.name === name)?.implementation;
+
 let lastViewed: string | undefined;
 
 /**

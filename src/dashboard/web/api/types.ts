@@ -7,6 +7,7 @@ import type { Contract, MethodName } from '../../../api/contract.ts';
 import type { eventSchema } from '../../../api/events.ts';
 import type { AutoMine, Spike } from '../../../cluster/chain/texts.ts';
 import type { CheatStep } from '../../../cluster/cheat/steps.ts';
+import type { Implementation } from '../../../cluster/choices.ts';
 
 export type { MethodName };
 export type Input<Name extends MethodName> = z.input<Contract[Name]['input']>;
@@ -55,6 +56,8 @@ export interface ClusterDaemon {
 }
 export interface ClusterNode extends ClusterDaemon {
   readonly nodeId: string;
+  /** Absent for a node of Runnel. */
+  readonly implementation?: Implementation;
 }
 export interface ClusterTower extends ClusterDaemon {
   readonly watches: readonly { readonly nodeId: string; readonly connected: boolean; readonly numChannels: number }[];

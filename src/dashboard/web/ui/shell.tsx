@@ -1,5 +1,6 @@
-/** Shows the frame around every view: the links, the state of the node, and the node's name. */
 import { useEffect, useRef } from 'preact/hooks';
+/** Shows the frame around every view: the links, the state of the node, and the node's name. */
+import { labelOf } from '../../../cluster/choices.ts';
 import { connection } from '../api/events.ts';
 import { go, hrefOf, route } from '../api/location.ts';
 import { clusterMesh, isCluster, isTowerOnly, viewedNode } from '../api/server.ts';
@@ -92,7 +93,7 @@ function PageLink(props: {
 
 /** Chooses the node whose pages the links after it open. */
 function NodeChooser() {
-  const names = clusterMesh.value?.nodes.map(({ name }) => name) ?? [];
+  const nodes = clusterMesh.value?.nodes ?? [];
   return (
     <select
       aria-label="Node"
@@ -104,9 +105,9 @@ function NodeChooser() {
         go({ view: isOfNode?.view ?? 'overview', node: currentTarget.value });
       }}
     >
-      {names.map((name) => (
-        <option key={name} value={name}>
-          {name}
+      {nodes.map((node) => (
+        <option key={node.name} value={node.name}>
+          {labelOf(node)}
         </option>
       ))}
     </select>

@@ -1,7 +1,8 @@
+import { toSatFloor, type Msat } from '../../../../../protocols/units.ts';
 /**
  * Draws the mesh on a canvas. Lines of the same style are drawn together, since a canvas is fast with a few long paths.
  */
-import { toSatFloor, type Msat } from '../../../../../protocols/units.ts';
+import { labelOf } from '../../../../cluster/choices.ts';
 import { share } from '../../lib/amounts.ts';
 import { drawWatches } from './draw-watches.ts';
 import { endsOf, radiusOf, type Transform } from './geometry.ts';
@@ -201,7 +202,7 @@ function drawNames(context: CanvasRenderingContext2D, scene: Scene): void {
       placed.x * transform.k + transform.x,
       placed.y * transform.k + transform.y + radiusOf(placed.degree, transform.k) + 4,
     ];
-    context.strokeText(placed.node.name, x, y);
-    context.fillText(placed.node.name, x, y);
+    context.strokeText(labelOf(placed.node), x, y);
+    context.fillText(labelOf(placed.node), x, y);
   }
 }

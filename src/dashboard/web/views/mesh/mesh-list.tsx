@@ -1,9 +1,10 @@
+import { useSignal } from '@preact/signals';
+import { useMemo, useRef } from 'preact/hooks';
 /**
  * Shows the nodes and channels of the mesh as lists, with a search and arrow keys. The selection is the same as in the
  * picture.
  */
-import { useSignal } from '@preact/signals';
-import { useMemo, useRef } from 'preact/hooks';
+import { labelOf } from '../../../../cluster/choices.ts';
 import { formatWholeSat } from '../../lib/amounts.ts';
 import { BalanceBar } from '../../ui/amount.tsx';
 import { words } from '../../ui/badge.tsx';
@@ -76,11 +77,11 @@ function found(
   return { nodes, channels };
 }
 
-function NodeRow({ node: { name, state, isOwn, watches } }: { readonly node: MeshNode }) {
+function NodeRow({ node: { name, state, isOwn, watches, implementation } }: { readonly node: MeshNode }) {
   return (
     <>
       <span class={`dot dot-${state}`} aria-hidden="true" />
-      <span class="name">{watches === undefined ? name : `${name} (tower)`}</span>
+      <span class="name">{watches === undefined ? labelOf({ name, implementation }) : `${name} (tower)`}</span>
       <span class="muted">{isOwn ? 'this node' : state === 'unknown' ? '' : state}</span>
     </>
   );

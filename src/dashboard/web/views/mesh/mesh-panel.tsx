@@ -1,5 +1,6 @@
-/** Shows the selected node or channel of the mesh, with its actions. */
 import { useSignal } from '@preact/signals';
+/** Shows the selected node or channel of the mesh, with its actions. */
+import { labelOf } from '../../../../cluster/choices.ts';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
 import { LinkControl, NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
 import { InvoiceAndPay, Keysend, MakeInvoice, PayInvoice } from '../../actions/payment-actions.tsx';
@@ -10,6 +11,7 @@ import { BalanceBar, Sat } from '../../ui/amount.tsx';
 import { Badge, ChannelState, words, type Tone } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Facts } from '../../ui/panel.tsx';
+import { ForeignNote } from '../foreign.tsx';
 import { ClusterTowerFacts } from '../towers/cluster-tower.tsx';
 import type { Selection } from './mesh-list.tsx';
 import type { Mesh, MeshChannel, MeshNode } from './model.ts';
@@ -38,10 +40,11 @@ function NodePanel({ node, mesh }: { readonly node: MeshNode; readonly mesh: Mes
   return (
     <>
       <header>
-        <h2>{node.name}</h2>
+        <h2>{labelOf(node)}</h2>
         {node.state !== 'unknown' && <Badge tone={tones[node.state]}>{node.isOwn ? 'this node' : node.state}</Badge>}
       </header>
       <Facts pairs={{ Id: <Id of={node.id} what="node id" />, Channels: own.length }} />
+      <ForeignNote name={inCluster?.name} />
       {inCluster !== undefined && (
         <div class="buttons">
           <a class="button" href={formatRoute({ view: 'overview', node: inCluster.name })}>

@@ -3,6 +3,7 @@
  * answers of the APIs.
  */
 import type { Msat } from '../../../../../protocols/units.ts';
+import type { Implementation } from '../../../../cluster/choices.ts';
 import type { ClusterMesh, ClusterTower, Output } from '../../api/types.ts';
 import { formatWholeSat, msatOf, satToMsat } from '../../lib/amounts.ts';
 import { nameOr } from '../../lib/text.ts';
@@ -14,6 +15,8 @@ export interface MeshNode {
   readonly id: string;
   readonly name: string;
   readonly state: NodeState;
+  /** Only a cluster's node of another implementation has this. */
+  readonly implementation?: Implementation | undefined;
   /** True for the node that serves the page. */
   readonly isOwn: boolean;
   /** Only a cluster's tower has this. It has no node id, so its `id` is its name. */
@@ -100,7 +103,10 @@ export function meshOfNode(known: {
 /** Returns the mesh of a whole cluster. Each channel is described by one of its two nodes. */
 export function meshOfCluster(cluster: ClusterMesh, channels: ReadonlyMap<string, readonly Summary[]>): Mesh {
   const nodes = new Map<string, MeshNode>(
-    cluster.nodes.map(({ name, nodeId, state }) => [nodeId, { id: nodeId, name, state, isOwn: false }]),
+    cluster.nodes.map(({ name, nodeId, state, implementation }) => [
+      nodeId,
+      { id: nodeId, name, state, implementation, isOwn: false },
+    ]),
   );
   if (cluster.tower !== undefined) nodes.set(cluster.tower.name, towerNode(cluster.tower, nodes));
   const idOf = new Map(cluster.nodes.map(({ name, nodeId }) => [name, nodeId]));

@@ -1,7 +1,8 @@
-/** Shows all nodes of a cluster, and their common totals. */
 import { signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Msat } from '../../../../../protocols/units.ts';
+/** Shows all nodes of a cluster, and their common totals. */
+import { labelOf } from '../../../../cluster/choices.ts';
 import { MineBlocks, NodeControls, TrafficControl } from '../../actions/cluster-actions.tsx';
 import { onEvent, onReconnected } from '../../api/events.ts';
 import { ApiFailure } from '../../api/failure.ts';
@@ -121,7 +122,7 @@ function NodeRow({ node, view }: { readonly node: ClusterNode; readonly view: Vi
   return (
     <tr>
       <th scope="row">
-        <a href={formatRoute({ view: 'overview', node: name })}>{name}</a>
+        <a href={formatRoute({ view: 'overview', node: name })}>{labelOf(node)}</a>
       </th>
       <td>
         <Badge tone={state === 'up' ? 'good' : state === 'down' ? 'bad' : 'busy'}>{state}</Badge>

@@ -2,10 +2,11 @@ import { useMemo } from 'preact/hooks';
 import { ConnectAnyPeer } from '../../actions/channel-actions.tsx';
 import { PayInvoice, MakeInvoice } from '../../actions/payment-actions.tsx';
 import { routeNode } from '../../api/location.ts';
-import { currentClient, isCluster, isTowerOnly, isViewed } from '../../api/server.ts';
+import { currentClient, implementationOf, isCluster, isTowerOnly, isViewed } from '../../api/server.ts';
 import { nameOr } from '../../lib/text.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
+import { ForeignNote } from '../foreign.tsx';
 import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
 import { Guests } from '../towers/guests.tsx';
 import { towerLoads } from '../towers/loads.ts';
@@ -28,6 +29,7 @@ const MOST_RECENT = 8;
 
 function NodeOverview() {
   const client = currentClient();
+  const isOfRunnel = implementationOf(client.name) === undefined;
   const loadTowers = useMemo(() => towerLoads(client), [client]);
   const loader = useLoader(
     'overview',
@@ -37,8 +39,8 @@ function NodeOverview() {
         client.call('overview', {}, abort),
         client.call('payments', limit, abort),
         client.call('invoices', limit, abort),
-        client.call('forwards', limit, abort),
-        loadTowers(abort),
+        isOfRunnel ? client.call('forwards', limit, abort) : { forwards: [] },
+        isOfRunnel ? loadTowers(abort) : { towers: [], ownTower: undefined },
       ]);
       return { overview, payments, invoices, forwards, ...watching };
     },
@@ -60,16 +62,17 @@ function NodeOverview() {
               <ConnectAnyPeer client={client} />
             </div>
           </div>
+          <ForeignNote name={client.name} />
           <Alarms alarms={overview.alarms} />
           {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
           <Figures overview={overview} />
           <Liquidity overview={overview} />
-          <Towers client={client} towers={towers} onChecked={() => loader.invalidate()} />
+          {isOfRunnel && <Towers client={client} towers={towers} onChecked={() => loader.invalidate()} />}
           {ownTower !== undefined && <Guests tower={ownTower} />}
           <div class="grid">
             <RecentPayments payments={payments} />
             <RecentInvoices invoices={invoices} />
-            <RecentForwards forwards={forwards} />
+            {isOfRunnel && <RecentForwards forwards={forwards} />}
           </div>
         </div>
       )}

@@ -2,7 +2,7 @@ import { useSignal, type Signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
 import { route, routeNode } from '../../api/location.ts';
-import { currentClient, isViewed } from '../../api/server.ts';
+import { currentClient, implementationOf, isViewed } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
 import { msatOf } from '../../lib/amounts.ts';
 import { harmless, nameOr, shortId } from '../../lib/text.ts';
@@ -113,7 +113,11 @@ function Attempts(props: {
   const { attempts } = payment;
   return (
     <Panel title={attempts.length === 1 ? 'The attempt' : 'Attempts and parts'}>
-      {attempts.length === 0 && <p class="muted">Nothing was sent.</p>}
+      {attempts.length === 0 && (
+        <p class="muted">
+          {implementationOf(routeNode.value) === undefined ? 'Nothing was sent.' : 'The node tells none.'}
+        </p>
+      )}
       <ol class="attempts">
         {attempts.map((attempt, index) => (
           <AttemptPanel

@@ -1,0 +1,40 @@
+/** Says how Core Lightning is started. */
+import type { Launch, Place } from '../driver.ts';
+import { ClnDriver } from './driver.ts';
+import { clnSocket } from './socket.ts';
+
+/** Returns the arguments for a Core Lightning on regtest that speaks to this machine only, and gossips at once. */
+export function clnArguments({ alias, dataDir, port, chain }: Place): string[] {
+  return [
+    `--lightning-dir=${dataDir}`,
+    '--network=regtest',
+    `--alias=${alias}`,
+    `--bitcoin-cli=${chain.bitcoinCli}`,
+    `--bitcoin-datadir=${chain.dataDir}`,
+    '--bitcoin-rpcconnect=127.0.0.1',
+    `--bitcoin-rpcport=${chain.rpcPort}`,
+    `--bind-addr=127.0.0.1:${port}`,
+    '--disable-dns',
+    '--announce-addr-discovered=false',
+    '--autoconnect-seeker-peers=0',
+    // These are the values for mainnet. On regtest it has six blocks for each, which pass in half a minute.
+    '--cltv-delta=34',
+    '--watchtime-blocks=144',
+    // This plugin asks exchanges for their rates.
+    '--disable-plugin=cln-currencyrate',
+    // Deprecated commands, of which keysend is one, are off for developers.
+    '--developer',
+    '--allow-deprecated-apis=true',
+    '--dev-bitcoind-poll=1',
+    '--dev-fast-gossip',
+  ];
+}
+
+export async function launchCln(place: Place): Promise<Launch> {
+  return {
+    // The plugin for gRPC takes a fixed port, which a second node would find in use.
+    args: [...clnArguments(place), '--disable-plugin=cln-grpc', '--cltv-final=18', '--dev-fast-reconnect'],
+    driver: new ClnDriver(clnSocket(place.dataDir)),
+    commandLine: ['lightning-cli', `--lightning-dir=${place.dataDir}`, '--network=regtest'],
+  };
+}
