@@ -7,6 +7,8 @@ import { MeshError } from './mesh-error.ts';
 import { loadingError, readMeshFile } from './mesh-file.ts';
 import { withNamedNodes, type MeshWith, type NamesOf } from './named-nodes.ts';
 import { START_MS } from './simulated/chain.ts';
+import type { Unreliable } from './unreliable/faults.ts';
+import { withFaults, type ReliableNodes } from './unreliable/unreliable-mesh.ts';
 
 export { ApiError, ConnectionError } from '../api/errors.ts';
 export { InputError } from '../input/errors.ts';
@@ -21,6 +23,7 @@ export type { HoldTerms } from './hold-commands.ts';
 export { MeshError } from './mesh-error.ts';
 export type { MeshWith, NamesOf } from './named-nodes.ts';
 export type { NodeName, Snapshot, TestMesh, TestNode } from './test-mesh.ts';
+export type { Fault, Unreliable, UnreliableOptions } from './unreliable/faults.ts';
 
 export interface MeshOptions extends TopologyInput {
   /** A YAML or JSON file gives the nodes and channels. */
@@ -31,13 +34,18 @@ export interface MeshOptions extends TopologyInput {
   readonly seed?: string | undefined;
   /** The date that the nodes' clock shows. The default is `today`, or a fixed day in 2023 if a seed is given. */
   readonly date?: Date | 'today' | undefined;
+  /** With a seed here, the nodes' clients and URLs fail now and then as they do in production. */
+  readonly unreliable?: Unreliable | undefined;
 }
 
 /** Starts a mesh, and resolves once its channels can be used and every node knows them. `stop` ends it. */
 export async function startMesh<const Options extends MeshOptions>(
   options: Options,
-): Promise<MeshWith<NamesOf<Options>>> {
+): Promise<MeshWith<NamesOf<Options>> & (Options['unreliable'] extends Unreliable ? ReliableNodes : unknown)>;
+export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> {
   checkOptions(options);
+  const { unreliable } = options;
+  if (unreliable !== undefined) return withFaults(unreliable, () => startMesh({ ...options, unreliable: undefined }));
   const { from, seed = randomBytes(4).toString('hex') } = options;
   assertOneOrigin(options);
   const origin = from === undefined ? await topologyIn(options) : readMeshFile(from);
@@ -54,6 +62,7 @@ const OPTIONS: Record<keyof MeshOptions, true> = {
   from: true,
   seed: true,
   date: true,
+  unreliable: true,
 };
 
 /** Plain JavaScript has no compiler to find a misspelt option. */
