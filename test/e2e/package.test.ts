@@ -4,13 +4,15 @@
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { findChromium } from '../harness/browser.ts';
 import { repo } from '../harness/cluster/programs.ts';
-import { isThorough } from '../harness/effort.ts';
+import { effort, isThorough } from '../harness/effort.ts';
+import { failingTests, typed, withBug, writeHundredTests, writeIn } from '../harness/example-shop.ts';
 
 const TIMEOUT_MS = 600_000;
 
@@ -162,6 +164,79 @@ describe.skipIf(!isThorough)('the package', () => {
     }
     expect(await once(cluster, 'close')).toEqual([0, null]);
     expect(readFileSync(at('mesh/cluster.json'), 'utf8')).toContain('"nodes": 3');
+  });
+});
+
+describe.skipIf(!isThorough)('the example shop, in a project of its own', { timeout: TIMEOUT_MS }, () => {
+  const shop = (): string => at('from file');
+  const passes = async (command: string): Promise<string> => {
+    const { isOk, said } = await typed(shop(), command);
+    expect(isOk, said).toBe(true);
+    return said;
+  };
+
+  // The tests above have installed the package here, so npm adds only the runners.
+  beforeAll(async () => {
+    cpSync(at('clone/examples/shop'), shop(), { recursive: true });
+    cpSync(tarball, join(shop(), 'vendor', basename(tarball)));
+    await npm(shop(), 'install');
+  }, TIMEOUT_MS);
+
+  it('has types that hold', async () => {
+    writeIn(
+      shop(),
+      'test/typed.ts',
+      `import { shopTest } from './fixtures.ts';
+       shopTest()('knows the nodes and their methods', async ({ mesh }) => {
+         // @ts-expect-error The mesh has no such node.
+         await mesh.nobody.getinfo();
+         // @ts-expect-error Amounts are bigint.
+         await mesh.shop.invoice({ amountMsat: 5 });
+       });`,
+    );
+    await passes('npm run typecheck');
+  });
+
+  it('passes its tests with vitest', async () => expect(await passes('npm test')).toMatch(/Tests +8 passed \(8\)/));
+  it('passes its test with node:test', async () => expect(await passes('npm run test:node')).toMatch(/ pass 1\n/));
+  it.skipIf(findChromium() === undefined)('passes its test with Playwright', async () => {
+    expect(await passes('npm run test:browser')).toContain('1 passed');
+  });
+
+  it.each([
+    ['delivers before the payment is final', "status !== 'paid'", "status === 'open'", 'can still go back'],
+    ['takes a refund in flight for failed', "payment.status === 'inFlight'", 'false', 'still in flight'],
+  ])('fails its tests if it %s', async (_, right, wrong, test) => {
+    const { said } = await withBug(shop(), right, wrong, () => typed(shop(), `npm test -- shop.test -t '${test}'`));
+    expect(said).toMatch(/AssertionError[^]*Tests +1 failed|Tests +1 failed[^]*AssertionError/);
+  });
+
+  it.each(failingTests)('reports a failure in $runner, and replays it alone', async ({ file, source, command }) => {
+    writeIn(shop(), file, source);
+    const reportOf = async (typedCommand: string) => {
+      const { isOk, said } = await typed(shop(), typedCommand);
+      expect(isOk, said).toBe(false);
+      const attached = said.match(/test-results\/.*\.txt/g)?.map((path) => readFileSync(join(shop(), path), 'utf8'));
+      const report = [said, ...(attached ?? [])].join('\n');
+      expect(report).toContain('the coffee is cold');
+      expect(report).toMatch(/alice's channel \S+ with bob is normal/);
+      // A payment's hash depends on the date.
+      const faults = report.match(/unreliable: alice \w+ \w* ?`?\w+/g);
+      return { faults, replay: /RUNNEL_UNRELIABLE=.*/.exec(report)?.[0], hasOther: said.includes('OTHER TEST RUNS') };
+    };
+    const first = await reportOf(command);
+    expect(first).toEqual({ faults: expect.any(Array), replay: expect.any(String), hasOther: true });
+    // Into a pipe, Node.js 20 writes TAP, which escapes the report's line breaks.
+    const again = await reportOf(first.replay!.replace(' --test ', ' --test --test-reporter=spec '));
+    expect(again).toEqual({ ...first, hasOther: false });
+    rmSync(join(shop(), file));
+  });
+
+  const orders = Array.from({ length: effort('RUNNEL_ORDERS', { quick: 1, thorough: 1 }) }, (_, index) => index + 1);
+  it.each(orders)('passes 100 tests in two workers in random order %i', async (seed) => {
+    writeHundredTests(shop());
+    const said = await passes(`npx vitest run hundred/ --maxWorkers=2 --sequence.shuffle --sequence.seed=${seed}`);
+    expect(said).toMatch(/Tests +100 passed \(100\)/);
   });
 });
 
