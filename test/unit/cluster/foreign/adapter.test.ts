@@ -19,7 +19,7 @@ import { LndDriver } from '../../../../src/cluster/foreign/lnd/driver.ts';
 const ALIASES = { lnd: 'carol', cln: 'dave', eclair: 'erin' } as const;
 const [CAROL_DAVE, DAVE_ERIN] = ['410x4x0', '410x3x0'];
 
-const recorded = (implementation: Implementation): Record<string, any> =>
+const recorded = (implementation: Implementation) =>
   JSON.parse(readFileSync(new URL(`recorded/${implementation}.json`, import.meta.url), 'utf8'));
 
 /** Makes an adapter whose node gives the recorded answers, which a test may change. An error among them is thrown. */
