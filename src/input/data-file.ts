@@ -63,8 +63,7 @@ class DataFile {
     this.#yaml = yaml;
     this.#name = name;
     this.#lines = new yaml.LineCounter();
-    // Text that was copied from a web page is indented with no-break spaces.
-    const plain = text.replaceAll(/\r\n?/g, '\n').replaceAll('\u00a0', ' ');
+    const plain = plainText(text);
     this.#checkSize(plain);
     // The parser's own search for repeated keys takes quadratic time.
     const options = { lineCounter: this.#lines, prettyErrors: false, uniqueKeys: false, merge: true, stringKeys: true };
@@ -152,6 +151,16 @@ class DataFile {
 }
 
 const TOO_MANY_VALUES = `expected at most ${dataLimits.values} values, with each alias counted as what it stands for`;
+
+/** Removes what comes along when a text is copied from a web page or a chat. Each line keeps its number. */
+function plainText(text: string): string {
+  const plain = text
+    .replaceAll(/\r\n?/g, '\n')
+    .replaceAll('\u00a0', ' ')
+    .replaceAll(/^```[a-z]*$/gm, '');
+  const withoutComments = plain.replaceAll(/^[ \t]*\/\/.*$/gm, '');
+  return withoutComments.trimStart().startsWith('{') ? withoutComments : plain;
+}
 
 function causeOf({ code, message }: YAMLError): string {
   if (code === 'TAB_AS_INDENT') return 'expected spaces at the beginning of the line, got a tab';

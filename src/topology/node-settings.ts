@@ -12,6 +12,11 @@ type Given<Values> = { readonly [Key in keyof Values]?: Values[Key] };
 /** Returns a setting without its default, so that a topology holds only what its author gave. */
 function given(key: string, schema: z.ZodType): z.ZodType {
   const bare = (schema instanceof z.ZodDefault ? schema.unwrap() : schema) as z.ZodType;
+  if (bare instanceof z.ZodNumber || (bare instanceof z.ZodOptional && bare.unwrap() instanceof z.ZodNumber)) {
+    return z
+      .preprocess((value) => (typeof value === 'string' && /^[0-9]{1,15}$/.test(value) ? Number(value) : value), bare)
+      .optional();
+  }
   const unit = key.endsWith('Msat') ? 'msat' : key.endsWith('Sat') ? 'sat' : undefined;
   return (unit === undefined ? bare : amount(unit).pipe(bare as z.ZodType<unknown, bigint>)).optional();
 }

@@ -61,6 +61,7 @@ describe('the topology of a mesh in one process', () => {
     expect((await mesh.topology()).channels).toHaveLength(1);
     expect((await mesh.bob.peers()).peers.filter(({ connected }) => connected)).toHaveLength(1);
     await mesh.settle();
+    expect(await mesh.faults()).toEqual([]);
     await expect(carol.getinfo()).rejects.toMatchObject({ code: 'unreachable' });
 
     await mesh.addNode('carol');

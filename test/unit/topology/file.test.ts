@@ -33,7 +33,14 @@ describe('a topology file', () => {
     const expected = await readTopology(SHOP);
     const path = join(folder, 'shop.yaml');
     const texts = ['\n', '\r\n', '\r'].map((end) => shopText.replaceAll('\n', end));
-    for (const text of [...texts, shopText.replaceAll(' ', '\u00a0'), `---\n${shopText.trimEnd()}`]) {
+    for (const text of [
+      ...texts,
+      shopText.replaceAll(' ', '\u00a0'),
+      `---\n${shopText.trimEnd()}`,
+      `\`\`\`yaml\n${shopText}\`\`\`\n`,
+      shopText.replace('1500', '"1500"'),
+      `// The shop\n${await topologyText(expected, 'json')}`,
+    ]) {
       for (const bytes of Object.values(saved(text))) {
         writeFileSync(path, bytes);
         expect(await readTopology(path)).toEqual(expected);
