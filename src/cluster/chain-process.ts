@@ -87,7 +87,7 @@ export class ChainProcess {
 
   /** Moves the clocks forward from the chain's next start on. */
   warp(seconds: number): void {
-    writeFileDurably(join(this.#launched().options.folder, WARP_FILE), `${this.warpedSeconds + seconds}\n`);
+    writeWarp(this.#launched().options.folder, this.warpedSeconds + seconds);
   }
 
   /** Mines blocks. They pay to `address`, or by default to the faucet. */
@@ -116,6 +116,11 @@ export class ChainProcess {
     }
     return this.rpc.call(method, params);
   }
+}
+
+/** Sets how far the clocks are ahead in the cluster whose chain has this folder. */
+export function writeWarp(folder: string, seconds: number): void {
+  writeFileDurably(join(folder, WARP_FILE), `${seconds}\n`);
 }
 
 type Ports = Readonly<Record<'rpcPort' | 'zmqPort', number>>;

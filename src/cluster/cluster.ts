@@ -104,10 +104,12 @@ export async function startCluster({
           }),
         );
   const startNode = async (given: TopologyNode, { apiPort, ...ports }: NodePorts): Promise<NodeProcess> => {
+    // The port is chosen here and not by the daemon, so that it stays over restarts.
+    const [ownPort] = apiPort === 0 ? await freePorts(1) : [apiPort];
     const { name, implementation } = given;
     if (implementation !== undefined && !isMixed) throw notMixed(implementation);
     const own = [...flags, ...(isMixed ? QUICK_GOSSIP_FLAGS : []), ...flagsOf(given)];
-    const options = { ...optionsOf(name, apiPort), ...ports, implementation, flags: own };
+    const options = { ...optionsOf(name, ownPort), ...ports, implementation, flags: own };
     const node = await NodeProcess.start(group, options);
     if (implementation === undefined) await tower?.watchFor(node);
     return announced(node);

@@ -10,6 +10,7 @@ import { startControlServer } from './control/server.ts';
 import { TopologyControl, type TopologyControlOptions } from './control/topology-control.ts';
 import type { NodeProcess } from './node-process.ts';
 import { warpCluster } from './pause.ts';
+import { ClusterSnapshots } from './snapshots/snapshots.ts';
 import type { Edge } from './topology.ts';
 import type { Traffic } from './traffic.ts';
 
@@ -28,7 +29,7 @@ export interface DashboardOptions {
   /** Gets a line for each step of a cheat. */
   readonly say?: (text: string) => void;
   readonly cheatPauseMs?: number;
-  /** With this, nodes and channels can be added and taken away. */
+  /** With this, nodes and channels can be added and taken away, and snapshots can be taken. */
   readonly changeable?: Pick<TopologyControlOptions, 'cluster' | 'state' | 'basePort'>;
 }
 
@@ -37,6 +38,7 @@ export interface Dashboard {
   readonly link: string;
   readonly control: ClusterControl;
   readonly topology: TopologyControl | undefined;
+  readonly snapshots: ClusterSnapshots | undefined;
   close(): Promise<void>;
 }
 
@@ -52,16 +54,18 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   const warp = (seconds: number): Promise<void> => warpCluster(cluster, seconds);
   const control = new ClusterControl({ ...cluster, warp, cheats, links, traffic, blockIntervalSeconds, logger });
   const topology = options.changeable && new TopologyControl({ ...options.changeable, control, traffic });
+  const snapshots = options.changeable && new ClusterSnapshots({ ...options.changeable, control, traffic });
   try {
     // The first client must already see the current mesh.
     await control.heard();
     await control.mesh();
-    const server = await startControlServer({ control, topology, port, version: packageVersion(), logger });
+    const server = await startControlServer({ control, topology, snapshots, port, version: packageVersion(), logger });
     const close = async (): Promise<void> => {
       control.close();
       await server.close();
+      snapshots?.close();
     };
-    return { link: server.link, control, topology, close };
+    return { link: server.link, control, topology, snapshots, close };
   } catch (error) {
     control.close();
     throw error;

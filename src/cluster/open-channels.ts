@@ -2,11 +2,11 @@
 import type { Output } from '../api/client.ts';
 import { openChannel } from '../topology/open.ts';
 import { isLasting, isUsable } from '../topology/site.ts';
-import { depthFor, type TopologyChannel } from '../topology/topology.ts';
+import { depthFor, type Topology, type TopologyChannel } from '../topology/topology.ts';
 import type { Cluster } from './cluster.ts';
 import { retelling } from './foreign/retell.ts';
 import { fundWallets, waitForChain } from './funding.ts';
-import { channelOf } from './layout.ts';
+import { channelOf, edgesOf } from './layout.ts';
 import type { NodeProcess } from './node-process.ts';
 import { distancesFrom, pairKey, type Edge } from './topology.ts';
 import { forEachLimited, patienceMs, waitUntil } from './wait.ts';
@@ -19,6 +19,18 @@ interface Link {
   readonly opener: NodeProcess;
   readonly accepter: NodeProcess;
   readonly channel: TopologyChannel;
+}
+
+/** Opens the missing channels, and resolves once all can be used and are known. */
+export async function connectAll(cluster: Cluster, layout: Topology, say: (text: string) => void): Promise<void> {
+  const edges = edgesOf(layout);
+  say('connecting the nodes and opening channels');
+  const opened = await openChannels(cluster, edges, depthFor(layout.nodes));
+  await waitForChannels(cluster, edges);
+  const kept = edges.length - opened;
+  say(`${edges.length} channels are usable${kept > 0 ? `, ${kept} of them from an earlier run` : ''}`);
+  await waitForGossip(cluster, edges);
+  say('every node knows every channel');
 }
 
 /** Opens the missing channels and mines blocks. Returns how many were opened. */

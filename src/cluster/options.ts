@@ -11,6 +11,8 @@ export interface ClusterOptions {
   readonly topology: TopologyKind;
   /** A file with a topology, which takes the place of `nodes` and `topology`. */
   readonly file?: string;
+  /** A saved mesh, whose nodes and chain the cluster begins with. */
+  readonly from?: string;
   readonly seed: string;
   readonly chain: ChainKind;
   readonly payments: number;
@@ -47,6 +49,7 @@ Examples:
   $ ${program}
   $ ${program} --nodes 8 --topology small-world --seed 7
   $ ${program} --with lnd,cln,eclair    # three more nodes, of other implementations
+  $ ${program} --from shop.mesh         # as \`runnel cluster save\` or a test has saved it
   $ ${program} --file shop.yaml         # your own nodes, channels and fees
   $ ${program} --chain bitcoind
   $ ${program} --nodes 20 --traffic 5   # watch it in the browser
@@ -79,6 +82,12 @@ export function createClusterCommand(program: string): Command {
         '--file <path>',
         'YAML or JSON file with the nodes and channels, their balances and policies',
       ).conflicts(['nodes', 'topology']),
+    )
+    .addOption(
+      new Option(
+        '--from <file>',
+        'Saved mesh to begin with; no payments are made unless --payments or --check is given',
+      ).conflicts(['nodes', 'topology', 'file', 'with']),
     )
     .option(
       '--seed <text>',

@@ -42,9 +42,7 @@ export async function whileStopped<Result>(cluster: Cluster, work: () => Result)
  * start a node sets them anew from what it has stored.
  */
 export async function warpCluster(cluster: Cluster, seconds: number): Promise<void> {
-  const foreign = cluster.nodes.find(
-    ({ options }) => 'implementation' in options && options.implementation !== undefined,
-  );
+  const foreign = cluster.nodes.find(({ implementation }) => implementation !== undefined);
   if (foreign !== undefined) {
     throw new ApiError('refused', 'warp_refused', `${foreign.name} is no Runnel node, so its clock cannot be moved`, {
       hint: 'use a cluster of Runnel nodes alone',

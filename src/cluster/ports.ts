@@ -9,11 +9,17 @@ import { RunnelError } from '../../protocols/errors.ts';
 const [LOWEST, HIGHEST] = [10_000, 32_000];
 const ATTEMPTS_PER_PORT = 100;
 
+/** The ports that were returned last. Their processes may not listen yet, or may be down for a while. */
+const promised: number[] = [];
+const MAX_PROMISED = 2_000;
+
 /** Returns different ports of 127.0.0.1 that are free now. Throws `RunnelError` if there are too few. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>();
   for (let attempt = 0; attempt < count * ATTEMPTS_PER_PORT && ports.size < count; attempt++) {
     const port = randomInt(LOWEST, HIGHEST + 1);
+    if (promised.includes(port)) continue;
+    if (promised.push(port) > MAX_PROMISED) promised.shift();
     if (await isPortFree(port)) ports.add(port);
   }
   if (ports.size === count) return [...ports];

@@ -9,6 +9,7 @@ const programs = {
   chain: 'src/chain/embedded/main.js',
   adapter: 'src/cluster/foreign/main.js',
   guard: 'src/cluster/guard.js',
+  janitor: 'src/cluster/janitor.js',
 } as const;
 export type Program = keyof typeof programs;
 

@@ -4,8 +4,8 @@
  */
 import { RunnelError } from '../../protocols/errors.ts';
 import { openPage } from '../cli/local/dashboard.ts';
+import { readMeshFile } from '../testing/mesh-file.ts';
 import { readTopology } from '../topology/file.ts';
-import { depthFor, type Topology } from '../topology/topology.ts';
 import { planOnBalances } from './balance-plan.ts';
 import { NoBitcoindError, findBitcoind } from './bitcoind.ts';
 import { checkCheat } from './cheat/check.ts';
@@ -17,7 +17,7 @@ import { hasDesktop, startDashboard, type Dashboard } from './dashboard.ts';
 import { chainFor, implementationsOf } from './foreign/mixed.ts';
 import { roundingMsat } from './foreign/rounding.ts';
 import { edgesOf, layoutOf } from './layout.ts';
-import { openChannels, waitForChannels, waitForGossip } from './open-channels.ts';
+import { connectAll } from './open-channels.ts';
 import type { ClusterOptions } from './options.ts';
 import { planPayments } from './payment-plan.ts';
 import { makePayments } from './payments.ts';
@@ -28,7 +28,9 @@ import { renderOutcome, renderReport, reportData, type Report } from './report.t
 import { SeededRandom } from './seeded-random.ts';
 import { apiPortsOf, chooseSettings } from './settings.ts';
 import { channelEnds, takeSnapshot } from './snapshot.ts';
-import { StateFolder, type Settings } from './state.ts';
+import { resume } from './snapshots/resume.ts';
+import { nodesOf, unpack } from './snapshots/unpack.ts';
+import { StateError, StateFolder, type Settings } from './state.ts';
 import { invitation, stayUp } from './stay-up.ts';
 import type { Edge } from './topology.ts';
 import { Traffic } from './traffic.ts';
@@ -61,7 +63,8 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   // This is checked first, so that an error leaves nothing behind.
   if (options.chain === 'bitcoind' && findBitcoind() === undefined) throw new NoBitcoindError();
   if (options.dashboardPort !== undefined) await assertPortFree(options.dashboardPort, '--dashboard-port');
-  const given = options.file === undefined ? undefined : await readTopology(options.file);
+  const saved = options.from === undefined ? undefined : { path: options.from, image: readMeshFile(options.from) };
+  const given = options.file === undefined ? saved && nodesOf(saved) : await readTopology(options.file);
   const foreign = options.with ?? implementationsOf(given?.nodes ?? []);
   const chain = chainFor(foreign, options.given.has('chain') || foreign.length === 0 ? options.chain : undefined);
   const flags = (await guest?.prepare()) ?? [];
@@ -80,13 +83,23 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   let visit: OpenGuest | undefined;
   let unregister = (): void => {};
   const life = async (): Promise<'over'> => {
+    if (saved !== undefined && state.load() !== undefined) {
+      const advice = 'leave --from out to continue with it, or choose another folder';
+      throw new StateError('other_cluster', `${state.path} has a cluster already: ${advice}`);
+    }
     const settings = await chooseSettings({ ...options, chain }, state, given);
+    if (saved !== undefined) await unpack(saved, { group, state, kind: settings.chain });
     const edges = edgesOf(layoutOf(settings));
     running = await bringUp({ options, settings, edges, group, state, progress, flags });
     const { cluster, dashboard } = running;
     if (dashboard !== undefined) unregister = registerCluster(state.path, dashboard.link);
-    await connectAll(cluster, layoutOf(settings), progress);
-    if (guest === undefined) {
+    if (saved === undefined) await connectAll(cluster, layoutOf(settings), (text) => progress.say(text));
+    else await resume(saved, cluster, dashboard);
+    if (saved !== undefined && !options.check && !options.given.has('payments')) {
+      // The mesh stays as it was saved.
+      if (options.json) process.stdout.write(`${JSON.stringify({ dashboard: dashboard?.link }, null, 2)}\n`);
+      hasFailed = false;
+    } else if (guest === undefined) {
       const paid = await tryOut(cluster, edges, settings, options, progress);
       const report = options.check && options.tower ? await withCheat(cluster, paid, progress, signal) : paid;
       hasFailed = report.problems.length > 0;
@@ -151,7 +164,8 @@ interface BringUp {
 async function bringUp({ options, settings, edges, group, state, progress, flags }: BringUp): Promise<Running> {
   const { seed, chain } = settings;
   const count = layoutOf(settings).nodes.length;
-  const topology = settings.layout === undefined ? settings.topology : `${edges.length} channels`;
+  const shape = settings.layout === undefined ? settings.topology : `${edges.length} channels`;
+  const topology = options.from === undefined ? shape : `from ${options.from}`;
   const what = chain === 'embedded' ? '' : `, on ${chain}`;
   progress.say(`${count} nodes, ${topology}, seed ${seed}${what}, in ${state.path}`);
   const cluster = await startCluster({
@@ -217,17 +231,6 @@ async function withCheat(cluster: Cluster, report: Report, progress: Progress, s
   const plan = await planCheat(cluster, richest.name, richest.channelId);
   const cheat = await checkCheat(cluster, plan, { pauseMs: 0, signal, onStep: ({ text }) => progress.say(text) });
   return { ...report, cheat, problems: [...report.problems, ...cheat.problems] };
-}
-
-async function connectAll(cluster: Cluster, layout: Topology, progress: Progress): Promise<void> {
-  const edges = edgesOf(layout);
-  progress.say('connecting the nodes and opening channels');
-  const opened = await openChannels(cluster, edges, depthFor(layout.nodes));
-  await waitForChannels(cluster, edges);
-  const kept = edges.length - opened;
-  progress.say(`${edges.length} channels are usable${kept > 0 ? `, ${kept} of them from an earlier run` : ''}`);
-  await waitForGossip(cluster, edges);
-  progress.say('every node knows every channel');
 }
 
 function show(report: Report, dashboard: string | undefined, { json }: ClusterOptions, progress: Progress): void {

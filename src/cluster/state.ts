@@ -56,17 +56,28 @@ export class StateFolder {
 
   /** Returns the settings of an earlier run, or undefined in a new folder. */
   load(): Settings | undefined {
-    const path = join(this.path, STATE_FILE);
+    const path = this.settingsPath;
     if (!existsSync(path)) return undefined;
     const settings = settingsSchema.safeParse(jsonOf(path));
     if (settings.success) return settings.data;
     throw new StateError('state_damaged', `${path} is damaged: ${z.prettifyError(settings.error)}`);
   }
 
+  /** Returns the settings of a cluster that has begun. */
+  settings(): Settings {
+    const settings = this.load();
+    if (settings === undefined) throw new StateError('state_damaged', `${this.path} has lost its settings`);
+    return settings;
+  }
+
   save(settings: Settings): void {
-    const path = join(this.path, STATE_FILE);
+    const path = this.settingsPath;
     writeFileSync(`${path}.new`, `${JSON.stringify(asJson(settings), null, 2)}\n`, { mode: 0o600 });
     renameSync(`${path}.new`, path);
+  }
+
+  get settingsPath(): string {
+    return join(this.path, STATE_FILE);
   }
 
   get chain(): string {

@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync, mkdirSync, readFileSync, writeFileSy
 import { join, resolve } from 'node:path';
 import Libsql from 'libsql';
 import { StorageError, toStorageError } from './errors.ts';
+import { isAlive } from './is-alive.ts';
 
 /**
  * This file must only be opened through SQLite. POSIX drops all locks of a process on a file as soon as that process
@@ -108,15 +109,5 @@ function readPid(path: string): number | undefined {
     return Number.isSafeInteger(pid) && pid > 0 && isAlive(pid) ? pid : undefined;
   } catch {
     return undefined;
-  }
-}
-
-/** Tells whether a process with this id exists. */
-export function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return error instanceof Error && 'code' in error && error.code === 'EPERM'; // alive, but another user's
   }
 }

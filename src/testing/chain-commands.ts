@@ -31,11 +31,13 @@ export interface ChainCommandsOptions {
   readonly control: ChainControl;
   /** Does the work, and resolves with its result once all nodes that run have seen the chain's tip. */
   readonly run: <Result>(work: () => Promise<Result>) => Promise<Result>;
+  /** Throws if the mesh has no node of this name. */
+  readonly assertNode: (name: string) => void;
   /** Adds a line to the mesh's story. */
   readonly tell: (line: string) => void;
 }
 
-export function chainCommands({ control, run, tell }: ChainCommandsOptions): ChainCommands {
+export function chainCommands({ control, run, tell, assertNode }: ChainCommandsOptions): ChainCommands {
   /** Checks the input, tells the story, and does the command. */
   const command = async <Schema extends z.ZodType, Result>(
     schema: Schema,
@@ -63,7 +65,10 @@ export function chainCommands({ control, run, tell }: ChainCommandsOptions): Cha
         inputs.faucetInput,
         { to: typeof to === 'object' ? to.name : to, amountSat, ...options },
         (input) => `the faucet pays ${input.amountSat} sat to ${input.to}`,
-        async (input) => ({ txid: await control.faucet(input) }),
+        async (input) => {
+          if (!inputs.isAddress(input.to)) assertNode(input.to);
+          return { txid: await control.faucet(input) };
+        },
       ),
     reorg: (depth) =>
       command(

@@ -1,5 +1,6 @@
 /** Declares what a test can do with a mesh. The nodes may share the test's process, or each have their own. */
 import type { Client } from '../api/client.ts';
+import type { ChainCommands } from './chain-commands.ts';
 import type { HoldCommands } from './hold-commands.ts';
 import type { TopologyCommands } from './topology-commands.ts';
 
@@ -39,12 +40,14 @@ export interface SnapshotCommands {
   save(path: string): Promise<void>;
 }
 
-export interface TestMesh extends NodeCommands, TopologyCommands, SnapshotCommands, HoldCommands {
+export interface TestMesh extends NodeCommands, TopologyCommands, ChainCommands, SnapshotCommands, HoldCommands {
   /** In one process, the same seed and the same calls give the same journals. */
   readonly seed: string;
+  /** A mesh on processes has a dashboard. Its link also names the mesh to `runnel cluster <verb> --cluster`. */
+  readonly dashboard?: string;
   /** Lets the mesh run for this time. Virtual time passes as fast as the nodes can work. */
   wait(durationMs: number): Promise<void>;
-  /** Mends links, starts the nodes that are down, and mines until nothing is under way. */
+  /** Mends links, ends a fee spike, starts the nodes that are down, and mines until nothing is under way. */
   settle(): Promise<void>;
   /** Returns what is wrong with a settled mesh, such as a millisatoshi that is missing. */
   faults(): Promise<string[]>;

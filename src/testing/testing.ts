@@ -1,5 +1,6 @@
 /** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
 import { randomBytes } from 'node:crypto';
+import { chainKinds, type ChainKind } from '../cluster/choices.ts';
 import { readTopology } from '../topology/file.ts';
 import { topologyOf, type Topology, type TopologyInput } from '../topology/topology.ts';
 import { startInProcess } from './in-process/mesh.ts';
@@ -19,6 +20,7 @@ export {
   type Topology,
   type TopologyInput,
 } from '../topology/topology.ts';
+export type { ChainStatus } from '../cluster/chain/inputs.ts';
 export type { HoldTerms } from './hold-commands.ts';
 export { MeshError } from './mesh-error.ts';
 export type { MeshWith, NamesOf } from './named-nodes.ts';
@@ -36,6 +38,10 @@ export interface MeshOptions extends TopologyInput {
   readonly date?: Date | 'today' | undefined;
   /** With a seed here, the nodes' clients and URLs fail now and then as they do in production. */
   readonly unreliable?: Unreliable | undefined;
+  /** Each node runs as a `runneld` of its own, on real time. The methods are the same, but a seed replays nothing. */
+  readonly processes?: boolean | undefined;
+  /** A mesh on processes can run on a real bitcoind: RUNNEL_BITCOIND, or one on the PATH. */
+  readonly chain?: ChainKind | undefined;
 }
 
 /** Starts a mesh, and resolves once its channels can be used and every node knows them. `stop` ends it. */
@@ -49,6 +55,13 @@ export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> 
   const { from, seed = randomBytes(4).toString('hex') } = options;
   assertOneOrigin(options);
   const origin = from === undefined ? await topologyIn(options) : readMeshFile(from);
+  checkKind(options);
+  if (options.processes === true) {
+    // A mesh in one process needs none of these modules.
+    const { startOnProcesses } = await import('./processes/mesh.ts');
+    const start = 'chain' in origin ? { path: from ?? '', image: origin } : origin;
+    return withNamedNodes(await startOnProcesses(start, { seed, chain: options.chain }));
+  }
   const { mesh } = await startInProcess(origin, { seed, date: dateOf(options) }).catch((error: unknown) => {
     throw from === undefined ? error : loadingError(from, error);
   });
@@ -63,6 +76,8 @@ const OPTIONS: Record<keyof MeshOptions, true> = {
   seed: true,
   date: true,
   unreliable: true,
+  processes: true,
+  chain: true,
 };
 
 /** Plain JavaScript has no compiler to find a misspelt option. */
@@ -85,6 +100,16 @@ function assertOneOrigin({ from, file, nodes, channels }: MeshOptions): void {
 
 const topologyIn = async (options: MeshOptions): Promise<Topology> =>
   options.file === undefined ? topologyOf(options) : readTopology(options.file);
+
+function checkKind({ chain = 'embedded', processes, date = 'today' }: MeshOptions): void {
+  const refuse = (message: string): never => {
+    throw new MeshError('invalid_options', message);
+  };
+  if (!chainKinds.includes(chain)) refuse(`chain: expected ${chainKinds.join(' or ')}, got ${String(chain)}`);
+  if (chain === 'bitcoind' && processes !== true) refuse('a bitcoind runs on real time: add { processes: true }');
+  if (processes === true && date !== 'today')
+    refuse('processes begin today: leave date out, and call warp for a later day');
+}
 
 function dateOf({ seed, date }: MeshOptions): number | 'today' {
   if (date === undefined) return seed === undefined ? 'today' : START_MS;

@@ -26,6 +26,10 @@ export interface ChainControlOptions {
   readonly addressOf: (name: string) => Promise<string>;
   /** Moves the clocks of all nodes and of the chain forward. */
   readonly warp: (seconds: number) => Promise<void>;
+  /** Runs a warp once other work has ended, which may need the chain until then. */
+  readonly aroundWarp?: (work: () => Promise<void>) => Promise<void>;
+  /** The mempool is looked at this often for a transaction that waits. */
+  readonly pollMs?: number;
   /** Called if automatic mining fails. It goes on nevertheless. */
   readonly onError: (error: unknown) => void;
 }
@@ -70,7 +74,7 @@ export class ChainControl {
     const { rpc, miner } = this.#options.chain;
     if (how.everySeconds > 0) this.#repeat(how.everySeconds * 1_000, () => miner.mine(1));
     if (!how.whenWaiting) return;
-    this.#repeat(MEMPOOL_POLL_MS, async () => {
+    this.#repeat(this.#options.pollMs ?? MEMPOOL_POLL_MS, async () => {
       const waiting = await mempoolOf(rpc);
       if (waiting.length === 0 || miner.choose(waiting, (await heightOf(rpc)) + 1).length === 0) return;
       await miner.mine(BLOCKS_FOR_WAITING);
@@ -112,11 +116,14 @@ export class ChainControl {
 
   /** One block follows the warp, since nodes do not trust a chain whose last block is old. */
   warp(seconds: number): Promise<void> {
-    return this.alone(async () => {
-      await this.#options.warp(seconds);
-      await this.#setFees(this.#fees);
-      await this.#options.chain.miner.mine(1);
-    });
+    const { warp, aroundWarp = (work) => work(), chain } = this.#options;
+    return aroundWarp(() =>
+      this.alone(async () => {
+        await warp(seconds);
+        await this.#setFees(this.#fees);
+        await chain.miner.mine(1);
+      }),
+    );
   }
 
   /** Sets all rules but the time, as after a revert. Call it within `alone`. */
@@ -124,13 +131,16 @@ export class ChainControl {
     const { miner } = this.#options.chain;
     miner.withheld.clear();
     for (const { txid, untilHeight } of withheld) miner.withheld.set(txid, untilHeight);
-    await this.#setFees(fees);
     this.autoMine(autoMine);
+    await this.#setFees(fees);
   }
 
   /** Ends a fee spike, and lets withheld transactions into the next block. */
   mend(): Promise<void> {
-    return this.alone(() => this.restore({ ...this.rules, fees: {}, withheld: [] }));
+    return this.alone(() => {
+      this.#options.chain.miner.withheld.clear();
+      return this.#setFees({});
+    });
   }
 
   /** Runs `task` after all earlier commands. No other command runs meanwhile, and no block is mined automatically. */

@@ -18,13 +18,15 @@ export class Miner {
   /** The height of the last block that leaves a transaction out, by its txid. */
   readonly withheld = new Map<string, number>();
   readonly #rpc: ChainRpc;
+  readonly #address: string;
 
-  constructor(rpc: ChainRpc) {
+  /** The rewards go to `address`, unless `mine` is given another. */
+  constructor(rpc: ChainRpc, address = faucetAddress) {
+    this.#address = address;
     this.#rpc = rpc;
   }
 
-  /** Mines blocks. Their rewards go to `address`. */
-  async mine(blocks: number, address = faucetAddress): Promise<void> {
+  async mine(blocks: number, address = this.#address): Promise<void> {
     for (let left = blocks; left > 0;) {
       const isPicky = this.leastFeeratePerKw > 0 || this.withheld.size > 0;
       const count = isPicky ? 1 : Math.min(left, BLOCKS_A_CALL);

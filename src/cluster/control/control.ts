@@ -10,6 +10,7 @@ import { ChainControl, type ChainControlOptions } from '../chain/chain-control.t
 import { isPlain } from '../chain/inputs.ts';
 import type { Cheats } from '../cheat/cheats.ts';
 import type { NodeState } from '../node-life.ts';
+import { reconnect } from '../reconnect.ts';
 import type { Traffic } from '../traffic.ts';
 import type { ControlMessage, Mesh } from './contract.ts';
 import type { ControlledDaemon, ControlledNode } from './controlled-node.ts';
@@ -66,7 +67,8 @@ export class ClusterControl {
       chain: options.chain,
       clock: systemClock,
       addressOf: async (name) => (await this.node(name).client.newaddress()).address,
-      warp: (seconds) => this.paused('warps', () => options.warp(seconds)),
+      warp: options.warp,
+      aroundWarp: (work) => this.paused('warps', work),
       onError: (error) => logger.debug({ err: error }, 'could not mine'),
     });
     const poll = tower && setInterval(() => this.#touch(), TOWER_POLL_MS).unref();
@@ -216,6 +218,13 @@ export class ClusterControl {
     }
   }
 
+  /** Resolves once the channels between running nodes are online, but for those whose link is cut. */
+  reconnect(): Promise<void> {
+    const isCut = (...ends: string[]): boolean =>
+      this.lastMesh.links.some((link) => link.isCut && ends.includes(link.a) && ends.includes(link.b));
+    return reconnect(this.#options, isCut);
+  }
+
   /** Does work that ends all processes and starts them again. Other commands are refused meanwhile. */
   async paused<Result>(reason: string, work: () => Promise<Result>): Promise<Result> {
     this.assertReady();
@@ -223,7 +232,9 @@ export class ClusterControl {
     this.#pause = reason;
     try {
       await this.#change;
-      return await work();
+      const result = await work();
+      await this.reconnect();
+      return result;
     } finally {
       this.#pause = undefined;
       await this.heard();

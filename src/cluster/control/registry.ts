@@ -11,7 +11,7 @@ import { ApiError, ConnectionError, parseJson } from '../../api/errors.ts';
 import { pastedWord } from '../../input/clean.ts';
 import { userPath } from '../../input/paths.ts';
 import { shellWord } from '../../input/shell.ts';
-import { isAlive } from '../../storage/lock.ts';
+import { isAlive } from '../../storage/is-alive.ts';
 import type { ControlPlace } from './client.ts';
 
 const FILE_NAME = /^runnel-cluster-[0-9a-f]{12}\.json$/;

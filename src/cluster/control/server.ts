@@ -6,12 +6,14 @@ import { invalidRequest, problemsOf } from '../../api/errors.ts';
 import { createHttpServer } from '../../api/http-server.ts';
 import { addDashboard } from '../../dashboard/serve.ts';
 import type { Logger } from '../../logging.ts';
+import type { ClusterSnapshots } from '../snapshots/snapshots.ts';
 import { addChainRoutes } from './chain-routes.ts';
 import { cheatInput, linkInput, nodeInput, trafficInput } from './contract.ts';
 import type { ClusterControl } from './control.ts';
 import { addHoldRoutes } from './hold-routes.ts';
 import { MessageStream } from './message-stream.ts';
 import { addProxy } from './proxy.ts';
+import { addSnapshotRoutes } from './snapshot-routes.ts';
 import type { TopologyControl } from './topology-control.ts';
 import { addTopologyRoutes } from './topology-routes.ts';
 
@@ -19,6 +21,7 @@ export interface ControlServerOptions {
   readonly control: ClusterControl;
   /** Without it, the server has no routes for the topology. */
   readonly topology?: TopologyControl | undefined;
+  readonly snapshots?: ClusterSnapshots | undefined;
   /** The port to listen on. With 0, any free port is used. */
   readonly port: number;
   readonly version: string;
@@ -54,6 +57,7 @@ export interface Routes {
 export async function startControlServer({
   control,
   topology,
+  snapshots,
   port: wanted,
   version,
   logger,
@@ -89,6 +93,7 @@ export async function startControlServer({
   addChainRoutes(routes, control);
   addHoldRoutes(routes, control);
   if (topology !== undefined) addTopologyRoutes(routes, topology);
+  if (snapshots !== undefined) addSnapshotRoutes(routes, snapshots);
   post('/cluster/traffic', trafficInput, ({ perSecond }) => control.setTraffic(perSecond));
   post('/cluster/cheat', cheatInput, ({ cheater, channel }) => control.cheat(cheater, channel));
   await addDashboard(app, { kind: 'cluster', version });

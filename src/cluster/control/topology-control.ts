@@ -12,7 +12,7 @@ import { waitForChain } from '../funding.ts';
 import { layoutOf } from '../layout.ts';
 import type { NodeProcess } from '../node-process.ts';
 import { portsForAnother } from '../settings.ts';
-import { StateError, type Settings, type StateFolder } from '../state.ts';
+import type { Settings, StateFolder } from '../state.ts';
 import type { Traffic } from '../traffic.ts';
 import { patienceMs, waitUntil } from '../wait.ts';
 import type { ClusterControl } from './control.ts';
@@ -40,6 +40,11 @@ export class TopologyControl {
 
   survey(): Promise<Topology> {
     return this.#inTurn(() => surveyTopology(this.#site()));
+  }
+
+  /** Takes the channels that the nodes have as the cluster's own, after a start from a saved file. */
+  async adopt(): Promise<void> {
+    this.#save(await this.survey());
   }
 
   /** Starts a node, and then adds its first channels. If one of them is impossible, the node is not started. */
@@ -104,10 +109,7 @@ export class TopologyControl {
   }
 
   #settings(): Settings {
-    const { state } = this.#options;
-    const settings = state.load();
-    if (settings === undefined) throw new StateError('state_damaged', `${state.path} has lost its settings`);
-    return settings;
+    return this.#options.state.settings();
   }
 
   #save(layout: Topology): void {

@@ -5,6 +5,7 @@ import { json } from '../../cli/text.ts';
 import { chainVerbs } from './chain-verbs.ts';
 import { holdVerbs } from './hold-verbs.ts';
 import { nodeVerbs } from './node-verbs.ts';
+import { snapshotVerbs } from './snapshot-verbs.ts';
 import { topologyVerbs } from './topology-verbs.ts';
 import type { ClusterVerb } from './verb.ts';
 
@@ -12,6 +13,7 @@ const topics: readonly (readonly [topic: string, verbs: readonly ClusterVerb[]])
   ['The nodes of a running cluster', nodeVerbs],
   ['Its topology', topologyVerbs],
   ['Its chain and time', chainVerbs],
+  ['Its snapshots', snapshotVerbs],
   ['Held HTLCs', holdVerbs],
 ];
 

@@ -1,9 +1,10 @@
 import type { Topology } from '../../topology/topology.ts';
 import { holdCommands } from '../hold-commands.ts';
-import { MeshError } from '../mesh-error.ts';
+import { assertDuration } from '../mesh-error.ts';
 import type { MeshImage } from '../mesh-image.ts';
 import { faultsOf } from '../simulated/invariants.ts';
 import type { TestMesh } from '../test-mesh.ts';
+import { inProcessChain } from './chain.ts';
 import { MeshHost, type HostOptions } from './host.ts';
 import { openChannels } from './open-channels.ts';
 import { snapshotCommands } from './snapshots.ts';
@@ -38,7 +39,9 @@ export async function startInProcess(
 }
 
 function inProcessMesh(host: MeshHost): TestMesh {
+  const chain = inProcessChain(host);
   return {
+    ...chain.commands,
     ...snapshotCommands(host),
     ...topologyCommands(host),
     ...holdCommands((name) => host.node(name)),
@@ -61,12 +64,12 @@ function inProcessMesh(host: MeshHost): TestMesh {
       await host.start([host.simulated(node)]);
     },
     async wait(durationMs) {
-      if (!Number.isFinite(durationMs) || durationMs < 0)
-        throw new MeshError('invalid_duration', `expected milliseconds, 0 or more, got ${String(durationMs)}`);
+      assertDuration(durationMs);
       const { clock } = host.simulation;
       await clock.run({ untilMs: clock.now() + durationMs });
     },
     async settle() {
+      await chain.mend();
       await host.simulation.settle();
       await host.quiet();
     },

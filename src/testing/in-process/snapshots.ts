@@ -1,4 +1,4 @@
-import { MeshError } from '../mesh-error.ts';
+import { unknownSnapshot } from '../mesh-error.ts';
 import { writeMeshFile } from '../mesh-file.ts';
 import type { MeshImage } from '../mesh-image.ts';
 import type { Snapshot, SnapshotCommands } from '../test-mesh.ts';
@@ -29,10 +29,7 @@ export function snapshotCommands(host: MeshHost): SnapshotCommands {
     },
     async revert(snapshot) {
       const image = images.get(snapshot);
-      if (image === undefined) {
-        const message = "expected what this mesh's snapshot() returned; save(path) takes a state to another mesh";
-        throw new MeshError('snapshot_unknown', message);
-      }
+      if (image === undefined) throw unknownSnapshot();
       await inOrder(() => host.restore(image));
     },
     save: async (path) => writeMeshFile(path, await inOrder(takeImage)),

@@ -1,6 +1,5 @@
-import { Transaction } from 'bitcoinjs-lib';
+import { Transaction, networks } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { displayHash } from '../../../protocols/hex.ts';
 import type { ChainRpc } from '../../chain/chain.ts';
@@ -8,7 +7,9 @@ import { decodeTransaction } from '../../chain/embedded/consensus/transaction.ts
 import { EmbeddedChain, type ChainRecord } from '../../chain/embedded/embedded-chain.ts';
 import { embeddedRpc } from '../../chain/embedded/in-process.ts';
 import { selectTransactions } from '../../chain/embedded/miner.ts';
+import { faucetOutput, faucetScript } from '../../cluster/chain/faucet.ts';
 import { VirtualClock } from '../../runtime/virtual-clock.ts';
+import { segwitAddress } from '../../wallet/address.ts';
 
 /** When simulations begin. */
 export const START_MS = 1_700_000_000_000;
@@ -16,11 +17,9 @@ export const START_MS = 1_700_000_000_000;
 const MATURITY = 100;
 const FAUCET_FEE_SAT = 1_000n;
 
-/** What anyone may spend: the faucet needs no key. */
-const faucetScript = Uint8Array.of(0x51);
-const faucetOutput = Uint8Array.of(0, 32, ...sha256(faucetScript));
 /** Where the miner's subsidies go. */
 const minerOutput = Uint8Array.of(0, 20, ...new Uint8Array(20).fill(1));
+export const minerAddress = segwitAddress(minerOutput, networks.regtest);
 
 let history: readonly ChainRecord[] | undefined;
 
@@ -197,11 +196,13 @@ export class MeshChain {
   /** Follows the faucet's coin from the first coinbase through each payment's change. */
   #faucetCoin() {
     const blocks = Array.from({ length: this.height }, (_, index) => this.#chain.state.at(index + 1)?.block);
+    // A chain from a cluster has also young coinbases that pay the faucet.
+    const spendable = blocks.flatMap(
+      (block, index) => block?.transactions.slice(this.height - index < MATURITY ? 1 : 0) ?? [],
+    );
     const waiting = this.#chain.dumpMempool().map((raw) => decodeTransaction(raw));
     const isChange = ({ script }: { script: Uint8Array }): boolean => equals(script, faucetOutput);
-    const last = [...blocks.flatMap((block) => block?.transactions ?? []), ...waiting].findLast(({ transaction }) =>
-      transaction.outs.some(isChange),
-    );
+    const last = [...spendable, ...waiting].findLast(({ transaction }) => transaction.outs.some(isChange));
     if (last === undefined) throw new RunnelError('faucet_empty', 'this chain has no coin of the faucet');
     const { transaction } = last;
     const index = transaction.outs.findIndex(isChange);

@@ -1,0 +1,64 @@
+/** Brings a mesh on processes to rest. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Output } from '../../api/client.ts';
+import { STARTS_AT_ONCE, type Cluster } from '../../cluster/cluster.ts';
+import { waitForChain } from '../../cluster/funding.ts';
+import { forEachLimited, patienceMs } from '../../cluster/wait.ts';
+import type { ProcessHost } from './host.ts';
+
+type Channel = Output<'channels'>['channels'][number];
+
+const POLL_MS = 100;
+/** A forced close needs the expiry of its HTLCs, a delay of 144 blocks, and 100 more. */
+const MAX_BLOCKS = 1_000;
+/** So many blocks are mined at once while nothing but a closed channel waits. Its node sweeps between them. */
+const STRIDE = 12;
+const WAITS_FOR_BLOCKS: readonly Channel['state'][] = ['confirming', 'failed', 'fallenBehind', 'closing'];
+
+/** Gives up without an error if something stays under way: `faults` then names it. */
+export async function settle(host: ProcessHost): Promise<void> {
+  const { cluster, control } = host;
+  host.tell('the mesh settles');
+  await control.onChain((chain) => chain.mend());
+  const down = cluster.nodes.filter(({ state }) => state !== 'up');
+  await forEachLimited(down, STARTS_AT_ONCE, ({ name }) => control.command(name, 'restart'));
+  for (const { a, b, isCut } of control.lastMesh.links) if (isCut) await control.mend(a, b);
+  await waitForChain(cluster);
+  await control.reconnect();
+  let deadline = performance.now() + patienceMs(cluster.nodes);
+  for (let mined = 0; mined < MAX_BLOCKS && performance.now() < deadline; await sleep(POLL_MS)) {
+    const { channels, unsettled } = await underWay(cluster);
+    if (unsettled.length === 0) return;
+    const hasMempool = (await cluster.chain.mempool()).length > 0;
+    // Only what waits for blocks gets them: HTLCs in open channels must not expire.
+    if (!hasMempool && !channels.some(({ state }) => WAITS_FOR_BLOCKS.includes(state))) continue;
+    const isCalm = channels.every(
+      ({ state, numHtlcs }) => state === 'closing' || (state === 'normal' && numHtlcs === 0),
+    );
+    const blocks = !hasMempool && isCalm ? STRIDE : 1;
+    await control.mine(blocks);
+    await waitForChain(cluster);
+    mined += blocks;
+    deadline = performance.now() + patienceMs(cluster.nodes);
+  }
+}
+
+/** Returns the channels of all nodes that are not closed, and a line for each thing that is not at rest. */
+export async function underWay({ chain, nodes }: Cluster): Promise<{ channels: Channel[]; unsettled: string[] }> {
+  const channels: Channel[] = [];
+  const unsettled = (await chain.mempool()).map((txid) => `${txid} waits for a block`);
+  for (const { name, state, client } of nodes) {
+    if (state !== 'up') {
+      unsettled.push(`${name} is ${state}`);
+      continue;
+    }
+    for (const channel of (await client.channels()).channels) {
+      const { state: life, connection, numHtlcs, channelId, shortChannelId = channelId } = channel;
+      if (life === 'closed' || life === 'abandoned') continue;
+      channels.push(channel);
+      if (life === 'normal' && connection === 'online' && numHtlcs === 0) continue;
+      unsettled.push(`${name}'s channel ${shortChannelId} is ${life} and ${connection}, with ${numHtlcs} HTLCs`);
+    }
+  }
+  return { channels, unsettled };
+}
