@@ -1,4 +1,5 @@
 /** Offers the actions that only the server of a cluster has: on its processes, links and chain. */
+import { MAX_BLOCKS } from '../../../cluster/choices.ts';
 import { ApiFailure } from '../api/failure.ts';
 import { send } from '../api/request.ts';
 import { clusterMesh } from '../api/server.ts';
@@ -129,13 +130,13 @@ export function MineBlocks() {
       submit="Mine"
       act={async ({ blocks = '' }) => {
         const count = Number(blocks);
-        if (!/^[0-9]{1,3}$/.test(blocks) || count < 1 || count > 200)
-          throw new ApiFailure('invalid_input', 'expected a number of blocks from 1 to 200');
+        if (!/^[0-9]{1,4}$/.test(blocks) || count < 1 || count > MAX_BLOCKS)
+          throw new ApiFailure('invalid_input', `expected a number of blocks from 1 to ${MAX_BLOCKS}`);
         const { blockHeight } = await control('/cluster/mine', { blocks: count });
         return `The chain has ${grouped(BigInt(blockHeight))} blocks`;
       }}
     >
-      <Field name="blocks" label="Blocks" inputMode="numeric" value="1" required hint="1 to 200" />
+      <Field name="blocks" label="Blocks" inputMode="numeric" value="1" required hint={`1 to ${MAX_BLOCKS}`} />
     </FormAction>
   );
 }

@@ -1,4 +1,5 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { ChainControls } from '../../actions/chain-actions.tsx';
 import { MineBlocks, TrafficControl } from '../../actions/cluster-actions.tsx';
 import { TopologyControls } from '../../actions/topology-actions.tsx';
 import { replace, route } from '../../api/location.ts';
@@ -76,6 +77,7 @@ export function MeshPage() {
           <MeshList mesh={calm} selection={selection} onSelect={select} />
         </aside>
       </div>
+      <ChainControls />
     </div>
   );
 }
