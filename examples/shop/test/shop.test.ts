@@ -17,7 +17,12 @@ test('makes one invoice for an order, however often it is asked', async ({ mesh,
   expect(await mesh.reliable('shop').invoices()).toMatchObject({ total: 1 });
 });
 
-test('delivers nothing while the payment can still go back', async ({ mesh, shop, deliveries }) => {
+// This shop misses no event once it has delivered, so it is sure to hear of the payment that is held.
+const hearingAll = shopTest({ faults: ['repeatedEvent', 'lateEvent'] });
+hearingAll('delivers nothing while the payment can still go back', async ({ mesh, shop, deliveries }) => {
+  await mesh.customer.pay({ invoice: await shop.invoice('first') });
+  await expect.poll(() => deliveries).toContain('first');
+
   // A hold invoice keeps its payment from becoming final.
   const node = mesh.reliable('shop');
   const { invoice = '', paymentHash } = await node.holdinvoice({ amountMsat: PRICE_MSAT, label: 'order-held' });
@@ -28,7 +33,7 @@ test('delivers nothing while the payment can still go back', async ({ mesh, shop
 
   await mesh.customer.pay({ invoice: await shop.invoice('next') });
   await expect.poll(() => deliveries).toContain('next');
-  expect(deliveries).toEqual(['next']);
+  expect(deliveries).toEqual(['first', 'next']);
 });
 
 test('pays a refund once', refunds);
