@@ -46,8 +46,12 @@ if (only !== undefined) {
           const mesh = await play(seed);
           expectSound(seed, mesh, seed % REPLAY_EVERY === 0);
           count(mesh);
-          if (seed % REPEAT_EVERY === 0)
-            expect(journalHashes(await play(seed)), `seed ${seed}, again`).toEqual(journalHashes(mesh));
+          if (seed % REPEAT_EVERY === 0) {
+            const again = await play(seed);
+            expect(journalHashes(again), `seed ${seed}, again`).toEqual(journalHashes(mesh));
+            again.end();
+          }
+          mesh.end();
         }
       },
       TIMEOUT_MS,
