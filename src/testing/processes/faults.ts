@@ -1,6 +1,7 @@
 /** Finds money that is missing or made up in a mesh on processes. It holds the nodes' APIs against each other and the chain. */
 import { toMsat, type Msat } from '../../../protocols/units.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import { isWithin } from '../../cluster/foreign/rounding.ts';
 import { chainFaults } from './chain-faults.ts';
 import { holdingsOf, type Holdings } from './holdings.ts';
 import { underWay } from './settle.ts';
@@ -36,7 +37,9 @@ export function channelFaults(nodes: readonly Holdings[]): string[] {
         return `${what} holds ${localMsat + remoteMsat} of ${toMsat(capacitySat)} msat`;
       const peer = nodes.find(({ id }) => id === nodeId);
       const other = peer?.channels.find((each) => each.channelId === channelId && each.state === 'normal');
-      if (peer === undefined || other?.localMsat === remoteMsat) return [];
+      // Another implementation may tell whole satoshis only, as lnd does.
+      const mostMsat = peer?.own === undefined ? toMsat(1n) - 1n : 0n;
+      if (peer === undefined || (other !== undefined && isWithin(other.localMsat - remoteMsat, mostMsat))) return [];
       return `${what} gives ${peer.name} ${remoteMsat} msat, but ${peer.name} counts ${other?.localMsat ?? 'no such channel'}`;
     }),
   );
