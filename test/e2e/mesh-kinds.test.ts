@@ -144,6 +144,7 @@ for (const { kind, options, runs } of kinds) {
       const copy = await startMesh({ from, ...reader.options });
       try {
         await pay(copy.node('alice'), copy.node('bob'), 9_000n);
+        expect((await copy.node('alice').channels()).channels).toMatchObject([{ alias: 'bob' }]);
         await copy.faucet('alice', 50_000n);
         await copy.settle();
         expect(await channelsOf(copy.node('alice'))).toBe(before - 9_000n);

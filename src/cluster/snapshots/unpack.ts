@@ -19,12 +19,8 @@ import { faucetAddress } from '../chain/faucet.ts';
 import type { ChainKind } from '../choices.ts';
 import type { ProcessGroup } from '../process.ts';
 import type { StateFolder } from '../state.ts';
+import { withoutAddresses } from './forget-addresses.ts';
 
-/**
- * These tables say where peers listened. The mesh that was saved, or another from the same file, may still run there with
- * the same keys. Its nodes would take ours for their peers with an old state, and close the channels.
- */
-const ADDRESS_TABLES = /^(peers|peers_said|gossip_nodes|gossip_image|gossip_changed_\w+)$/;
 /** A chain whose last block is older gets a new one. A bitcoind would take itself for one that still syncs. */
 const MAX_TIP_AGE_SECONDS = 3_600;
 
@@ -48,7 +44,7 @@ export async function unpack(
   writeWarp(state.chain, Math.max(0, Math.ceil((image.timeMs - Date.now()) / 1_000)));
   const chain = await ChainProcess.start(group, { kind, folder: state.chain, logPath: state.logPath('chain') });
   try {
-    for (const node of image.nodes) writeNode(node, state.dataDir(node.settings.name));
+    for (const node of withoutAddresses(image.nodes)) writeNode(node, state.dataDir(node.settings.name));
     await replay(chain.rpc, image.chain);
     const { time } = z
       .object({ time: z.int() })
@@ -62,13 +58,13 @@ export async function unpack(
   }
 }
 
-function writeNode({ words, database: { schema, tables }, backup }: NodeImage, dataDir: string): void {
+function writeNode({ words, database: image, backup }: NodeImage, dataDir: string): void {
   mkdirSync(dataDir, { mode: 0o700 });
   writeSeedFile(dataDir, words, { randomBytes });
   if (backup !== undefined) backupFileIn(dataDir).write(backup);
   const database = openDatabase({ path: join(dataDir, DATABASE_FILE) });
   try {
-    restoreImage(database, { schema, tables: tables.filter(({ name }) => !ADDRESS_TABLES.test(name)) });
+    restoreImage(database, image);
   } finally {
     database.close();
   }
