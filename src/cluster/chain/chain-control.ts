@@ -6,7 +6,7 @@ import type { ChainRpc } from '../../chain/chain.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { ChainKind } from '../choices.ts';
 import { heightOf, mempoolOf } from './blocks.ts';
-import { payFromFaucet } from './faucet.ts';
+import { COINBASE_MATURITY, payFromFaucet } from './faucet.ts';
 import { isAddress, type ChainRules, type ChainStatus, type faucetInput } from './inputs.ts';
 import { feeratePerKwOf, type Miner } from './miner.ts';
 
@@ -86,6 +86,8 @@ export class ChainControl {
     const { chain, addressOf } = this.#options;
     const address = isAddress(to) ? to : await addressOf(to);
     return this.alone(async () => {
+      // A cluster that began without channels has a chain so short that no reward can be spent yet.
+      await chain.miner.mine(COINBASE_MATURITY - (await heightOf(chain.rpc)));
       const asked = Math.max(this.#fees.miners ?? 0, this.#fees.minimum ?? 0);
       const txid = await payFromFaucet(chain.rpc, address, amountSat, asked === 0 ? undefined : asked);
       if (confirm) await chain.miner.mine(1);

@@ -18,7 +18,7 @@ export const faucetOutput = Uint8Array.of(0, 32, ...sha256(faucetScript));
 export const faucetAddress = segwitAddress(faucetOutput, networks.regtest);
 
 /** By a rule of consensus, the reward of a block can be spent only after this many blocks. */
-const COINBASE_MATURITY = 100;
+export const COINBASE_MATURITY = 100;
 /** A payment with its change weighs less than this. */
 const WEIGHT = 600n;
 /** The change is never less, so that it is no dust. */
