@@ -27,29 +27,31 @@ export function retelling(nodes: readonly Node[], probe: Probe): Probe {
 }
 
 async function retell(nodes: readonly Node[]): Promise<void> {
-  const graphs = await Promise.all(nodes.map(async ({ client }) => policiesIn(await client.graph())));
-  const lost = nodes.flatMap((node, index) =>
-    (graphs[index] ?? [])
-      .filter(({ nodeId }) => nodeId === node.id)
-      .filter(({ key }) => graphs.some((graph) => graph.length > 0 && !graph.some((other) => other.key === key)))
-      .map((policy) => ({ node, ...policy })),
+  const graphs = await Promise.all(nodes.map(({ client }) => client.graph()));
+  // The owner's own graph may lack a policy as well, so every graph counts.
+  const lost = graphs.flatMap(({ channels }) =>
+    channels.flatMap(({ shortChannelId: channel, node1, node2, policy1, policy2 }) => [
+      ...(policy1 === undefined ? [{ channel, owner: node1 }] : []),
+      ...(policy2 === undefined ? [{ channel, owner: node2 }] : []),
+    ]),
   );
   await Promise.all(
-    lost.map(async ({ node, channel, feeBaseMsat }) => {
-      await node.client.setpolicy({ channel, feeBaseMsat: feeBaseMsat + 1n });
-      await sleep(BETWEEN_UPDATES_MS);
-      await node.client.setpolicy({ channel, feeBaseMsat });
+    nodes.flatMap((node) => {
+      const own = new Set(lost.filter(({ owner }) => owner === node.id).map(({ channel }) => channel));
+      return [...own].map((channel) => retellOne(node, channel));
     }),
   );
 }
 
-function policiesIn({ channels }: Awaited<ReturnType<NodeProcess['client']['graph']>>) {
-  return channels.flatMap(({ shortChannelId: channel, node1, node2, policy1, policy2 }) =>
-    [
-      { nodeId: node1, policy: policy1 },
-      { nodeId: node2, policy: policy2 },
-    ].flatMap(({ nodeId, policy }) =>
-      policy === undefined ? [] : [{ key: `${channel} ${nodeId}`, channel, nodeId, feeBaseMsat: policy.feeBaseMsat }],
-    ),
-  );
+async function retellOne({ client }: Node, channel: string): Promise<void> {
+  // A graph keeps a channel for a while after it was closed.
+  const { channels: open } = await client.channels({ state: 'normal' });
+  if (!open.some(({ shortChannelId }) => shortChannelId === channel)) return;
+  // Without a new value, `setpolicy` only tells the policy.
+  const [now] = (await client.setpolicy({ channel })).channels;
+  if (now === undefined) return;
+  const { feeBaseMsat } = now.policy;
+  await client.setpolicy({ channel, feeBaseMsat: feeBaseMsat + 1n });
+  await sleep(BETWEEN_UPDATES_MS);
+  await client.setpolicy({ channel, feeBaseMsat });
 }
