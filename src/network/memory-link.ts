@@ -2,13 +2,14 @@ import type { NodeId } from '../../protocols/units.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { NetworkError } from './errors.ts';
 import { MemoryPipe } from './memory-pipe.ts';
+import type { Course } from './memory-timing.ts';
 import type { NetworkHandlers } from './network.ts';
 
 /** The hub's functions that a link needs. */
 export interface LinkTiming {
   readonly clock: Clock;
-  /** Returns how long the next message takes. */
-  readonly delayMs: () => number;
+  /** Returns the timing of a new connection in one direction. */
+  course(from: NodeId, to: NodeId): Course;
   /** Returns how many of `count` messages in flight survive when the link breaks. */
   part(count: number): number;
 }
@@ -33,15 +34,16 @@ export class MemoryLink {
 
   constructor(timing: LinkTiming, dialler: LinkOwner, accepter: LinkOwner) {
     this.#timing = timing;
-    const there = new MemoryPipe(timing.clock, timing.delayMs);
-    const back = new MemoryPipe(timing.clock, timing.delayMs);
+    const there = new MemoryPipe(timing.clock, timing.course(dialler.nodeId, accepter.nodeId));
+    const back = new MemoryPipe(timing.clock, timing.course(accepter.nodeId, dialler.nodeId));
     this.dialler = new MemoryLinkEnd(this, dialler, accepter, false, there, back);
     this.accepter = new MemoryLinkEnd(this, accepter, dialler, true, back, there);
   }
 
   break(reason: string): void {
     for (const end of [this.dialler, this.accepter]) {
-      end.incoming.close(this.#timing.part(end.incoming.length), () => end.down(reason));
+      if (end.incoming.course.isMuted) end.incoming.reset(() => end.down(reason));
+      else end.incoming.close(this.#timing.part(end.incoming.length), () => end.down(reason));
     }
   }
 }

@@ -1,11 +1,13 @@
 import './polyfill.ts';
 import { toString as bytesToString } from 'uint8arrays/to-string';
 import type { NodeId } from '../../protocols/units.ts';
+import { pairKey } from '../links/plan.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { MAX_BOLT_MESSAGE_BYTES, NetworkError, messageTooLarge } from './errors.ts';
 import type { NetworkErrorCode } from './errors.ts';
 import { MemoryLink, memoryAddress } from './memory-link.ts';
 import type { LinkOwner, LinkTiming, MemoryLinkEnd } from './memory-link.ts';
+import { Course, type Shaping } from './memory-timing.ts';
 import type { Network, NetworkHandlers } from './network.ts';
 
 export interface MemoryHubOptions {
@@ -15,6 +17,8 @@ export interface MemoryHubOptions {
   /** Every message takes a whole number of milliseconds from `minDelayMs` to `maxDelayMs`, both included. */
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
+  /** A link with a shape takes its delays from that instead. */
+  readonly shaping?: Shaping;
   /** The bytes that may be in flight from one peer to another before the link ends. The default is 8 MiB. */
   readonly maxQueuedBytes?: number;
 }
@@ -32,6 +36,8 @@ export interface MemoryHub {
    */
   cut(a: NodeId, b: NodeId): void;
   heal(a: NodeId, b: NodeId): void;
+  /** Delivers what was held back in directions that `shaping` no longer mutes. */
+  resume(): void;
   /**
    * Ends a node at once, as `kill -9` does. Its handlers are not called again, and none of its promises settles. Some
    * of its messages in flight still arrive, as with `cut`. Messages to it are lost.
@@ -50,6 +56,7 @@ export function createMemoryHub(options: MemoryHubOptions): MemoryHub {
     network: (nodeId) => hub.network(nodeId),
     cut: (a, b) => hub.cut(a, b),
     heal: (a, b) => void hub.cuts.delete(pairKey(a, b)),
+    resume: () => hub.resume(),
     crash: (nodeId) => hub.crash(nodeId),
   };
 }
@@ -89,10 +96,19 @@ class Hub implements LinkTiming {
     network.ends.clear();
   }
 
-  delayMs = (): number => {
-    const { minDelayMs, maxDelayMs } = this.#options;
-    return minDelayMs + this.#below(maxDelayMs - minDelayMs + 1);
-  };
+  resume(): void {
+    for (const { ends } of this.nodes.values()) for (const { incoming } of ends.values()) incoming.resume();
+  }
+
+  course(from: NodeId, to: NodeId): Course {
+    const { minDelayMs, maxDelayMs, shaping } = this.#options;
+    return new Course(this.clock, () => minDelayMs + this.#below(maxDelayMs - minDelayMs + 1), shaping, from, to);
+  }
+
+  /** Whether two nodes can connect. A handshake needs both directions. */
+  isOpen(a: NodeId, b: NodeId): boolean {
+    return !this.cuts.has(pairKey(a, b)) && !this.course(a, b).isMuted && !this.course(b, a).isMuted;
+  }
 
   /** Returns how many of `count` messages in flight survive when the link breaks. */
   part(count: number): number {
@@ -149,7 +165,7 @@ class MemoryNetwork implements Network, LinkOwner {
     if (running !== undefined) return running.promise;
     const dial = Promise.withResolvers<void>();
     this.#dials.set(nodeId, dial);
-    this.#hub.clock.setTimer(this.#hub.delayMs(), () => this.#arriveAt(nodeId, address));
+    this.#hub.clock.setTimer(this.#hub.course(this.nodeId, nodeId).delayMs(0), () => this.#arriveAt(nodeId, address));
     return dial.promise;
   }
 
@@ -199,15 +215,17 @@ class MemoryNetwork implements Network, LinkOwner {
     const end = this.ends.get(nodeId);
     if (end === undefined || !end.usable) throw new NetworkError('not_connected', `no link to ${nodeId}`);
     const copy = request.slice();
-    const pass = async (): Promise<void> => {
+    const pass = async (course: Course, bytes: number, sentMs?: number): Promise<void> => {
       await new Promise<void>((resolve) => {
-        this.#hub.clock.setTimer(this.#hub.delayMs(), resolve);
+        this.#hub.clock.setTimer(course.delayMs(bytes, sentMs), resolve);
       });
       // A crashed node runs no more code, so whatever awaits this promise never continues.
       if (this.crashed) await new Promise<never>(() => {});
-      if (!end.usable) throw new NetworkError('stream_failed', `lost the link to ${nodeId} while syncing`);
+      if (!end.usable || course.isMuted) throw new NetworkError('stream_failed', `lost the link to ${nodeId} while syncing`);
     };
-    await pass();
+    await pass(this.#hub.course(this.nodeId, nodeId), copy.length);
+    // The peer sends all answers at once, so a shaped link delays them together.
+    const [back, askedMs] = [this.#hub.course(nodeId, this.nodeId), this.#hub.clock.now()];
     const answers = end.peer.handlers?.onSyncRequest(this.nodeId, copy)[Symbol.asyncIterator]();
     if (answers === undefined) throw new NetworkError('stream_failed', `${nodeId} does not answer`);
     try {
@@ -215,7 +233,7 @@ class MemoryNetwork implements Network, LinkOwner {
         const next = await answers.next();
         if (next.done === true) return;
         const answer = next.value.slice();
-        await pass();
+        await pass(back, answer.length, askedMs);
         yield answer;
       }
     } finally {
@@ -256,7 +274,7 @@ class MemoryNetwork implements Network, LinkOwner {
       this.#dialFailed(nodeId, other ? 'peer_identity_mismatch' : 'peer_unreachable', `${address} is not ${nodeId}`);
     } else if (peer === undefined && address === undefined) {
       this.#dialFailed(nodeId, 'peer_unknown_address', `no address of ${nodeId} is known`);
-    } else if (peer === undefined || !peer.#running || this.#hub.cuts.has(pairKey(this.nodeId, nodeId))) {
+    } else if (peer === undefined || !peer.#running || !this.#hub.isOpen(this.nodeId, nodeId)) {
       this.#dialFailed(nodeId, 'peer_unreachable', `${nodeId} does not answer`);
     } else {
       this.#accept(peer);
@@ -291,9 +309,13 @@ class MemoryNetwork implements Network, LinkOwner {
   #flood(message: Uint8Array, except?: NodeId): void {
     for (const [peerId, end] of this.ends) {
       if (end.state !== 'up' || peerId === except) continue;
-      this.#hub.clock.setTimer(this.#hub.delayMs(), () => {
+      const deliver = (): void => {
         if (end.peer.alive && this.ends.get(peerId) === end) end.peer.receiveGossip(message.slice(), this.nodeId);
-      });
+      };
+      // Over a shaped or muted link, gossip waits in line with the other messages.
+      const { course } = end.outgoing;
+      if (course.isPlain) this.#hub.clock.setTimer(course.delayMs(message.length), deliver);
+      else end.outgoing.send(message.length, deliver);
     }
   }
 
@@ -308,10 +330,6 @@ class MemoryNetwork implements Network, LinkOwner {
     this.#seen.set(key, now + GOSSIP_SEEN_MS);
     return true;
   }
-}
-
-function pairKey(a: NodeId, b: NodeId): string {
-  return a < b ? `${a} ${b}` : `${b} ${a}`;
 }
 
 function stopped(nodeId: NodeId): NetworkError {

@@ -1,4 +1,5 @@
 import type { Clock } from '../runtime/clock.ts';
+import type { Course } from './memory-timing.ts';
 
 interface Item {
   readonly dueMs: number;
@@ -8,11 +9,12 @@ interface Item {
 
 /**
  * One direction of a link in memory. Items leave in the order in which they came, each after a delay of its own. If the
- * delivery of an item returns a promise, the items after it wait until that resolves.
+ * delivery of an item returns a promise, the items after it wait until that resolves. While the direction is muted,
+ * all wait.
  */
 export class MemoryPipe {
   readonly #clock: Clock;
-  readonly #delayMs: () => number;
+  readonly course: Course;
   #items: Item[] = [];
   #lastDueMs = 0;
   #queuedBytes = 0;
@@ -20,9 +22,9 @@ export class MemoryPipe {
   #delivering = false;
   #closed = false;
 
-  constructor(clock: Clock, delayMs: () => number) {
+  constructor(clock: Clock, course: Course) {
     this.#clock = clock;
-    this.#delayMs = delayMs;
+    this.course = course;
   }
 
   /** The number of bytes in flight. */
@@ -33,10 +35,10 @@ export class MemoryPipe {
   /** Sends an item. Items that are sent after the pipe was closed are lost. */
   send(bytes: number, deliver: () => void | Promise<void>): void {
     if (this.#closed) return;
-    this.#lastDueMs = Math.max(this.#lastDueMs, this.#clock.now() + this.#delayMs());
+    this.#lastDueMs = Math.max(this.#lastDueMs, this.#clock.now() + this.course.delayMs(bytes));
     this.#items.push({ dueMs: this.#lastDueMs, bytes, deliver });
     this.#queuedBytes += bytes;
-    this.#schedule();
+    this.resume();
   }
 
   /**
@@ -60,17 +62,24 @@ export class MemoryPipe {
     this.#cancelTimer = undefined;
   }
 
+  /** Drops everything in flight and runs `onEnd` soon, also while the direction is muted. */
+  reset(onEnd: () => void): void {
+    this.destroy();
+    this.#cancelTimer = this.#clock.setTimer(0, onEnd);
+  }
+
   /** The number of items in flight. */
   get length(): number {
     return this.#items.length;
   }
 
-  #schedule(): void {
+  /** Sets the timer of the next item. Call this when the direction is no longer muted. */
+  resume(): void {
     const next = this.#items[0];
     if (next === undefined || this.#delivering || this.#cancelTimer !== undefined) return;
     this.#cancelTimer = this.#clock.setTimer(next.dueMs - this.#clock.now(), () => {
       this.#cancelTimer = undefined;
-      this.#deliverNext();
+      if (!this.course.isMuted) this.#deliverNext();
     });
   }
 
@@ -80,13 +89,13 @@ export class MemoryPipe {
     this.#queuedBytes -= item.bytes;
     const busy = item.deliver();
     if (!(busy instanceof Promise)) {
-      this.#schedule();
+      this.resume();
       return;
     }
     this.#delivering = true;
     void busy.then(() => {
       this.#delivering = false;
-      this.#schedule();
+      this.resume();
     });
   }
 }

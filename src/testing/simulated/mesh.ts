@@ -10,6 +10,7 @@ import { MeshChain, START_MS, type ChainImage } from './chain.ts';
 import { MeshClock } from './clock.ts';
 import { DatabaseLoans } from './databases.ts';
 import { isHardship } from './hardships.ts';
+import { MeshLinks } from './links.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
 import type { MeshProgram } from './program.ts';
 import { blocksToSkip, isAtRest, waitsForBlocks } from './rest.ts';
@@ -67,6 +68,7 @@ export class Mesh {
   readonly clock: MeshClock;
   readonly random: Seeded;
   readonly hub: MemoryHub;
+  readonly links: MeshLinks = new MeshLinks(this);
   readonly chain: MeshChain;
   /** These towers run beside the nodes. */
   readonly watchers: MeshProgram<unknown>[] = [];
@@ -79,7 +81,6 @@ export class Mesh {
   allowsHardship = false;
   /** These would be problems without `allowsHardship`. */
   readonly hardships: string[] = [];
-  readonly #cuts = new Set<readonly [MeshNode, MeshNode]>();
 
   constructor({
     seed,
@@ -97,7 +98,14 @@ export class Mesh {
     this.#story = new Story(this.clock);
     this.random = new Seeded(seed);
     const links = this.random.fork('links');
-    this.hub = createMemoryHub({ clock: this.clock.forWork, random: () => links.next(), minDelayMs, maxDelayMs });
+    const shapes = this.random.fork('shapes of links');
+    this.hub = createMemoryHub({
+      clock: this.clock.forWork,
+      random: () => links.next(),
+      minDelayMs,
+      maxDelayMs,
+      shaping: { lane: (from, to) => this.links.lane(from, to), random: () => shapes.next() },
+    });
     this.chain = new MeshChain(this.clock, chain);
     this.world = {
       clock: this.clock,
@@ -218,19 +226,16 @@ export class Mesh {
   }
 
   cut(a: MeshNode, b: MeshNode): void {
-    this.trace(() => `the link between ${a.name} and ${b.name} is cut`);
-    this.#cuts.add([a, b]);
-    this.hub.cut(a.nodeId, b.nodeId);
+    this.links.cut(a.name, b.name);
   }
 
   heal(a: MeshNode, b: MeshNode): void {
-    this.trace(() => `the link between ${a.name} and ${b.name} is healed`);
-    this.hub.heal(a.nodeId, b.nodeId);
+    this.links.mend(a.name, b.name);
   }
 
   /** Heals every link and starts every node that is down. */
   mend(): void {
-    for (const [a, b] of this.#cuts) this.heal(a, b);
+    this.links.heal();
     for (const node of this.nodes) {
       node.spare();
       node.start();
