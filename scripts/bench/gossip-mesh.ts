@@ -2,6 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../../src/cluster/cluster.ts';
+import { Links } from '../../src/cluster/links/links.ts';
 import { nameOf } from '../../src/cluster/names.ts';
 import type { NodeProcess } from '../../src/cluster/node-process.ts';
 import { openChannels, waitForChannels } from '../../src/cluster/open-channels.ts';
@@ -39,7 +40,7 @@ export async function startMesh(bench: Bench, numNodes: number, numChannels: num
     fillStore(bench.dataDir(name), told);
     nodes[index] = await bench.startNode(name, ['--chain-poll-interval-ms', '1000']);
   });
-  const cluster = { chain, nodes };
+  const cluster = { chain, nodes, links: new Links(nodes) };
   const edges = channelsOf('small-world', numNodes, new SeededRandom('bench'));
   note(`opening ${edges.length} channels between them ...`);
   await openChannels(cluster, edges);

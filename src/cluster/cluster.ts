@@ -10,6 +10,7 @@ import { QUICK_GOSSIP_FLAGS, chainFor, implementationsOf, notMixed } from './for
 import { ownCommandPath } from './foreign/own-command.ts';
 import { FIRST_USABLE_HEIGHT } from './foreign/shared-chain.ts';
 import { layoutOf } from './layout.ts';
+import { Links } from './links/links.ts';
 import { NodeProcess } from './node-process.ts';
 import { freePorts, isPortFree } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
@@ -30,6 +31,7 @@ export interface Cluster {
   readonly chain: ChainProcess;
   readonly nodes: readonly NodeProcess[];
   readonly tower?: TowerProcess;
+  readonly links: Links;
 }
 
 export interface NodePorts {
@@ -121,7 +123,7 @@ export async function startCluster({
     const lightningPort = settings.ports[listed.length + index] ?? 0;
     nodes[index] = await startNode(node, { port, lightningPort, apiPort: apiPorts[index] ?? 0 });
   });
-  return { chain, nodes, startNode, ...(tower && { tower }) };
+  return { chain, nodes, links: new Links(nodes), startNode, ...(tower && { tower }) };
 }
 
 /**

@@ -48,11 +48,13 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   mkdirSync(dirname(logPath), { recursive: true, mode: 0o700 });
   const write = (line: string): void => appendFileSync(logPath, line, { mode: 0o600 });
   const logger = createLogger({ level: 'info', format: 'readable' }, { write });
-  const links = edges.map((edge) => [nodeAt(cluster, edge.opener), nodeAt(cluster, edge.accepter)] as const);
+  await cluster.links.follow(
+    edges.map((edge) => [nodeAt(cluster, edge.opener).name, nodeAt(cluster, edge.accepter).name]),
+  );
   const { say = () => {}, cheatPauseMs: pauseMs = CHEAT_PAUSE_MS } = options;
   const cheats = new Cheats({ cluster, pauseMs, say });
   const warp = (seconds: number): Promise<void> => warpCluster(cluster, seconds);
-  const control = new ClusterControl({ ...cluster, warp, cheats, links, traffic, blockIntervalSeconds, logger });
+  const control = new ClusterControl({ ...cluster, warp, cheats, traffic, blockIntervalSeconds, logger });
   const topology = options.changeable && new TopologyControl({ ...options.changeable, control, traffic });
   const snapshots = options.changeable && new ClusterSnapshots({ ...options.changeable, control, traffic });
   try {

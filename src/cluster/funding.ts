@@ -46,7 +46,7 @@ export async function fundWallets({ chain, nodes }: Cluster, needs: readonly Nee
 }
 
 /** Waits until every node has handled the chain's tip. */
-export async function waitForChain({ chain, nodes }: Cluster): Promise<void> {
+export async function waitForChain({ chain, nodes }: Pick<Cluster, 'chain' | 'nodes'>): Promise<void> {
   const height = await chain.height();
   await waitUntil(`every node has seen block ${height}`, patienceMs(nodes), async () => {
     for (const node of nodes) {

@@ -1,9 +1,11 @@
 /** Runs a node of the cluster. */
+import { rmSync } from 'node:fs';
 import type { Client } from '../api/client.ts';
 import { isMultiaddr } from '../api/fields.ts';
 import type { Implementation } from './choices.ts';
 import { DaemonProcess, type DaemonOptions } from './daemon-process.ts';
 import { programFlags } from './foreign/mixed.ts';
+import { detoursPath } from './links/link-end.ts';
 import type { ProcessGroup } from './process.ts';
 
 export interface NodeProcessOptions extends DaemonOptions {
@@ -24,9 +26,12 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
   static async start(group: ProcessGroup, options: NodeProcessOptions): Promise<NodeProcess> {
     const { name, port, lightningPort = 0, flags = [], implementation } = options;
     const listen = ['--listen', addressOf(port), '--lightning-listen', `127.0.0.1:${lightningPort}`];
+    // The detours of an earlier run lead to a proxy that is gone.
+    const detours = detoursPath(options.dataDir);
+    rmSync(detours, { force: true });
     const own =
       implementation === undefined
-        ? [...listen, ...flags]
+        ? [...listen, '--detours-file', detours, ...flags]
         : [...programFlags(implementation), '--port', String(lightningPort || port)];
     const node = new NodeProcess(group, options, ['--alias', name, ...own]);
     await node.restart();

@@ -36,7 +36,7 @@ export async function connectAll(cluster: Cluster, layout: Topology, say: (text:
 /** Opens the missing channels and mines blocks. Returns how many were opened. */
 export async function openChannels(cluster: Cluster, edges: readonly Edge[], depth = depthFor([])): Promise<number> {
   const links = edges.map((edge) => linkOf(cluster, edge));
-  await forEachLimited(links, OPENINGS_AT_ONCE, connect);
+  await forEachLimited(links, OPENINGS_AT_ONCE, ({ opener, accepter }) => cluster.links.connect(opener, accepter));
   const missing = await linksWithout(links);
   if (missing.length > 0) {
     await fundWallets(
@@ -105,10 +105,6 @@ export async function waitForGossip({ nodes }: Cluster, all: readonly Edge[]): P
     return undefined;
   };
   await waitUntil('the gossip has reached every node', patienceMs(nodes), retelling(nodes, unheard));
-}
-
-async function connect({ opener, accepter }: Link): Promise<void> {
-  await opener.client.connect({ nodeId: accepter.id, address: accepter.addressFor(opener) });
 }
 
 /** Returns the links that have no channel. Two nodes may have several, so each channel counts for one link only. */

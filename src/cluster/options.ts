@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { profileNames, type LinkProfile } from '../links/shape.ts';
 import { MAX_PER_SECOND, chainKinds, type ChainKind, type Implementation } from './choices.ts';
 import { implementationList } from './foreign/option.ts';
 import { topologies, type TopologyKind } from './topology.ts';
@@ -23,6 +24,8 @@ export interface ClusterOptions {
   readonly blockInterval: number;
   /** The number of random payments in a second while the cluster stays up. */
   readonly traffic: number;
+  /** The profile of all links. */
+  readonly links?: LinkProfile;
   /** True to run a watchtower for all nodes. */
   readonly tower: boolean;
   readonly dashboard: boolean;
@@ -124,6 +127,11 @@ export function createClusterCommand(program: string): Command {
       `Random small payments a second after the first payments, 0 to ${MAX_PER_SECOND}, such as 2 or 0.5`,
       perSecond,
       0,
+    )
+    .addOption(
+      new Option('--links <profile>', 'Latency, jitter, stalls and bandwidth of all links (default: none)').choices(
+        profileNames,
+      ),
     )
     .option(
       '--tower',

@@ -139,6 +139,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       await running?.dashboard?.close();
     } finally {
       await group.stop();
+      running?.cluster.links.close();
       // After a failure the folder is kept, since its logs are worth more than the space.
       const leave = hasFailed && !signal.aborted;
       state.close({ leave });
@@ -176,6 +177,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     flags,
     onStarted: (name) => progress.say(`${name} is up`),
   });
+  if (options.links !== undefined) await cluster.links.change((plan) => plan.shapeAll({ profile: options.links }));
   const traffic = new Traffic(cluster.nodes, new SeededRandom(`${seed} traffic`));
   traffic.follow(layoutOf(settings));
   if (options.check || !options.dashboard) return { cluster, traffic, dashboard: undefined };

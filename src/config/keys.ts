@@ -124,6 +124,9 @@ export const configSchema = z.strictObject({
   bootstrap: list(peer, 256, `<node id>@${MESH_EXAMPLE}`)
     .default([])
     .describe('Mesh peers to connect to first: <node id>@<multiaddr>'),
+  detoursFile: file
+    .optional()
+    .describe("File by which a test cluster sends this node's connections to its other nodes through a proxy"),
   lightning: z
     .strictObject({
       listen: list(hostPort, 16, LIGHTNING_EXAMPLE)

@@ -10,6 +10,7 @@ import { CHAIN_HASHES } from '../chain/chain-hashes.ts';
 import { ConfigError, type Config } from '../config/config.ts';
 import { announcedAddresses } from '../gossip/announced-addresses.ts';
 import type { Logger } from '../logging.ts';
+import { Detours } from '../network/detours.ts';
 import { joinNetworks } from '../network/joined-network.ts';
 import { createLibp2pNetwork } from '../network/libp2p-network.ts';
 import { LightningNetwork } from '../network/lightning/lightning-network.ts';
@@ -61,7 +62,9 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     logCrypto(logger);
     const metrics = new NodeMetrics();
     const chainHash = bytesOf(CHAIN_HASHES[config.network]);
+    const detours = config.detoursFile === undefined ? undefined : new Detours(config.detoursFile);
     const mesh = createLibp2pNetwork({
+      detours,
       privateKey: signer.node.libp2pPrivateKey(),
       listen: config.listen,
       announce: config.announce,
@@ -75,6 +78,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
         nodeId: mesh.nodeId,
         key: { publicKey: signer.node.nodeId, ecdh: (publicKey) => signer.node.ecdh(publicKey) },
         listen: lightning.listen,
+        detours,
         chainHash,
         findAddresses: (nodeId) => (node === undefined ? [] : announcedAddresses(node.gossip.store, nodeId)),
         limits: { gossipFlushMs: lightning.gossipFlushMs },

@@ -18,6 +18,12 @@ export interface Lane {
 export class LinkPlan {
   #all: LinkShape | undefined;
   readonly #links = new Map<string, LinkView>();
+  readonly #names: () => readonly string[];
+
+  /** `names` returns the nodes that the mesh has now. */
+  constructor(names: () => readonly string[]) {
+    this.#names = names;
+  }
 
   get state(): LinkState {
     return structuredClone({ ...(this.#all && { all: this.#all }), links: [...this.#links.values()] });
@@ -51,19 +57,20 @@ export class LinkPlan {
     delete link.muted;
   }
 
-  /** Cuts the links between groups. Those of `names` that are in no group are one more. */
-  partition(groups: readonly (readonly string[])[], names: readonly string[]): void {
+  /** Cuts the links between groups. The nodes that are in no group are one more. */
+  partition(groups: readonly (readonly string[])[]): void {
     const groupOf = new Map(groups.flatMap((group, index) => group.map((name) => [name, index] as const)));
-    for (const [a, b] of pairsOf(names)) if (groupOf.get(a) !== groupOf.get(b)) this.cut(a, b);
+    for (const [a, b] of pairsOf(this.#names())) if (groupOf.get(a) !== groupOf.get(b)) this.cut(a, b);
   }
 
   heal(): void {
     for (const { a, b } of this.#links.values()) this.mend(a, b);
   }
 
-  /** Forgets the links of a node that has left, so that a new node of its name inherits none. */
-  forget(name: string): void {
-    for (const [key, { a, b }] of this.#links) if (a === name || b === name) this.#links.delete(key);
+  /** Forgets the links of nodes that have left, so that a new node of such a name inherits none. */
+  prune(): void {
+    const names = new Set(this.#names());
+    for (const [key, { a, b }] of this.#links) if (!names.has(a) || !names.has(b)) this.#links.delete(key);
   }
 
   isCut(a: string, b: string): boolean {
@@ -78,14 +85,25 @@ export class LinkPlan {
   view(a: string, b: string): LinkView {
     const muted = this.#links.get(pairKey(a, b))?.muted;
     const { shape } = this.lane(a, b);
-    return { a, b, isCut: this.isCut(a, b), ...(muted && { muted: [...muted] }), ...(shape && { shape: { ...shape } }) };
+    return {
+      a,
+      b,
+      isCut: this.isCut(a, b),
+      ...(muted && { muted: [...muted] }),
+      ...(shape && { shape: { ...shape } }),
+    };
   }
 
-  /** Returns the links between these nodes that are cut or have a shape. */
-  list(names: readonly string[]): LinkView[] {
-    return pairsOf(names)
+  /** Returns the links that are cut or have a shape. */
+  list(): LinkView[] {
+    return pairsOf(this.#names())
       .map(([a, b]) => this.view(a, b))
       .filter((link) => isBroken(link) || link.shape !== undefined);
+  }
+
+  /** Returns those links of an earlier list that were cut then, and are whole now. */
+  mendedSince(earlier: readonly LinkView[]): LinkView[] {
+    return earlier.filter((link) => isBroken(link) && !isBroken(this.view(link.a, link.b)));
   }
 
   #link(a: string, b: string): LinkView {

@@ -9,13 +9,14 @@ import type { Libp2p, PeerId, PrivateKey } from '@libp2p/interface';
 import type { KadDHT } from '@libp2p/kad-dht';
 import { ping } from '@libp2p/ping';
 import type { Ping } from '@libp2p/ping';
-import { tcp } from '@libp2p/tcp';
 import { yamux } from '@libp2p/yamux';
 import { CODE_UNIX, multiaddr } from '@multiformats/multiaddr';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import type { NodeId } from '../../protocols/units.ts';
 import { systemClock, type Clock } from '../runtime/clock.ts';
+import { detouredTcp } from './detoured-tcp.ts';
+import type { Detours } from './detours.ts';
 import { dhtService } from './dht.ts';
 import { NetworkError } from './errors.ts';
 import { wholeFrames } from './fewer-writes.ts';
@@ -44,6 +45,7 @@ export interface Libp2pNodeOptions {
   readonly liars: Pick<Liars, 'isDistrusted' | 'isRefused'>;
   readonly isKept: (nodeId: NodeId) => boolean;
   readonly clock?: Clock;
+  readonly detours?: Detours | undefined;
 }
 
 /**
@@ -76,7 +78,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
     privateKey,
     nodeInfo: { name: 'runnel', userAgent: 'runnel' },
     addresses: { listen: listen.map(String), announce: announce.map(String) },
-    transports: [tcp()],
+    transports: [detouredTcp(options.detours)],
     connectionProtector: wholeFrames,
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [

@@ -10,12 +10,13 @@ import type { Clock } from '../runtime/clock.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';
 import { deadline } from './deadline.ts';
+import type { Detours } from './detours.ts';
 import { dialPeer } from './dial-peer.ts';
 import { NetworkError } from './errors.ts';
 import { GossipTopic } from './gossip-topic.ts';
 import { abortConnection, closeConnections } from './hang-up.ts';
 import { Liars } from './liars.ts';
-import { defaultNetworkLimits } from './limits.ts';
+import { defaultMeshLimits } from './limits.ts';
 import type { NetworkLimits } from './limits.ts';
 import { LinkTable } from './link-table.ts';
 import { listenError } from './listen-error.ts';
@@ -37,6 +38,7 @@ export interface Libp2pNetworkOptions {
   readonly chainHash: Uint8Array;
   readonly limits?: Partial<NetworkLimits>;
   readonly clock?: Clock;
+  readonly detours?: Detours | undefined;
 }
 
 /** The interval at which lost bootstrap nodes are dialled again and lost gossip streams are opened again. */
@@ -83,7 +85,7 @@ class Libp2pNetwork implements Network {
     this.#options = options;
     this.#privateKey = nodeKey(options.privateKey);
     this.nodeId = hexOf(this.#privateKey.publicKey.raw);
-    this.#limits = { ...defaultNetworkLimits, ...options.limits };
+    this.#limits = { ...defaultMeshLimits, ...options.limits };
     this.#clock = options.clock ?? systemClock;
     // The call is deferred, since handlers never run inside a call to the network.
     this.#liars = new Liars({
@@ -113,6 +115,7 @@ class Libp2pNetwork implements Network {
       liars: this.#liars,
       isKept,
       clock: this.#clock,
+      detours: this.#options.detours,
     });
     const links = new LinkTable({
       nodeId: this.nodeId,

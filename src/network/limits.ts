@@ -73,3 +73,13 @@ export const defaultNetworkLimits: NetworkLimits = {
   syncIdleTimeoutMs: 15_000,
   maxSyncBytes: 256 * 1024 * 1024,
 };
+
+/**
+ * A link of the mesh takes some eight round trips to come up, where one of BOLT 8 takes three. Over Tor that is 7 s, and
+ * more with each packet that is lost.
+ */
+export const defaultMeshLimits: NetworkLimits = {
+  ...defaultNetworkLimits,
+  connectTimeoutMs: 30_000,
+  handshakeTimeoutMs: 15_000,
+};

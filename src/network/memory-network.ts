@@ -221,7 +221,8 @@ class MemoryNetwork implements Network, LinkOwner {
       });
       // A crashed node runs no more code, so whatever awaits this promise never continues.
       if (this.crashed) await new Promise<never>(() => {});
-      if (!end.usable || course.isMuted) throw new NetworkError('stream_failed', `lost the link to ${nodeId} while syncing`);
+      if (!end.usable || course.isMuted)
+        throw new NetworkError('stream_failed', `lost the link to ${nodeId} while syncing`);
     };
     await pass(this.#hub.course(this.nodeId, nodeId), copy.length);
     // The peer sends all answers at once, so a shaped link delays them together.

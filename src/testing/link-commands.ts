@@ -1,6 +1,10 @@
 /** Declares what a test can do to the links between a mesh's nodes. `src/links/inputs.ts` checks the inputs. */
-import type { LinkView } from '../links/inputs.ts';
+import type { z } from 'zod';
+import { problemsOf } from '../api/errors.ts';
+import { cutInput, mendInput, partitionInput, shapeOrProfile, type LinkView } from '../links/inputs.ts';
+import type { LinkPlan } from '../links/plan.ts';
 import type { LinkProfile, ShapeSettings } from '../links/shape.ts';
+import { MeshError } from './mesh-error.ts';
 import type { NodeName } from './test-mesh.ts';
 
 /** Any two nodes have a link, with or without a channel. What is set here outlasts restarts, and snapshots hold it. */
@@ -22,4 +26,53 @@ export interface LinkCommands {
   heal(): Promise<void>;
   /** Returns the links that are cut or have a shape. */
   links(): Promise<LinkView[]>;
+}
+
+/** The links of one kind of mesh, which take checked input. */
+export type LinkBackend = Pick<LinkPlan, 'shape' | 'shapeAll' | 'cut' | 'mend' | 'partition' | 'heal'>;
+
+export interface LinkSite {
+  /** Returns a node's name. Throws if the mesh has no such node. */
+  nameOf(node: NodeName): string;
+  /** Resolves once the change is in force. */
+  change(edit: (links: LinkBackend) => void): Promise<void>;
+  list(): LinkView[];
+}
+
+export function linkCommands({ nameOf, change, list }: LinkSite): LinkCommands {
+  const ends = (a: NodeName, b: NodeName) => checked(mendInput, { a: nameOf(a), b: nameOf(b) });
+  return {
+    async link(first, second, shape) {
+      const [{ a, b }, settings] = [ends(first, second), checked(shapeOrProfile, shape)];
+      await change((links) => links.shape(a, b, settings));
+    },
+    async linkAll(shape) {
+      const settings = checked(shapeOrProfile, shape);
+      await change((links) => links.shapeAll(settings));
+    },
+    async cut(first, second, options) {
+      const { a, b, oneWay } = checked(cutInput, { ...options, ...ends(first, second) });
+      await change((links) => links.cut(a, b, oneWay));
+    },
+    async mend(first, second) {
+      const { a, b } = ends(first, second);
+      await change((links) => links.mend(a, b));
+    },
+    async partition(...given) {
+      const named = given.map((group) => (Array.isArray(group) ? group.map(nameOf) : group));
+      const { groups } = checked(partitionInput, { groups: named });
+      await change((links) => links.partition(groups));
+    },
+    heal: async () => change((links) => links.heal()),
+    links: async () => list(),
+  };
+}
+
+function checked<Schema extends z.ZodType>(schema: Schema, input: unknown): z.output<Schema> {
+  const result = schema.safeParse(input);
+  if (result.success) return result.data;
+  const problems = problemsOf(result.error).map(({ field, message }) =>
+    field === '' ? message : `${field}: ${message}`,
+  );
+  throw new MeshError('invalid_link', problems.join('; '));
 }

@@ -2,6 +2,7 @@
 import type { Client } from '../api/client.ts';
 import type { ChainCommands } from './chain-commands.ts';
 import type { HoldCommands } from './hold-commands.ts';
+import type { LinkCommands } from './link-commands.ts';
 import type { TopologyCommands } from './topology-commands.ts';
 
 /** A node's typed client, with what an app in another language needs to reach the same API. */
@@ -40,7 +41,8 @@ export interface SnapshotCommands {
   save(path: string): Promise<void>;
 }
 
-export interface TestMesh extends NodeCommands, TopologyCommands, ChainCommands, SnapshotCommands, HoldCommands {
+export interface TestMesh
+  extends NodeCommands, TopologyCommands, ChainCommands, SnapshotCommands, LinkCommands, HoldCommands {
   /** In one process, the same seed and the same calls give the same journals. */
   readonly seed: string;
   /** A mesh on processes has a dashboard. Its link also names the mesh to `runnel cluster <verb> --cluster`. */

@@ -192,6 +192,24 @@ describe("a cluster's dashboard", () => {
     },
   );
 
+  it('lets no gossip go around a partition, and pays over slow links after it', { timeout: TIMEOUT_MS }, async () => {
+    const [first, second, third] = cluster.nodes;
+    const knowsFee = async (node: typeof first): Promise<boolean> =>
+      (await node!.client.graph()).channels.some(({ policy1, policy2 }) =>
+        [policy1, policy2].some((policy) => policy?.feeProportionalMillionths === 777),
+      );
+    await act('links/shape-all', { profile: 'continents' });
+    await act('links/partition', { groups: [['carol']] });
+    await first!.client.setpolicy({ channel: 'bob', feeProportionalMillionths: 777 });
+    await until(async () => expect(await knowsFee(second)).toBe(true));
+    await expect(third!.client.connect({ nodeId: first!.id, address: first!.address })).rejects.toThrow(/connect/);
+    expect(await knowsFee(third)).toBe(false);
+    await act('links/heal');
+    await until(async () => expect(await knowsFee(third)).toBe(true));
+    await until(async () => expect(await pay()).toBe(1));
+    await act('links/shape-all', { profile: 'none' });
+  });
+
   it('has payments made for show', { timeout: TIMEOUT_MS }, async () => {
     await act('traffic', { perSecond: 10 });
     await until(() => expect(lastMesh()?.traffic).toMatchObject({ perSecond: 10, succeeded: expect.any(Number) }));

@@ -1,6 +1,7 @@
 /** Tests whole nodes on virtual time over links that are slow, muted or cut. */
 import { describe, expect, it } from 'vitest';
-import { faultsOf, journalHashes, paymentsOf } from '../../src/testing/simulated/invariants.ts';
+import { faultsOf, journalHashes } from '../../src/testing/simulated/invariants.ts';
+import { paymentsOf } from '../../src/testing/simulated/invariants/payments.ts';
 import { Mesh } from '../../src/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/testing/simulated/node.ts';
 
@@ -12,7 +13,9 @@ async function line(seed: string, nodes: readonly string[]): Promise<Mesh> {
   const mesh = await Mesh.create({ seed, nodes });
   for (const [index, name] of nodes.slice(1).entries()) await open(mesh, nodes[index]!, name);
   await mesh.mine(6);
-  await mesh.until('all know all channels', () => mesh.nodes.every((node) => graphOf(node).length === nodes.length - 1));
+  await mesh.until('all know all channels', () =>
+    mesh.nodes.every((node) => graphOf(node).length === nodes.length - 1),
+  );
   await mesh.runFor(MINUTE_MS);
   return mesh;
 }
@@ -30,7 +33,7 @@ const graphOf = ({ node: { graph } }: MeshNode): string[] =>
 const isUp = (mesh: Mesh, name: string, peer: string): boolean =>
   mesh.named(name).node.peers.isUp(mesh.named(peer).nodeId);
 
-const numPaid = (mesh: Mesh): number => paymentsOf(mesh).filter(({ payment }) => payment.state === 'succeeded').length;
+const numPaid = (mesh: Mesh): number => paymentsOf(mesh).filter(({ payment }) => payment.status === 'succeeded').length;
 
 /** Returns how long a payment takes until the payer has the preimage, and lets the mesh come to rest. */
 async function timePayment(mesh: Mesh, payer: string, payee: string): Promise<number> {

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { towerMethods } from '../../api/contract/tower.ts';
 import type { eventSchema } from '../../api/events.ts';
 import { blockHeight, channelId, channelRef, count, integer, nodeId } from '../../api/fields.ts';
+import { linkSchema, shapeSchema } from '../../links/inputs.ts';
 import { chainRulesSchema } from '../chain/inputs.ts';
 import { cheatSteps } from '../cheat/steps.ts';
 import { MAX_PER_SECOND, chainKinds, implementations } from '../choices.ts';
@@ -41,7 +42,10 @@ export const meshSchema = z.object({
   tower: tower.optional(),
   /** The cheat that is being played, or the last one. */
   cheat: cheat.optional(),
-  links: z.array(z.object({ a: nodeName, b: nodeName, isCut: z.boolean() })),
+  /** The pairs with a channel, and the others that are cut or have a shape of their own. */
+  links: z.array(linkSchema),
+  /** The shape of the links that are not listed. */
+  allLinks: shapeSchema.optional(),
   blockHeight,
   chain: z.enum(chainKinds),
   /** The seconds from one automatic block to the next. 0 means that no blocks are mined automatically. */
@@ -61,9 +65,5 @@ export type ControlMessage =
   | { readonly mesh: Mesh };
 
 export const nodeInput = z.strictObject({ name: nodeName });
-export const linkInput = z.strictObject({ a: nodeName, b: nodeName }).refine(({ a, b }) => a !== b, {
-  error: 'expected two nodes, got the same twice',
-  path: ['b'],
-});
 export const cheatInput = z.strictObject({ cheater: nodeName, channel: channelRef });
 export const trafficInput = z.strictObject({ perSecond });

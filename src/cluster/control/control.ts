@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { ApiError } from '../../api/errors.ts';
 import { eventSchema } from '../../api/events.ts';
+import type { LinkPlan } from '../../links/plan.ts';
 import type { Logger } from '../../logging.ts';
 import { systemClock } from '../../runtime/clock.ts';
 import type { Topology } from '../../topology/topology.ts';
@@ -9,13 +10,13 @@ import type { ChainProcess } from '../chain-process.ts';
 import { ChainControl, type ChainControlOptions } from '../chain/chain-control.ts';
 import { isPlain } from '../chain/inputs.ts';
 import type { Cheats } from '../cheat/cheats.ts';
+import type { Links } from '../links/links.ts';
 import type { NodeState } from '../node-life.ts';
 import { reconnect } from '../reconnect.ts';
 import type { Traffic } from '../traffic.ts';
 import type { ControlMessage, Mesh } from './contract.ts';
 import type { ControlledDaemon, ControlledNode } from './controlled-node.ts';
 import { followEvents } from './feed.ts';
-import { Links } from './links.ts';
 import { TowerReport } from './tower-report.ts';
 
 /** Changes of the mesh are gathered for this time, so that a hundred payments a second do not send a hundred meshes. */
@@ -31,8 +32,7 @@ export interface ControlOptions {
   readonly chain: ChainControlOptions['chain'] & Pick<ChainProcess, 'height'>;
   /** Moves all clocks forward, and ends all processes for that. */
   readonly warp: (seconds: number) => Promise<void>;
-  /** The pairs of nodes that have a channel. */
-  readonly links: readonly (readonly [ControlledNode, ControlledNode])[];
+  readonly links: Links;
   readonly traffic: Traffic;
   readonly blockIntervalSeconds: number;
   readonly logger: Logger;
@@ -44,7 +44,6 @@ export class ClusterControl {
   /** Each daemon that is followed, with the function that ends this. */
   readonly #watched = new Map<ControlledDaemon, () => void>();
   readonly #tower: TowerReport | undefined;
-  readonly #links: Links;
   readonly #listeners = new Set<(message: ControlMessage) => void>();
   readonly #ends: (() => void)[] = [];
   /** The running nodes whose event stream is not open yet. */
@@ -60,7 +59,6 @@ export class ClusterControl {
 
   constructor(options: ControlOptions) {
     this.#options = options;
-    this.#links = new Links(options.links);
     const { tower, logger } = options;
     this.#tower = tower && new TowerReport(tower, logger);
     this.chain = new ChainControl({
@@ -79,6 +77,7 @@ export class ClusterControl {
       () => clearInterval(poll),
       () => options.cheats.close(),
       () => this.chain.close(),
+      () => options.links.close(),
     );
   }
 
@@ -97,10 +96,10 @@ export class ClusterControl {
 
   /** Like `nodesChanged`, and lists a link for each of these channels. */
   layoutChanged({ channels }: Topology): void {
-    this.#links.follow(
-      this.#options.nodes,
-      channels.map(({ from, to }) => [this.node(from), this.node(to)]),
-    );
+    const { links, logger } = this.#options;
+    links.follow(channels.map(({ from, to }) => [from, to])).catch((error: unknown) => {
+      logger.warn({ err: error }, 'could not shape the links of new nodes');
+    });
     this.nodesChanged();
   }
 
@@ -136,7 +135,7 @@ export class ClusterControl {
       })),
       ...(this.#tower && { tower: this.#tower.last }),
       ...(cheats.last && { cheat: cheats.last }),
-      links: this.#links.list(),
+      ...this.#options.links.shown(),
       blockHeight: this.#blockHeight,
       chain: chain.kind,
       blockIntervalSeconds: this.#phase === 'ready' ? rules.autoMine.everySeconds : this.#options.blockIntervalSeconds,
@@ -188,20 +187,15 @@ export class ClusterControl {
     await this.heard([node]);
   }
 
-  async cut(a: string, b: string): Promise<void> {
-    const [first, second] = [this.node(a), this.node(b)];
+  /** Changes links, for which it needs the nodes of these names. */
+  async onLinks(names: readonly string[], edit: (plan: LinkPlan) => void): Promise<void> {
+    for (const name of names) this.node(name);
     this.assertReady();
-    const done = this.#links.cut(first, second);
-    this.#touch();
-    await done;
-  }
-
-  async mend(a: string, b: string): Promise<void> {
-    const [first, second] = [this.node(a), this.node(b)];
-    this.assertReady();
-    const done = this.#links.mend(first, second);
-    this.#touch();
-    await done;
+    try {
+      await this.#options.links.change(edit);
+    } finally {
+      this.#touch();
+    }
   }
 
   mine(blocks: number): Promise<void> {
@@ -220,9 +214,7 @@ export class ClusterControl {
 
   /** Resolves once the channels between running nodes are online, but for those whose link is cut. */
   reconnect(): Promise<void> {
-    const isCut = (...ends: string[]): boolean =>
-      this.lastMesh.links.some((link) => link.isCut && ends.includes(link.a) && ends.includes(link.b));
-    return reconnect(this.#options, isCut);
+    return reconnect(this.#options);
   }
 
   /** Does work that ends all processes and starts them again. Other commands are refused meanwhile. */
@@ -303,9 +295,6 @@ export class ClusterControl {
 
   #onUp(node: ControlledDaemon, signal: AbortSignal): void {
     const { logger } = this.#options;
-    this.#links.reapply(node).catch((error: unknown) => {
-      logger.warn({ err: error, node: node.name }, 'could not tell a restarted node which links are cut');
-    });
     let onHeard = (): void => {};
     const heard = new Promise<void>((resolve) => (onHeard = resolve)).then(() => {
       if (this.#unheard.get(node) === heard) this.#unheard.delete(node);

@@ -141,10 +141,7 @@ export class TopologyControl {
           const settings = nodes.find((node) => node.name === name) ?? { name };
           return { name, id, client, settings, isUp: state === 'up' };
         }),
-      connect: async (from, to) => {
-        const address = this.#process(to.name).addressFor(this.#process(from.name));
-        await from.client.connect({ nodeId: to.id, address });
-      },
+      connect: (from, to) => cluster.links.connect(this.#process(from.name), this.#process(to.name)),
       fund: async ({ name }, amountSat) => {
         // A cluster that began without channels has a chain so short that the faucet's coins cannot be spent yet.
         const lacking = FAUCET_HEIGHT - (await cluster.chain.height());

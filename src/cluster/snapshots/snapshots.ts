@@ -6,6 +6,7 @@ import { cpSync, existsSync, lstatSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { z } from 'zod';
 import { ApiError } from '../../api/api-error.ts';
+import { linkStateSchema } from '../../links/plan.ts';
 import type { MeshImage } from '../../testing/mesh-image.ts';
 import { chainRulesSchema } from '../chain/inputs.ts';
 import type { StartedCluster } from '../cluster.ts';
@@ -63,6 +64,8 @@ export class ClusterSnapshots {
     this.close();
     const { chain } = options.control;
     this.keep('chain', chainRulesSchema, { save: () => chain.rules, restore: (rules) => chain.restore(rules) });
+    const { links } = options.cluster;
+    this.keep('links', linkStateSchema, { save: () => links.state, restore: (state) => links.restore(state) });
   }
 
   /** Has snapshots and files hold a command's state. The schema checks what comes from a file. */
@@ -103,6 +106,8 @@ export class ClusterSnapshots {
       const layout = layoutOf(state.settings());
       traffic.follow(layout);
       control.layoutChanged(layout);
+      // The links come first, so that nothing crosses a cut while the nodes start.
+      await cluster.links.restore(linkStateSchema.parse(parts['links']));
       await startAgain(cluster, running);
       await this.restoreParts(parts);
     });

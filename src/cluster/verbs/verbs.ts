@@ -4,6 +4,7 @@ import type { Surroundings } from '../../cli/main.ts';
 import { json } from '../../cli/text.ts';
 import { chainVerbs } from './chain-verbs.ts';
 import { holdVerbs } from './hold-verbs.ts';
+import { linkVerbs } from './link-verbs.ts';
 import { nodeVerbs } from './node-verbs.ts';
 import { snapshotVerbs } from './snapshot-verbs.ts';
 import { topologyVerbs } from './topology-verbs.ts';
@@ -12,6 +13,7 @@ import type { ClusterVerb } from './verb.ts';
 const topics: readonly (readonly [topic: string, verbs: readonly ClusterVerb[]])[] = [
   ['The nodes of a running cluster', nodeVerbs],
   ['Its topology', topologyVerbs],
+  ['Its links', linkVerbs],
   ['Its chain and time', chainVerbs],
   ['Its snapshots', snapshotVerbs],
   ['Held HTLCs', holdVerbs],

@@ -7,6 +7,7 @@ import type { StaticKey } from '../../../protocols/noise/handshake.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { deadline } from '../deadline.ts';
+import type { Detours } from '../detours.ts';
 import { messageOf, NetworkError } from '../errors.ts';
 import { hostOf, InboundRate } from '../inbound-rate.ts';
 import type { NetworkLimits } from '../limits.ts';
@@ -22,6 +23,7 @@ export interface LightningLinksOptions {
   readonly key: StaticKey;
   readonly limits: NetworkLimits;
   readonly clock: Clock;
+  readonly detours?: Detours | undefined;
   /** Whether connections from this peer are refused. */
   readonly isRefused: (nodeId: NodeId) => boolean;
   readonly handlers: Pick<NetworkHandlers, 'onPeerConnected' | 'onPeerDisconnected' | 'onMessage' | 'isKept'>;
@@ -127,9 +129,9 @@ export class LightningLinks {
       });
     }
     const publicKey = publicKeyOf(nodeId);
-    const { key, limits } = this.#options;
+    const { key, limits, detours } = this.#options;
     const socket = await this.#inTime(limits.connectTimeoutMs, (signal) =>
-      dial(nodeId, publicKey, address, { key, signal }),
+      dial(nodeId, publicKey, address, { key, signal, detours }),
     );
     this.#take(socket, false, toHostPort(address));
     if (!this.#links.has(nodeId))

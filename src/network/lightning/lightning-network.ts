@@ -2,6 +2,7 @@ import { fromHostPort, type NodeAddress } from '../../../protocols/gossip/node-a
 import type { StaticKey } from '../../../protocols/noise/handshake.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { systemClock, type Clock } from '../../runtime/clock.ts';
+import type { Detours } from '../detours.ts';
 import { NetworkError } from '../errors.ts';
 import { Liars } from '../liars.ts';
 import { defaultNetworkLimits, type NetworkLimits } from '../limits.ts';
@@ -20,6 +21,7 @@ export interface LightningNetworkOptions {
   readonly findAddresses: (nodeId: NodeId) => readonly string[];
   readonly limits?: Partial<NetworkLimits>;
   readonly clock?: Clock;
+  readonly detours?: Detours | undefined;
 }
 
 interface Running {
@@ -66,6 +68,7 @@ export class LightningNetwork implements Network {
       key,
       limits,
       clock,
+      detours: this.#options.detours,
       isRefused: (peer) => this.#liars.isRefused(peer),
       handlers: {
         onPeerConnected: (peer, info) => handlers.onPeerConnected(peer, info),

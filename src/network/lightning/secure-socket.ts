@@ -16,6 +16,7 @@ import {
   type StaticKey,
 } from '../../../protocols/noise/handshake.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import type { Detours } from '../detours.ts';
 import { messageOf, NetworkError } from '../errors.ts';
 import { SessionCodec } from './session-codec.ts';
 import { SocketPipe } from './socket-pipe.ts';
@@ -40,7 +41,7 @@ export async function dial(
   nodeId: NodeId,
   publicKey: Uint8Array,
   address: NodeAddress,
-  { key, signal }: HandshakeOptions,
+  { key, signal, detours }: HandshakeOptions & { readonly detours?: Detours | undefined },
 ): Promise<SecureSocket> {
   const where = toHostPort(address);
   const unreachable = (error: unknown): NetworkError =>
@@ -52,7 +53,8 @@ export async function dial(
     );
   let socket: Socket;
   try {
-    socket = await openSocket(address, signal);
+    const open = (host: string, port: number): Promise<Socket> => openSocket(host, port, signal);
+    socket = await (detours?.dial(address.host, address.port, open) ?? open(address.host, address.port));
   } catch (error) {
     throw unreachable(error);
   }
@@ -122,7 +124,7 @@ async function answerWithAny<Key extends StaticKey>(
 /** BOLT 8, "Handshake State": `generateKey` returns 32 bytes that are a valid secret key. */
 const newSecret = (): Uint8Array => randomSecretKey((size) => new Uint8Array(randomBytes(size)));
 
-async function openSocket({ host, port }: NodeAddress, signal: AbortSignal): Promise<Socket> {
+async function openSocket(host: string, port: number, signal: AbortSignal): Promise<Socket> {
   const socket = connectTcp({ host, port, allowHalfOpen: true, noDelay: true, signal });
   // The error may come when nobody waits for it any more, and must not end the process.
   socket.on('error', () => {});

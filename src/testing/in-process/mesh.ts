@@ -6,6 +6,7 @@ import { faultsOf } from '../simulated/invariants.ts';
 import type { TestMesh } from '../test-mesh.ts';
 import { inProcessChain } from './chain.ts';
 import { MeshHost, type HostOptions } from './host.ts';
+import { inProcessLinks } from './links.ts';
 import { openChannels } from './open-channels.ts';
 import { snapshotCommands } from './snapshots.ts';
 import { spreadGossip } from './spread-gossip.ts';
@@ -43,6 +44,7 @@ function inProcessMesh(host: MeshHost): TestMesh {
   return {
     ...chain.commands,
     ...snapshotCommands(host),
+    ...inProcessLinks(host),
     ...topologyCommands(host),
     ...holdCommands((name) => host.node(name)),
 

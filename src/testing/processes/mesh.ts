@@ -10,6 +10,7 @@ import type { NodeName, TestMesh } from '../test-mesh.ts';
 import { topologyMethods } from '../topology-methods.ts';
 import { faultsOf, openingBooks } from './faults.ts';
 import { ProcessHost, type ProcessOptions } from './host.ts';
+import { processLinks } from './links.ts';
 import { settle } from './settle.ts';
 import { snapshotCommands } from './snapshots.ts';
 
@@ -39,6 +40,7 @@ async function processMesh(host: ProcessHost): Promise<TestMesh> {
   };
   return {
     ...snapshotCommands(host),
+    ...processLinks(host),
     ...topologyMethods(
       topology,
       (node) => host.node(node),

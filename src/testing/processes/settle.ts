@@ -22,7 +22,7 @@ export async function settle(host: ProcessHost): Promise<void> {
   await control.onChain((chain) => chain.mend());
   const down = cluster.nodes.filter(({ state }) => state !== 'up');
   await forEachLimited(down, STARTS_AT_ONCE, ({ name }) => control.command(name, 'restart'));
-  for (const { a, b, isCut } of control.lastMesh.links) if (isCut) await control.mend(a, b);
+  await control.onLinks([], (plan) => plan.heal());
   await waitForChain(cluster);
   await control.reconnect();
   let deadline = performance.now() + patienceMs(cluster.nodes);

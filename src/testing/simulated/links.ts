@@ -14,7 +14,7 @@ interface LinkedMesh {
 
 export class MeshLinks {
   readonly #mesh: LinkedMesh;
-  readonly #plan = new LinkPlan();
+  readonly #plan = new LinkPlan(() => this.#mesh.nodes.map(({ name }) => name));
   /** The pairs that the hub has been told to cut. */
   readonly #cuts = new Set<string>();
 
@@ -32,7 +32,11 @@ export class MeshLinks {
   }
 
   list(): LinkView[] {
-    return this.#plan.list(this.#names);
+    return this.#plan.list();
+  }
+
+  mendedSince(earlier: readonly LinkView[]): LinkView[] {
+    return this.#plan.mendedSince(earlier);
   }
 
   /** The hub asks this for each message. */
@@ -64,20 +68,11 @@ export class MeshLinks {
 
   partition(groups: readonly (readonly string[])[]): void {
     const line = `a partition sets apart ${groups.map((group) => group.join(', ')).join(' | ')}`;
-    this.#change(groups.flat(), line, () => this.#plan.partition(groups, this.#names));
+    this.#change(groups.flat(), line, () => this.#plan.partition(groups));
   }
 
   heal(): void {
     for (const { a, b } of this.list().filter(isBroken)) this.mend(a, b);
-  }
-
-  forget(name: string): void {
-    this.#plan.forget(name);
-    this.#apply();
-  }
-
-  get #names(): string[] {
-    return this.#mesh.nodes.map(({ name }) => name);
   }
 
   /** Throws before it changes anything if a name is unknown. */

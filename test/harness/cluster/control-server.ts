@@ -12,6 +12,7 @@ import { meshSchema, type ControlMessage, type Mesh } from '../../../src/cluster
 import { ClusterControl } from '../../../src/cluster/control/control.ts';
 import type { ControlledNode } from '../../../src/cluster/control/controlled-node.ts';
 import { startControlServer, type ControlServer } from '../../../src/cluster/control/server.ts';
+import { Links } from '../../../src/cluster/links/links.ts';
 import type { NodeState } from '../../../src/cluster/node-life.ts';
 import { SeededRandom } from '../../../src/cluster/seeded-random.ts';
 import { Traffic } from '../../../src/cluster/traffic.ts';
@@ -23,6 +24,8 @@ export class FakeControlled implements ControlledNode {
   readonly name: string;
   readonly id: string;
   readonly address: string;
+  /** It reads no detours, so it needs no folder. */
+  readonly options: { readonly dataDir: string; readonly port: number };
   readonly commands: string[] = [];
   readonly fake: FakeNode;
   api = { url: 'http://127.0.0.1:9', token: TOKEN };
@@ -34,6 +37,7 @@ export class FakeControlled implements ControlledNode {
     this.name = name;
     this.id = `02${String(index).padStart(2, '0').repeat(32)}`;
     this.address = `/ip4/127.0.0.1/tcp/${9_000 + index}`;
+    this.options = { dataDir: '', port: 9_000 + index };
     this.fake = fakeNode(overrides);
   }
 
@@ -110,12 +114,14 @@ export async function startRig({ overrides = {} as Partial<Api>, isReady = true 
   const traffic = new Traffic([alice, bob], new SeededRandom('test'));
   const made = { alice, bob, traffic, mined, log: '' } as Rig;
   const logger = createLogger({ level: 'debug', format: 'json' }, { write: (line) => void (made.log += line) });
+  const links = new Links([alice, bob]);
+  await links.follow([['alice', 'bob']]);
   const control = new ClusterControl({
     nodes: [alice, bob],
     chain: { kind: 'embedded', rpc, miner: new Miner(rpc), height, warpedSeconds: 0 },
     warp: async () => {},
     cheats: { last: undefined, begin: async () => {}, assertFree() {}, close() {} },
-    links: [[alice, bob]],
+    links,
     traffic,
     blockIntervalSeconds: 500,
     logger,

@@ -1,5 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ApiError } from '../../../src/api/errors.ts';
+import { linkProfiles } from '../../../src/links/shape.ts';
 import { ask, Listener, mesh, post, refusalOf, rig, startRig, stopRig } from '../../harness/cluster/control-server.ts';
 
 const until = (check: () => unknown): Promise<unknown> => vi.waitFor(check, { timeout: 10_000, interval: 10 });
@@ -128,6 +129,11 @@ describe('what is asked of a mesh', () => {
     ['/cluster/links/cut', { a: 'alice' }, 400, 'invalid_request'],
     ['/cluster/links/cut', { a: 'alice', b: 'alice' }, 400, 'invalid_request'],
     ['/cluster/links/cut', { a: 'alice', b: 'carol' }, 404, 'unknown_node'],
+    ['/cluster/links/shape', { a: 'alice', b: 'bob', profile: 'moon' }, 400, 'invalid_request'],
+    ['/cluster/links/shape', { a: 'alice', b: 'bob', stall: 5 }, 400, 'invalid_request'],
+    ['/cluster/links/shape-all', { latency: 5 }, 400, 'invalid_request'],
+    ['/cluster/links/partition', { groups: [['alice'], ['alice']] }, 400, 'invalid_request'],
+    ['/cluster/links/partition', { groups: [['carol']] }, 404, 'unknown_node'],
     ['/cluster/links/mend', { a: ['alice'], b: 'bob' }, 400, 'invalid_request'],
     ['/cluster/mine', { blocks: 0 }, 400, 'invalid_request'],
     ['/cluster/mine', { blocks: 5_001 }, 400, 'invalid_request'],
@@ -149,51 +155,46 @@ describe('a link', () => {
   const both = { a: 'alice', b: 'bob' };
   const isCut = (answer: { body: { links: { isCut: boolean }[] } }): unknown =>
     answer.body.links.map((link) => link.isCut);
-  const cutAt = (node: typeof rig.alice): unknown => node.calls('disconnect');
   beforeEach(async () => void (await startRig()));
   afterEach(stopRig);
 
-  it('that is cut is refused by both ends, and mended by both', async () => {
+  it('that is mended is connected again, once', async () => {
     expect(isCut(await post('/cluster/links/cut', both))).toEqual([true]);
-    expect(cutAt(rig.alice)).toEqual([{ nodeId: rig.bob.id, force: true, stay: true }]);
-    expect(cutAt(rig.bob)).toEqual([{ nodeId: rig.alice.id, force: true, stay: true }]);
+    expect(rig.alice.calls('connect')).toEqual([]);
     expect(isCut(await post('/cluster/links/mend', { a: 'bob', b: 'alice' }))).toEqual([false]);
     expect(rig.alice.calls('connect')).toEqual([{ nodeId: rig.bob.id, address: rig.bob.address }]);
-    expect(rig.bob.calls('connect')).toEqual([{ nodeId: rig.alice.id, address: rig.alice.address }]);
-    // A second time there is nothing to mend.
     await post('/cluster/links/mend', both);
     expect(rig.alice.calls('connect')).toHaveLength(1);
   });
 
-  it('stays cut over a restart of an end, and for one that was down', async () => {
+  it('is cut and mended while an end is down, and stays so over a restart', async () => {
     await post('/cluster/nodes/bob/kill');
     await post('/cluster/links/cut', both);
-    expect([cutAt(rig.alice), cutAt(rig.bob)]).toEqual([[expect.anything()], []]);
     await post('/cluster/nodes/bob/restart');
-    await until(() => expect(cutAt(rig.bob)).toHaveLength(1));
-    await post('/cluster/nodes/bob/restart');
-    await until(() => expect(cutAt(rig.bob)).toHaveLength(2));
     expect((await mesh()).links).toEqual([{ ...both, isCut: true }]);
-  });
-
-  it('that is mended while an end is down is mended there once it is up', async () => {
-    await post('/cluster/links/cut', both);
-    await post('/cluster/nodes/alice/kill');
     await post('/cluster/nodes/bob/kill');
     expect(isCut(await post('/cluster/links/mend', both))).toEqual([false]);
-    await post('/cluster/nodes/bob/restart');
-    await until(() => expect(rig.bob.calls('connect')).toHaveLength(1));
-    expect(cutAt(rig.bob)).toHaveLength(1);
+    expect(rig.alice.calls('connect')).toEqual([]);
   });
 
-  it('may be cut between any two nodes, and is cut and mended in the order in which it was asked', async () => {
+  it('is cut and mended in the order in which it was asked', async () => {
     const answers = await Promise.all(
       ['cut', 'mend', 'cut', 'mend', 'cut'].map((what) => post(`/cluster/links/${what}`, both)),
     );
     expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
     expect(isCut({ body: await mesh() })).toEqual([true]);
-    const last = rig.alice.fake.calls.filter(({ name }) => name === 'disconnect' || name === 'connect').at(-1);
-    expect(last?.name).toBe('disconnect');
+  });
+
+  it('keeps its shape through a one-way cut and a partition', async () => {
+    await post('/cluster/links/shape-all', { profile: 'lan' });
+    await post('/cluster/links/shape', { ...both, profile: 'tor', latencyMs: 900 });
+    await post('/cluster/links/cut', { a: 'bob', b: 'alice', oneWay: true });
+    await post('/cluster/links/partition', { groups: [['bob']] });
+    const shape = { ...linkProfiles.tor, latencyMs: 900 };
+    expect((await mesh()).links).toEqual([{ ...both, isCut: true, muted: ['bob'], shape }]);
+    await post('/cluster/links/heal');
+    const { links, allLinks } = await mesh();
+    expect([links, allLinks]).toEqual([[{ ...both, isCut: false, shape }], linkProfiles.lan]);
   });
 
   it('that does not come to be mended says why', async () => {

@@ -55,18 +55,13 @@ describe('a plan of links', () => {
   const names = ['alice', 'bob', 'carol', 'dave'];
 
   it('makes one more group of the nodes that a partition does not name', () => {
-    const plan = new LinkPlan();
-    plan.partition([['alice', 'bob']], names);
-    expect(plan.list(names).map(({ a, b }) => `${a} ${b}`)).toEqual([
-      'alice carol',
-      'alice dave',
-      'bob carol',
-      'bob dave',
-    ]);
+    const plan = new LinkPlan(() => names);
+    plan.partition([['alice', 'bob']]);
+    expect(plan.list().map(({ a, b }) => `${a} ${b}`)).toEqual(['alice carol', 'alice dave', 'bob carol', 'bob dave']);
   });
 
   it('lets one link differ from all others, until all get a new shape', () => {
-    const plan = new LinkPlan();
+    const plan = new LinkPlan(() => names);
     plan.shapeAll({ profile: 'tor' });
     plan.shape('bob', 'alice', {});
     expect([plan.lane('alice', 'bob').shape, plan.lane('bob', 'erin').shape]).toEqual([undefined, linkProfiles.tor]);
@@ -75,16 +70,16 @@ describe('a plan of links', () => {
   });
 
   it('comes back from JSON as it was, and keeps its shapes when it heals', () => {
-    const [plan, copy] = [new LinkPlan(), new LinkPlan()];
+    const [plan, copy] = [new LinkPlan(() => names), new LinkPlan(() => names)];
     plan.shape('alice', 'bob', { profile: 'mobile' });
     plan.cut('bob', 'alice', true);
     plan.cut('carol', 'dave');
     const { state } = plan;
-    const before = plan.list(names);
+    const before = plan.list();
     plan.heal();
     copy.restore(linkStateSchema.parse(JSON.parse(JSON.stringify(state))));
-    expect(copy.list(names)).toEqual(before);
+    expect(copy.list()).toEqual(before);
     expect([copy.lane('bob', 'alice').isMuted, copy.lane('alice', 'bob').isMuted]).toEqual([true, false]);
-    expect(plan.list(names)).toEqual([{ a: 'alice', b: 'bob', isCut: false, shape: linkProfiles.mobile }]);
+    expect(plan.list()).toEqual([{ a: 'alice', b: 'bob', isCut: false, shape: linkProfiles.mobile }]);
   });
 });

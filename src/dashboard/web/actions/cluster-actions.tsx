@@ -1,4 +1,4 @@
-/** Offers the actions that only the server of a cluster has: on its processes, links and chain. */
+/** Offers the actions that only the server of a cluster has: on its processes and chain. */
 import { MAX_BLOCKS } from '../../../cluster/choices.ts';
 import { ApiFailure } from '../api/failure.ts';
 import { send } from '../api/request.ts';
@@ -70,24 +70,6 @@ export function NodeControls({ node: { name, state } }: { readonly node: Cluster
         Restart
       </ActionButton>
     </>
-  );
-}
-
-export function LinkControl({ a, b }: { readonly a: string; readonly b: string }) {
-  const isCut =
-    clusterMesh.value?.links.some(
-      (link) => link.isCut && ((link.a === a && link.b === b) || (link.a === b && link.b === a)),
-    ) === true;
-  if (isPreparing()) return null;
-  return (
-    <ActionButton
-      act={async () => {
-        await control(isCut ? '/cluster/links/mend' : '/cluster/links/cut', { a, b });
-        return isCut ? `The link between ${a} and ${b} is mended` : `The link between ${a} and ${b} is cut`;
-      }}
-    >
-      {isCut ? 'Mend the link' : 'Cut the link'}
-    </ActionButton>
   );
 }
 

@@ -1,13 +1,11 @@
-/**
- * Describes the API's types as JSON has them, with amounts as decimal strings. This file has only types, so that the
- * page does not load the schemas.
- */
 import type { z } from 'zod';
 import type { Contract, MethodName } from '../../../api/contract.ts';
 import type { eventSchema } from '../../../api/events.ts';
 import type { AutoMine, Spike } from '../../../cluster/chain/texts.ts';
 import type { CheatStep } from '../../../cluster/cheat/steps.ts';
 import type { Implementation } from '../../../cluster/choices.ts';
+import type { LinkView } from '../../../links/inputs.ts';
+import type { LinkShape } from '../../../links/shape.ts';
 
 export type { MethodName };
 export type Input<Name extends MethodName> = z.input<Contract[Name]['input']>;
@@ -34,7 +32,9 @@ export interface ClusterMesh {
   readonly tower?: ClusterTower;
   /** The cheat that is being played, or the last one. */
   readonly cheat?: ClusterCheat;
-  readonly links: readonly { readonly a: string; readonly b: string; readonly isCut: boolean }[];
+  readonly links: readonly LinkView[];
+  /** The shape of the links that are not listed. */
+  readonly allLinks?: LinkShape;
   readonly blockHeight: number;
   readonly chain: string;
   /** 0 means that no blocks are mined automatically. */

@@ -4,6 +4,7 @@ import { toSatFloor, type Msat } from '../../../../../protocols/units.ts';
  */
 import { labelOf } from '../../../../cluster/choices.ts';
 import { share } from '../../lib/amounts.ts';
+import { drawLinkWords, drawSlowLinks } from './draw-links.ts';
 import { drawWatches } from './draw-watches.ts';
 import { endsOf, radiusOf, type Transform } from './geometry.ts';
 import type { PlacedChannel, PlacedNode } from './layout.ts';
@@ -32,12 +33,14 @@ export function draw(context: CanvasRenderingContext2D, scene: Scene): void {
   context.fillStyle = palette.surface;
   context.fillRect(0, 0, width, height);
   context.lineCap = 'butt';
+  drawSlowLinks(context, scene);
   drawLines(context, scene);
   drawBalances(context, scene);
   drawRoute(context, scene);
   drawWatches(context, scene);
   drawParticles(context, scene);
   drawNodes(context, scene);
+  drawLinkWords(context, scene);
   drawNames(context, scene);
 }
 

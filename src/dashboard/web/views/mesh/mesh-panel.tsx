@@ -2,7 +2,8 @@ import { useSignal } from '@preact/signals';
 /** Shows the selected node or channel of the mesh, with its actions. */
 import { labelOf } from '../../../../cluster/choices.ts';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
-import { LinkControl, NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
+import { NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
+import { LinkControl, LinkShapeControl } from '../../actions/link-actions.tsx';
 import { InvoiceAndPay, Keysend, MakeInvoice, PayInvoice } from '../../actions/payment-actions.tsx';
 import { RemoveChannels, RemoveNode } from '../../actions/topology-actions.tsx';
 import { clusterMesh, isCluster, nodeClient } from '../../api/server.ts';
@@ -181,6 +182,7 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
           {look === 'open' && <StartCheat channelId={channelId} ends={[nameA, nameB]} />}
         </div>
       )}
+      {isCluster.value && <LinkShapeControl key={key} a={nameA} b={nameB} />}
     </>
   );
 }

@@ -1,6 +1,7 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { ChainControls } from '../../actions/chain-actions.tsx';
 import { MineBlocks, TrafficControl } from '../../actions/cluster-actions.tsx';
+import { AllLinksControl } from '../../actions/link-actions.tsx';
 import { TopologyControls } from '../../actions/topology-actions.tsx';
 import { replace, route } from '../../api/location.ts';
 import { clusterMesh, isCluster } from '../../api/server.ts';
@@ -49,6 +50,7 @@ export function MeshPage() {
           <div class="end buttons">
             <TopologyControls />
             <TrafficControl />
+            <AllLinksControl />
             <MineBlocks />
           </div>
         )}

@@ -4,6 +4,7 @@
  */
 import type { Msat } from '../../../../../protocols/units.ts';
 import type { Implementation } from '../../../../cluster/choices.ts';
+import type { LinkView } from '../../../../links/inputs.ts';
 import type { ClusterMesh, ClusterTower, Output } from '../../api/types.ts';
 import { formatWholeSat, msatOf, satToMsat } from '../../lib/amounts.ts';
 import { nameOr } from '../../lib/text.ts';
@@ -41,6 +42,8 @@ export interface MeshChannel {
   /** The balance of each side without HTLCs in flight. It is known only for our own channels. */
   readonly balance?: { readonly aMsat: Msat; readonly bMsat: Msat };
   readonly look: ChannelLook;
+  /** Only a channel of a cluster has this, while its link is slow or cut one way. */
+  readonly link?: LinkView;
   readonly state: string;
 }
 
@@ -110,8 +113,8 @@ export function meshOfCluster(cluster: ClusterMesh, channels: ReadonlyMap<string
   );
   if (cluster.tower !== undefined) nodes.set(cluster.tower.name, towerNode(cluster.tower, nodes));
   const idOf = new Map(cluster.nodes.map(({ name, nodeId }) => [name, nodeId]));
-  const cut = new Set(
-    cluster.links.filter(({ isCut }) => isCut).map(({ a, b }) => pairKey(idOf.get(a) ?? a, idOf.get(b) ?? b)),
+  const links = new Map(
+    cluster.links.map((link) => [pairKey(idOf.get(link.a) ?? link.a, idOf.get(link.b) ?? link.b), link]),
   );
   const drawn = new Map<string, MeshChannel>();
   for (const [name, summaries] of channels) {
@@ -122,9 +125,10 @@ export function meshOfCluster(cluster: ClusterMesh, channels: ReadonlyMap<string
       const isKnown = nodes.has(channel.a) && nodes.has(channel.b);
       if (!isKnown || (drawn.has(channel.key) && nodes.get(id)?.state !== 'up')) continue;
       const isDown = [channel.a, channel.b].some((end) => nodes.get(end)?.state !== 'up');
-      const isCut = cut.has(pairKey(channel.a, channel.b));
+      const link = links.get(pairKey(channel.a, channel.b));
+      const isCut = link?.isCut === true || link?.muted !== undefined;
       const look = isCut ? 'cut' : channel.look === 'open' && isDown ? 'offline' : channel.look;
-      drawn.set(channel.key, { ...channel, look });
+      drawn.set(channel.key, { ...channel, look, ...((link?.shape ?? link?.muted) && link && { link }) });
     }
   }
   return { nodes, channels: drawn };

@@ -83,7 +83,7 @@ export function ClusterSummary() {
         <Figure title="On chain" main={<Sat msat={sum((view) => satToMsat(view.onchain.confirmedSat))} whole />} />
         <Figure title="Fees earned" main={<Sat msat={sum((view) => msatOf(view.fees.totalMsat))} />} />
         <Figure title="Payments made" main={known.reduce((total, { payments }) => total + payments.succeeded, 0)} />
-        <Figure title="Cut links" main={mesh.links.filter(({ isCut }) => isCut).length} />
+        <Figure title="Cut links" main={mesh.links.filter(({ isCut, muted }) => isCut || muted !== undefined).length} />
       </div>
       <Panel title="Nodes">
         <Table
