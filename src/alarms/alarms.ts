@@ -81,7 +81,10 @@ export interface AlarmsOptions {
   readonly onChange?: (alarm: Alarm, isRaised: boolean) => void;
 }
 
-/** The limit for alarms at once. More would tell the owner nothing new. */
+/**
+ * The limit for alarms of one code at once. More would tell the owner nothing new. Each code has its own, since strangers
+ * can cause some alarms, and these must not take the place of one about money.
+ */
 const MAX_ALARMS = 1_000;
 
 /**
@@ -92,6 +95,7 @@ const MAX_ALARMS = 1_000;
 export class Alarms {
   readonly #options: AlarmsOptions;
   readonly #standing = new Map<string, Alarm>();
+  readonly #counts = new Map<AlarmCode, number>();
 
   constructor(options: AlarmsOptions) {
     this.#options = options;
@@ -100,11 +104,13 @@ export class Alarms {
   raise(code: AlarmCode, key: string, details: AlarmDetails): void {
     const id = `${code} ${key}`;
     const known = this.#standing.get(id);
-    if (known === undefined && this.#standing.size >= MAX_ALARMS) return;
+    const count = this.#counts.get(code) ?? 0;
+    if (known === undefined && count >= MAX_ALARMS) return;
     const { clock = systemClock } = this.#options;
     const alarm: Alarm = { ...details, code, key, sinceMs: known?.sinceMs ?? clock.now() };
     this.#standing.set(id, alarm);
     if (known !== undefined) return;
+    this.#counts.set(code, count + 1);
     this.#options.logger.error({ alarm: code, channelIndex: details.channelIndex }, details.message);
     this.#options.onChange?.(alarm, true);
   }
@@ -114,6 +120,7 @@ export class Alarms {
     const alarm = this.#standing.get(`${code} ${key}`);
     if (alarm === undefined) return;
     this.#standing.delete(`${code} ${key}`);
+    this.#counts.set(code, (this.#counts.get(code) ?? 1) - 1);
     this.#options.logger.info({ alarm: code, channelIndex: alarm.channelIndex }, `over: ${alarm.message}`);
     this.#options.onChange?.(alarm, false);
   }

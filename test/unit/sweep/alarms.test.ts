@@ -39,6 +39,15 @@ describe('alarms', () => {
     expect(alarms.list()).toHaveLength(1_000);
   });
 
+  it('of one code leave room for those of others, and for their own once one has ended', () => {
+    const { alarms } = fresh();
+    for (let i = 0; i < 2_000; i++) alarms.raise('channel_jammed', `${i}`, { message: 'jammed' });
+    alarms.raise('money_lost', 'forward', { message: 'lost' });
+    alarms.clear('channel_jammed', '0');
+    for (const key of ['next', 'one too many']) alarms.raise('channel_jammed', key, { message: 'jammed' });
+    expect(alarms.list().slice(-2)).toMatchObject([{ key: 'forward' }, { key: 'next' }]);
+  });
+
   it("of the sweeper's are over when a round finds no reason for them any more", () => {
     const { alarms } = fresh();
     const sweeps = new RoundAlarms(alarms);
