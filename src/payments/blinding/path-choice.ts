@@ -1,5 +1,5 @@
 /** These functions choose the channels of the blinded paths that lead to this node. docs/blinded-paths.md says why. */
-import { minOf, type Msat, type NodeId } from '../../../protocols/units.ts';
+import { minOf, sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { ChannelDirectory, InboundChannel, OwnChannel } from '../directory.ts';
 
 /** A payment comes to this node over these channels. The first one begins at the introduction node. */
@@ -42,14 +42,21 @@ const STRANGER_LIMITS = { feeBaseMsat: 10_000, feeProportionalMillionths: 5_000,
 export function chooseApproaches(directory: Directory, wish: PathWish): Approach[] {
   const { self, amountMsat, hiding } = wish;
   const all = entrances(directory, amountMsat);
-  const open =
-    hiding === 'useless' ? [] : firstOf(all, MAX_PATHS, ({ own }) => isReachable(directory, own.peer, [self]));
+  const isDirect = hiding === 'useless' && announcedRoomMsat(all) >= (amountMsat ?? 1n);
+  const open = isDirect ? [] : firstOf(all, MAX_PATHS, ({ own }) => isReachable(directory, own.peer, [self]));
   if (open.length > 0) return approachesOver(directory, open, wish);
   if (hiding === 'required') return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
   // No payer could find an unannounced channel on its way to this node, so those get paths as they would get hints.
   const unannounced = all.filter(({ own }) => !own.isAnnounced).slice(0, USUAL_PATHS - 1);
   return [{ channels: [], receivableMsat: undefined }, ...approachesOver(directory, unannounced, wish)];
 }
+
+/**
+ * Returns how much a stranger can bring over the path that begins at this node. That path must do for the whole amount:
+ * lnd drops all others beside it, and Core Lightning's `pay` takes the first.
+ */
+const announcedRoomMsat = (entrances: readonly Entrance[]): Msat =>
+  sumOf(entrances.filter(({ own }) => own.isAnnounced && own.isUsable).map(({ own }) => own.receivableMsat));
 
 /**
  * Gives paths that begin at the peer to as many channels as the amount needs, since only their liquidity is known. The

@@ -110,6 +110,15 @@ describe('the paths of an invoice', () => {
     expect(make({ own: { a: {} }, graph: hubs }, { hiding: 'useless' }).begins).toEqual(['self']);
   });
 
+  it.each([{ isAnnounced: false }, { receivableMsat: 900_000n }, { isUsable: false }])(
+    'begin at peers, although the payer knows this node, if no announced channel can bring the amount: %o',
+    (a) => {
+      const own = { a, b: { isAnnounced: false, receivableMsat: 50_000_000n } };
+      const { begins } = make({ own, graph: hubs }, { hiding: 'useless' });
+      expect([begins[0], begins.includes('self')]).toEqual(['b', false]);
+    },
+  );
+
   it('begin at this node if no peer leads anywhere else, unless that is forbidden', () => {
     const own = { a: {}, b: { isAnnounced: false } };
     expect(make({ own, graph: { 'self>a': {} } })).toMatchObject({ begins: ['self', 'b'], isHidden: false });
