@@ -12,6 +12,8 @@ export const sentWith = ({ event, signed }: Told): string[] =>
 
 /** Returns an entry's event with its amounts, numbers and short texts, and what the node sent with it. */
 export function entryWords(entry: Told): string {
+  // In an audit file, the state of a checkpoint may hold anything, and none of it is shown here.
+  if (entry.event.type === 'checkpoint') return entry.event.type;
   const { name, fields } = decodeEntry(entry);
   const facts = fields.flatMap(fieldWords).join(', ');
   const event = `${entry.wire === undefined ? '' : 'the peer sent '}${name}${facts === '' ? '' : ` (${facts})`}`;

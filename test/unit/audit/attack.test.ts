@@ -126,6 +126,11 @@ describe("whoever makes another's file their own", () => {
 });
 
 describe('a first checkpoint', () => {
+  it('gets a report even if its state cannot be put into words', () => {
+    const file = fileOf((snapshot) => ({ ...snapshot, value: Object.assign({ alias: 0.5 }, snapshot.value) }));
+    expect(failureOf(file)).toMatchObject({ line: 2, entry: { text: 'checkpoint' } });
+  });
+
   const failureOf = (lines: readonly string[]): AuditReport['failure'] => {
     const { holds, failure } = verifyTexts(lines);
     expect(holds).toBe(false);
