@@ -47,6 +47,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ],
   ['Access', ['token create', 'token list', 'token show', 'token revoke']],
   ['Journals and audits', ['journal', 'moment', 'audit export', 'audit verify', 'audit compare']],
+  ['Testing', ['simulate']],
   ['Statecharts', ['statechart']],
   ['The shell', ['completion']],
 ];

@@ -23,6 +23,7 @@ export {
 export type { ChainStatus } from '../cluster/chain/inputs.ts';
 export type { HoldTerms } from './hold-commands.ts';
 export { MeshError } from './mesh-error.ts';
+export type { ScenarioInput } from './scenarios/scenario.ts';
 export type { MeshWith, NamesOf } from './named-nodes.ts';
 export type { NodeName, Snapshot, TestMesh, TestNode } from './test-mesh.ts';
 export type { Fault, Unreliable, UnreliableOptions } from './unreliable/faults.ts';

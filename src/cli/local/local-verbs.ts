@@ -9,6 +9,7 @@ import { dashboardVerb } from './dashboard.ts';
 import { fetchVerb } from './fetch.ts';
 import { passphraseVerb } from './passphrase.ts';
 import { serviceVerb } from './service.ts';
+import { simulateVerb } from './simulate.ts';
 import { statechartVerb } from './statechart.ts';
 import { streamCloseVerb, streamOpenVerb } from './stream-verbs.ts';
 
@@ -45,6 +46,7 @@ export interface LocalVerb {
 const localVerbs: readonly LocalVerb[] = [
   completionVerb,
   statechartVerb,
+  simulateVerb,
   dashboardVerb,
   fetchVerb,
   passphraseVerb,

@@ -24,7 +24,7 @@ export async function startOnProcesses(origin: Topology | SavedMesh, options: Pr
   }
 }
 
-async function processMesh(host: ProcessHost): Promise<TestMesh> {
+export async function processMesh(host: ProcessHost): Promise<TestMesh> {
   const { topology } = host.dashboard;
   if (topology === undefined) throw new TypeError('expected a cluster whose topology can change');
   const books = await openingBooks(host.cluster);

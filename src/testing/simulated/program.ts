@@ -55,6 +55,7 @@ export abstract class MeshProgram<Running> {
   diskDelayMs = 0;
   protected readonly world: ProgramWorld;
   readonly #random: Seeded;
+  #stopping: MeshProcess | undefined;
   #lives = 0;
   #crashes = 0;
   #failedCommits = 0;
@@ -117,7 +118,10 @@ export abstract class MeshProgram<Running> {
       launched.start().then(
         () => void (current.isReady = true),
         (error: unknown) => {
-          if (process.isAlive) problem(`${this.name} did not start: ${String(error)}`);
+          // A daemon whose commit fails while it starts ends, and one may be stopped before it is up.
+          if (process.hasFailedCommit) process.end();
+          else if (process.isAlive && this.#stopping !== process)
+            problem(`${this.name} did not start: ${String(error)}`);
         },
       );
     });
@@ -163,6 +167,7 @@ export abstract class MeshProgram<Running> {
     if (this.#life === undefined || !this.isUp) return;
     const { launched, process } = this.#life;
     this.world.trace(() => `${this.name} stops`);
+    this.#stopping = process;
     await launched.stop().catch((error: unknown) => {
       // It may be killed while it stops.
       if (process.isAlive) throw error;

@@ -1,0 +1,126 @@
+/** `runnel simulate` plays a scenario of workload and faults on a mesh of its own. */
+import { availableParallelism } from 'node:os';
+import { Argument, Option } from 'commander';
+import { shellWord } from '../../input/shell.ts';
+import { exitStatus, NotDoneError } from '../exit.ts';
+import { createProgress } from '../follow.ts';
+import type { Surroundings } from '../main.ts';
+import { json, table } from '../text.ts';
+import { UsageError } from '../verbs.ts';
+import type { LocalVerb } from './local-verbs.ts';
+
+const example = 'runnel simulate crashes --seeds 1000 --jobs 2';
+const MAX_SEED = 1_000_000_000;
+const DEFAULT_SEEDS = 100;
+/** Without a terminal, progress is a line this often. */
+const PROGRESS_MS = 30_000;
+
+export const simulateVerb: LocalVerb = {
+  words: 'simulate',
+  summary: 'Play a scenario of payments and faults, seed after seed',
+  description:
+    'Each seed draws a list of steps and plays it on whole nodes in this process, on virtual time. Then all is ' +
+    'mended, and every millisatoshi must be accounted for. The first seed that fails is shrunk to the steps that ' +
+    'matter, and printed with the command that replays it. No node needs to run.\n\n' +
+    'The exit status is 1 if a seed fails, and 2 if the scenario is wrong.',
+  example,
+  args: [new Argument('[file]', 'YAML or JSON file, module, or name of a shipped scenario (default: list these)')],
+  options: [
+    new Option('--seeds <count>', `Number of seeds to play (default: ${DEFAULT_SEEDS}; 1 with --seed or --processes)`),
+    new Option('--seed <number>', 'Seed to begin with. Without --seeds, plays only this one and tells its story'),
+    new Option('--steps <numbers>', 'With --seed: do only these of its steps, such as 1,4,9, or none'),
+    new Option('--jobs <count>', 'Number of cores to use (default: 1)'),
+    new Option('--processes', 'Play on real processes in real time; names the faults that these cannot have'),
+  ],
+  async run({ args: [name], options, json: asJson, surroundings }) {
+    if (name === undefined) return list(asJson, surroundings);
+    const settings = settingsOf(options);
+    const { first, count, only, processes, isReplay } = settings;
+    const { loadScenario } = await import('../../testing/scenarios/load.ts');
+    const { planOf } = await import('../../testing/scenarios/plan.ts');
+    const { play } = await import('../../testing/scenarios/play.ts');
+    const searching = await import('../../testing/scenarios/search.ts');
+    const report = await import('../../testing/scenarios/report.ts');
+    const scenario = await loadScenario(name);
+    const numPlanned = planOf(scenario, first).steps.length;
+    if (only?.some((number) => number > numPlanned))
+      throw new UsageError(`--steps: seed ${first} has ${numPlanned} steps; has the scenario changed?`, example);
+    let story: string | undefined;
+    const here = {
+      play: async (seed: number) => {
+        const outcome = await play(scenario, planOf(scenario, seed), { only, processes, tellsStory: isReplay });
+        if (isReplay) story = outcome.story;
+        return outcome;
+      },
+    };
+    const jobs = Math.min(settings.jobs, count, availableParallelism());
+    const players = jobs === 1 ? [here] : Array.from({ length: jobs }, () => searching.forkedPlayer(name));
+    const progress = progressOf(surroundings);
+    const startMs = performance.now();
+    const { totals, failed } = await searching.search(players, [first, first + count - 1], ({ numPassed }) =>
+      progress.show(`${numPassed} of ${count} seeds passed`),
+    );
+    const elapsedMs = Math.round(performance.now() - startMs);
+    // Only a run that repeats itself can be shrunk.
+    const failure =
+      failed &&
+      (processes || only !== undefined
+        ? searching.failureOf(scenario, failed, only)
+        : await searching.shrunk(scenario, failed, (numSteps) =>
+            progress.show(`seed ${failed.seed} fails, also with ${numSteps} steps`),
+          ));
+    progress.clear();
+    const chosen = failure && (processes ? '--processes' : `--steps ${report.stepsOption(failure)}`);
+    const replay = `runnel simulate ${shellWord(name)} --seed ${failure?.seed} ${chosen}`;
+    const simulatedSecondsPerSecond = Math.round((10 * totals.simulatedMs) / elapsedMs) / 10;
+    const summary = { ...totals, elapsedMs, simulatedSecondsPerSecond, story };
+    const parts = [story, report.totalsText(totals, elapsedMs), failure && report.failureText(failure, replay)];
+    const text = asJson
+      ? json({ scenario: name, ...summary, failure: failure && { ...failure, replay } })
+      : parts.filter(Boolean).join('\n\n');
+    surroundings.out(`${text}\n`);
+    if (failure) throw new NotDoneError(exitStatus.failed, 'seed_failed', `seed ${failure.seed} fails`);
+  },
+};
+
+async function list(asJson: boolean, { out }: Surroundings): Promise<void> {
+  const { shippedScenarios } = await import('../../testing/scenarios/shipped.ts');
+  const all = Object.entries(shippedScenarios).map(([name, { description = '' }]) => ({ name, description }));
+  const rows = all.map(({ name, description }) => [name, description]);
+  out(`${asJson ? json(all) : table(['NAME', 'SCENARIO'], rows, '')}\n`);
+}
+
+function settingsOf(options: Readonly<Record<string, unknown>>) {
+  const { seeds, seed, steps, jobs = '1' } = options as Readonly<Record<string, string | undefined>>;
+  const processes = options['processes'] === true;
+  const isReplay = seed !== undefined && seeds === undefined;
+  if (steps !== undefined && !isReplay) throw new UsageError('--steps needs --seed, and no --seeds', example);
+  if (processes && jobs !== '1')
+    throw new UsageError('--processes plays one seed at a time: leave out --jobs', example);
+  const numbers = steps === 'none' ? [] : steps?.split(',');
+  return {
+    first: wholeNumber('--seed', seed ?? '1'),
+    count: wholeNumber('--seeds', seeds ?? String(isReplay || processes ? 1 : DEFAULT_SEEDS)),
+    only: numbers?.map((number) => wholeNumber('--steps', number)),
+    jobs: wholeNumber('--jobs', jobs),
+    processes,
+    isReplay,
+  };
+}
+
+function wholeNumber(flag: string, text: string): number {
+  const number = /^\s*[0-9][0-9_]*\s*$/.test(text) ? Number(text.replaceAll('_', '')) : 0;
+  if (number >= 1 && number <= MAX_SEED) return number;
+  throw new UsageError(`${flag}: expected a whole number from 1 to ${MAX_SEED}, got ${text}`, example);
+}
+
+function progressOf({ terminal, err }: Surroundings): ReturnType<typeof createProgress> {
+  if (terminal !== undefined) return createProgress(terminal);
+  let lastMs = performance.now();
+  const show = (text: string): void => {
+    if (performance.now() - lastMs < PROGRESS_MS) return;
+    lastMs = performance.now();
+    err(`${text}\n`);
+  };
+  return { show, clear: () => {} };
+}

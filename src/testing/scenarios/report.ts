@@ -1,0 +1,43 @@
+/** Says what a search has found, for people. */
+import type { Failure, Totals } from './search.ts';
+
+const SHOWN_FAULTS = 5;
+const SHOWN_LINES = 40;
+/** These lines of a story are many, and say little. */
+const ROUTINE = / (debug:|sends (ping|pong|init|peer_storage\w*) )/;
+
+export const stepsOption = ({ steps }: Failure): string => steps.map(({ number }) => number).join(',') || 'none';
+
+export function failureText(failure: Failure, replay: string): string {
+  const { seed, faults, steps, numPlanned, story } = failure;
+  const lines = story.split('\n').filter((line) => !ROUTINE.test(line));
+  const indented = (each: readonly string[]): string[] => each.map((line) => `  ${line}`);
+  return [
+    `The story of seed ${seed} ends so:`,
+    ...indented(lines.slice(-SHOWN_LINES).map((line) => line.slice(0, 200))),
+    '',
+    `Seed ${seed} fails with ${steps.length} of its ${numPlanned} steps:`,
+    ...indented(
+      steps.map(
+        ({ number, atMs, text }) => `${String(number).padStart(3)} ${(atMs / 1_000).toFixed(3).padStart(8)}s  ${text}`,
+      ),
+    ),
+    '',
+    'What is wrong:',
+    ...indented(faults.slice(0, SHOWN_FAULTS)),
+    ...(faults.length > SHOWN_FAULTS ? [`  and ${faults.length - SHOWN_FAULTS} more`] : []),
+    '',
+    'This plays it again, with the whole story:',
+    `  ${replay}`,
+  ].join('\n');
+}
+
+export function totalsText(totals: Totals, elapsedMs: number): string {
+  const { numPassed, numSteps, numPayments, numPaid, simulatedMs } = totals;
+  const skipped = Object.entries(totals.skipped).map(([kind, count]) => `${kind} (${count})`);
+  return [
+    `${numPassed} ${numPassed === 1 ? 'seed' : 'seeds'} passed: ${numSteps} steps, ${numPaid} of ${numPayments} payments succeeded`,
+    `${Math.round(simulatedMs / 1_000)} s simulated in ${(elapsedMs / 1_000).toFixed(1)} s: ${(simulatedMs / elapsedMs).toFixed(1)} a second`,
+    ...(skipped.length > 0 ? [`Left out, since only a mesh in one process can do them: ${skipped.join(', ')}`] : []),
+  ].join('\n');
+}

@@ -1,0 +1,110 @@
+/** Plays seed after seed until one fails, and makes that one small. */
+import { fork } from 'node:child_process';
+import { planOf } from './plan.ts';
+import { play, type Outcome } from './play.ts';
+import type { Scenario } from './scenario.ts';
+import { faultKind, shrink } from './shrink.ts';
+import { stepText } from './step.ts';
+
+/** A player plays one seed at a time. */
+export interface Player {
+  play(seed: number): Promise<Outcome>;
+  close?(): void;
+}
+
+export interface Totals {
+  numPassed: number;
+  numSteps: number;
+  numPayments: number;
+  numPaid: number;
+  simulatedMs: number;
+  /** So many steps of each kind were left out, since processes cannot do them. */
+  readonly skipped: Record<string, number>;
+}
+
+export interface Failure {
+  readonly seed: number;
+  readonly faults: readonly string[];
+  readonly numPlanned: number;
+  /** These steps of the seed suffice for the fault. */
+  readonly steps: readonly { readonly number: number; readonly atMs: number; readonly text: string }[];
+  readonly story: string;
+}
+
+/** Returns a player in a process of its own, which loads the scenario by its name. */
+export function forkedPlayer(name: string): Player {
+  const child = fork(new URL('./worker.js', import.meta.url), [name], { stdio: ['ignore', 2, 2, 'ipc'] });
+  return {
+    play: (seed) =>
+      new Promise((resolve, reject) => {
+        const ended = (): void => reject(new Error(`the process that played seed ${seed} has ended`));
+        child.once('exit', ended).once('message', (outcome) => {
+          child.off('exit', ended);
+          resolve(outcome as Outcome);
+        });
+        child.send(seed);
+      }),
+    close: () => void child.kill(),
+  };
+}
+
+/** Returns the sums, and the lowest seed that failed. That is the same for any number of players. */
+export async function search(
+  players: readonly Player[],
+  [first, last]: readonly [number, number],
+  onProgress: (totals: Totals) => void,
+): Promise<{ readonly totals: Totals; readonly failed: Outcome | undefined }> {
+  const totals: Totals = { numPassed: 0, numSteps: 0, numPayments: 0, numPaid: 0, simulatedMs: 0, skipped: {} };
+  const failures: Outcome[] = [];
+  let next = first;
+  const work = async (player: Player): Promise<void> => {
+    while (next <= last && failures.length === 0) {
+      const outcome = await player.play(next++);
+      if (outcome.faults.length > 0) failures.push(outcome);
+      else totals.numPassed += 1;
+      for (const key of ['numSteps', 'numPayments', 'numPaid', 'simulatedMs'] as const) totals[key] += outcome[key];
+      for (const kind of outcome.skipped) totals.skipped[kind] = (totals.skipped[kind] ?? 0) + 1;
+      onProgress(totals);
+    }
+  };
+  try {
+    await Promise.all(players.map(work));
+  } finally {
+    for (const player of players) player.close?.();
+  }
+  return { totals, failed: failures.toSorted((a, b) => a.seed - b.seed)[0] };
+}
+
+/** Describes a failed run, of which only these steps were done (default: all). */
+export function failureOf(scenario: Scenario, { seed, faults, story }: Outcome, only?: readonly number[]): Failure {
+  const { steps } = planOf(scenario, seed);
+  let nextMs = 0;
+  const timed = steps.map((step, index) => {
+    const atMs = nextMs;
+    nextMs += step.pauseMs;
+    return { number: index + 1, atMs, text: stepText(step) };
+  });
+  const kept = timed.filter(({ number }) => only?.includes(number) ?? true);
+  return { seed, faults, numPlanned: steps.length, steps: kept, story };
+}
+
+/** Returns the fewest steps that were found to give the same kind of fault. */
+export async function shrunk(
+  scenario: Scenario,
+  failed: Outcome,
+  onProgress: (numSteps: number) => void = () => {},
+): Promise<Failure> {
+  const plan = planOf(scenario, failed.seed);
+  const nodes = plan.topology.nodes.map(({ name }) => name);
+  const kind = faultKind(failed.faults[0] ?? '', nodes);
+  let smallest = failed;
+  const numbers = plan.steps.map((_, index) => index + 1);
+  const only = await shrink(numbers, async (rest) => {
+    const outcome = await play(scenario, plan, { only: rest });
+    if (!outcome.faults.some((fault) => faultKind(fault, nodes) === kind)) return false;
+    smallest = outcome;
+    onProgress(rest.length);
+    return true;
+  });
+  return failureOf(scenario, smallest, only);
+}

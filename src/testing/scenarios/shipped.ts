@@ -1,0 +1,76 @@
+/** These scenarios come with the package, and run by their names. */
+import type { ScenarioInput } from './scenario.ts';
+
+/** Channels open after one block, and forced closes end soon. */
+const quick = (...names: string[]) => names.map((name) => ({ name, channel: { minDepth: 1, toSelfDelay: 12 } }));
+
+const line = {
+  nodes: quick('alice', 'bob', 'carol'),
+  channels: [
+    ['alice', 'bob'],
+    ['bob', 'carol'],
+  ],
+} as const;
+
+export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
+  crashes: {
+    description: 'Payments while nodes are killed at any effect, commits fail, disks are slow and clocks are wrong',
+    topology: line,
+    workload: { pay: 30, burst: 15, keysend: 5, payHeld: 5, decide: 5, setFeerate: 3, mine: { weight: 3, atMost: 8 } },
+    faults: { killAt: 15, failCommit: 10, restart: 8, shutDown: 2, start: 20, slowDisk: 8, skewClock: 2 },
+    length: [15, 40],
+    expect: { calm: true },
+  },
+  network: {
+    description: 'Payments in a ring whose links are slow, cut and partitioned',
+    topology: {
+      nodes: quick('alice', 'bob', 'carol', 'dave'),
+      channels: [...line.channels, ['carol', 'dave'], ['dave', 'alice']],
+    },
+    workload: { pay: 30, burst: 10, probe: 5, setPolicy: 3 },
+    faults: { link: 8, cut: 10, mend: 12, partition: 3, heal: 6, restart: 5 },
+    length: [15, 40],
+    expect: { calm: true },
+  },
+  openings: {
+    description: 'Channels are opened, used and closed amid cuts, kills and reorgs',
+    topology: { nodes: quick('alice', 'bob') },
+    steps: [{ open: { pauseMs: 2_000 } }],
+    workload: { mine: 25, pay: 15, keysend: 5, open: { weight: 5, atMost: 2 }, close: { weight: 8, atMost: 2 } },
+    faults: { cut: 6, mend: 10, restart: 8, killAt: 8, start: 10, reorg: 4, slowDisk: 3, lagChain: 6 },
+    length: [10, 30],
+    maxDelayMs: [2, 20, 200],
+    finalityBlocks: 6,
+  },
+  closes: {
+    description: 'Forced closes with HTLCs in flight, amid fee spikes, picky miners, reorgs and a chain that lags',
+    topology: line,
+    steps: [{ payHeld: { from: 'alice', to: 'carol', amountMsat: '30000 sat', pauseMs: 1_000 } }],
+    // An HTLC whose output is not worth its fee would keep its channel from ever ending.
+    workload: {
+      pay: { weight: 4, amountMsat: '20000 sat' },
+      keysend: { weight: 4, amountMsat: '100 sat' },
+      payHeld: { weight: 8, amountMsat: '50000 sat' },
+      decide: 5,
+      forceClose: 8,
+      close: 1,
+      faucet: 1,
+      mine: { weight: 30, atMost: 12 },
+    },
+    faults: {
+      reorg: { weight: 8, atMost: 3 },
+      fees: 8,
+      withhold: 4,
+      killAt: 5,
+      restart: 4,
+      start: 8,
+      cut: 2,
+      mend: 3,
+      lagChain: 2,
+      chainAway: 1,
+      chainBack: 4,
+    },
+    length: [15, 35],
+    finalityBlocks: 6,
+  },
+};

@@ -1,0 +1,11 @@
+import type { StepKind } from '../step.ts';
+import { nodeFaultSteps } from './node-faults.ts';
+import { workloadSteps } from './workload.ts';
+import { worldFaultSteps } from './world-faults.ts';
+
+/** Every scenario can name these kinds of steps. */
+export const stepKinds: Readonly<Record<string, StepKind>> = {
+  ...workloadSteps,
+  ...nodeFaultSteps,
+  ...worldFaultSteps,
+};

@@ -1,0 +1,131 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { runCommandLine } from '../../src/cli/main.ts';
+import { loadScenario, scenarioOf } from '../../src/testing/scenarios/load.ts';
+import { planOf } from '../../src/testing/scenarios/plan.ts';
+import { play } from '../../src/testing/scenarios/play.ts';
+import { shippedScenarios } from '../../src/testing/scenarios/shipped.ts';
+import { shrink } from '../../src/testing/scenarios/shrink.ts';
+import { faultsOf } from '../../src/testing/simulated/invariants.ts';
+import { effort } from '../harness/effort.ts';
+
+const SEEDS = effort('RUNNEL_SCENARIO_SEEDS', { quick: 1, thorough: 5 });
+const TIMEOUT_MS = 5 * 60_000;
+const PAIR = 'topology:\n  channels: [[alice, bob]]\n';
+
+const folder = mkdtempSync(join(tmpdir(), 'runnel-scenarios-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function file(name: string, text: string): string {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+}
+
+async function simulate(...args: string[]) {
+  const printed = { out: '', err: '' };
+  const status = await runCommandLine(['simulate', ...args], {
+    environment: {},
+    out: (text) => void (printed.out += String(text)),
+    err: (text) => void (printed.err += text),
+  });
+  return { status, ...printed };
+}
+
+describe.each(Object.keys(shippedScenarios))('the shipped scenario %s', { timeout: TIMEOUT_MS }, (name) => {
+  it('passes', async () => {
+    const scenario = await loadScenario(name);
+    for (let seed = 1; seed <= SEEDS; seed++) expect((await play(scenario, planOf(scenario, seed))).faults).toEqual([]);
+  });
+});
+
+describe('a plan', () => {
+  const scenario = scenarioOf({
+    topology: { channels: [['alice', 'bob']], nodes: ['alice', 'bob', 'carol'] },
+    steps: ['heal', { kill: { node: 'bob', pauseMs: 7 } }],
+    workload: { pay: { weight: 1, from: 'carol' } },
+    faults: { cut: { weight: 100, atMost: 2 } },
+    length: 20,
+  });
+
+  it('depends on the seed alone', () => {
+    expect(planOf(scenario, 1)).toEqual(planOf(scenario, 1));
+    expect(planOf(scenario, 2).steps).not.toEqual(planOf(scenario, 1).steps);
+  });
+
+  it('keeps what the scenario gives, and draws the rest', () => {
+    const { steps } = planOf(scenario, 1);
+    expect(steps).toHaveLength(22);
+    expect(steps[1]).toEqual({ kind: 'kill', fields: { node: 'bob' }, pauseMs: 7 });
+    expect(steps.filter(({ kind }) => kind === 'cut')).toHaveLength(2);
+    const ends = steps.filter(({ kind }) => kind === 'pay').map(({ fields }) => `${fields['from']} ${fields['to']}`);
+    expect(new Set(ends)).toEqual(new Set(['carol alice', 'carol bob']));
+  });
+});
+
+it('shrinks a list to the items that a failure needs', async () => {
+  const all = Array.from({ length: 60 }, (_, index) => index);
+  expect(await shrink(all, async (rest) => [3, 30, 59].every((item) => rest.includes(item)))).toEqual([3, 30, 59]);
+  expect(await shrink(all, async () => true)).toEqual([]);
+});
+
+it('accounts for a faucet payment and a forced close, and misses no satoshi', { timeout: TIMEOUT_MS }, async () => {
+  const scenario = scenarioOf({
+    topology: { channels: [['alice', 'bob']] },
+    steps: [
+      { faucet: { to: 'bob' } },
+      { payHeld: { from: 'alice', amountMsat: 50_000_000, pauseMs: 1_000 } },
+      { forceClose: { a: 'alice' } },
+    ],
+    length: 0,
+    finalityBlocks: 3,
+  });
+  let withOneLess: string[] = [];
+  const { faults } = await play(scenario, planOf(scenario, 1), {
+    inspect({ simulated, host }) {
+      const { wallet } = simulated('bob').node;
+      const balance = wallet.balance();
+      wallet.balance = () => ({ ...balance, confirmedSat: balance.confirmedSat - 1n });
+      withOneLess = faultsOf(host!.simulation);
+    },
+  });
+  expect(faults).toEqual([]);
+  expect(withOneLess).toEqual([expect.stringContaining("bob's wallet counts")]);
+});
+
+describe('runnel simulate', { timeout: TIMEOUT_MS }, () => {
+  it('shrinks a seed that fails, and prints the command that replays it', async () => {
+    const steps = 'steps:\n  - heal\n  - pay: { from: alice, amountMsat: 1 btc }\n  - mine\n';
+    const path = file('too-much.yaml', `${PAIR}${steps}expect: { paidPercent: 100 }\n`);
+    const found = await simulate(path, '--json');
+    const { failure } = JSON.parse(found.out) as { failure: { replay: string } };
+    expect(found.status).toBe(1);
+    expect(failure.replay).toBe(`runnel simulate ${path} --seed 1 --steps 2`);
+    const again = await simulate(...failure.replay.split(' ').slice(2));
+    expect(again.status).toBe(1);
+    expect(again.out).toContain('0 of 1 payments succeeded, expected 100%');
+  });
+
+  it("runs a module's own steps and checks", async () => {
+    const module = `export default {
+      topology: { nodes: ['alice'] },
+      steps: ['bill'],
+      stepKinds: { bill: { run: ({ mesh }) => mesh.node('alice').invoice({ amountMsat: 5n }) } },
+      checks: { unpaid: async (mesh) => (await mesh.node('alice').invoices()).invoices.map((each) => each.status) },
+    };`;
+    const { out } = await simulate(file('own.mjs', module), '--seed', '1', '--steps', '1');
+    expect(out).toContain('unpaid: open');
+  });
+
+  it.each([
+    ['faults: { explode: 1 }', 'line 3: faults.explode: no such step'],
+    ['steps:\n  - kill: { node: carl }', 'line 4: steps[0].kill: the topology has no node carl'],
+    ['workload: { pay: { weight: 1, amount: 5 } }', 'a payment has no field amount'],
+    ['length: [9, 3]', 'the smaller number first'],
+  ])('names the mistake in %j', async (text, message) => {
+    const { status, err } = await simulate(file('wrong.yaml', `${PAIR}${text}\n`));
+    expect(err).toContain(message);
+    expect(status).toBe(2);
+  });
+});
