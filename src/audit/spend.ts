@@ -1,9 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { equals } from 'uint8arrays';
+import { compare, equals } from 'uint8arrays';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import { fundingOutput } from '../../machines/commitment/funding.ts';
-import { CONSENSUS_FLAGS } from '../chain/embedded/script/flags.ts';
-import { verifyScript } from '../chain/embedded/script/verify.ts';
+import { verifyEcdsa } from '../chain/embedded/script/signature.ts';
 import { AuditError } from './errors.ts';
 
 /**
@@ -17,10 +16,26 @@ export function expectSigned({ fundingSpend, funding, fundingSatoshis, local, re
   const index = transaction.ins.findIndex(
     (input) => input.index === funding.outputIndex && equals(input.hash, funding.txid),
   );
-  if (index === -1) throw unsigned('it does not');
-  const { scriptPubkey } = fundingOutput(local.fundingPubkey, remote.fundingPubkey);
-  const error = verifyScript(scriptPubkey, CONSENSUS_FLAGS, { transaction, index, amountSat: fundingSatoshis });
-  if (error !== undefined) throw unsigned(`its signatures do not let it (${error})`);
+  const input = transaction.ins[index];
+  if (input === undefined) throw unsigned('it does not');
+  // BOLT 3, "Commitment Transaction": only this witness satisfies the script, with the signatures in the keys' order.
+  const { witnessScript } = fundingOutput(local.fundingPubkey, remote.fundingPubkey);
+  const [dummy, one, other, script, ...more] = input.witness;
+  if (
+    input.script.length > 0 ||
+    dummy?.length !== 0 ||
+    script === undefined ||
+    !equals(script, witnessScript) ||
+    more.length > 0
+  )
+    throw unsigned('its witness is not that of the funding output');
+  const keys = [local.fundingPubkey, remote.fundingPubkey].sort(compare);
+  const isSigned = keys.every((key, place) => {
+    const signature = (place === 0 ? one : other) ?? new Uint8Array();
+    const hash = transaction.hashForWitnessV0(index, witnessScript, fundingSatoshis, signature.at(-1) ?? 0);
+    return verifyEcdsa(signature.subarray(0, -1), key, hash);
+  });
+  if (!isSigned) throw unsigned('it lacks the signature of a funding key');
 }
 
 /** Reads a transaction. Throws `AuditError` if the bytes are not one. */
