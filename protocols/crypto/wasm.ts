@@ -17,7 +17,7 @@ export async function loadWasm(): Promise<Secp256k1 | undefined> {
   }
 }
 
-function fromLibrary(library: Library): Secp256k1 {
+export function fromLibrary(library: Library): Secp256k1 {
   const multiplyPoint = (publicKey: Uint8Array, scalar: Uint8Array): Uint8Array =>
     some(library.pointMultiply(publicKey, scalar, true));
   return checked('libsecp256k1-wasm', {

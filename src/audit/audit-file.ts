@@ -3,7 +3,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { AuditError } from './errors.ts';
 import { linesOf } from './lines.ts';
-import { damagedGzip, isGzip, MAX_UNPACKED_BYTES, tooLargeGzip } from './other-forms.ts';
+import { damagedGzip, isGzip, MAX_UNPACKED_BYTES, tooLargeForPage, tooLargeGzip } from './other-forms.ts';
 import type { AuditReport } from './report.ts';
 import { verifyLines, type VerifyOptions } from './verify.ts';
 
@@ -18,8 +18,16 @@ export function verifyAudit(path: string, options: VerifyOptions = {}): AuditRep
   return withChunks(path, (chunks, size) => verifyLines(linesOf(chunks), size, options));
 }
 
+/** Returns all bytes of a file, for a page that is to hold them. Throws `AuditError`. */
+export function readAudit(path: string): Uint8Array {
+  return withChunks(path, (chunks, size) => {
+    if (size <= MAX_UNPACKED_BYTES) return Buffer.concat([...chunks]);
+    throw tooLargeForPage();
+  });
+}
+
 /** Gives `use` the bytes of a file, unpacked if it is a gzip, and their number. Throws `AuditError`. */
-export function withChunks<T>(path: string, use: (chunks: Iterable<Uint8Array>, size: number) => T): T {
+function withChunks<T>(path: string, use: (chunks: Iterable<Uint8Array>, size: number) => T): T {
   const file = reading(path, () => openSync(path, 'r'));
   try {
     const next = (): Uint8Array => {

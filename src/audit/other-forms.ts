@@ -51,6 +51,12 @@ export const MAX_UNPACKED_BYTES = 256 * 1024 * 1024;
 export const tooLargeGzip = (): AuditError =>
   new AuditError('audit_unreadable', `this gzip holds more than ${MAX_UNPACKED_BYTES / 2 ** 20} MB: unpack it first`);
 
+export const tooLargeForPage = (): AuditError =>
+  new AuditError(
+    'audit_unreadable',
+    `a page holds at most ${MAX_UNPACKED_BYTES / 2 ** 20} MB: check this file with \`runnel audit verify\``,
+  );
+
 export const damagedGzip = (): AuditError =>
   new AuditError(
     'audit_unreadable',

@@ -28,6 +28,8 @@ export interface VerifyOptions {
   }) => void;
   /** Called with the header, once its signatures are checked. */
   readonly onHeader?: (header: AuditHeader) => void;
+  /** Called with each entry that holds, and the channel after it. */
+  readonly onEntry?: (entry: JournalEntry, channel: ChannelReplay) => void;
   /** Called with each commitment that holds. */
   readonly onCommitted?: (committed: Committed) => void;
 }
@@ -113,6 +115,7 @@ class Audit {
     this.tally.take(step, data, commitments);
     this.#times = { firstMs: this.#times?.firstMs ?? entry.time, lastMs: entry.time };
     this.#entry = undefined;
+    this.#options.onEntry?.(entry, this.#replay);
   }
 
   end(): void {

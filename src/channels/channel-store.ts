@@ -1,10 +1,10 @@
-import { storedValue, type ChannelSnapshot } from '../../machines/channel/channel.ts';
+import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
-import { decodeJson, encodeJson } from '../../protocols/json.ts';
+import { decodeJson } from '../../protocols/json.ts';
 import { StorageError, type Database } from '../storage/database.ts';
 import { HtlcStore } from './htlc-store.ts';
 import { packEntries, unpackEntries, type PackedEntries } from './journal-packing.ts';
-import type { ChainedEntry, JournalHead, NewEntry } from './journal.ts';
+import type { ChainedEntry, JournalHead, Journals, NewEntry } from './journal.ts';
 import { channelMigrations } from './schema.ts';
 
 interface ChannelRow {
@@ -19,12 +19,8 @@ interface JournalRecord extends PackedEntries {
 /** A journal is cut short by at most this many checkpoints at once. */
 const CHECKPOINTS_AT_ONCE = 8;
 
-/** Returns the text of a channel's row: its chart's state and its data. The journal holds the hash of this text. */
-export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>): string =>
-  encodeJson({ value: storedValue(snapshot.value), data: snapshot.data });
-
 /** Stores channels, their HTLCs and their journals. The caller opens the turn's transaction for the writes. */
-export class ChannelStore {
+export class ChannelStore implements Journals {
   readonly htlcs: HtlcStore;
   readonly #database: Database;
 

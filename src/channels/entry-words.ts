@@ -24,9 +24,10 @@ export function entryWords(entry: Told): string {
 const MAX_TEXT = 80;
 
 function fieldWords({ name, type, value, unit }: DecodedField): string[] {
-  if (type === 'amount') return [`${name} ${unit === 'sat' ? value : `${value} = ${formatMsat(BigInt(value))} sat`}`];
+  if (type === 'amount')
+    return [`${name.replace(/(?:Msat|Sat|Satoshis)$/, '')} ${unit === 'sat' ? value : formatMsat(BigInt(value))} sat`];
   if (type === 'hex') return name === 'paymentHash' ? [`${name} ${value.slice(0, 16)}…`] : [];
-  return type === 'list' ? [] : [`${name} ${value.slice(0, MAX_TEXT)}`];
+  return type === 'list' || name === 'reference' ? [] : [`${name} ${value.slice(0, MAX_TEXT)}`];
 }
 
 /** Quotes a peer's text. The peer means itself by "this node" or "we", which a reader would take for their own node. */

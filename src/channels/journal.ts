@@ -1,5 +1,5 @@
 import { concat, fromString } from 'uint8arrays';
-import type { ChannelSnapshot, ChannelStateValue } from '../../machines/channel/channel.ts';
+import { storedValue, type ChannelSnapshot, type ChannelStateValue } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
 import type { ChannelPolicy } from '../../machines/channel/policy.ts';
@@ -98,6 +98,15 @@ export interface JournalHead {
   readonly checkpoint: number | undefined;
 }
 
+/** Journals are read so from a node's database, and from an audit file. */
+export interface Journals {
+  journal(channelIndex: number, from: number, limit: number): ChainedEntry[];
+  journalHead(channelIndex: number): Pick<JournalHead, 'length'> | undefined;
+  journalStart(channelIndex: number): number | undefined;
+  /** Returns the last checkpoint at or before an entry. */
+  lastCheckpoint(channelIndex: number, sequence: number): number | undefined;
+}
+
 export interface JournalLimits {
   /** The number of entries between two checkpoints. */
   readonly checkpointEntries: number;
@@ -117,5 +126,9 @@ export const entryText = (entry: JournalEntry): string => encodeJson(entry);
 export function hashEntry(previous: Uint8Array, text: string): Uint8Array {
   return sha256(concat([previous, fromString(text)]));
 }
+
+/** Returns the text of a channel's row: its chart's state and its data. The journal holds the hash of this text. */
+export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>): string =>
+  encodeJson({ value: storedValue(snapshot.value), data: snapshot.data });
 
 export const hashState = (row: string): Uint8Array => sha256(fromString(row));

@@ -1,7 +1,6 @@
-import { setImmediate } from 'node:timers/promises';
 import type { ChannelData } from '../../machines/channel/data.ts';
-import type { ChannelStore } from './channel-store.ts';
-import type { JournalEvent } from './journal.ts';
+import { letOthersWork } from '../runtime/other-work.ts';
+import type { JournalEvent, Journals } from './journal.ts';
 import { ChannelReplay, type ReplayStep } from './replay.ts';
 
 /** A channel as it was after one entry of its journal, and what that entry did. */
@@ -12,8 +11,8 @@ export interface Moment extends ReplayStep {
    * not in the journal.
    */
   readonly blockHeight: number;
-  /** The channel at that moment, with its HTLCs and points. It takes no further step. */
-  readonly channel: Pick<ChannelReplay, 'snapshot' | 'data' | 'htlcs' | 'localPoint'>;
+  /** The channel at that moment, with its HTLCs and points. Only `replayTo` may take it further. */
+  readonly channel: ChannelReplay;
 }
 
 /** After this many entries, other tasks of the process get their turn. */
@@ -24,17 +23,19 @@ const MOST_SEARCHED = 500;
 /**
  * Takes a channel back to its state after an entry of this node's own journal, by a replay from the checkpoint before
  * it. Returns undefined if the journal does not have the entry, or has dropped it. Throws `ReplayError` for a journal
- * that contradicts itself.
+ * that contradicts itself. The replay goes on from `last` where that is nearer, and `last` is then of no further use.
  */
 export async function replayTo(
-  store: ChannelStore,
+  store: Journals,
   channelIndex: number,
   sequence: number,
+  last?: Moment,
 ): Promise<Moment | undefined> {
   const start = store.lastCheckpoint(channelIndex, sequence) ?? 0;
-  const replay = new ChannelReplay({ isTrusted: true });
-  let blockHeight: number | undefined;
-  for (let from = start; from <= sequence; from += ENTRIES_AT_ONCE) {
+  const near = last !== undefined && last.entry.sequence >= start && last.entry.sequence < sequence ? last : undefined;
+  const replay = near?.channel ?? new ChannelReplay({ isTrusted: true });
+  let blockHeight = near?.blockHeight;
+  for (let from = near === undefined ? start : replay.next; from <= sequence; from += ENTRIES_AT_ONCE) {
     const entries = store.journal(channelIndex, from, Math.min(ENTRIES_AT_ONCE, sequence - from + 1));
     // The journal may have been cut short meanwhile. Then there is nothing to begin from.
     if (entries[0]?.entry.sequence !== from) return undefined;
@@ -49,7 +50,7 @@ export async function replayTo(
         channel: replay,
       };
     }
-    await setImmediate();
+    await letOthersWork();
   }
   return undefined;
 }
@@ -70,7 +71,7 @@ function heightIn(event: JournalEvent): number | undefined {
 }
 
 /** Returns the last height that the entries before a checkpoint name, if the journal still has them. */
-function heightBefore(store: ChannelStore, channelIndex: number, checkpoint: number): number | undefined {
+function heightBefore(store: Journals, channelIndex: number, checkpoint: number): number | undefined {
   const from = Math.max(store.journalStart(channelIndex) ?? 0, checkpoint - MOST_SEARCHED);
   const heights = store
     .journal(channelIndex, from, checkpoint - from)

@@ -16,10 +16,10 @@ import type { HtlcRow, HtlcTable } from '../../machines/htlc/htlc-table.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../protocols/wire/messages.ts';
 import { wireMessage } from '../runtime/channel-wire.ts';
-import { rowText } from './channel-store.ts';
 import { expectLatestSigned, expectSecretsInPlace, pointsOf, repeatedSignature } from './checkpoint.ts';
 import { JournalKeys, ReplayError } from './journal-keys.ts';
 import {
+  rowText,
   changedRegions,
   entryText,
   GENESIS,
@@ -143,6 +143,10 @@ export class ChannelReplay {
 
   get data(): ChannelData {
     return this.#started.getSnapshot().context.data;
+  }
+
+  get policy(): ChannelPolicy {
+    return this.#started.getSnapshot().context.environment.policy;
   }
 
   get htlcs(): HtlcTable {

@@ -1,7 +1,7 @@
 import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import type { Clock } from '../runtime/clock.ts';
-import { rowText, type ChannelStore } from './channel-store.ts';
-import { defaultJournalLimits, hashState, htlcChanges, type JournalLimits } from './journal.ts';
+import { type ChannelStore } from './channel-store.ts';
+import { rowText, defaultJournalLimits, hashState, htlcChanges, type JournalLimits } from './journal.ts';
 import type { LiveChannel } from './live-channel.ts';
 
 export interface ChannelWriting {

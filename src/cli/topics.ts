@@ -46,7 +46,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
     ],
   ],
   ['Access', ['token create', 'token list', 'token show', 'token revoke']],
-  ['Journals and audits', ['journal', 'moment', 'audit export', 'audit verify', 'audit compare']],
+  ['Journals and audits', ['journal', 'moment', 'audit export', 'audit verify', 'audit compare', 'audit view', 'audit report']],
   ['Testing', ['simulate']],
   ['Statecharts', ['statechart']],
   ['The shell', ['completion']],

@@ -1,4 +1,5 @@
 /** Draws a chart as one SVG file without external parts, in light or dark colours as its reader prefers. */
+import { escapeMarkup } from '../markup.ts';
 import { PADDING } from './elk-graph.ts';
 import type { LaidOutChart, LaidOutEdge, LaidOutReference, LaidOutState, Point, Run, TextLine } from './laid-out.ts';
 import { flow, styles } from './text.ts';
@@ -46,8 +47,8 @@ export function renderSvg(chart: LaidOutChart): string {
   ];
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="${-MARGIN} ${-MARGIN} ${width} ${height}" role="img" aria-labelledby="title desc">`,
-    `<title id="title">${escape(chart.title)}</title>`,
-    `<desc id="desc">${escape(about.filter(Boolean).join(' '))}</desc>`,
+    `<title id="title">${escapeMarkup(chart.title)}</title>`,
+    `<desc id="desc">${escapeMarkup(about.filter(Boolean).join(' '))}</desc>`,
     `<style>${css}</style>`,
     '<defs><marker id="head" viewBox="0 0 8 8" refX="7.5" refY="4" markerWidth="7" markerHeight="7" orient="auto"><path class="head" d="M0 .5 8 4 0 7.5z"/></marker></defs>',
     `<rect class="page" x="${-MARGIN}" y="${-MARGIN}" width="${width}" height="${height}"/>`,
@@ -70,8 +71,8 @@ function stateElement({ path, type, isRegion, depth, description, text, ...box }
   const name = isFrame ? `${shade(depth)}${isRegion ? ' region' : ''}` : 'state';
   const inset = { x: box.x + 3, y: box.y + 3, width: box.width - 6, height: box.height - 6 };
   return [
-    `<g data-state="${escape(path.join('.'))}">`,
-    ...(description === undefined ? [] : [`<title>${escape(description)}</title>`]),
+    `<g data-state="${escapeMarkup(path.join('.'))}">`,
+    ...(description === undefined ? [] : [`<title>${escapeMarkup(description)}</title>`]),
     rectElement(name, box),
     ...(type === 'final' ? [rectElement('inset', inset, 6)] : []),
     ...textElements(text),
@@ -118,7 +119,7 @@ function rectElement(
 function textElements(lines: readonly TextLine[]): string[] {
   return lines.map(({ x, y, runs }) => {
     const spans = runs.map(
-      ({ kind, text }, index) => `<tspan class="${kind}">${index === 0 ? '' : ' '}${escape(text)}</tspan>`,
+      ({ kind, text }, index) => `<tspan class="${kind}">${index === 0 ? '' : ' '}${escapeMarkup(text)}</tspan>`,
     );
     return `<text x="${round(x)}" y="${round(y)}">${spans.join('')}</text>`;
   });
@@ -148,6 +149,3 @@ function legendOf({ edges, initials, nodes, references }: LaidOutChart): Run[] {
 }
 
 const round = (length: number): number => Math.round(length * 10) / 10;
-
-const escape = (text: string): string =>
-  text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('"', '&quot;');

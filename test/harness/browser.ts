@@ -76,7 +76,7 @@ export class Visitor {
     const visitor = new Visitor(await context.newPage());
     // Before a test's own time is up, so that it says what was waited for.
     visitor.page.setDefaultTimeout(20_000);
-    visitor.#watch(new URL(link).origin);
+    visitor.#watch(link);
     await visitor.page.goto(link);
     return visitor;
   }
@@ -141,7 +141,8 @@ export class Visitor {
     );
   }
 
-  #watch(origin: string): void {
+  #watch(link: string): void {
+    const { origin } = new URL(link);
     this.page.on('console', (message) => {
       // What a test provokes (a refusal, a node that is gone) the browser logs by itself.
       if (message.type() === 'error' && !message.text().startsWith('Failed to load resource'))
@@ -150,7 +151,8 @@ export class Visitor {
     this.page.on('pageerror', (error) => this.offences.push(String(error.stack ?? error)));
     this.page.on('request', (request) => {
       const url = request.url();
-      if (!url.startsWith(`${origin}/`) && !url.startsWith('data:')) this.offences.push(`a request to ${url}`);
+      if (url !== link && !url.startsWith(`${origin}/`) && !/^(?:data|blob):/.test(url))
+        this.offences.push(`a request to ${url}`);
     });
     this.page.on('websocket', (socket) => {
       if (new URL(socket.url()).host !== new URL(origin).host) this.offences.push(`a WebSocket to ${socket.url()}`);

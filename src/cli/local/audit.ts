@@ -90,7 +90,7 @@ async function streamProofIn(file: string): Promise<StreamProof | undefined> {
 type Verify = (file: string, options: VerifyOptions) => AuditReport;
 
 /** Verifies with progress on a terminal. Throws `NotDoneError` if the file is not an exported channel. */
-async function verifier({ terminal }: Surroundings, asJson: boolean): Promise<Verify> {
+export async function verifier({ terminal }: Surroundings, asJson: boolean): Promise<Verify> {
   const [{ verifyAudit }, { AuditError }] = await Promise.all([
     import('../../audit/audit-file.ts'),
     import('../../audit/errors.ts'),

@@ -55,6 +55,14 @@ export async function openPage(
   const path = join(dataDir, PAGE_FILE);
   const leads = `<meta http-equiv="refresh" content="0;url=${url}">`;
   writeNamedFile(path, `<!doctype html>\n<meta charset="utf-8">\n<title>Runnel</title>\n${leads}\n`);
+  await openInBrowser(path, environment);
+}
+
+/** Opens a file of this machine. Throws `NotDoneError` if no browser can be started. */
+export async function openInBrowser(
+  path: string,
+  environment: Readonly<Record<string, string | undefined>>,
+): Promise<void> {
   const [command, ...args] = openers[process.platform] ?? ['xdg-open'];
   const page = pathToFileURL(path).href;
   await new Promise<void>((resolve, reject) => {
@@ -63,7 +71,7 @@ export async function openPage(
       stdio: 'ignore',
     });
     child.once('error', ({ message }) => {
-      const hint = 'open the link above in a browser on this machine';
+      const hint = 'open what is named above in a browser on this machine';
       reject(new NotDoneError(exitStatus.failed, 'no_browser', `no browser could be opened: ${message}`, hint));
     });
     child.once('spawn', () => {

@@ -4,6 +4,7 @@ import type { ClientOptions } from '../../api/client.ts';
 import { completionVerb } from '../completion/completion.ts';
 import type { Surroundings } from '../main.ts';
 import type { Verb } from '../verbs.ts';
+import { auditReportVerb, auditViewVerb } from './audit-page.ts';
 import { auditCompareVerb, auditVerifyVerb } from './audit.ts';
 import { dashboardVerb } from './dashboard.ts';
 import { fetchVerb } from './fetch.ts';
@@ -55,6 +56,8 @@ const localVerbs: readonly LocalVerb[] = [
   streamCloseVerb,
   auditVerifyVerb,
   auditCompareVerb,
+  auditViewVerb,
+  auditReportVerb,
 ];
 
 /** Makes a command for each of these verbs. `run` gets what the user asked for. */

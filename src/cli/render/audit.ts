@@ -2,6 +2,7 @@
 import { formatMsat } from '../../amounts.ts';
 import type { Output } from '../../api/contract.ts';
 import type { CompareReport, ComparedRange, Divergence, Version } from '../../audit/compare.ts';
+import { headlineOf } from '../../audit/report-words.ts';
 import type { AuditReport } from '../../audit/report.ts';
 import type { StreamProof } from '../../audit/stream-proof.ts';
 import { localTime } from '../../local-time.ts';
@@ -40,7 +41,7 @@ export function renderProof(proof: StreamProof): string {
 export function renderReport(report: AuditReport): string {
   const { holds, failure, notChecked } = report;
   const parts = [
-    holds ? 'Everything in the file is correct.' : 'The file is wrong.',
+    headlineOf(report),
     ...(failure ? [section('WHAT IS WRONG', failureText(failure))] : []),
     ...channelText(report),
     section(holds ? 'WHAT IS CORRECT' : 'WHAT IS CORRECT BEFORE THAT', checkedText(report)),
@@ -112,15 +113,8 @@ function checkedText({ checked }: AuditReport): string {
   });
 }
 
-export function renderCompare(
-  { agrees, files, compared, divergence, failure }: CompareReport,
-  names: readonly [string, string],
-): string {
-  const headline = agrees
-    ? 'Both files are correct, and agree on every commitment that both contain.'
-    : failure?.isMixUp
-      ? 'This is a mix-up: each file is correct, but they are not the two ends of one channel.'
-      : 'The files do not agree.';
+export function renderCompare(report: CompareReport, names: readonly [string, string]): string {
+  const { files, compared, divergence, failure } = report;
   const rows = files.map(({ channel, entries, holds }, index) => [
     names[index],
     channel?.nodeId,
@@ -128,7 +122,7 @@ export function renderCompare(
     holds ? 'correct' : 'wrong',
   ]);
   return [
-    headline,
+    headlineOf(report),
     ...(failure ? [section('WHY', harmless(failure.reason))] : []),
     ...(divergence ? [section('FIRST DIFFERENCE', divergenceText(divergence))] : []),
     section('FILES', table(['FILE', 'NODE', 'ENTRIES', 'BY ITSELF'], rows, '')),

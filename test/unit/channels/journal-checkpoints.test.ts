@@ -6,7 +6,7 @@ import { encodeJson } from '../../../protocols/json.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { ChannelEnd, openChannel } from '../../../scripts/bench/channel-ends.ts';
 import { batch } from '../../../scripts/bench/traffic.ts';
-import { rowText } from '../../../src/channels/channel-store.ts';
+import { rowText } from '../../../src/channels/journal.ts';
 import { replayTo } from '../../../src/channels/moment.ts';
 import { ChannelReplay, replayChannel } from '../../../src/channels/replay.ts';
 import { rechained } from '../../harness/audit/journal-forger.ts';

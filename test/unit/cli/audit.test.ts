@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { hexOf } from '../../../protocols/hex.ts';
 import { signedHeader } from '../../../src/audit/make-header.ts';
-import { entryView } from '../../../src/node/api/channels/channel-views.ts';
+import { entryView } from '../../../src/node/api/channels/part-views.ts';
 import { timesWithoutIso } from '../../harness/api/iso-times.ts';
 import { auditedChannel, entriesOf, linesOf, more, type Ends } from '../../harness/audit/audited-channel.ts';
 import { dataDir, makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';

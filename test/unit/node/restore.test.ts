@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { BackupError } from '../../../src/backup/errors.ts';
-import { rowText } from '../../../src/channels/channel-store.ts';
+import { rowText } from '../../../src/channels/journal.ts';
 import { replayChannel } from '../../../src/channels/replay.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
 import type { MeshNode } from '../../../src/testing/simulated/node.ts';

@@ -4,16 +4,12 @@ import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../mach
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
 import { STEPS } from '../../../../machines/forwarding/balance-fee.ts';
-import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
-import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { ChannelManager } from '../../../channels/channel-manager.ts';
-import { decodeEntry } from '../../../channels/decoded.ts';
-import { failureWords, sentWith } from '../../../channels/entry-words.ts';
-import { entryText, type ChainedEntry } from '../../../channels/journal.ts';
+import { failureWords } from '../../../channels/entry-words.ts';
 import { lifecycleOf } from '../../../channels/live-channel.ts';
 import { settlementOf } from '../../../channels/settlement.ts';
 import type { Towers } from '../../../cover/towers.ts';
@@ -29,6 +25,7 @@ import type { EndingParts, OwnChannels } from '../reads.ts';
 import { channelCover } from './channel-cover.ts';
 import { commitmentsOf } from './commitment-views.ts';
 import { aliasesView, termsView } from './opening-views.ts';
+import { confirmationsOf, htlcViews, isPendingIn } from './part-views.ts';
 import { aliasOf, type ShownChannel } from './shown-channel.ts';
 
 export type ChannelSummary = Output<'channels'>['channels'][number];
@@ -96,25 +93,6 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   };
 }
 
-export function htlcViews(htlcs: readonly HtlcRow[]): ChannelDetail['htlcs'] {
-  return htlcs.map(({ details, state }) => ({
-    htlcId: details.id,
-    direction: details.direction,
-    amountMsat: details.amountMsat,
-    paymentHash: hexOf(details.paymentHash),
-    cltvExpiry: details.cltvExpiry,
-    state,
-    inLocalCommitment: stageOf(state, 'local') === 'in',
-    inRemoteCommitment: stageOf(state, 'remote') === 'in',
-  }));
-}
-
-/** Whether something of a channel in this state has gone to the chain, or may go there. */
-export function isPendingIn(value: ChannelSnapshot['value']): boolean {
-  const lifecycle = lifecycleOf(value);
-  return lifecycle !== 'normal' && lifecycle !== 'abandoned';
-}
-
 /** `ended` are the journal entries about the channel's end, if it has begun to end. */
 export function detailOf(
   node: ChannelDetails,
@@ -148,32 +126,9 @@ export function detailOf(
   };
 }
 
-/** The confirmations of the funding transaction at a height of the chain. */
-export const confirmationsOf = ({ confirmation }: ChannelData, height: number): number =>
-  confirmation === undefined ? 0 : Math.max(0, height - confirmation.blockHeight + 1);
-
 /** The channel's keys. Those of a channel that is over are not in memory, and are derived again. */
 const keysOf = (node: ChannelDetails, { channelIndex }: ChannelData, live: ShownChannel['live']) =>
   live?.keys.channel ?? node.options.signer.channel(channelIndex);
-
-/** With `isDecoded` the view also has the message field by field. */
-export function entryView({ entry, hash }: ChainedEntry, isDecoded = false): JournalEntryView {
-  const sent = sentWith(entry);
-  return {
-    sequence: entry.sequence,
-    timeMs: entry.time,
-    event: entry.event.type === 'message' && 'name' in entry.event ? entry.event.name : entry.event.type,
-    ...(sent.length > 0 && { sent }),
-    ...(entry.wire && { wire: hexOf(entry.wire) }),
-    ...(isDecoded && { decoded: decodeEntry(entry) }),
-    transitions: entry.transitions as JournalEntryView['transitions'],
-    htlcs: Object.fromEntries(
-      Object.entries(entry.htlcs).map(([key, state]) => [key, state === 'ended' ? null : state]),
-    ),
-    text: entryText(entry),
-    hash: hexOf(hash),
-  };
-}
 
 const limitsOf = (side: SideParameters) => ({
   dustLimitSat: side.dustLimitSatoshis,

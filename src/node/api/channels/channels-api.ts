@@ -15,7 +15,8 @@ import { defined } from '../payments/payment-views.ts';
 import type { OwnChannels } from '../reads.ts';
 import { findChannel, findLiveChannel } from '../refs/find-channel.ts';
 import { findNode, type KnownNodes } from '../refs/find-node.ts';
-import { type ChannelDetails, detailOf, entryView, localPolicy, summaryOf } from './channel-views.ts';
+import { type ChannelDetails, detailOf, localPolicy, summaryOf } from './channel-views.ts';
+import { entryView } from './part-views.ts';
 import { shownEnded, shownLive } from './shown-channel.ts';
 
 const JOURNAL_TAIL = 10;

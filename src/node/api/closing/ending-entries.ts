@@ -1,8 +1,7 @@
-import { setImmediate } from 'node:timers/promises';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
-import type { ChannelStore } from '../../../channels/channel-store.ts';
-import type { JournalEntry } from '../../../channels/journal.ts';
+import type { JournalEntry, Journals } from '../../../channels/journal.ts';
+import { letOthersWork } from '../../../runtime/other-work.ts';
 import { isEnding } from './why.ts';
 
 /**
@@ -36,7 +35,7 @@ interface Found {
 export class EndingSearch {
   readonly #found = new Map<number, Found>();
 
-  async of(store: ChannelStore, channelIndex: number): Promise<EndingEntries> {
+  async of(store: Journals, channelIndex: number): Promise<EndingEntries> {
     const length = store.journalHead(channelIndex)?.length ?? 0;
     const found = this.#found.get(channelIndex) ?? (await lookBack(store, channelIndex, length));
     while (found.searched < length) {
@@ -44,7 +43,7 @@ export class EndingSearch {
       for (const { entry } of page) take(found, entry);
       // Entries that were dropped in the meantime are skipped.
       found.searched = (page.at(-1)?.entry.sequence ?? length - 1) + 1;
-      await setImmediate();
+      await letOthersWork();
     }
     this.#found.delete(channelIndex);
     this.#found.set(channelIndex, found);
@@ -57,7 +56,7 @@ export class EndingSearch {
 }
 
 /** Goes back from the end of the journal to where the channel was last usable, but not further than `MAX_SEARCHED`. */
-async function lookBack(store: ChannelStore, channelIndex: number, length: number): Promise<Found> {
+async function lookBack(store: Journals, channelIndex: number, length: number): Promise<Found> {
   const start = store.journalStart(channelIndex) ?? 0;
   let begin = length;
   while (begin > start && length - begin < MAX_SEARCHED) {
@@ -66,7 +65,7 @@ async function lookBack(store: ChannelStore, channelIndex: number, length: numbe
     begin = from;
     if (page.some(({ entry: { transitions } }) => 'lifecycle' in transitions && !isEnding(transitions.lifecycle)))
       break;
-    await setImmediate();
+    await letOthersWork();
   }
   return { moves: [], revocations: new Map(), searched: begin };
 }

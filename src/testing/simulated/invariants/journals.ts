@@ -1,7 +1,7 @@
 /** Audits the journals of a mesh. */
 import { hexOf } from '../../../../protocols/hex.ts';
 import { compareAudits } from '../../../audit/compare.ts';
-import { rowText } from '../../../channels/channel-store.ts';
+import { rowText } from '../../../channels/journal.ts';
 import { replayChannel } from '../../../channels/replay.ts';
 import { auditLines, verifyTexts } from '../audit-lines.ts';
 import type { Mesh } from '../mesh.ts';

@@ -8,7 +8,12 @@ const charts = new Map<ChartName, Promise<LaidOutChart>>();
 export function loadChart(name: ChartName): Promise<LaidOutChart> {
   let chart = charts.get(name);
   if (chart === undefined) {
-    chart = send('GET', `/charts/${encodeURIComponent(name)}.json`) as Promise<LaidOutChart>;
+    // The viewer of audit files has no server, so its page holds the charts.
+    const inPage = document.getElementById(`chart-${name}`)?.textContent;
+    const loading = inPage
+      ? Promise.resolve(JSON.parse(inPage))
+      : send('GET', `/charts/${encodeURIComponent(name)}.json`);
+    chart = loading as Promise<LaidOutChart>;
     charts.set(name, chart);
     // A failed attempt is forgotten, so that the next one can succeed.
     chart.catch(() => charts.delete(name));

@@ -3,10 +3,10 @@ import { useMemo } from 'preact/hooks';
 import { useEffect } from 'preact/hooks';
 import { entryTitle } from '../../../../entry-title.ts';
 import { Loader } from '../../api/loader.ts';
-import type { NodeClient } from '../../api/types.ts';
 import type { Output } from '../../api/types.ts';
 import { harmless } from '../../lib/text.ts';
 import { words } from '../../ui/badge.tsx';
+import type { JournalReader } from './moments.ts';
 
 type JournalEntry = Output<'journal'>['entries'][number];
 
@@ -14,19 +14,16 @@ type JournalEntry = Output<'journal'>['entries'][number];
 const PAGE = 12;
 
 export function Around(props: {
-  readonly client: NodeClient;
-  readonly channelId: string;
+  readonly reader: JournalReader;
+  readonly first: number;
   readonly last: number;
   readonly at: number | undefined;
   readonly onMove: (sequence: number) => void;
 }) {
-  const { client, channelId, last, at, onMove } = props;
-  const from = Math.max(0, at === undefined ? last - PAGE + 1 : Math.floor(at / PAGE) * PAGE);
+  const { reader, first, last, at, onMove } = props;
+  const from = Math.max(first, at === undefined ? last - PAGE + 1 : Math.floor(at / PAGE) * PAGE);
   const earlier = useSignal<readonly JournalEntry[]>([]);
-  const loader = useMemo(
-    () => new Loader((abort) => client.call('journal', { channel: channelId, from, limit: PAGE }, abort)),
-    [client, channelId, from],
-  );
+  const loader = useMemo(() => new Loader((abort) => reader.journal(from, PAGE, abort)), [reader, from]);
   useEffect(() => () => loader.end(), [loader]);
   const entries = loader.data.value?.entries ?? earlier.value;
   useEffect(() => {
@@ -34,19 +31,21 @@ export function Around(props: {
   }, [entries]);
   return (
     <ol class="around" aria-label="Entries of the journal">
-      {entries.map((entry) => (
-        <li key={entry.sequence}>
-          <button
-            type="button"
-            class="quiet"
-            aria-current={entry.sequence === at ? 'step' : undefined}
-            onClick={() => onMove(entry.sequence)}
-          >
-            <span class="muted">{entry.sequence}</span> <strong>{harmless(words(entryTitle(entry)), 100)}</strong>{' '}
-            <span class="muted">{changesOf(entry)}</span>
-          </button>
-        </li>
-      ))}
+      {entries
+        .filter(({ sequence }) => sequence <= last)
+        .map((entry) => (
+          <li key={entry.sequence}>
+            <button
+              type="button"
+              class="quiet"
+              aria-current={entry.sequence === at ? 'step' : undefined}
+              onClick={() => onMove(entry.sequence)}
+            >
+              <span class="muted">{entry.sequence}</span> <strong>{harmless(words(entryTitle(entry)), 100)}</strong>{' '}
+              <span class="muted">{changesOf(entry)}</span>
+            </button>
+          </li>
+        ))}
     </ol>
   );
 }

@@ -3,26 +3,16 @@ import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
 import { replace, route, routeNode } from '../../api/location.ts';
 import { currentClient, isViewed } from '../../api/server.ts';
 import type { NodeClient } from '../../api/types.ts';
-import { harmless, nameOr } from '../../lib/text.ts';
+import { nameOr } from '../../lib/text.ts';
 import { ChannelState } from '../../ui/badge.tsx';
-import { ChartView } from '../../ui/chart/chart-view.tsx';
 import { Id } from '../../ui/id.tsx';
-import { Panel } from '../../ui/panel.tsx';
-import { Loaded, Problem } from '../../ui/states.tsx';
+import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
-import { Balances } from './balances.tsx';
-import { ClosingTree } from './closing-tree.tsx';
-import { Commitments } from './commitments.tsx';
-import { Entry } from './entry.tsx';
-import { Htlcs } from './htlcs.tsx';
+import { History } from './history.tsx';
 import { Moments } from './moments.ts';
-import { Outputs } from './outputs.tsx';
 import { shownNow, shownThen, type Detail, type Shown } from './shown.ts';
 import { Terms } from './terms.tsx';
-import { Timeline } from './timeline.tsx';
-import { Why } from './why.tsx';
-import './channel.css';
 
 /** Shows one channel, either live or as it was after any entry of its journal. */
 export function ChannelPage() {
@@ -40,7 +30,14 @@ export function ChannelPage() {
 
 function Channel({ client, detail }: { readonly client: NodeClient; readonly detail: Detail }) {
   const { channelId } = detail;
-  const moments = useMemo(() => new Moments(client, channelId), [client, channelId]);
+  const moments = useMemo(
+    () =>
+      new Moments({
+        journal: (from, limit, abort) => client.call('journal', { channel: channelId, from, limit }, abort),
+        moment: (sequence, abort) => client.call('moment', { channel: channelId, sequence }, abort),
+      }),
+    [client, channelId],
+  );
   const moment = moments.shown.value;
   const last = Math.max(detail.journalTail.at(-1)?.sequence ?? 0, (moment?.total ?? 1) - 1);
   const at = route.value?.at === undefined ? undefined : Math.min(route.value.at, last);
@@ -64,30 +61,15 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
     <div class={`stack ${isPast ? 'past' : ''}`}>
       <Head client={client} detail={detail} shown={shown} isPast={isPast} />
       {!isPast && detail.cover !== undefined && <CoverLine cover={detail.cover} />}
-      {shown.why !== undefined && <Why why={shown.why} onEntry={goTo} />}
-      {shown.why === undefined && shown.error !== undefined && <p class="problem">{harmless(shown.error, 500)}</p>}
-      {shown.closingTree !== undefined && <ClosingTree root={shown.closingTree} />}
-      <Timeline
-        client={client}
-        channelId={channelId}
+      <History
+        moments={moments}
+        shown={shown}
+        first={moment?.first ?? 0}
         last={last}
         at={at}
-        shownAt={moment?.sequence}
-        timeMs={moment?.timeMs}
+        endName="Now"
         onMove={goTo}
       />
-      {moments.failure.value !== undefined && <Problem failure={moments.failure.value} />}
-      {isPast && <Entry moment={moment} />}
-      <Balances shown={shown} />
-      <Panel
-        title="Statechart"
-        aside={<span class="muted">{isPast ? `as it was after entry ${moment.sequence}` : 'live'}</span>}
-      >
-        <ChartView name="channel" value={shown.stateValue} label="Statechart of the channel" />
-      </Panel>
-      <Htlcs htlcs={shown.htlcs} />
-      {shown.outputs.length > 0 && <Outputs outputs={shown.outputs} />}
-      {shown.commitments !== undefined && <Commitments commitments={shown.commitments} />}
       <Terms detail={detail} shown={shown} />
     </div>
   );

@@ -4,24 +4,28 @@
  */
 import { signal, type ReadonlySignal } from '@preact/signals';
 import { ApiFailure } from '../../api/failure.ts';
-import type { NodeClient } from '../../api/types.ts';
+import type { Output } from '../../api/types.ts';
 import type { Moment } from './shown.ts';
 
 const MOST_KEPT = 60;
 /** A moment is loaded only after this time, since a moving slider passes many that nobody wants to see. */
 const SETTLE_MS = 90;
 
+/** Reads one channel's journal, from a node or from an audit file. The calls reject with `ApiFailure`. */
+export interface JournalReader {
+  journal(from: number, limit: number, abort: AbortSignal): Promise<Output<'journal'>>;
+  moment(sequence: number, abort: AbortSignal): Promise<Moment>;
+}
+
 export class Moments {
-  readonly #client: NodeClient;
-  readonly #channelId: string;
+  readonly reader: JournalReader;
   readonly #kept = new Map<number, Moment>();
   readonly #shown = signal<Moment | undefined>(undefined);
   readonly #failure = signal<ApiFailure | undefined>(undefined);
   #abort: AbortController | undefined;
 
-  constructor(client: NodeClient, channelId: string) {
-    this.#client = client;
-    this.#channelId = channelId;
+  constructor(reader: JournalReader) {
+    this.reader = reader;
   }
 
   /** The moment that was loaded last. It stays until the next one has been loaded. */
@@ -55,7 +59,7 @@ export class Moments {
     await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
     if (abort.aborted) return;
     try {
-      const moment = await this.#client.call('moment', { channel: this.#channelId, sequence }, abort);
+      const moment = await this.reader.moment(sequence, abort);
       this.#kept.set(sequence, moment);
       const [oldest] = this.#kept.keys();
       if (this.#kept.size > MOST_KEPT && oldest !== undefined) this.#kept.delete(oldest);

@@ -1,25 +1,27 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { localTime } from '../../../../local-time.ts';
-import type { NodeClient } from '../../api/types.ts';
 import { Panel } from '../../ui/panel.tsx';
 import { Around } from './around.tsx';
+import type { Moments } from './moments.ts';
 
 const PLAY_MS = 700;
 
-/** Shows the journal as a line. Its slider goes back to any entry, and `now` returns to the present. */
-export function Timeline(props: {
-  readonly client: NodeClient;
-  readonly channelId: string;
-  /** The number of the last entry. */
+export interface TimelineProps {
+  readonly moments: Moments;
+  /** The numbers of the first and the last entry. */
+  readonly first: number;
   readonly last: number;
-  /** The entry that was asked for, and the one that is shown until it is loaded. */
+  /** The entry that was asked for. Undefined for the present. */
   readonly at: number | undefined;
-  readonly shownAt: number | undefined;
-  readonly timeMs: number | undefined;
+  /** The text of the button that leaves the past. */
+  readonly endName: string;
   readonly onMove: (sequence: number | undefined) => void;
-}) {
-  const { client, channelId, last, at, shownAt, timeMs, onMove } = props;
+}
+
+/** Shows the journal as a line. Its slider goes back to any entry, and a button returns to the end. */
+export function Timeline({ moments, first, last, at, endName, onMove }: TimelineProps) {
+  const { sequence: shownAt, timeMs } = moments.shown.value ?? {};
   const isPlaying = useSignal(false);
   const place = Math.min(at ?? last, last);
   // The next step must wait until the last one is shown.
@@ -33,12 +35,12 @@ export function Timeline(props: {
     return () => clearTimeout(timer);
   }, [isPlaying.value, place, last, isReady]);
   const play = (): void => {
-    if (!isPlaying.value && (at === undefined || place >= last)) onMove(0);
+    if (!isPlaying.value && (at === undefined || place >= last)) onMove(first);
     isPlaying.value = !isPlaying.value;
   };
   const stepTo = (sequence: number): void => {
     isPlaying.value = false;
-    onMove(Math.max(0, Math.min(last, sequence)));
+    onMove(Math.max(first, Math.min(last, sequence)));
   };
   const told = at === undefined ? 'now' : `entry ${place} of ${last}`;
   return (
@@ -60,14 +62,14 @@ export function Timeline(props: {
         <button
           type="button"
           aria-label="One entry back"
-          disabled={place === 0}
+          disabled={place === first}
           onClick={() => stepTo(at === undefined ? last : place - 1)}
         >
           ‹
         </button>
         <input
           type="range"
-          min={0}
+          min={first}
           max={last}
           step={1}
           value={place}
@@ -92,10 +94,10 @@ export function Timeline(props: {
             onMove(undefined);
           }}
         >
-          Now
+          {endName}
         </button>
       </div>
-      <Around client={client} channelId={channelId} last={last} at={at} onMove={stepTo} />
+      <Around reader={moments.reader} first={first} last={last} at={at} onMove={stepTo} />
     </Panel>
   );
 }

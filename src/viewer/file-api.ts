@@ -1,0 +1,60 @@
+import { hexOf } from '../../protocols/hex.ts';
+import type { Output } from '../api/contract.ts';
+import { AuditError } from '../audit/errors.ts';
+import { replayTo, type Moment } from '../channels/moment.ts';
+import { momentView } from '../node/api/channels/moment-view.ts';
+import { entryView } from '../node/api/channels/part-views.ts';
+import { EndingSearch } from '../node/api/closing/ending-entries.ts';
+import { isEnding } from '../node/api/closing/why.ts';
+import type { FileJournal } from './file-journal.ts';
+
+/** A file has one channel, so any index serves. */
+const INDEX = 0;
+
+/** A file knows nothing of its node's wallet. */
+const NO_WALLET = {
+  punisherOf: () => undefined,
+  gainOf: () => undefined,
+  feeOf: () => undefined,
+  childOf: () => undefined,
+  isWalletScript: () => true,
+};
+
+/** Answers the two methods of the API that a channel's page needs, from an audit file. */
+export class FileApi {
+  readonly #file: FileJournal;
+  readonly #endings = new EndingSearch();
+  #last: Moment | undefined;
+
+  constructor(file: FileJournal) {
+    this.#file = file;
+  }
+
+  journal(from: number, limit: number): Output<'journal'> {
+    return { ...this.#extent, entries: this.#file.journal(INDEX, from, limit).map((entry) => entryView(entry)) };
+  }
+
+  /** Rejects if the file's entries do not lead to that moment. */
+  async moment(sequence: number): Promise<Output<'moment'>> {
+    const last = this.#last;
+    this.#last = undefined;
+    const moment = await replayTo(this.#file, INDEX, sequence, last);
+    if (moment === undefined) throw new AuditError('audit_chain', `the file has no entry ${sequence} in its place`);
+    const { channel } = moment;
+    const localPoint = (number: number): Uint8Array => {
+      const point = channel.localPoint(number);
+      if (point === undefined) throw new AuditError('audit_replay', `the point of commitment ${number} is not known`);
+      return point;
+    };
+    const ended = isEnding(channel.snapshot.value.lifecycle) ? await this.#endings.of(this.#file, INDEX) : undefined;
+    const wallet = { ...NO_WALLET, depths: channel.policy };
+    const view = momentView(moment, { localPoint, wallet, alias: undefined, ended });
+    this.#last = moment;
+    return { ...this.#extent, ...view };
+  }
+
+  get #extent(): Pick<Output<'moment'>, 'channelId' | 'first' | 'total'> {
+    const file = this.#file;
+    return { channelId: hexOf(file.header.channelId), first: file.journalStart(), total: file.journalHead().length };
+  }
+}

@@ -1,0 +1,80 @@
+import { useSignal } from '@preact/signals';
+import { useEffect, useMemo } from 'preact/hooks';
+import { harmless } from '../../dashboard/web/lib/text.ts';
+import { Sat } from '../../dashboard/web/ui/amount.tsx';
+import { ChannelState } from '../../dashboard/web/ui/badge.tsx';
+import { Facts, Panel } from '../../dashboard/web/ui/panel.tsx';
+import { History } from '../../dashboard/web/views/channel/history.tsx';
+import { Moments } from '../../dashboard/web/views/channel/moments.ts';
+import { shownThen } from '../../dashboard/web/views/channel/shown.ts';
+import { localTime } from '../../local-time.ts';
+import type { CheckedFile } from '../check-files.ts';
+import type { OpenFile } from './inspection.ts';
+import { Payments } from './payments.tsx';
+
+/** Shows the channel as one file tells of it. `checked` comes with the verdict. */
+export function FileView({ file, checked }: { readonly file: OpenFile; readonly checked: CheckedFile | undefined }) {
+  const { name, reader, first } = file;
+  const moments = useMemo(() => new Moments(reader), [reader]);
+  const chosen = useSignal<number | undefined>(undefined);
+  // Nothing follows from a wrong entry, so the story ends before it.
+  const last = checked === undefined ? file.last : (checked.report.entries?.last ?? first - 1);
+  const at = Math.min(chosen.value ?? last, last);
+  useEffect(() => (at < first ? moments.leave() : moments.show(at)), [moments, at]);
+  const moment = moments.shown.value;
+  const shown = moment && shownThen(moment);
+  const channel = checked?.report.channel;
+  const notChecked = checked?.report.notChecked ?? [];
+  return (
+    <>
+      <Panel
+        title={`The channel, as ${harmless(name, 60)} tells of it`}
+        class="parties"
+        aside={shown && <ChannelState state={shown.state} />}
+      >
+        <Facts
+          pairs={{
+            'The node that made the file (“we”)': <span class="mono">{file.nodeId}</span>,
+            'Its peer': <span class="mono">{file.peerId}</span>,
+            Channel: <span class="mono">{file.channelId}</span>,
+            'Funding output': channel && <span class="mono">{channel.fundingOutpoint}</span>,
+            Capacity: channel && <Sat msat={BigInt(channel.capacitySat) * 1_000n} />,
+            'Short channel id': channel?.shortChannelId,
+            'Opened by': channel && (channel.opener === 'local' ? 'us' : 'the peer'),
+            Network: channel?.network,
+            'File made': channel && localTime(channel.madeAtMs),
+          }}
+        />
+      </Panel>
+      {at >= first && (
+        <History
+          moments={moments}
+          shown={shown}
+          first={first}
+          last={last}
+          at={at}
+          endName="End"
+          onMove={(sequence) => (chosen.value = sequence)}
+        />
+      )}
+      {checked !== undefined && (
+        <Payments
+          payments={checked.payments}
+          onEntry={(sequence) => {
+            chosen.value = sequence;
+            document.querySelector<HTMLElement>('.slider input')?.focus();
+          }}
+        />
+      )}
+      {notChecked.length > 0 && (
+        <Panel title="What the file does not prove">
+          <ul class="evidence wrap">
+            {notChecked.map((text) => (
+              <li key={text}>{text}</li>
+            ))}
+          </ul>
+        </Panel>
+      )}
+    </>
+  );
+}

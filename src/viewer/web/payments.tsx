@@ -1,0 +1,71 @@
+import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import { sumOf } from '../../../protocols/units.ts';
+import { counted } from '../../dashboard/web/lib/text.ts';
+import { Sat } from '../../dashboard/web/ui/amount.tsx';
+import { Status } from '../../dashboard/web/ui/badge.tsx';
+import { Id } from '../../dashboard/web/ui/id.tsx';
+import { Pager } from '../../dashboard/web/ui/pager.tsx';
+import { Facts, Panel, Table } from '../../dashboard/web/ui/panel.tsx';
+import { pastedWord } from '../../input/clean.ts';
+import { localTime } from '../../local-time.ts';
+import type { ListedPayment } from '../payment-list.ts';
+
+const PAGE = 25;
+
+/** Lists the HTLCs of a file, with their sums. Each leads to the entry that added it. */
+export function Payments(props: {
+  readonly payments: readonly ListedPayment[];
+  readonly onEntry: (sequence: number) => void;
+}) {
+  const { payments, onEntry } = props;
+  const offset = useSignal(0);
+  const wanted = useSignal('');
+  useEffect(() => void (offset.value = 0), [wanted.value]);
+  const found = payments.filter(({ paymentHash }) => paymentHash.startsWith(wanted.value));
+  const paid = (direction: ListedPayment['direction']) => {
+    const all = payments.filter((each) => each.direction === direction && each.outcome === 'paid');
+    return (
+      <>
+        <Sat msat={sumOf(all.map(({ amountMsat }) => amountMsat))} /> in {counted(all.length, 'HTLC')}
+      </>
+    );
+  };
+  return (
+    <Panel title="Payments">
+      <div class="stack">
+        <Facts pairs={{ 'We paid the peer': paid('offered'), 'The peer paid us': paid('received') }} />
+        <input
+          class="screen-only"
+          type="search"
+          aria-label="Payment hash, or its first digits"
+          placeholder="Payment hash, or its first digits"
+          onInput={({ currentTarget }) => (wanted.value = pastedWord(currentTarget.value).toLowerCase())}
+        />
+        <Table label="Table of payments" head={['Entry', 'When', 'From', { number: 'Sat' }, 'Payment hash', 'End']}>
+          {found.slice(offset.value, offset.value + PAGE).map((payment, index) => (
+            <tr key={index}>
+              <th scope="row">
+                <button type="button" class="quiet" onClick={() => onEntry(payment.sequence)}>
+                  {payment.sequence}
+                </button>
+              </th>
+              <td>{localTime(payment.timeMs)}</td>
+              <td>{payment.direction === 'offered' ? 'us' : 'the peer'}</td>
+              <td class="number">
+                <Sat msat={payment.amountMsat} unit={false} />
+              </td>
+              <td>
+                <Id of={payment.paymentHash} what="payment hash" />
+              </td>
+              <td>
+                <Status status={payment.outcome} />
+              </td>
+            </tr>
+          ))}
+        </Table>
+      </div>
+      <Pager offset={offset} size={PAGE} total={found.length} back="Earlier" on="Later" />
+    </Panel>
+  );
+}

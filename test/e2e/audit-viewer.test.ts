@@ -1,0 +1,159 @@
+/** An auditor who has only files and a browser. The pages are opened from disk, and may load nothing. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { gzipSync } from 'node:zlib';
+import type { Browser } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { endedChannel } from '../harness/audit/ended-channel.ts';
+import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
+import { run, runnel } from '../harness/cli/in-process.ts';
+import { isThorough } from '../harness/effort.ts';
+
+const HOSTILE = '<img src=x onerror=alert(1)><!--<script>';
+const CORRECT = 'Everything in the file is correct.';
+const AGREE = 'Both files are correct, and agree on every commitment that both contain.';
+
+describeInBrowser('the viewer of audit files', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'runnel-viewer-'));
+  let browser: Browser;
+  let visitor: Visitor;
+  let lines: string[];
+  let alice: string;
+  let bob: string;
+
+  function saved(name: string, content: string | Uint8Array | readonly string[]): string {
+    const path = join(folder, name);
+    writeFileSync(
+      path,
+      typeof content === 'string' || content instanceof Uint8Array ? content : `${content.join('\n')}\n`,
+    );
+    return path;
+  }
+
+  async function open(name: string, look: Look = { width: 1_440, height: 900 }): Promise<void> {
+    visitor = await Visitor.open(browser, pathToFileURL(join(folder, name)).href, look);
+  }
+
+  const choose = (label: string | RegExp, ...paths: string[]) => visitor.page.getByLabel(label).setInputFiles(paths);
+
+  beforeAll(async () => {
+    const { files } = await endedChannel(`this node gives up </script>${HOSTILE}`);
+    lines = files[0];
+    [alice, bob] = [saved('alice.audit', files[0]), saved(`${HOSTILE}.audit`, files[1])];
+    expect(await runnel('audit', 'view', '--out', join(folder, 'viewer.html'))).toMatchObject({ status: 0 });
+    expect(await runnel('audit', 'report', alice, bob, '--html')).toMatchObject({
+      status: 0,
+      stdout: `${AGREE}\nThe report is in ${alice}.html\n`,
+    });
+    browser = await startBrowser();
+  }, 120_000);
+  afterEach(async () => {
+    const { offences } = visitor;
+    await visitor.leave();
+    expect(offences).toEqual([]);
+  });
+  afterAll(async () => {
+    await browser?.close();
+    rmSync(folder, { recursive: true });
+  });
+
+  it('tells the verdict, the end and each step of a file, and compares the peer’s', { timeout: 120_000 }, async () => {
+    await open('viewer.html');
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+    await choose('Choose files', alice);
+    await visitor.seesHeading(CORRECT);
+    await visitor.sees(`The peer ended the channel with an error, saying: “this node gives up </script>${HOSTILE}”`);
+    await visitor.sees(/^250\s001\.501 sat in 2 HTLCs$/);
+    const pictures = process.env.RUNNEL_SCREENSHOTS;
+    if (pictures !== undefined) await visitor.page.screenshot({ path: join(pictures, 'audit-viewer.png') });
+
+    await visitor.fills('Payment hash, or its first digits', 'zz');
+    const rows = visitor.find('group', 'Table of payments').locator('tbody tr');
+    await expect.poll(() => rows.count()).toBe(0);
+    await visitor.fills('Payment hash, or its first digits', '');
+    await rows.first().getByRole('button').first().click();
+    await visitor.seesHeading('We sent commitment_signed');
+    await visitor.press('ArrowRight');
+    await visitor.seesHeading(/The peer sent revoke_and_ack/);
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+
+    await choose("Add the peer's file", bob);
+    await visitor.seesHeading(AGREE);
+    await visitor.clicks('button', `${HOSTILE}.audit`);
+    await visitor.sees(/^40\s000 sat in 1 HTLC$/);
+  });
+
+  it('refuses altered copies, and accepts or names harmless ones', { timeout: 240_000 }, async () => {
+    const text = `${lines.join('\n')}\n`;
+    const at = lines.findIndex((line) => line.includes('"type":"addHtlc"'));
+    const flipped = (field: string): string =>
+      text.replace(new RegExp(`(?<="${field}":\\[?\\{"\\$x":"[0-9a-f]{20})[0-9a-f]`), (digit) =>
+        digit === '0' ? '1' : '0',
+      );
+    const altered = [
+      text.replace('"$n":"250000001"', () => '"$n":"250000002"'),
+      text.replace('"fundingSatoshis":{"$n":"1000000"', () => '"fundingSatoshis":{"$n":"2000000"'),
+      text.replace(/"time":1/, '"time":2'),
+      text.replace('"lifecycle":"normal"', '"lifecycle":"closed"'),
+      ...['paymentHash', 'wire', 'signed', 'stateHash', 'hash', 'headHash', 'node', 'transaction'].map(flipped),
+      lines.toSpliced(at, 1),
+      lines.toSpliced(at, 0, lines[at]!),
+      lines.toSpliced(at, 2, lines[at + 1]!, lines[at]!),
+      [...lines, lines.at(-1)!],
+    ];
+    const harmless = [
+      [`\ufeff${text.replaceAll('\n', '\r\n')}`, CORRECT],
+      [text.slice(0, -500), 'The file is incomplete.'],
+      [text.trimEnd().replaceAll(/(?<="\$x":")[0-9a-f]+/g, (hex) => hex.toUpperCase()), CORRECT],
+      [`PK\u0003\u0004${text}`, 'this is a zip: unpack it'],
+      [gzipSync(text), CORRECT],
+      [text.replaceAll(',', '\t'), 'a spreadsheet has saved this file'],
+      [gzipSync(text).subarray(0, -99), 'this gzip is damaged'],
+    ] as const;
+    await open('viewer.html');
+    const cases = [
+      ...altered.slice(0, isThorough ? undefined : 2).map((copy) => [copy, 'The file is wrong.'] as const),
+      ...harmless,
+    ];
+    for (const [index, [content, verdict]] of cases.entries()) {
+      await choose(/^(Choose|Other) files/, saved(`copy ${index}`, content));
+      await visitor.sees(new RegExp(`^copy ${index}\\b`));
+      await visitor.sees(verdict);
+      if (index === 0) await visitor.sees(/of 20\d\d-.* says “addHtlc .*250000\.002 sat.*changed after it was written/);
+    }
+    await choose('Other files', alice, alice);
+    await visitor.seesHeading(/This is a mix-up/);
+  });
+
+  it(
+    'is a report with the files inside, for a phone, for paper and without scripts',
+    { timeout: 120_000 },
+    async () => {
+      await open('alice.audit.html', { width: 390, height: 844, theme: 'dark' });
+      await visitor.seesHeading(AGREE);
+      await visitor.seesHeading('Why it closed');
+      const overflow = () => visitor.page.evaluate('document.documentElement.scrollWidth - innerWidth');
+      expect([await visitor.accessibilityProblems(), await overflow()]).toEqual([[], 0]);
+
+      await visitor.page.setViewportSize({ width: 718, height: 1_047 });
+      await visitor.page.emulateMedia({ media: 'print' });
+      await visitor.seesHeading('What the file does not prove');
+      expect([await visitor.find('slider', /journal/).isVisible(), await overflow()]).toEqual([false, 0]);
+
+      const preview = await (await browser.newContext({ javaScriptEnabled: false })).newPage();
+      await preview.goto(visitor.page.url());
+      expect(await preview.locator('pre').textContent()).toContain(`${HOSTILE}.audit`);
+      await preview.context().close();
+    },
+  );
+
+  it('is opened by `runnel audit view`', { timeout: 60_000 }, async () => {
+    const { status, stdout } = await run(['audit', 'view', alice], { environment: { BROWSER: 'true' } });
+    visitor = await Visitor.open(browser, pathToFileURL(stdout.trim()).href);
+    await visitor.seesHeading(CORRECT);
+    rmSync(join(stdout.trim(), '..'), { recursive: true });
+    expect(status).toBe(0);
+  });
+});

@@ -1,0 +1,50 @@
+/** Builds the viewer of audit files (src/viewer/web) into one script and one style sheet in dist/viewer. */
+import { readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { defineConfig, type Plugin } from 'vite';
+
+const NODES_SECP256K1 = resolve('protocols/crypto/secp256k1.ts');
+
+/**
+ * Gives the worker libsecp256k1 as WebAssembly that is inside its script. A page that is opened from disk can neither
+ * fetch a file nor start a worker that is a module, so nothing may be awaited at the top.
+ */
+function inlineSecp256k1(): Plugin {
+  return {
+    name: 'inline-secp256k1',
+    enforce: 'pre',
+    resolveId: (id, importer = '') =>
+      join(dirname(importer), id) === NODES_SECP256K1 ? resolve('src/viewer/web/secp256k1.ts') : undefined,
+    load(id) {
+      if (!id.endsWith('tiny-secp256k1/lib/wasm_loader.browser.js')) return undefined;
+      const base64 = readFileSync(join(dirname(id), 'secp256k1.wasm'), 'base64');
+      return `import { generateInt32 } from './rand.browser.js';
+        const module = new WebAssembly.Module(Uint8Array.from(atob('${base64}'), (each) => each.charCodeAt(0)));
+        export default new WebAssembly.Instance(module, { './rand.js': { generateInt32 } }).exports;`;
+    },
+  };
+}
+
+export default defineConfig({
+  publicDir: false,
+  esbuild: { jsx: 'automatic', jsxImportSource: 'preact' },
+  worker: { plugins: () => [inlineSecp256k1()] },
+  build: {
+    outDir: 'dist/viewer',
+    target: 'es2022',
+    reportCompressedSize: false,
+    lib: {
+      entry: 'src/viewer/web/main.tsx',
+      formats: ['iife'],
+      name: 'viewer',
+      fileName: () => 'viewer.js',
+      cssFileName: 'viewer',
+    },
+    rollupOptions: {
+      // A warning may mean that a module of Node.js has got into the page. Comments of zod change nothing in the result.
+      onwarn({ code, message }) {
+        if (code !== 'INVALID_ANNOTATION' && code !== 'CIRCULAR_DEPENDENCY') throw new Error(message);
+      },
+    },
+  },
+});
