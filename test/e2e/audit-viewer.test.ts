@@ -12,6 +12,9 @@ import { run, runnel } from '../harness/cli/in-process.ts';
 import { isThorough } from '../harness/effort.ts';
 
 const HOSTILE = '<img src=x onerror=alert(1)><!--<script>';
+const pictures = process.env.RUNNEL_SCREENSHOTS;
+/** The peer ends the channel with this error. The manual's picture gets a plain one. */
+const ERROR = pictures === undefined ? `this node gives up </script>${HOSTILE}` : 'this node is shutting down for good';
 const CORRECT = 'Everything in the file is correct.';
 const AGREE = 'Both files are correct, and agree on every commitment that both contain.';
 
@@ -39,7 +42,7 @@ describeInBrowser('the viewer of audit files', () => {
   const choose = (label: string | RegExp, ...paths: string[]) => visitor.page.getByLabel(label).setInputFiles(paths);
 
   beforeAll(async () => {
-    const { files } = await endedChannel(`this node gives up </script>${HOSTILE}`);
+    const { files } = await endedChannel(ERROR);
     lines = files[0];
     [alice, bob] = [saved('alice.audit', files[0]), saved(`${HOSTILE}.audit`, files[1])];
     expect(await runnel('audit', 'view', '--out', join(folder, 'viewer.html'))).toMatchObject({ status: 0 });
@@ -64,9 +67,8 @@ describeInBrowser('the viewer of audit files', () => {
     expect(await visitor.accessibilityProblems()).toEqual([]);
     await choose('Choose files', alice);
     await visitor.seesHeading(CORRECT);
-    await visitor.sees(`The peer ended the channel with an error, saying: “this node gives up </script>${HOSTILE}”`);
+    await visitor.sees(`The peer ended the channel with an error, saying: “${ERROR}”`);
     await visitor.sees(/^250\s001\.501 sat in 2 HTLCs$/);
-    const pictures = process.env.RUNNEL_SCREENSHOTS;
     if (pictures !== undefined) await visitor.page.screenshot({ path: join(pictures, 'audit-viewer.png') });
 
     await visitor.fills('Payment hash, or its first digits', 'zz');
