@@ -46,7 +46,10 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
     ],
   ],
   ['Access', ['token create', 'token list', 'token show', 'token revoke']],
-  ['Journals and audits', ['journal', 'moment', 'audit export', 'audit verify', 'audit compare', 'audit view', 'audit report']],
+  [
+    'Journals and audits',
+    ['journal', 'moment', 'audit export', 'audit verify', 'audit compare', 'audit view', 'audit report'],
+  ],
   ['Testing', ['simulate']],
   ['Statecharts', ['statechart']],
   ['The shell', ['completion']],
