@@ -12,6 +12,8 @@ import type { LocalVerb } from './local-verbs.ts';
 const example = 'runnel simulate crashes --seeds 1000 --jobs 2';
 const MAX_SEED = 1_000_000_000;
 const DEFAULT_SEEDS = 100;
+/** BOLT 2, "The open_channel Message": no node accepts more. */
+const MAX_ACCEPTED_HTLCS = 483;
 /** Without a terminal, progress is a line this often. */
 const PROGRESS_MS = 30_000;
 
@@ -31,9 +33,16 @@ export const simulateVerb: LocalVerb = {
     new Option('--steps <numbers>', 'With --seed: do only these of its steps, such as 1,4,9, or none'),
     new Option('--jobs <count>', 'Number of cores to use (default: 1)'),
     new Option('--processes', 'Play on real processes in real time; names the faults that these cannot have'),
+    new Option('--jamming <node>', 'Play one seed with and without its holders, and show what they cost this node'),
+    new Option('--max-accepted-htlcs <n>', 'With --jamming: also show the node with this lower setting'),
   ],
   async run({ args: [name], options, json: asJson, surroundings }) {
     if (name === undefined) return list(asJson, surroundings);
+    if ((options['jamming'] ?? options['maxAcceptedHtlcs']) !== undefined) {
+      const terms = { ...jammingOf(options), isJson: asJson };
+      const { jammingReport } = await import('./jamming-report.ts');
+      return surroundings.out(`${await jammingReport(name, terms, progressOf(surroundings))}\n`);
+    }
     const settings = settingsOf(options);
     const { first, count, only, processes, isReplay } = settings;
     const { loadScenario } = await import('../../testing/scenarios/load.ts');
@@ -108,10 +117,24 @@ function settingsOf(options: Readonly<Record<string, unknown>>) {
   };
 }
 
-function wholeNumber(flag: string, text: string): number {
+function jammingOf(options: Readonly<Record<string, unknown>>) {
+  const { jamming: node, maxAcceptedHtlcs: most, seed = '1' } = options as Readonly<Record<string, string | undefined>>;
+  const usage = 'runnel simulate jam-slots --jamming bob --max-accepted-htlcs 300';
+  if (node === undefined) throw new UsageError('--max-accepted-htlcs needs --jamming', usage);
+  const other = ['seeds', 'steps', 'jobs', 'processes'].find((option) => options[option] !== undefined);
+  if (other !== undefined)
+    throw new UsageError(`--jamming plays one whole seed in this process: leave out --${other}`, usage);
+  return {
+    node,
+    seed: wholeNumber('--seed', seed),
+    maxAcceptedHtlcs: most === undefined ? undefined : wholeNumber('--max-accepted-htlcs', most, MAX_ACCEPTED_HTLCS),
+  };
+}
+
+function wholeNumber(flag: string, text: string, most = MAX_SEED): number {
   const number = /^\s*[0-9][0-9_]*\s*$/.test(text) ? Number(text.replaceAll('_', '')) : 0;
-  if (number >= 1 && number <= MAX_SEED) return number;
-  throw new UsageError(`${flag}: expected a whole number from 1 to ${MAX_SEED}, got ${text}`, example);
+  if (number >= 1 && number <= most) return number;
+  throw new UsageError(`${flag}: expected a whole number from 1 to ${most}, got ${text}`, example);
 }
 
 function progressOf({ terminal, err }: Surroundings): ReturnType<typeof createProgress> {

@@ -6,7 +6,7 @@ import { ProcessEnded } from '../simulated/process.ts';
 import { kindOf, type Plan } from './plan.ts';
 import type { Scenario } from './scenario.ts';
 import { stageInProcess, stageOnProcesses, type RunningStage } from './stages.ts';
-import { stepText, type Step } from './step.ts';
+import { holdersOf, stepText, type Step } from './step.ts';
 import { relieve } from './steps/node-faults.ts';
 import { decide } from './steps/workload.ts';
 
@@ -16,6 +16,8 @@ export interface PlayOptions {
   readonly processes?: boolean | undefined;
   /** A run that passes has a story only if this is set. */
   readonly tellsStory?: boolean;
+  /** Called with the mesh before the first step. */
+  readonly prepare?: (stage: RunningStage) => void;
   /** Called with the settled mesh, before it stops. */
   readonly inspect?: (stage: RunningStage) => unknown;
 }
@@ -43,6 +45,7 @@ const SETTLE_PERCENT = 70;
 export async function play(scenario: Scenario, plan: Plan, options: PlayOptions = {}): Promise<Outcome> {
   const stage = await (options.processes === true ? stageOnProcesses(plan) : stageInProcess(scenario, plan));
   try {
+    options.prepare?.(stage);
     return await new Run(scenario, plan, stage).play(options);
   } finally {
     await stage.mesh.stop();
@@ -135,9 +138,7 @@ class Run {
   async #bringToRest(): Promise<void> {
     const stage = this.#stage;
     const names = stage.mesh.nodes.map(({ name }) => name);
-    const holders = names.filter((name) =>
-      this.#plan.steps.some(({ kind, fields }) => kind === 'hold' && fields['node'] === name),
-    );
+    const holders = holdersOf(this.#plan.steps);
     stage.host?.simulation.nodes.forEach(relieve);
     stage.host?.simulation.mend();
     if (stage.host === undefined) {

@@ -1,4 +1,5 @@
 /** These scenarios come with the package, and run by their names. */
+import { jammingScenarios } from '../jamming/scenarios.ts';
 import type { ScenarioInput } from './scenario.ts';
 
 /** Channels open after one block, and forced closes end soon. */
@@ -73,4 +74,5 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
     length: [15, 35],
     finalityBlocks: 6,
   },
+  ...jammingScenarios,
 };

@@ -95,6 +95,11 @@ export function anyEarlier({ random, earlier }: Dice, kind: string): Fields | un
   return steps.length === 0 ? undefined : random.pick(steps.slice(-2)).fields;
 }
 
+/** Returns the nodes that these steps tell to keep HTLCs. */
+export const holdersOf = (steps: readonly Step[]): string[] => [
+  ...new Set(steps.filter(({ kind }) => kind === 'hold').map(({ fields }) => String(fields['node']))),
+];
+
 export function stepText({ kind, fields }: Step): string {
   const text = (value: unknown): string =>
     typeof value === 'object' ? JSON.stringify(value, plainAmounts) : String(value);

@@ -1,3 +1,4 @@
+import { floodStep } from '../../jamming/flood.ts';
 import type { StepKind } from '../step.ts';
 import { nodeFaultSteps } from './node-faults.ts';
 import { workloadSteps } from './workload.ts';
@@ -8,4 +9,5 @@ export const stepKinds: Readonly<Record<string, StepKind>> = {
   ...workloadSteps,
   ...nodeFaultSteps,
   ...worldFaultSteps,
+  flood: floodStep,
 };
