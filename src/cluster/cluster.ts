@@ -113,8 +113,14 @@ export async function startCluster({
     const own = [...flags, ...(isMixed ? QUICK_GOSSIP_FLAGS : []), ...flagsOf(given)];
     const options = { ...optionsOf(name, ownPort), ...ports, implementation, flags: own };
     const node = await NodeProcess.start(group, options);
-    if (implementation === undefined) await tower?.watchFor(node);
-    return announced(node);
+    try {
+      if (implementation === undefined) await tower?.watchFor(node);
+      return announced(node);
+    } catch (error) {
+      // No list has the node yet, so nobody else could end it.
+      await node.kill();
+      throw error;
+    }
   };
   const nodes: NodeProcess[] = [];
   await forEachLimited([...listed.entries()], STARTS_AT_ONCE, async ([index, node]) => {

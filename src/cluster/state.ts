@@ -99,6 +99,11 @@ export class StateFolder {
     return join(this.path, 'bin', name);
   }
 
+  /** Returns all that a node may have in the folder but its log: data, command, and another implementation's command. */
+  pathsOf(name: string): string[] {
+    return [this.dataDir(name), this.commandPath(name), this.commandPath(`${name}-cli`)];
+  }
+
   /** Unlocks the folder, and deletes it if it is not to be kept. With `leave`, it is never deleted. */
   close({ leave }: { readonly leave: boolean }): void {
     this.#lock.release();

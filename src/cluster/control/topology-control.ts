@@ -16,9 +16,7 @@ import type { Settings, StateFolder } from '../state.ts';
 import type { Traffic } from '../traffic.ts';
 import { patienceMs, waitUntil } from '../wait.ts';
 import type { ClusterControl } from './control.ts';
-
-/** A block's reward can be spent after 100 blocks. */
-const FAUCET_HEIGHT = 106;
+import { assertUp } from './proxy.ts';
 
 export interface TopologyControlOptions {
   readonly cluster: StartedCluster;
@@ -52,6 +50,8 @@ export class TopologyControl {
     const { cluster, state, control, basePort } = this.#options;
     await this.#change([], async (site, { nodes, channels }) => {
       assertRoomFor(site, node.name);
+      // A node of Runnel gets its tower at its start.
+      if (cluster.tower !== undefined && node.implementation === undefined) assertUp(cluster.tower);
       for (const channel of first) assertOpenable(site, channel, node);
       if (existsSync(state.dataDir(node.name))) {
         const hint = 'choose another name, or move that away';
@@ -78,9 +78,10 @@ export class TopologyControl {
       this.#save({ nodes, channels: others });
       await closeChannels(site, closing);
       const node = this.#process(name);
-      await node.stop();
+      // The node leaves the list before it stops, so that nobody can start it again meanwhile.
       cluster.nodes.splice(cluster.nodes.indexOf(node), 1);
       this.#save({ nodes: nodes.filter((each) => each.name !== name), channels: others });
+      await node.stop();
       this.#deleteData(name);
     });
   }
@@ -122,8 +123,7 @@ export class TopologyControl {
   }
 
   #deleteData(name: string): void {
-    const { state } = this.#options;
-    for (const path of [state.dataDir(name), state.commandPath(name)]) rmSync(path, { recursive: true, force: true });
+    for (const path of this.#options.state.pathsOf(name)) rmSync(path, { recursive: true, force: true });
   }
 
   #process(name: string): NodeProcess {
@@ -143,9 +143,6 @@ export class TopologyControl {
         }),
       connect: (from, to) => cluster.links.connect(this.#process(from.name), this.#process(to.name)),
       fund: async ({ name }, amountSat) => {
-        // A cluster that began without channels has a chain so short that the faucet's coins cannot be spent yet.
-        const lacking = FAUCET_HEIGHT - (await cluster.chain.height());
-        if (lacking > 0) await control.chain.mine(lacking);
         await control.chain.faucet({ to: name, amountSat, confirm: false });
       },
       mine: async (blocks) => {
