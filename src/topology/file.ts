@@ -24,9 +24,12 @@ export async function topologyText({ nodes, channels }: Topology, format: FileFo
 export async function writeTopology(path: string, topology: Topology): Promise<void> {
   const text = await topologyText(topology, /\.json$/i.test(path) ? 'json' : 'yaml');
   try {
-    writeFileSync(path, text);
+    // The ending keeps a slip from replacing another kind of file, such as a saved mesh.
+    writeFileSync(path, text, { flag: /\.(json|ya?ml)$/i.test(path) ? 'w' : 'wx' });
   } catch (cause) {
-    throw new TopologyError('file_unwritable', `${path} cannot be written: ${(cause as Error).message}`, {}, { cause });
+    const { code, message } = cause as NodeJS.ErrnoException;
+    const why = code === 'EEXIST' ? 'it exists: choose a new name, or one that ends in .yaml or .json' : message;
+    throw new TopologyError('file_unwritable', `${path} cannot be written: ${why}`, {}, { cause });
   }
 }
 

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -36,6 +36,9 @@ describe('the topology of a mesh in one process', () => {
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'saved.yaml');
     await mesh.saveTopology(file);
+    await mesh.saveTopology(file);
+    writeFileSync(join(folder, 'shop.mesh'), 'keys');
+    await expect(mesh.saveTopology(join(folder, 'shop.mesh'))).rejects.toThrow('it exists: choose a new name');
     const saved = await mesh.topology();
     expect(saved.channels[0]).toMatchObject({
       pushMsat: 510_000_000n,
