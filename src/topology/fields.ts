@@ -6,7 +6,7 @@ import { pastedWord } from '../input/clean.ts';
 import { InputError } from '../input/errors.ts';
 
 /** A cluster's folder and logs use these names for other things than nodes. */
-const RESERVED_NAMES = ['attic', 'bin', 'chain', 'dashboard', 'logs', 'snapshots'];
+const RESERVED_NAMES = ['attic', 'bin', 'chain', 'dashboard', 'logs'];
 
 const notAName = { error: "expected a node's name, such as alice: up to 32 small letters and digits, a letter first" };
 

@@ -3,7 +3,7 @@
  * would have an old state, which its peers rightly punish.
  */
 import { cpSync, existsSync, lstatSync, rmSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import type { z } from 'zod';
 import { ApiError } from '../../api/api-error.ts';
 import { linkStateSchema } from '../../links/plan.ts';
@@ -20,6 +20,8 @@ import { imageOfCluster } from './image.ts';
 
 /** Each snapshot is a copy of all data on the disk. */
 export const MAX_SNAPSHOTS = 100;
+/** This folder is deleted at each start and end, so it has a name that no user gives to one of their own. */
+const FOLDER = '.runnel-snapshots';
 
 export interface SnapshotsOptions {
   readonly cluster: StartedCluster;
@@ -59,7 +61,7 @@ export class ClusterSnapshots {
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
-    this.#folder = join(options.state.path, 'snapshots');
+    this.#folder = join(options.state.path, FOLDER);
     // A run that was killed has left its snapshots.
     this.close();
     const { chain } = options.control;
@@ -159,7 +161,7 @@ export class ClusterSnapshots {
   #entries(): string[] {
     const { cluster, state } = this.#options;
     const daemons = [...cluster.nodes, ...(cluster.tower === undefined ? [] : [cluster.tower])];
-    const paths = daemons.flatMap(({ name }) => [name, join('bin', name)]);
+    const paths = daemons.flatMap(({ name }) => state.pathsOf(name).map((path) => relative(state.path, path)));
     return [basename(state.settingsPath), basename(state.chain), ...paths];
   }
 
