@@ -51,8 +51,8 @@ export class ClusterControl {
   #phase: Mesh['phase'] = 'preparing';
   /** Says why all processes are stopped for a moment. */
   #pause: string | undefined;
-  /** Resolves when the last change of nodes or channels is over. */
-  #change: Promise<unknown> = Promise.resolve();
+  /** A pause waits for these commands. Else it would save a state that they have half made, or undo them. */
+  readonly #underWay = new Set<Promise<void>>();
   #blockHeight = 0;
   #told = '';
   #telling: NodeJS.Timeout | undefined;
@@ -175,7 +175,8 @@ export class ClusterControl {
 
   setReady(): void {
     this.#phase = 'ready';
-    this.chain.autoMine({ everySeconds: this.#options.blockIntervalSeconds, whenWaiting: false });
+    // A saved mesh may have set `whenWaiting` by now.
+    this.chain.autoMine({ ...this.chain.rules.autoMine, everySeconds: this.#options.blockIntervalSeconds });
     this.#touch();
   }
 
@@ -183,7 +184,7 @@ export class ClusterControl {
     const node = this.daemon(name);
     this.assertReady();
     this.#options.cheats.assertFree(name);
-    await node[command]();
+    await this.#beforePause(node[command]());
     await this.heard([node]);
   }
 
@@ -192,7 +193,7 @@ export class ClusterControl {
     for (const name of names) this.node(name);
     this.assertReady();
     try {
-      await this.#options.links.change(edit);
+      await this.#beforePause(this.#options.links.change(edit));
     } finally {
       this.#touch();
     }
@@ -223,7 +224,7 @@ export class ClusterControl {
     for (const { name } of this.#watched.keys()) this.#options.cheats.assertFree(name);
     this.#pause = reason;
     try {
-      await this.#change;
+      await Promise.allSettled(this.#underWay);
       const result = await work();
       await this.reconnect();
       return result;
@@ -238,9 +239,7 @@ export class ClusterControl {
   changing(names: readonly string[], work: () => Promise<void>): Promise<void> {
     this.assertReady();
     for (const name of names) this.#options.cheats.assertFree(name);
-    const done = work();
-    this.#change = done.catch(() => {});
-    return done;
+    return this.#beforePause(work());
   }
 
   /** Resolves once the cheat has begun. The mesh then shows each of its steps. */
@@ -264,6 +263,11 @@ export class ClusterControl {
     for (const end of this.#ends.splice(0)) end();
     clearTimeout(this.#telling);
     this.#listeners.clear();
+  }
+
+  #beforePause(command: Promise<void>): Promise<void> {
+    this.#underWay.add(command);
+    return command.finally(() => this.#underWay.delete(command));
   }
 
   /**

@@ -97,6 +97,7 @@ export interface Rig {
   readonly bob: FakeControlled;
   readonly control: ClusterControl;
   readonly server: ControlServer;
+  readonly links: Links;
   readonly traffic: Traffic;
   readonly mined: number[];
   log: string;
@@ -129,7 +130,7 @@ export async function startRig({ overrides = {} as Partial<Api>, isReady = true 
   if (isReady) control.setReady();
   await control.heard();
   const server = await startControlServer({ control, port: 0, version: '0.1.0', logger });
-  rig = Object.assign(made, { control, server });
+  rig = Object.assign(made, { control, server, links });
   return rig;
 }
 
