@@ -29,7 +29,7 @@ import { SeededRandom } from './seeded-random.ts';
 import { apiPortsOf, chooseSettings } from './settings.ts';
 import { channelEnds, takeSnapshot } from './snapshot.ts';
 import { resume } from './snapshots/resume.ts';
-import { nodesOf, unpack } from './snapshots/unpack.ts';
+import { nodesOf, savedMesh, unpack } from './snapshots/unpack.ts';
 import { StateError, StateFolder, type Settings } from './state.ts';
 import { invitation, stayUp } from './stay-up.ts';
 import type { Edge } from './topology.ts';
@@ -63,7 +63,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   // This is checked first, so that an error leaves nothing behind.
   if (options.chain === 'bitcoind' && findBitcoind() === undefined) throw new NoBitcoindError();
   if (options.dashboardPort !== undefined) await assertPortFree(options.dashboardPort, '--dashboard-port');
-  const saved = options.from === undefined ? undefined : { path: options.from, image: readMeshFile(options.from) };
+  const saved = options.from === undefined ? undefined : savedMesh(options.from, readMeshFile(options.from));
   const given = options.file === undefined ? saved && nodesOf(saved) : await readTopology(options.file);
   const foreign = options.with ?? implementationsOf(given?.nodes ?? []);
   const chain = chainFor(foreign, options.given.has('chain') || foreign.length === 0 ? options.chain : undefined);
@@ -94,7 +94,11 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
     const { cluster, dashboard } = running;
     if (dashboard !== undefined) unregister = registerCluster(state.path, dashboard.link);
     if (saved === undefined) await connectAll(cluster, layoutOf(settings), (text) => progress.say(text));
-    else await resume(saved, cluster, dashboard);
+    else {
+      await resume(saved, cluster, dashboard);
+      // The command line counts more than the shapes in the file.
+      await shapeLinks(cluster, options);
+    }
     if (saved !== undefined && !options.check && !options.given.has('payments')) {
       // The mesh stays as it was saved.
       if (options.json) process.stdout.write(`${JSON.stringify({ dashboard: dashboard?.link }, null, 2)}\n`);
@@ -177,9 +181,10 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     flags,
     onStarted: (name) => progress.say(`${name} is up`),
   });
-  if (options.links !== undefined) await cluster.links.change((plan) => plan.shapeAll({ profile: options.links }));
+  await shapeLinks(cluster, options);
   const traffic = new Traffic(cluster.nodes, new SeededRandom(`${seed} traffic`));
-  traffic.follow(layoutOf(settings));
+  // The channels of a saved mesh are not known yet. Without a dashboard they never are, and any node pays any other.
+  if (options.from === undefined) traffic.follow(layoutOf(settings));
   if (options.check || !options.dashboard) return { cluster, traffic, dashboard: undefined };
   const dashboard = await startDashboard({
     cluster,
@@ -197,6 +202,10 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     await openPage(state.path, dashboard.link, process.env).catch(() => {});
   }
   return { cluster, traffic, dashboard };
+}
+
+async function shapeLinks({ links }: Cluster, { links: profile }: ClusterOptions): Promise<void> {
+  if (profile !== undefined) await links.change((plan) => plan.shapeAll({ profile }));
 }
 
 /** Makes the payments, and returns the faults that it finds. */

@@ -60,7 +60,8 @@ export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> 
   if (options.processes === true) {
     // A mesh in one process needs none of these modules.
     const { startOnProcesses } = await import('./processes/mesh.ts');
-    const start = 'chain' in origin ? { path: from ?? '', image: origin } : origin;
+    const { savedMesh } = await import('../cluster/snapshots/unpack.ts');
+    const start = 'chain' in origin ? savedMesh(from ?? '', origin) : origin;
     return withNamedNodes(await startOnProcesses(start, { seed, chain: options.chain }));
   }
   const { mesh } = await startInProcess(origin, { seed, date: dateOf(options) }).catch((error: unknown) => {

@@ -29,6 +29,12 @@ export interface SavedMesh {
   readonly image: MeshImage;
 }
 
+/** A mesh in one process keeps the nodes that were removed, for their books. A cluster leaves them out. */
+export function savedMesh(path: string, image: MeshImage): SavedMesh {
+  const removed = z.array(z.string()).catch([]).parse(image.parts['removed']);
+  return { path, image: { ...image, nodes: image.nodes.filter(({ settings }) => !removed.includes(settings.name)) } };
+}
+
 /** Returns the nodes of a saved mesh. Its channels are known once they run. */
 export const nodesOf = ({ image }: SavedMesh): Topology => ({
   nodes: image.nodes.map(({ settings }) => settings),
