@@ -6,7 +6,7 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LinkProxy } from '../../../src/cluster/links/link-proxy.ts';
 import { readKbps, readMilliseconds, readShare } from '../../../src/input/link-figures.ts';
 import { LinkPlan } from '../../../src/links/plan.ts';
@@ -85,9 +85,12 @@ describe('the proxy of links', () => {
   });
 
   it('connects to no port but those of nodes', async () => {
-    const own = await proxy.portFor('alice');
-    const socket = await open('127.0.0.1', own);
-    socket.write(Uint8Array.of(own >> 8, own & 0xff));
+    const other = createServer((socket) => socket.on('error', () => {}).end('reached'));
+    onTestFinished(() => void other.close());
+    await once(other.listen(0, '127.0.0.1'), 'listening');
+    const { port } = other.address() as AddressInfo;
+    const socket = await open('127.0.0.1', await proxy.portFor('alice'));
+    socket.write(Uint8Array.of(port >> 8, port & 0xff));
     await closed(socket);
     expect(socket.bytesRead).toBe(0);
   });
