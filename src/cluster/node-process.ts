@@ -49,13 +49,7 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
 
   /** The address at which a node of Runnel reaches this one: a multiaddr, or host:port of another implementation. */
   get address(): string {
-    return this.addressFor({});
-  }
-
-  /** Other implementations speak BOLT 8 only, so a connection with one needs the address as host:port. */
-  addressFor(dialer: { readonly implementation?: Implementation | undefined }): string {
-    const isMesh = this.implementation === undefined && dialer.implementation === undefined;
-    return isMesh ? addressOf(this.options.port) : this.started(this.#lightningAddress);
+    return this.implementation === undefined ? addressOf(this.options.port) : this.started(this.#lightningAddress);
   }
 
   /** A node that still waits for its chain answers too, but does not listen for peers yet. */

@@ -9,4 +9,4 @@ export type ControlledDaemon = Pick<
 
 export type ControlledNode = ControlledDaemon &
   Pick<NodeProcess, 'id' | 'address'> &
-  Partial<Pick<NodeProcess, 'implementation' | 'addressFor'>>;
+  Partial<Pick<NodeProcess, 'implementation'>>;

@@ -1,5 +1,5 @@
-import { z } from 'zod';
 /** Adds the control server's routes that shape, cut and mend links. */
+import { z } from 'zod';
 import { cutInput, linkInput, mendInput, partitionInput, shapeInput } from '../../links/inputs.ts';
 import type { ClusterControl } from './control.ts';
 import type { Routes } from './server.ts';

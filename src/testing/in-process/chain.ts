@@ -1,5 +1,5 @@
-import type { ChainRpc } from '../../chain/chain.ts';
 /** Gives a mesh in one process the commands for chain and time. */
+import type { ChainRpc } from '../../chain/chain.ts';
 import { ChainControl } from '../../cluster/chain/chain-control.ts';
 import { chainRulesSchema } from '../../cluster/chain/inputs.ts';
 import { Miner } from '../../cluster/chain/miner.ts';

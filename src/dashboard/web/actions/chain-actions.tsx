@@ -35,7 +35,6 @@ export function ChainControls() {
         <h2 id="chain-title">Chain and time</h2>
       </header>
       <div class="stack">
-        {' '}
         <p class="muted">
           Block {mesh.blockHeight}: {facts.filter(Boolean).join('; ')}.
         </p>
