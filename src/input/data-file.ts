@@ -67,7 +67,9 @@ class DataFile {
     this.#checkSize(plain);
     // The parser's own search for repeated keys takes quadratic time.
     const options = { lineCounter: this.#lines, prettyErrors: false, uniqueKeys: false, merge: true, stringKeys: true };
-    this.#document = yaml.parseDocument(plain, { ...options, resolveKnownTags: false, logLevel: 'error' });
+    // `%YAML 1.1` in a file would bring tags such as `!!pairs`, in which no alias is counted, and read 010 as 8.
+    const tags = { schema: 'core', resolveKnownTags: false };
+    this.#document = yaml.parseDocument(plain, { ...options, ...tags, logLevel: 'error' });
   }
 
   value(): unknown {

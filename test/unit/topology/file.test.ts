@@ -90,6 +90,7 @@ describe('a topology file', () => {
     ['nodes: [a]\n---\nnodes: [b]', 'line 2: expected one document'],
     ['{\n  "nodes": ["a"\n  "b"]\n}', 'line 3: not YAML or JSON'],
     ['nodes: !!js/function x', 'line 1: not YAML or JSON'],
+    ['%YAML 1.1\n---\nnodes: !!pairs [a: &a { x: 1 }, b: { <<: [*a, *a] }]', 'line 3: not YAML or JSON'],
     ['nodes: &all [*all]', '*all needs a value with &all that ends before it'],
   ])('names line, field and cause in %j', (text, message) => expect(read(text)).rejects.toThrow(message));
 
