@@ -25,8 +25,12 @@ export const BLANK_IMAGE: DatabaseImage = { schema: [], tables: [] };
 
 /** SQLite keeps the counters of AUTOINCREMENT in this table, which it makes by itself. */
 const SEQUENCES = 'sqlite_sequence';
-/** An image may come from a file. Its statements may define things, but must not run a query or reach another file. */
-const DEFINITION = /^CREATE (TABLE "?\w+"? ?\(|(UNIQUE )?INDEX |VIEW |TRIGGER )/;
+/**
+ * An image may come from a file. Its statements may define things, but must not run a query or reach another file. Each
+ * name must be plain and in the main schema, or the next image could not drop it.
+ */
+const DEFINITION =
+  /^CREATE (TABLE (\w+|"\w+")\s*\(|(UNIQUE )?INDEX \w+\s+ON\s|VIEW \w+\s+AS\s|TRIGGER \w+\s+(AFTER|BEFORE|INSTEAD)\s)/;
 /** A rowid may need all 64 bits, and is read as a bigint under such a name. */
 const ROWID = 'own_rowid_u64';
 const NAME = /^\w+$/;
@@ -59,6 +63,10 @@ export function restoreImage(database: Database, { schema, tables }: DatabaseIma
         if (type === 'table' && (hasSchema || name === SEQUENCES)) database.run(`DELETE FROM ${quoted(name)}`);
       }
       if (!hasSchema) others.forEach(define);
+      const defined = new Set(entriesOf(database).map(({ name }) => name));
+      // SQLite has tables of its own that no schema lists, such as that of the database's pages.
+      const unknown = tables.find(({ name }) => !defined.has(name));
+      if (unknown !== undefined) throw damaged(`it does not define ${JSON.stringify(unknown.name.slice(0, 60))}`);
       for (const table of tables) if (table.name !== SEQUENCES) insert(database, table);
       for (const table of tables.filter(({ name }) => name === SEQUENCES)) {
         database.run(`DELETE FROM ${SEQUENCES}`);

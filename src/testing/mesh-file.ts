@@ -75,7 +75,7 @@ const imageSchema = z.object({
   parts: z.record(z.string(), z.unknown()),
 });
 
-/** Replaces the file as a whole, and makes its folder. Throws `MeshError`. */
+/** Replaces a saved mesh as a whole, but no other file, and makes its folder. Throws `MeshError`. */
 export function writeMeshFile(path: string, image: MeshImage): void {
   const nodes = image.nodes.map(({ settings, database: { schema, tables }, ...rest }) => ({
     ...rest,
@@ -87,6 +87,7 @@ export function writeMeshFile(path: string, image: MeshImage): void {
   if (json.length > MAX_UNPACKED_BYTES || content.length > MAX_FILE_BYTES) throw tooLarge(path);
   try {
     const file = userPath(path);
+    if (!isReplaceable(file)) throw new Error('it is there, and is no saved mesh; choose another name, or delete it');
     mkdirSync(dirname(file), { recursive: true });
     writeFileDurably(file, content);
   } catch (cause) {
@@ -94,12 +95,21 @@ export function writeMeshFile(path: string, image: MeshImage): void {
   }
 }
 
+function isReplaceable(file: string): boolean {
+  const stats = statSync(file, { throwIfNoEntry: false });
+  if (stats === undefined) return true;
+  if (!stats.isFile() || stats.size > MAX_FILE_BYTES) return false;
+  return stats.size === 0 || hasMark(readFileSync(file));
+}
+
+const hasMark = (content: Buffer): boolean => content.toString('latin1', 0, 12) === 'runnel-mesh ';
+
 /** Throws `MeshError` for a file that is missing, foreign, newer, too large or damaged. */
 export function readMeshFile(path: string): MeshImage {
   const content = contentOf(path);
   const [line, version] = FIRST_LINE.exec(content.toString('latin1', 0, 32)) ?? [];
   if (line === undefined) {
-    if (content.toString('latin1', 0, 12) === 'runnel-mesh ')
+    if (hasMark(content))
       throw damagedFile(path, new Error('its line ends were changed; mark it as binary in .gitattributes'));
     throw refusal('foreign', path, 'is no saved mesh: expected a file that mesh.save(path) wrote');
   }

@@ -55,6 +55,13 @@ export class MeshHost {
       save: () => [...this.#removed],
       restore: (names) => (this.#removed = new Set(names)),
     });
+    // A snapshot or a warp replaces the simulation, and must not hide from `faults` what went wrong before.
+    for (const list of ['problems', 'hardships'] as const) {
+      this.keep(list, z.array(z.string()), {
+        save: () => this.simulation[list],
+        restore: (lines) => lines.forEach((line) => this.simulation[list].push(line)),
+      });
+    }
   }
 
   /** The simulation beneath. A revert replaces it, so nobody may keep it. */
@@ -205,8 +212,7 @@ export class MeshHost {
 
   #simulate(identity: Identity): MeshNode {
     const node = this.simulation.add(identity.settings.name, signerOfWords(identity.words));
-    const options = optionsOf(identity.settings);
-    node.options = this.#options.adjust?.(options) ?? options;
+    node.options = this.#optionsOf(identity.settings);
     this.#member(node.name, this.#allNames).become(identity, node.nodeId);
     return node;
   }
@@ -214,9 +220,14 @@ export class MeshHost {
   #readmit({ settings }: Identity): MeshNode {
     const [node, member] = [this.simulated(settings.name), this.#member(settings.name)];
     node.crash();
-    node.options = optionsOf(settings);
+    node.options = this.#optionsOf(settings);
     member.become({ ...member.identity, settings }, node.nodeId);
     return node;
+  }
+
+  #optionsOf(settings: TopologyNode): MeshNode['options'] {
+    const options = optionsOf(settings);
+    return this.#options.adjust?.(options) ?? options;
   }
 
   get #allNames(): string[] {

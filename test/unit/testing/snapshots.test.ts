@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -68,6 +68,17 @@ describe('a snapshot', () => {
     expect(host.simulation.chain.hasUnconfirmed).toBe(true);
     await bob.settleinvoice({ paymentHash });
     expect((await alice.payment({ paymentHash })).status).toBe('succeeded');
+  });
+
+  it('keeps the faults of its time, as a warp does', async () => {
+    const { mesh, host } = await hostedMesh('faulty', { nodes: ['alice'] });
+    const sound = await mesh.snapshot();
+    host.simulation.world.problem('alice cannot go on');
+    await mesh.snapshot();
+    await mesh.warp('1 day');
+    expect(await mesh.faults()).toEqual([expect.stringContaining('alice cannot go on')]);
+    await mesh.revert(sound);
+    expect(await mesh.faults()).toEqual([]);
   });
 
   it('serves only its own mesh, and ends what is under way', async () => {
@@ -146,6 +157,30 @@ describe('a saved mesh', () => {
     // The databases that these attempts had are the next mesh's.
     const mesh = await meshFor({ channels: PAIR });
     expect(await pay(mesh.alice, mesh.bob)).toBe('succeeded');
+  });
+
+  it.each([
+    'CREATE TABLE "a(" AS SELECT 1',
+    'CREATE VIEW "a b" AS SELECT 1',
+    'CREATE VIEW temp.channels AS SELECT 1',
+    'CREATE TRIGGER temp .a AFTER INSERT ON main.migrations BEGIN SELECT 1; END',
+  ])('runs no query, and leaves nothing for the next mesh, by %s', async (sql) => {
+    expect(await refusalOf(edited('"schema":[', `"schema":[${JSON.stringify(sql)},`))).toBe('mesh_file_damaged');
+    expect(await (await meshFor({ nodes: ['alice'] })).alice.channels()).toMatchObject({ channels: [] });
+  });
+
+  it('replaces a saved mesh, but no other file', async () => {
+    const mesh = await meshFor({ nodes: ['alice'] });
+    const own = mkdtempSync(join(folder, 'own-'));
+    const [saved, topology] = [join(own, 'shop.mesh'), join(own, 'shop.yaml')];
+    writeFileSync(saved, '');
+    await mesh.save(saved);
+    await mesh.save(saved);
+    writeFileSync(topology, 'nodes: [alice]\n');
+    for (const taken of [topology, own])
+      await expect(mesh.save(taken)).rejects.toMatchObject({ code: 'mesh_file_unwritable' });
+    expect(readFileSync(topology, 'utf8')).toBe('nodes: [alice]\n');
+    expect(readdirSync(folder).filter((name) => name.endsWith('.new'))).toEqual([]);
   });
 
   it('cannot reach another file by its SQL', async () => {
