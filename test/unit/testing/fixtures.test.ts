@@ -79,6 +79,14 @@ describe('a pool', () => {
     expect(text).toContain(`RUNNEL_UNRELIABLE='last night' npx vitest -t 'it'\\''s'`);
   });
 
+  it('reports the whole story since a warp, and has a fixed seed if it is given none', async () => {
+    const { mesh, report } = await poolOf({ channels, seed: undefined }).lease('a test');
+    await mesh.warp('1 day');
+    const story = mesh.story();
+    expect((await report([])).story).toContain(story);
+    expect(mesh.seed).toBe('test');
+  });
+
   it('gives the next test a new mesh if a test has stopped its own', async () => {
     const pool = poolOf({ channels, seed: 'stopped' });
     const first = await pool.lease('stops');
