@@ -8,8 +8,11 @@ import { planOf } from '../../src/testing/scenarios/plan.ts';
 import { play } from '../../src/testing/scenarios/play.ts';
 import { shippedScenarios } from '../../src/testing/scenarios/shipped.ts';
 import { shrink } from '../../src/testing/scenarios/shrink.ts';
+import type { Stage } from '../../src/testing/scenarios/step.ts';
+import { minerAddress } from '../../src/testing/simulated/chain.ts';
 import { faultsOf } from '../../src/testing/simulated/invariants.ts';
 import { effort } from '../harness/effort.ts';
+import { hostedMesh, LINE } from '../harness/mesh/test-meshes.ts';
 
 const SEEDS = effort('RUNNEL_SCENARIO_SEEDS', { quick: 1, thorough: 5 });
 const TIMEOUT_MS = 5 * 60_000;
@@ -22,6 +25,8 @@ function file(name: string, text: string): string {
   writeFileSync(join(folder, name), text);
   return join(folder, name);
 }
+
+const lookForBob = ({ mesh }: Stage): unknown => mesh.node('bob');
 
 async function simulate(...args: string[]) {
   const printed = { out: '', err: '' };
@@ -100,6 +105,40 @@ it('accounts for a faucet payment and a forced close, and misses no satoshi', { 
   });
   expect(faults).toEqual([]);
   expect(withOneLess).toEqual([expect.stringContaining("bob's wallet counts")]);
+});
+
+it('finds no fault with a second payer of an invoice, who comes too late', async () => {
+  const { mesh } = await hostedMesh('late', { channels: LINE });
+  const { invoice } = await mesh.node('bob').invoice({ amountMsat: 5_000n });
+  expect((await mesh.node('alice').pay({ invoice })).status).toBe('succeeded');
+  expect((await mesh.node('carol').pay({ invoice })).status).toBe('failed');
+  expect(await mesh.faults()).toEqual([]);
+});
+
+it('finds money that leaves a mesh whose owners only pay and close', async () => {
+  const { mesh, host } = await hostedMesh('stray', { channels: LINE });
+  const [alice, bob] = [mesh.node('alice'), mesh.node('bob')];
+  await alice.withdraw({ address: minerAddress, amountSat: 50_000n });
+  await alice.close({ channel: bob.nodeId, address: minerAddress });
+  await mesh.removeChannel('bob', 'carol');
+  await mesh.settle();
+  expect(await mesh.faults()).toEqual([]);
+  host.simulation.allowsHardship = false;
+  expect(new Set((await mesh.faults()).map((fault) => fault.replace(/^\w+ (\w+) \d+/, '$1')))).toEqual(
+    new Set(['spends sat of alice, and funds no channel', 'pays sat of a channel to no wallet']),
+  );
+  // Some tests expect a problem, and still rely on the other checks.
+  host.simulation.world.problem('alice sends error');
+  expect(await mesh.faults()).toContainEqual(expect.stringContaining('funds no channel'));
+});
+
+it.each([
+  ['a step names no node', { steps: ['own'], stepKinds: { own: { run: lookForBob } } }, 'the mesh has no node bob'],
+  ['a check returns false', { checks: { rich: () => false } }, 'rich: false'],
+  ['a check returns a line', { checks: { rich: () => 'she is poor' } }, 'rich: she is poor'],
+])('fails a seed if %s', async (_, fields, fault) => {
+  const scenario = scenarioOf({ topology: { nodes: ['alice'] }, ...fields });
+  expect((await play(scenario, planOf(scenario, 1))).faults).toEqual([expect.stringContaining(fault)]);
 });
 
 describe('runnel simulate', { timeout: TIMEOUT_MS }, () => {

@@ -1,6 +1,6 @@
 /** Plays the steps of one seed, brings the mesh to rest, and judges it. */
 import { RunnelError } from '../../../protocols/errors.ts';
-import { ApiError } from '../../api/errors.ts';
+import { MeshError } from '../mesh-error.ts';
 import { journalFaults, journalHashes } from '../simulated/invariants.ts';
 import { ProcessEnded } from '../simulated/process.ts';
 import { kindOf, type Plan } from './plan.ts';
@@ -41,6 +41,8 @@ export interface Outcome {
 const MAX_ROUNDS_TO_DECIDE = 30;
 const ROUND_MS = 5_000;
 const SETTLE_PERCENT = 70;
+/** The mesh refuses with these codes what is wrong in a step itself. Such a step would do nothing in any seed. */
+const MISTAKES: ReadonlySet<string> = new Set(['node_unknown', 'needs_one_process', 'invalid_duration']);
 
 export async function play(scenario: Scenario, plan: Plan, options: PlayOptions = {}): Promise<Outcome> {
   const stage = await (options.processes === true ? stageOnProcesses(plan) : stageInProcess(scenario, plan));
@@ -128,8 +130,9 @@ class Run {
     try {
       await work();
     } catch (error) {
-      const isRefusal = error instanceof ApiError || error instanceof RunnelError || error instanceof ProcessEnded;
-      if (isRefusal) this.#stage.tell(`${what} was refused: ${error.message}`);
+      const isMistake = error instanceof MeshError && MISTAKES.has(error.code);
+      const isRefusal = (error instanceof RunnelError && !isMistake) || error instanceof ProcessEnded;
+      if (isRefusal) this.#stage.tell(`${what} was refused: ${messageOf(error)}`);
       else this.#faults.push(`${what} threw: ${messageOf(error)}`);
     }
   }
@@ -177,8 +180,13 @@ class Run {
   async #failedChecks(): Promise<string[]> {
     const faults: string[] = [];
     for (const [name, check] of Object.entries(this.#scenario.checks)) {
-      const lines = await (async () => check(this.#stage.mesh))().catch((error: unknown) => [messageOf(error)]);
-      if (Array.isArray(lines)) faults.push(...lines.map((line) => `${name}: ${line}`));
+      const found: unknown = await (async () => check(this.#stage.mesh))().catch((error: unknown) => [
+        messageOf(error),
+      ]);
+      // No compiler keeps a check in plain JavaScript from returning false, or a line without its list.
+      const isFault = found === false || (typeof found === 'string' && found !== '');
+      const lines: unknown[] = Array.isArray(found) ? found : isFault ? [found] : [];
+      faults.push(...lines.map((line) => `${name}: ${String(line)}`));
     }
     return faults;
   }

@@ -9,10 +9,13 @@ export { journalFaults, journalHashes } from './invariants/journals.ts';
 
 /** Returns what is wrong with a mesh, one line for each fault. */
 export function faultsOf(mesh: Mesh): string[] {
-  if (mesh.problems.length > 0) return [...mesh.problems];
-  if (!mesh.isAtRest) return [`the mesh did not come to rest: ${unrest(mesh).join('; ')}`];
+  if (!mesh.isAtRest)
+    return mesh.problems.length > 0
+      ? [...mesh.problems]
+      : [`the mesh did not come to rest: ${unrest(mesh).join('; ')}`];
   const channels = pairUp(mesh);
   return [
+    ...mesh.problems,
     ...channels.faults,
     ...channels.pairs.flatMap((channel) => channelFaults(channel, mesh.allowsHardship)),
     ...paymentFaults(mesh, channels),

@@ -35,7 +35,20 @@ export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
       if (funding === undefined) return [`no block has the funding of ${endName(channel.opener)}`];
       return [...fundingFaults(channel.opener, funding, fundings), ...endingFaults(channel, funding.spentBy)];
     }),
+    ...(mesh.allowsHardship ? [] : strayFaults(coins, fundings)),
   ];
+}
+
+/** Where no owner withdraws and no channel fails, wallets pay only for channels, and channels pay only to wallets. */
+function strayFaults(coins: readonly Coin[], fundings: ReadonlySet<Coin | undefined>): string[] {
+  return coins.flatMap((coin) => {
+    if (coin.spentBy === undefined) return [];
+    const { txid, outputs } = coin.spentBy;
+    if (coin.owner !== undefined && !outputs.some((output) => fundings.has(output)))
+      return [`${txid} spends ${coin.amountSat} sat of ${coin.owner.name}, and funds no channel`];
+    const lostSat = fundings.has(coin) ? totalSat(outputs.filter(({ owner }) => owner === undefined)) : 0n;
+    return lostSat === 0n ? [] : [`${txid} pays ${lostSat} sat of a channel to no wallet`];
+  });
 }
 
 /** A node's shares are those at the start, and what it was paid, has paid and has earned. */

@@ -33,13 +33,17 @@ export function paymentFaults(mesh: Mesh, channels: Channels): string[] {
   const isWhole = channels.orphans.length === 0;
   const faults: string[] = [];
   const paid = new Map<string, string>();
-  for (const { payer, payment } of paymentsOf(mesh)) {
+  const payments = paymentsOf(mesh);
+  // Several nodes may try one invoice. Those that come too late fail, though it is paid.
+  const succeeded = byHash(payments.map(({ payment }) => payment).filter(({ status }) => status === 'succeeded'));
+  for (const { payer, payment } of payments) {
     const hash = hexOf(payment.paymentHash);
     const invoice = invoicesByHash.get(hash)?.find(({ payee }) => payment.isBlinded || payee.nodeId === payment.payee);
     const name = `${payer.name}'s payment ${hash.slice(0, 8)} to ${invoice?.payee.name ?? payment.payee}`;
     if (payment.status === 'inFlight') faults.push(`${name} has not ended`);
     const canCompare = !trimmed.has(hash) && (isWhole || invoice !== undefined);
-    if (canCompare && (payment.status === 'succeeded') !== (invoice?.status === 'paid'))
+    const isLate = payment.status === 'failed' && succeeded.has(hash);
+    if (canCompare && !isLate && (payment.status === 'succeeded') !== (invoice?.status === 'paid'))
       faults.push(`${name} ${payment.status}, and its invoice is ${invoice?.status}`);
     if (payment.status !== 'succeeded') continue;
     if (paid.has(hash)) faults.push(`${name} was paid by ${paid.get(hash)} too`);
