@@ -1,10 +1,10 @@
 import { claimTransactionWeight, pairedOutputs } from '../../machines/onchain/claim-transaction.ts';
 import type { CommitmentBump } from '../../machines/onchain/claim.ts';
-import type { Sat } from '../../protocols/units.ts';
+import { minOf, type Sat } from '../../protocols/units.ts';
 import { budgetSat, type FeerateLimits, feeOf, feerateOf } from './fee-policy.ts';
 import { earliest } from './grouping.ts';
 import type { ChannelClaim } from './sweep.ts';
-import { claimsBudgetSat, isFundedByWallet, isPenalty, PAYOUT, valueSat } from './worth.ts';
+import { claimsBudgetSat, holdsUpClose, isFundedByWallet, isPenalty, PAYOUT, valueSat } from './worth.ts';
 
 /**
  * The task of one transaction: to take these claims. If the claim is an anchor, the transaction also pays for the
@@ -20,18 +20,20 @@ export interface Job {
   readonly hasteBudgetSat: Sat;
   /**
    * Whether the wallet pays the fee. It does for HTLC transactions, whose whole input goes into outputs that the peer
-   * signed.
+   * signed, and for outputs so small that less than dust would be left of them.
    */
   readonly isFunded: boolean;
 }
 
 /** The weight of a P2WPKH coin as an input. */
 const COIN_WEIGHT = 272;
+/** This is the floor of feerates, with room for rounding. At this feerate even the smallest output pays for its claim. */
+const LEAST_BUDGET_PER_KW = 300;
 
 /** Returns the job that takes these claims. Claims with a paired output must come first. */
 export function claimJob(claims: readonly ChannelClaim[]): Job {
   const all = claims.map(({ claim }) => claim);
-  return {
+  const job: Job = {
     claims,
     parent: undefined,
     deadline: earliest(claims.map(({ claim }) => claim.deadline)),
@@ -39,6 +41,18 @@ export function claimJob(claims: readonly ChannelClaim[]): Job {
     hasteBudgetSat: claimsBudgetSat(all, isPenalty),
     isFunded: claims.some(({ claim }) => isFundedByWallet(claim)),
   };
+  return all.every(holdsUpClose) ? withLeastBudget(job) : job;
+}
+
+/**
+ * Lets a job afford at least the lowest feerate. An output near the dust limit would else never be taken, and neither
+ * its channel nor its payment would end (BOLT 5, "HTLC Output Handling").
+ */
+function withLeastBudget(job: Job): Job {
+  const leastSat = (each: Job): Sat => feeOf(jobWeight(each), LEAST_BUDGET_PER_KW);
+  if (job.budgetSat >= leastSat(job)) return job;
+  const funded = { ...job, isFunded: true };
+  return { ...funded, budgetSat: minOf(leastSat(funded), worthSat(job)) };
 }
 
 /** Returns the job that pays for a commitment through its anchor. */

@@ -12,6 +12,10 @@ export function isPenalty({ witness: { kind } }: Claim): boolean {
   return kind === 'revoked_delayed' || kind === 'revoked_htlc';
 }
 
+/** Whether a channel that was closed honestly cannot end before somebody has taken the claim's output. */
+export const holdsUpClose = ({ witness: { kind } }: Claim): boolean =>
+  ['delayed', 'to_remote', 'htlc_timeout', 'htlc_success', 'htlc_transaction'].includes(kind);
+
 /** Whether all that the claim brings may be paid in fees: without the transaction, nothing of it is ours. */
 const isAllOrNothing = (claim: Claim): boolean => isPenalty(claim) || claim.isLastChance === true;
 

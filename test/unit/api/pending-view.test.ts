@@ -128,7 +128,7 @@ describe('the words', () => {
       'not worth it yet',
       row('to_local', 'claimable'),
       { isPostponed: () => true },
-      'not taken yet: the fee would be higher than the amount',
+      'not taken until fees fall: the fee would eat too much of it',
     ],
     [
       'a transaction',

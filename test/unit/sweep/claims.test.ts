@@ -147,6 +147,25 @@ describe('each kind of claim, before a script interpreter', () => {
     expect(rig.alarmCodes()).toEqual([]);
   });
 
+  it.each([
+    ['us', htlcTransaction],
+    ['peer', directHtlc],
+  ] as const)(
+    'takes the smallest expired HTLC on a commitment of %s, at the lowest fees only',
+    async (owner, claimOf) => {
+      const rig = new SweepRig();
+      const closing = rig.close({ owner, htlcs: [htlcOf(0n, 'offered', 354n, rig.height + 1)] });
+      rig.confirm(closing);
+      const claim = claimOf(closing, 0n);
+      rig.feeratePerKw = 500;
+      await rig.update([claim]);
+      expect(rig.sweeper.isPostponed(claim.claim.outpoint)).toBe(true);
+      rig.feeratePerKw = 253;
+      rig.chain.mine();
+      expect((await take(rig, claim)).feeSat).toBeLessThan(354n);
+    },
+  );
+
   it('weighs no more than it was reckoned with, and a byte or two a signature less', async () => {
     const rig = new SweepRig();
     const closing = rig.close({ owner: 'peer', htlcs: [htlcOf(0n, 'offered', 40_000n, rig.height + 100)] });

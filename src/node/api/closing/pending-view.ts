@@ -219,7 +219,7 @@ function claimable(scene: Scene): Wait {
   const ours =
     sweep === undefined
       ? isPostponed
-        ? 'not taken yet: the fee would be higher than the amount'
+        ? 'not taken until fees fall: the fee would eat too much of it'
         : notMade(scene)
       : `our transaction ${sweep.txid} at ${perVbyte(sweep.feeratePerKw)} waits for a block`;
   return { waitsFor: 'block', text: `${ours}${left}` };
