@@ -1,4 +1,5 @@
 /** Gives a mesh in one process the commands for chain and time. */
+import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import type { ChainRpc } from '../../chain/chain.ts';
 import { ChainControl } from '../../cluster/chain/chain-control.ts';
 import { chainRulesSchema } from '../../cluster/chain/inputs.ts';
@@ -10,8 +11,15 @@ import type { MeshHost } from './host.ts';
 /** A shorter timer would count as work, and the mesh would never be quiet. */
 const MEMPOOL_POLL_MS = 1_000;
 
-/** `mend` ends a fee spike, and lets withheld transactions into blocks. */
-export function inProcessChain(host: MeshHost): { readonly commands: ChainCommands; mend(): Promise<void> } {
+interface InProcessChain {
+  readonly commands: ChainCommands;
+  /** Ends a fee spike, and lets withheld transactions into blocks. */
+  mend(): Promise<void>;
+  /** Makes the chain estimate the lowest feerate, until `mend`. */
+  lowerFees(): Promise<void>;
+}
+
+export function inProcessChain(host: MeshHost): InProcessChain {
   // A revert replaces chain and clock, so they are looked up for each call.
   const rpc: ChainRpc = { call: async (method, params) => host.simulation.chain.rpc.call(method, params) };
   const chain = { kind: 'embedded' as const, rpc, miner: new Miner(rpc, minerAddress), warpedSeconds: 0 };
@@ -48,5 +56,5 @@ export function inProcessChain(host: MeshHost): { readonly commands: ChainComman
       return result;
     },
   });
-  return { commands, mend: () => control.mend() };
+  return { commands, mend: () => control.mend(), lowerFees: () => control.fees({ estimate: FLOOR_FEERATE_PER_KW }) };
 }

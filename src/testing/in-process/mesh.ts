@@ -72,7 +72,8 @@ function inProcessMesh(host: MeshHost): TestMesh {
     },
     async settle() {
       await chain.mend();
-      await host.simulation.settle();
+      await host.simulation.settle(chain.lowerFees);
+      await chain.mend();
       await host.quiet();
     },
     faults: async () => faultsOf(host.simulation),

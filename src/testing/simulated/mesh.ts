@@ -13,7 +13,7 @@ import { isHardship } from './hardships.ts';
 import { MeshLinks } from './links.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
 import type { MeshProgram } from './program.ts';
-import { blocksToSkip, isAtRest, waitsForBlocks } from './rest.ts';
+import { blocksToSkip, isAtRest, waitsForBlocks, waitsForLowFees } from './rest.ts';
 import { Story } from './story.ts';
 import { TowerHub } from './tower-hub.ts';
 
@@ -302,8 +302,11 @@ export class Mesh {
     return !this.chain.hasUnconfirmed && this.nodes.every((node) => node.isUp && isAtRest(node));
   }
 
-  /** Mends what is broken and lets everything come to an end, with blocks where something waits for them. */
-  async settle(): Promise<void> {
+  /**
+   * Mends what is broken and lets everything come to an end, with blocks where something waits for them. `lowerFees` is
+   * called where blocks alone would not help.
+   */
+  async settle(lowerFees?: () => Promise<void>): Promise<void> {
     this.mend();
     let maxRounds = MAX_ROUNDS;
     for (let round = 0; round < maxRounds && !this.isAtRest && this.problems.length === 0; round++) {
@@ -311,6 +314,7 @@ export class Mesh {
       const channels = this.nodes.flatMap((node) => (node.isUp ? [...node.node.channels.all()] : []));
       const isLong = this.allowsHardship && channels.some(({ lifecycle }) => lifecycle === 'closing');
       if (isLong) maxRounds = MAX_ROUNDS_OF_CLOSES;
+      if (lowerFees && this.nodes.some((node) => node.isUp && waitsForLowFees(node))) await lowerFees();
       // Only what waits for blocks gets them: HTLCs that are out must not expire.
       if (this.chain.hasUnconfirmed) await this.mine(1);
       else if (channels.some(waitsForBlocks)) await this.mine(isLong ? blocksToSkip(channels, this.chain.height) : 1);

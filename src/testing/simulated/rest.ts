@@ -25,6 +25,12 @@ export const isVoid = ({ isOpener, confirmation }: ChannelData, lifecycle: unkno
 export const waitsForBlocks = ({ lifecycle }: LiveChannel): boolean =>
   lifecycle === 'confirming' || lifecycle === 'closing';
 
+/** Tells whether the node leaves an output of a closed channel where it is until fees fall. */
+export const waitsForLowFees = ({ node }: MeshNode): boolean =>
+  [...node.channels.all()].some(({ data }) =>
+    data.outputs.some(({ outpoint }) => outpoint !== undefined && node.sweeper.isPostponed(outpoint)),
+  );
+
 /** Returns how many blocks may come at once while closes wait: none of them passes the deadline of an HTLC. */
 export function blocksToSkip(channels: readonly LiveChannel[], height: number): number {
   const expiries = channels.flatMap(({ htlcs, data }) =>

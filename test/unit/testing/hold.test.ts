@@ -16,3 +16,22 @@ it('a node that holds keeps a payment in flight until it is released', async () 
   expect(await mesh.alice.payment({ paymentHash })).toMatchObject({ status: 'failed' });
   expect((await mesh.alice.channels()).channels).toMatchObject([{ numHtlcs: 0, localMsat: 500_000_000n }]);
 });
+
+it('settle ends the payment and the channel of the smallest HTLC that stays beyond its expiry', async () => {
+  const mesh = await startMesh({ seed: 'expiry', channels: [['alice', 'bob']] });
+  onTestFinished(() => mesh.stop());
+  await mesh.hold('bob', { pastExpiry: true });
+  const paying = mesh.alice.keysend({ nodeId: mesh.bob.nodeId, amountMsat: 354_000n });
+  await mesh.wait(120_000);
+  const { paymentHash } = await paying;
+  for (let round = 0; round < 7; round++) await mesh.mine(10);
+  const { channels } = await mesh.alice.pending();
+  expect(channels[0]?.outputs.find(({ kind }) => kind === 'htlc')?.text).toContain('until fees fall');
+  expect(await mesh.alice.payment({ paymentHash })).toMatchObject({ status: 'inFlight' });
+
+  await mesh.settle();
+  expect(await mesh.faults()).toEqual([]);
+  expect(await mesh.alice.payment({ paymentHash })).toMatchObject({ status: 'failed' });
+  expect((await mesh.alice.pending()).channels).toEqual([]);
+  expect((await mesh.chain()).fees).toEqual({});
+}, 120_000);
