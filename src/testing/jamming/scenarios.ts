@@ -69,4 +69,25 @@ export const jammingScenarios: Readonly<Record<string, ScenarioInput>> = {
     workload: { pay: honest('carol', 1), keysend: honest('trudy', 1) },
     length: 110,
   },
+  'jam-expiry': {
+    description: 'One small HTLC stays beyond its expiry, so that its channel is closed by force',
+    topology: {
+      nodes: ['alice', 'bob', 'carol', 'mallory', 'trudy'],
+      channels: [
+        ['alice', 'bob'],
+        ['bob', 'carol'],
+        ['mallory', 'bob'],
+        ['bob', 'trudy'],
+      ],
+    },
+    steps: [
+      { hold: { ...hold, pastExpiry: true } },
+      { flood: { ...flood, count: 1, amountMsat: '1000 sat' } },
+      // With more blocks at once, Bob would miss the deadline of his commitment.
+      ...Array.from({ length: 6 }, () => ({ mine: { blocks: 10, pauseMs: 1_000 } })),
+    ],
+    workload: { pay: honest('carol', 1) },
+    length: 4,
+    finalityBlocks: 6,
+  },
 };

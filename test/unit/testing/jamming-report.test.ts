@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { runCommandLine } from '../../../src/cli/main.ts';
 import { compareJamming } from '../../../src/testing/jamming/compare.ts';
 import { renderReport } from '../../../src/testing/jamming/report.ts';
-import { scenarioOf } from '../../../src/testing/scenarios/load.ts';
+import { loadScenario, scenarioOf } from '../../../src/testing/scenarios/load.ts';
 
 const pay = { pay: { from: 'alice', to: 'carol', amountMsat: 1_000_000, pauseMs: 2_000 } };
 
@@ -35,6 +35,12 @@ describe('the report on jamming', { timeout: 240_000 }, () => {
       { name: 'defence', honestPayments: 2, honestFailed: 0, channelsClosed: 0 },
     ]);
     expect(renderReport(report)).toMatch(/^slots taken, bob to carol +0 +4 +2$/m);
+  });
+
+  it('counts the channel that is closed for an HTLC beyond its expiry, and not the one upstream', async () => {
+    const report = await compareJamming(await loadScenario('jam-expiry'), 1, { node: 'bob' });
+    expect(renderReport(report)).toMatch(/^channels closed +0 +1 +1$/m);
+    expect(report.runs.map(({ honestFailed }) => honestFailed)).toEqual([0, 0, 0]);
   });
 
   it.each([
