@@ -28,7 +28,8 @@ export async function connectAll(cluster: Cluster, layout: Topology, say: (text:
   const opened = await openChannels(cluster, edges, depthFor(layout.nodes));
   await waitForChannels(cluster, edges);
   const kept = edges.length - opened;
-  say(`${edges.length} channels are usable${kept > 0 ? `, ${kept} of them from an earlier run` : ''}`);
+  if (edges.length === 1) say(`1 channel is usable${kept > 0 ? ', from an earlier run' : ''}`);
+  else say(`${edges.length} channels are usable${kept > 0 ? `, ${kept} of them from an earlier run` : ''}`);
   await waitForGossip(cluster, edges);
   say('every node knows every channel');
 }

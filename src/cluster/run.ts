@@ -169,7 +169,8 @@ interface BringUp {
 async function bringUp({ options, settings, edges, group, state, progress, flags }: BringUp): Promise<Running> {
   const { seed, chain } = settings;
   const count = layoutOf(settings).nodes.length;
-  const shape = settings.layout === undefined ? settings.topology : `${edges.length} channels`;
+  const channels = edges.length === 1 ? '1 channel' : `${edges.length} channels`;
+  const shape = settings.layout === undefined ? settings.topology : channels;
   const topology = options.from === undefined ? shape : `from ${options.from}`;
   const what = chain === 'embedded' ? '' : `, on ${chain}`;
   progress.say(`${count} nodes, ${topology}, seed ${seed}${what}, in ${state.path}`);

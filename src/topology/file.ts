@@ -1,13 +1,23 @@
 /** Reads and writes a topology as a YAML or JSON file. */
 import { writeFileSync } from 'node:fs';
 import { readDataFile } from '../input/data-file.ts';
+import { InputError } from '../input/errors.ts';
 import { TopologyError, asJson, topologySchema, type Topology, type TopologyChannel } from './topology.ts';
 
 export const fileFormats = ['yaml', 'json'] as const;
 export type FileFormat = (typeof fileFormats)[number];
 
 /** Throws `InputError`, which names line, field and cause of each problem. */
-export const readTopology = (path: string): Promise<Topology> => readDataFile(path, topologySchema);
+export async function readTopology(path: string): Promise<Topology> {
+  try {
+    return await readDataFile(path, topologySchema);
+  } catch (error) {
+    // The usual advice for a binary file, to save it as UTF-8, would destroy a saved mesh.
+    if (!(error instanceof InputError && error.code === 'invalid_encoding' && /\.mesh$/i.test(path))) throw error;
+    const advice = 'start a saved mesh with --from, or with startMesh({ from })';
+    throw new InputError('invalid_encoding', `${path} is no topology in YAML or JSON: ${advice}`);
+  }
+}
 
 /** Returns the text of a topology's file. It leaves out what a reader would fill in anyway. */
 export async function topologyText({ nodes, channels }: Topology, format: FileFormat): Promise<string> {

@@ -104,15 +104,18 @@ export const channelFields = fields('a channel', {
 type ShortChannel = readonly [from: string, to: string, capacitySat?: AmountInput];
 const notShort = { error: 'expected two names and a capacity, such as [alice, bob, 1000000]' };
 const shortChannel = z
-  .array(z.unknown())
+  .array(z.unknown(), { error: 'expected each channel in brackets of its own, such as [[alice, bob], [bob, carol]]' })
   .min(2, notShort)
   .max(3, notShort)
   .pipe(z.tuple([nodeName, nodeName, capacity.optional()]))
   .transform(([from, to, capacitySat]): z.input<typeof channelFields> => ({ from, to, capacitySat }))
   .pipe(channelFields) as unknown as z.ZodType<TopologyChannel, ShortChannel>;
 
+/** A text counts as the short form, whose brackets were forgotten. */
+const isShortChannel = (input: unknown): boolean => Array.isArray(input) || typeof input === 'string';
+
 /** A channel is `['alice', 'bob', 1_000_000n]`, or an object that says more. */
-export const channelSchema = shortOrLong(Array.isArray, shortChannel, channelFields);
+export const channelSchema = shortOrLong(isShortChannel, shortChannel, channelFields);
 export type ChannelInput = z.input<typeof channelSchema>;
 
 const usualTerms = configSchema.shape.channel.parse({});

@@ -2,7 +2,7 @@
 import type { Command, Option } from 'commander';
 import { createChainCommand } from '../../chain/embedded/command.ts';
 import { createClusterCommand, optionsOf } from '../../cluster/options.ts';
-import { addClusterVerbs } from '../../cluster/verbs/verbs.ts';
+import { addClusterVerbs, refuseUnknownVerb } from '../../cluster/verbs/verbs.ts';
 import { createDemoVerbs } from '../../demo/demo-verbs.ts';
 import { textBelow } from '../help.ts';
 import type { Surroundings } from '../main.ts';
@@ -42,6 +42,7 @@ export function handOverOptions(runnel: Command, verbs: readonly Verb[]): void {
   }
   runnel.hook('preSubcommand', (_, command) => {
     if (!verbs.some((verb) => verb.command === command)) return;
+    if (command.name() === 'cluster') refuseUnknownVerb(command, runnel.args[1]);
     for (const option of runnel.options.filter((each) => runnel.getOptionValueSource(each.attributeName()) === 'cli')) {
       const name = option.attributeName();
       // A node's own command, such as `alice cluster mine`, names its cluster by the data folder.

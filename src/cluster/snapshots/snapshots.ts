@@ -153,7 +153,10 @@ export class ClusterSnapshots {
     const taken = this.#taken.get(id);
     if (taken !== undefined) return taken;
     throw new ApiError('notFound', 'snapshot_unknown', `this cluster has no snapshot ${id}`, {
-      hint: '`runnel cluster snapshots` lists them; they last until the cluster stops',
+      hint:
+        this.#taken.size === 0
+          ? '`runnel cluster snapshot` takes one; it lasts until the cluster stops'
+          : '`runnel cluster snapshots` lists them; they last until the cluster stops',
     });
   }
 

@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import type { Surroundings } from '../../cli/main.ts';
 import { json } from '../../cli/text.ts';
+import { shellWord } from '../../input/shell.ts';
 import { chainVerbs } from './chain-verbs.ts';
 import { holdVerbs } from './hold-verbs.ts';
 import { linkVerbs } from './link-verbs.ts';
@@ -26,6 +27,11 @@ export function addClusterVerbs(cluster: Command, surroundings: Output): void {
     for (const verb of verbs) cluster.addCommand(createCommand(verb, surroundings).helpGroup(`${topic}:`));
   }
   cluster.usage('[options]\n       runnel cluster <verb> [arguments]');
+  // This is set so late, since a verb inherits the text of `runnel` after it was made.
+  cluster.hook('preSubcommand', (_, command) => {
+    const verb = topics.flatMap(([, verbs]) => verbs).find(({ name }) => name === command.name());
+    if (verb !== undefined) command.showHelpAfterError(`(for example: ${verb.example}; --help shows all options)`);
+  });
   // The options that start a cluster mean nothing to one that runs.
   cluster.hook('preSubcommand', (_, verb) => {
     const given = cluster.options.find(
@@ -33,6 +39,18 @@ export function addClusterVerbs(cluster: Command, surroundings: Output): void {
     );
     if (given !== undefined) verb.error(`error: ${given.long} is for the start of a cluster, not for ${verb.name()}`);
   });
+}
+
+/** Refuses the word behind `runnel cluster` if it is neither a verb nor an option, and says what may be meant. */
+export function refuseUnknownVerb(cluster: Command, word: string | undefined): void {
+  const names = cluster.commands.map((verb) => verb.name());
+  if (word === undefined || word.startsWith('-') || names.includes(word)) return;
+  const flag = /\.mesh$/i.test(word) ? '--from' : /\.(json|ya?ml)$/i.test(word) ? '--file' : undefined;
+  const hint =
+    flag === undefined
+      ? `expected one of ${names.toSorted().join(', ')}`
+      : `to start from this file, write ${flag} ${shellWord(word)}`;
+  cluster.error(`error: unknown verb '${word}': ${hint}`);
 }
 
 function createCommand(verb: ClusterVerb, surroundings: Output): Command {

@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { dataLimits, readData } from '../../../src/input/data-file.ts';
@@ -53,6 +54,12 @@ describe('a topology file', () => {
     async (amount) => expect((await read(channel(`capacitySat: ${amount}`))).channels[0]?.capacitySat).toBe(1_000_000n),
   );
 
+  it('is not mistaken for a saved mesh', async () => {
+    const path = join(folder, 'shop.mesh');
+    writeFileSync(path, Buffer.concat([Buffer.from('runnel-mesh 1\n'), gzipSync('{}')]));
+    await expect(readTopology(path)).rejects.toThrow('start a saved mesh with --from');
+  });
+
   it('shares values by aliases and merge keys', async () => {
     const text =
       'nodes:\n  - &a { name: a, policy: &cheap { feePpm: 1 } }\n  - { <<: *a, name: b }\n  - { name: c, policy: *cheap }';
@@ -61,6 +68,7 @@ describe('a topology file', () => {
 
   it.each([
     ['', 'line 1: the file is empty'],
+    ['channels: [a, b]', 'line 1: channels[0]: expected each channel in brackets of its own'],
     [
       channel('capacity: 5'),
       'line 4: channels[0].capacity: a channel has no field capacity, only from, to, capacitySat',
