@@ -3,6 +3,9 @@ import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { defineConfig, type Plugin } from 'vite';
 
+// Test runners set another value, with which a package that they build would get the code for development.
+process.env.NODE_ENV = 'production';
+
 const NODES_SECP256K1 = resolve('protocols/crypto/secp256k1.ts');
 
 /**
