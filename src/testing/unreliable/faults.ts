@@ -26,7 +26,7 @@ export interface UnreliableOptions {
 /** A seed alone stands for the options with this seed. */
 export type Unreliable = string | UnreliableOptions;
 
-const optionsSchema = fields('the options of `unreliable`', {
+const optionsSchema = fields('this option', {
   seed: z.string({ error: 'expected a text' }).min(1, { error: 'expected a text that is not empty' }),
   nodes: z.array(nodeName).optional(),
   faults: z.array(z.enum(FAULTS)).default(FAULTS),

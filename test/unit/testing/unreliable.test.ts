@@ -154,7 +154,7 @@ describe('the faults of a seed', () => {
     [true, 'unreliable.seed: expected a text'],
     [{ seed: 'a', faults: ['lost'] }, /unreliable\.faults\.0: .*"lostAnswer"/],
     [{ seed: 'a', percent: 250 }, /unreliable\.percent: .*100/],
-    [{ seed: 'a', node: ['alice'] }, /unknown field; .* has seed, nodes, faults, percent/],
+    [{ seed: 'a', node: ['alice'] }, 'unreliable: this option has no field node, only seed, nodes, faults, percent'],
   ])('are refused for the options %j', (options, message) => {
     expect(() => planOf(options as never)).toThrow(message);
   });
