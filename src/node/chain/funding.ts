@@ -5,7 +5,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Alarms } from '../../alarms/alarms.ts';
 import type { Block, Chain } from '../../chain/chain.ts';
-import { BroadcastRejectedError, paysTooLittle } from '../../chain/errors.ts';
+import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '../../chain/errors.ts';
 import { packageOf, packagesOf } from '../../chain/packages.ts';
 import type { Logger } from '../../logging.ts';
 import { WalletError, type Wallet } from '../../wallet/wallet.ts';
@@ -111,7 +111,10 @@ export class Funding {
     const { wallet, chain, logger } = this.#options;
     wallet.recordTransaction(transaction);
     chain.broadcast(transaction).catch((error: unknown) => {
-      logger.error({ txid: transaction.getId(), err: error }, 'the chain refused the funding transaction');
+      const fields = { txid: transaction.getId(), err: error };
+      if (error instanceof ChainUnavailableError)
+        logger.warn(fields, 'the chain is away: the funding transaction is offered again with the next block');
+      else logger.error(fields, 'the chain refused the funding transaction');
     });
   }
 
