@@ -94,6 +94,9 @@ export class SweepBook {
         this.#setEnded(sweep, undefined);
       } else if (height >= endedHeight + ENDED_BLOCKS) {
         this.drop(sweep);
+      } else if (!isWhole) {
+        // A reorg may have removed its block together with the commitment. The channel then counts the money again.
+        this.#wallet?.abandonUnlessSpent(sweep.txid);
       }
     }
   }

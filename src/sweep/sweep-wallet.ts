@@ -78,4 +78,6 @@ export interface SweepWallet {
    * transaction is in a block or unknown.
    */
   abandonTransaction(txid: DisplayTxid): void;
+  /** Abandons a transaction that the wallet counts on, unless another one builds on it. */
+  abandonUnlessSpent(txid: DisplayTxid): void;
 }

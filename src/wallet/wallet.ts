@@ -292,6 +292,11 @@ export class Wallet implements SweepWallet {
     atomically(this.#database, () => this.#ledger.removeUnconfirmed(txid));
   }
 
+  /** Abandons a transaction that the wallet counts on, unless another one builds on it, such as a channel's funding. */
+  abandonUnlessSpent(txid: DisplayTxid): void {
+    if (this.expects(txid) && this.#store.descendants(txid).length === 0) this.abandonTransaction(txid);
+  }
+
   /**
    * Raises the fee of an unconfirmed transaction whose inputs are all the wallet's, so that it and its ancestors pay
    * the feerate.

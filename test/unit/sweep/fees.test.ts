@@ -323,6 +323,19 @@ describe('what goes wrong', () => {
     expect(rig.sweeper.status(claim.claim.outpoint)?.txid).toBe(transaction.getId());
   });
 
+  it('takes a transaction off the books while a reorg has removed both its block and its claim', async () => {
+    const { rig, claim } = withToRemote();
+    await rig.update([claim]);
+    const txid = rig.only().getId();
+    rig.chain.mine();
+    await rig.update([]);
+    rig.chain.call('invalidateblock', rig.chain.tip);
+    await rig.update([]);
+    expect(rig.wallet.balance().unconfirmedSat).toBe(0n);
+    await rig.update([claim]);
+    expect(rig.wallet.expects(txid)).toBe(true);
+  });
+
   it('forgets a transaction some blocks after nothing of it is claimed any more', async () => {
     const { rig, claim } = withToRemote();
     await rig.update([claim]);
