@@ -53,6 +53,15 @@ describe.each(Object.keys(shippedScenarios).filter(seedsOf))(
   },
 );
 
+it.each(['races', 'sweeps'])('gives the same journals for one seed of %s', { timeout: TIMEOUT_MS }, async (name) => {
+  const scenario = await loadScenario(name);
+  const run = (seed: number) => play(scenario, planOf(scenario, seed), { tellsStory: true });
+  const [first, other, again] = [await run(2), await run(3), await run(2)];
+  expect(first.journals).toHaveLength(2);
+  expect(again).toEqual(first);
+  expect(other.journals).not.toEqual(first.journals);
+});
+
 describe('a plan', () => {
   const scenario = scenarioOf({
     topology: { channels: [['alice', 'bob']], nodes: ['alice', 'bob', 'carol'] },
@@ -65,6 +74,12 @@ describe('a plan', () => {
   it('depends on the seed alone', () => {
     expect(planOf(scenario, 1)).toEqual(planOf(scenario, 1));
     expect(planOf(scenario, 2).steps).not.toEqual(planOf(scenario, 1).steps);
+  });
+
+  it('picks among the values that the scenario offers', () => {
+    const workload = { mine: { weight: 1, blocks: { oneOf: [2, 6] } } };
+    const { steps } = planOf(scenarioOf({ topology: { nodes: ['alice'] }, workload }), 1);
+    expect(new Set(steps.map(({ fields }) => fields['blocks']))).toEqual(new Set([2, 6]));
   });
 
   it('keeps what the scenario gives, and draws the rest', () => {
@@ -169,6 +184,7 @@ describe('runnel simulate', { timeout: TIMEOUT_MS }, () => {
     ['faults: { explode: 1 }', 'line 3: faults.explode: no such step'],
     ['steps:\n  - kill: { node: carl }', 'line 4: steps[0].kill: the topology has no node carl'],
     ['workload: { pay: { weight: 1, amount: 5 } }', 'a payment has no field amount'],
+    ['faults: { kill: { weight: 1, node: { oneOf: [alice, bob, carl] } } }', 'the topology has no node carl'],
     ['length: [9, 3]', 'the smaller number first'],
   ])('names the mistake in %j', async (text, message) => {
     const { status, err } = await simulate(file('wrong.yaml', `${PAIR}${text}\n`));

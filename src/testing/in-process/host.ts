@@ -31,7 +31,7 @@ export interface Kept<State> {
 }
 
 /** Links are as fast as a local network, so that many payments move the clock but little. */
-const FOR_APPS = { minDelayMs: 1, maxDelayMs: 5, isStrict: false, hasBlockNotices: true };
+const FOR_APPS = { minDelayMs: 1, maxDelayMs: 5, isStrict: false, hasBlockNotices: true, watchesConduct: true };
 
 /** Runs a simulation for a test: it has the nodes' clients and ports, moves the clock, and can go back to an image. */
 export class MeshHost {

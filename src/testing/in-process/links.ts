@@ -29,5 +29,5 @@ export function inProcessLinks(host: MeshHost): LinkCommands {
 async function reconnect(simulation: Mesh, ...names: readonly [string, string]): Promise<void> {
   const [a, b] = [simulation.named(names[0]), simulation.named(names[1])];
   if (!a.isUp || !b.isUp || !a.node.peers.isWanted(b.nodeId)) return;
-  await simulation.outcome(simulation.connect(a, b).catch(() => {}));
+  await simulation.outcome(a.whileUp(simulation.connect(a, b).catch(() => {})));
 }

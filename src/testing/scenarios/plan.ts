@@ -67,8 +67,20 @@ const diceOf = ({ nodes, channels }: Topology, random: Seeded) => ({
   earlier: [],
 });
 
-function drawStep(scenario: Scenario, dice: Dice, name: string, { pauseMs, ...given }: Fields): Step {
+/** Returns the values of a field that is written as `{ oneOf: [1, 6] }`. */
+function optionsOf(value: unknown): readonly unknown[] | undefined {
+  const options = (value as { readonly oneOf?: unknown } | null | undefined)?.oneOf;
+  return Array.isArray(options) && options.length > 0 ? options : undefined;
+}
+
+function drawStep(scenario: Scenario, dice: Dice, name: string, { pauseMs, ...written }: Fields): Step {
   const kind = kindOf(scenario, name);
+  const given = Object.fromEntries(
+    Object.entries(written).map(([key, value]) => {
+      const options = optionsOf(value);
+      return [key, options === undefined ? value : dice.random.pick(options)];
+    }),
+  );
   const named = NODE_FIELDS.filter((key) => typeof given[key] === 'string');
   const draw = (): Fields => (kind.draw?.(dice) ?? {}) as Fields;
   let drawn = draw();
@@ -101,6 +113,8 @@ export const scenarioSchema = scenarioFields.transform((scenario, context) => {
   const attempt = (path: (string | number)[], kind: string, given: Fields): void => {
     try {
       drawStep(scenario, dice, kind, given);
+      for (const [key, value] of Object.entries(given))
+        for (const option of optionsOf(value) ?? []) drawStep(scenario, dice, kind, { ...given, [key]: option });
     } catch (error) {
       if (!(error instanceof MeshError)) throw error;
       context.addIssue({ code: 'custom', path: [...path, kind], message: error.message });

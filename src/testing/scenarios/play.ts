@@ -3,6 +3,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { MeshError } from '../mesh-error.ts';
 import { journalFaults, journalHashes } from '../simulated/invariants.ts';
 import { ProcessEnded } from '../simulated/process.ts';
+import { closeAlone, lastingBalanceFaults } from './aftermath.ts';
 import { kindOf, type Plan } from './plan.ts';
 import type { Scenario } from './scenario.ts';
 import { stageInProcess, stageOnProcesses, type RunningStage } from './stages.ts';
@@ -63,6 +64,7 @@ class Run {
   readonly #faults: string[] = [];
   readonly #skipped: string[] = [];
   #numSteps = 0;
+  #isOver = false;
 
   constructor(scenario: Scenario, plan: Plan, stage: RunningStage) {
     this.#scenario = scenario;
@@ -94,6 +96,7 @@ class Run {
     } catch (error) {
       this.#faults.push(...(stage.host?.simulation.problems ?? []), `the run broke off: ${messageOf(error)}`);
     }
+    this.#isOver = true;
     return {
       seed,
       faults: [...this.#faults],
@@ -130,6 +133,8 @@ class Run {
     try {
       await work();
     } catch (error) {
+      // A step that still waits is refused when the mesh stops.
+      if (this.#isOver) return;
       const isMistake = error instanceof MeshError && MISTAKES.has(error.code);
       const isRefusal = (error instanceof RunnelError && !isMistake) || error instanceof ProcessEnded;
       if (isRefusal) this.#stage.tell(`${what} was refused: ${messageOf(error)}`);
@@ -142,20 +147,25 @@ class Run {
     const stage = this.#stage;
     const names = stage.mesh.nodes.map(({ name }) => name);
     const holders = holdersOf(this.#plan.steps);
-    stage.host?.simulation.nodes.forEach(relieve);
-    stage.host?.simulation.mend();
+    const simulation = stage.host?.simulation;
+    simulation?.nodes.forEach(relieve);
+    if (simulation && this.#scenario.expect.closesAlone)
+      this.#faults.push(...(await closeAlone(stage.mesh, simulation, this.#scenario.finalityBlocks)));
+    if (this.#hasFailed) return;
+    simulation?.mend();
     if (stage.host === undefined) {
       await Promise.all(names.map((name) => stage.start(name)));
       await stage.mesh.heal();
     }
     for (let round = 0; round < MAX_ROUNDS_TO_DECIDE && !this.#hasFailed; round++) {
       await this.#pause(ROUND_MS);
-      stage.host?.simulation.mend();
+      simulation?.mend();
+      if (simulation && round === 0) this.#faults.push(...(await lastingBalanceFaults(simulation)));
       if ((await this.#count('inFlight').catch(() => 1)) === 0) break;
       for (const name of holders) void this.#attempt('a release', () => stage.mesh.release(name));
       for (const name of names) void this.#attempt('a decision', () => decide(stage, name, SETTLE_PERCENT));
     }
-    await stage.mesh.settle();
+    if (!this.#hasFailed) await stage.mesh.settle();
   }
 
   async #count(status?: 'inFlight' | 'succeeded'): Promise<number> {

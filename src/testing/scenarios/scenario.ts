@@ -72,6 +72,8 @@ export const scenarioFields = fields('a scenario', {
   expect: fields('what must hold', {
     /** No channel is closed by force, and no node raises an alarm. */
     calm: z.boolean().default(false),
+    /** The nodes that run end their forced closes before those start again that are down after the last step. */
+    closesAlone: z.boolean().default(false),
     /** At least this share of the payments succeeds. */
     paidPercent: integer(0, 100).default(0),
     /** The journals of every so many seeds are audited, which costs more than the run. 0 audits none. */

@@ -13,6 +13,10 @@ const line = {
   ],
 } as const;
 
+const pair = { nodes: quick('alice', 'bob') };
+/** The first effects after a step belong to the work that the step has begun. */
+const soon = { effect: { oneOf: [1, 2, 2, 3, 3, 4, 6, 10] } };
+
 export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
   crashes: {
     description: 'Payments while nodes are killed at any effect, commits fail, disks are slow and clocks are wrong',
@@ -35,19 +39,71 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
   },
   openings: {
     description: 'Channels are opened, used and closed amid cuts, kills and reorgs',
-    topology: { nodes: quick('alice', 'bob') },
+    topology: pair,
     steps: [{ open: { pauseMs: 2_000 } }],
-    workload: { mine: 25, pay: 15, keysend: 5, open: { weight: 5, atMost: 2 }, close: { weight: 8, atMost: 2 } },
-    faults: { cut: 6, mend: 10, restart: 8, killAt: 8, start: 10, reorg: 4, slowDisk: 3, lagChain: 6 },
+    workload: {
+      mine: { weight: 25, blocks: { oneOf: [1, 1, 2, 5] } },
+      pay: 15,
+      keysend: 5,
+      open: { weight: 5, atMost: 2 },
+      close: { weight: 8, atMost: 2 },
+    },
+    faults: {
+      cut: 6,
+      mend: 10,
+      restart: 8,
+      killAt: { weight: 10, ...soon },
+      start: 10,
+      reorg: 6,
+      slowDisk: 3,
+      lagChain: 6,
+      chainAway: 5,
+      chainBack: 5,
+    },
     length: [10, 30],
     maxDelayMs: [2, 20, 200],
     finalityBlocks: 6,
+  },
+  races: {
+    description: 'The first seconds of a channel, in which messages cross, links flap, disks are slow and turns fail',
+    topology: pair,
+    steps: [
+      { link: { profile: { oneOf: ['lan', 'continents', 'tor'] }, pauseMs: 0 } },
+      { open: { from: 'alice', to: 'bob', pauseMs: 8_000 } },
+      { slowDisk: { pauseMs: 0 } },
+      { mine: { blocks: { oneOf: [1, 6] } } },
+    ],
+    workload: { keysend: 10, burst: 5, setFeerate: 3, close: { weight: 6, atMost: 1 } },
+    faults: { flap: 8, failTurn: 6, slowDisk: 2, lagChain: 1, restart: 3 },
+    length: [4, 12],
+    finalityBlocks: 3,
+    expect: { calm: true },
+  },
+  sweeps: {
+    description: 'One forced close whose fees are raised, amid reorgs, with a peer that may stay away until it is over',
+    topology: { ...pair, channels: [['alice', 'bob']] },
+    steps: [
+      { payHeld: { amountMsat: { oneOf: ['5000 sat', '50000 sat'] }, pauseMs: 1_000 } },
+      { fees: { pauseMs: 0 } },
+      'forceClose',
+    ],
+    workload: { mine: { weight: 10, atMost: 6 }, bumpFee: 8 },
+    faults: {
+      reorg: { weight: 5, atMost: 2 },
+      fees: 2,
+      withhold: 1,
+      kill: 2,
+      killAt: { weight: 2, ...soon },
+      start: 2,
+    },
+    length: [3, 12],
+    finalityBlocks: 6,
+    expect: { closesAlone: true },
   },
   closes: {
     description: 'Forced closes with HTLCs in flight, amid fee spikes, picky miners, reorgs and a chain that lags',
     topology: line,
     steps: [{ payHeld: { from: 'alice', to: 'carol', amountMsat: '30000 sat', pauseMs: 1_000 } }],
-    // An HTLC whose output is not worth its fee would keep its channel from ever ending.
     workload: {
       pay: { weight: 4, amountMsat: '20000 sat' },
       keysend: { weight: 4, amountMsat: '100 sat' },

@@ -43,6 +43,8 @@ type StepMethod =
   | 'connect'
   | 'open'
   | 'close'
+  | 'pending'
+  | 'bumpfee'
   | 'setpolicy';
 
 /** Steps act on a stage: a mesh in this process, or one of processes. */

@@ -96,6 +96,13 @@ export class MeshChain {
     return [...this.#chain.mempool.entries()].length > 0;
   }
 
+  /** Returns the ids of the transactions in the mempool that spend an output which this one spends too. */
+  rivalsOf(transaction: Transaction): string[] {
+    const { spends } = decodeTransaction(transaction.toBuffer());
+    const waiting = [...this.#chain.mempool.entries()].map((entry) => entry.transaction);
+    return waiting.filter((each) => each.spends.some((key) => spends.includes(key))).map(({ txid }) => txid);
+  }
+
   /** Whether a transaction (its id as on the wire) is in a block. */
   has(txid: Uint8Array): boolean {
     return this.#chain.state.locate(displayHash(txid)) !== undefined;

@@ -13,9 +13,9 @@ const ALARMS = [
   'closing_fee_refused',
 ] satisfies AlarmCode[];
 
-/** A node says this to its peer when its owner, or the deadline of an HTLC, makes it close by force. */
+/** A node says this to its peer when its owner or an HTLC's deadline closes by force, or a block shows such a close. */
 const FORCED_CLOSE =
-  /sends error to \w+: (this node was told to close|the peer still holds HTLC|the peer has not removed HTLC)/;
+  /sends error to \w+: (this node was told to close|the peer still holds HTLC|the peer has not removed HTLC|the funding output was spent without)/;
 const ALARM = new RegExp(`"alarm":"(${ALARMS.join('|')})"`);
 /** The mempool is full, or holds the peer's rival transaction, which pays more. */
 const OUTBID = /(<= old feerate|less fees than conflicting|mempool min fee not met).*"alarm":"broadcast_rejected"/;

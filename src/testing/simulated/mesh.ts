@@ -42,6 +42,8 @@ export interface MeshOptions {
   readonly isStrict?: boolean;
   /** See `ProgramWorld.hasBlockNotices` (default false). */
   readonly hasBlockNotices?: boolean;
+  /** See `MeshWorld.watchesConduct` (default false). */
+  readonly watchesConduct?: boolean;
 }
 
 export interface OpenOptions {
@@ -93,6 +95,7 @@ export class Mesh {
     chain,
     isStrict = true,
     hasBlockNotices = false,
+    watchesConduct = false,
   }: MeshOptions) {
     this.clock = new MeshClock(startMs);
     this.#story = new Story(this.clock);
@@ -115,6 +118,7 @@ export class Mesh {
       databases: new DatabaseLoans(),
       isStrict,
       hasBlockNotices,
+      watchesConduct,
       policyOf,
       streamMargins,
       trace: (line) => this.trace(line),

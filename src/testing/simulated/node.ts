@@ -1,3 +1,4 @@
+import type { Transaction } from 'bitcoinjs-lib';
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -16,6 +17,7 @@ import { imageOf } from '../../storage/database-image.ts';
 import type { Database, Migration } from '../../storage/database.ts';
 import type { StreamMargins } from '../../streams/margins.ts';
 import type { Seeded } from '../seeded.ts';
+import { Conduct } from './conduct.ts';
 import { learnMigrations, type DatabaseLoans } from './databases.ts';
 import type { MeshProcess } from './process.ts';
 import { MeshProgram, type Launched, type ProgramWorld } from './program.ts';
@@ -27,6 +29,8 @@ export interface MeshWorld extends ProgramWorld {
   readonly databases: DatabaseLoans;
   readonly policyOf: (name: string) => Partial<ChannelPolicy>;
   readonly streamMargins: Partial<StreamMargins>;
+  /** If true, a breach of the rules of `Conduct` is a problem. A test in which a node plays an attacker breaks them. */
+  readonly watchesConduct: boolean;
 }
 
 /** These odd fees tell one hop from another, so that a wrong one does not cancel out. */
@@ -58,6 +62,7 @@ export class MeshNode extends MeshProgram<Node> {
   readonly #world: MeshWorld;
   readonly #signer: Signer;
   #database: Database | undefined;
+  #conduct: Conduct | undefined;
 
   constructor(name: string, world: MeshWorld, random: Seeded, signer = signerOf(name)) {
     super(name, world, random);
@@ -96,12 +101,17 @@ export class MeshNode extends MeshProgram<Node> {
   }
 
   protected launch(process: MeshProcess): Launched<Node> {
+    if (this.#world.watchesConduct) this.#conduct = new Conduct(this, this.#world);
     const node = this.#make(process);
     return { running: node, start: () => node.start(), stop: () => node.stop() };
   }
 
   protected override ended(): void {
     this.#world.hub.crash(this.nodeId);
+  }
+
+  protected override answered(transactions: readonly Transaction[], answer: string): void {
+    this.#conduct?.broadcast(transactions, answer);
   }
 
   protected override migrated(component: string, migrations: readonly Migration[]): void {
@@ -147,7 +157,9 @@ export class MeshNode extends MeshProgram<Node> {
   #traced(network: Network): Network {
     const { trace, problem, isStrict } = this.#world;
     const send = (nodeId: NodeId, messages: readonly Uint8Array[]): void => {
-      const leaving = messages.filter((message) => !this.loses(typeOf(message), nodeId));
+      const leaving = messages
+        .filter((message) => this.#conduct?.admits(typeOf(message), message, nodeId) ?? true)
+        .filter((message) => !this.loses(typeOf(message), nodeId));
       for (const message of leaving) {
         const type = typeOf(message);
         trace(() => `${this.name} sends ${type} to ${nodeId.slice(0, 6)}`);

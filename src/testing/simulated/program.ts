@@ -133,6 +133,15 @@ export abstract class MeshProgram<Running> {
     this.#life?.process.run(() => action(running));
   }
 
+  /** Resolves when the work is done or the process has ended, whose promises stay open. */
+  whileUp(work: Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.isUp) this.endListeners.add(resolve);
+      else resolve();
+      void work.then(resolve, reject).finally(() => this.endListeners.delete(resolve));
+    });
+  }
+
   /** Ends the process as `kill -9` does. */
   crash(): void {
     this.#life?.process.end();
@@ -168,7 +177,7 @@ export abstract class MeshProgram<Running> {
     const { launched, process } = this.#life;
     this.world.trace(() => `${this.name} stops`);
     this.#stopping = process;
-    await launched.stop().catch((error: unknown) => {
+    await this.whileUp(launched.stop()).catch((error: unknown) => {
       // It may be killed while it stops.
       if (process.isAlive) throw error;
     });
@@ -184,6 +193,9 @@ export abstract class MeshProgram<Running> {
 
   /** Called when a process ends. */
   protected ended(): void {}
+
+  /** Called with the chain's answer to a broadcast, or with its refusal. */
+  protected answered(_transactions: readonly Transaction[], _answer: string): void {}
 
   /** Called when a process has migrated a part of its database. */
   protected migrated(_component: string, _migrations: readonly Migration[]): void {}
@@ -233,8 +245,11 @@ export abstract class MeshProgram<Running> {
       call: async (method, parameters) => {
         if (this.isChainAway) throw new ChainUnavailableError('the chain was made to be away');
         const raw = method === 'sendrawtransaction' || method === 'submitpackage' ? [parameters].flat(2) : [];
-        for (const hex of raw) if (typeof hex === 'string') this.broadcasts.add(Transaction.fromHex(hex).getId());
+        const transactions = raw.flatMap((hex) => (typeof hex === 'string' ? [Transaction.fromHex(hex)] : []));
+        for (const transaction of transactions) this.broadcasts.add(transaction.getId());
         const answer = rpc.call(method, parameters);
+        if (transactions.length > 0)
+          void answer.then(describe, String).then((text) => this.answered(transactions, text));
         const { chainLagMs } = this;
         if (chainLagMs === 0) return answer;
         return answer.finally(
@@ -252,7 +267,7 @@ export abstract class MeshProgram<Running> {
         if (!process.isAlive) return;
         const text = (): string => `${this.name} ${level}: ${message ?? ''} ${describe(fields)}`;
         trace(text);
-        if (level === 'error' && isStrict && !process.hasFailedCommit && !isJam(fields)) problem(text());
+        if (level === 'error' && isStrict && !process.hasFailedCommit && !isMeant(fields)) problem(text());
       };
     const silent = (): void => {};
     return {
@@ -265,8 +280,14 @@ export abstract class MeshProgram<Running> {
   }
 }
 
-/** A node that refuses to be jammed works as it should, though it raises an alarm. */
-const isJam = (fields: unknown): boolean => (fields as { alarm?: unknown } | undefined)?.alarm === 'channel_jammed';
+/** A test throws this into a program, which may log it as an error. */
+export class InjectedFault extends Error {}
+
+/** A node works as it should if it reports an injected fault, or that it refuses to be jammed. */
+function isMeant(fields: unknown): boolean {
+  const { alarm, err } = (fields ?? {}) as { alarm?: unknown; err?: unknown };
+  return alarm === 'channel_jammed' || err instanceof InjectedFault;
+}
 
 function describe(fields: unknown): string {
   if (typeof fields !== 'object' || fields === null) return String(fields);

@@ -4,6 +4,7 @@ import { contract } from '../../../api/contract.ts';
 import { integer } from '../../../api/fields.ts';
 import { fields, nodeName } from '../../../topology/fields.ts';
 import type { MeshNode } from '../../simulated/node.ts';
+import { InjectedFault } from '../../simulated/program.ts';
 import { anyEarlier, anyNode, stepKind } from '../step.ts';
 
 const DAY_MS = 86_400_000;
@@ -47,6 +48,19 @@ export const nodeFaultSteps = {
     needsOneProcess: true,
     run: (stage, { node, commit, diskFull }) =>
       stage.simulated(node).failCommit(commit, diskFull ? 'storage_full' : 'storage_constraint'),
+  }),
+  failTurn: stepKind({
+    schema: oneNode,
+    // A turn with a slow disk takes the most events with it.
+    draw: (dice) => ({ node: String((anyEarlier(dice, 'slowDisk') ?? anyNode(dice))['node']) }),
+    needsOneProcess: true,
+    async run(stage, { node }) {
+      const simulated = stage.simulated(node);
+      if (!simulated.isReady) return;
+      await simulated.node.dispatcher.inTurn(() => {
+        throw new InjectedFault('this turn was chosen to fail');
+      });
+    },
   }),
   hold: stepKind({
     schema: fields('a holder of HTLCs', { node: nodeName, ...contract.keephtlcs.input.shape }),

@@ -128,6 +128,23 @@ export const workloadSteps = {
   }),
   close: closing(false),
   forceClose: closing(true),
+  bumpFee: stepKind({
+    schema: fields('a higher fee', { node: nodeName, position: integer(0, 1_000), byPerKw: integer(1, 100_000) }),
+    draw: (dice) => ({
+      ...anyNode(dice),
+      position: dice.random.between(0, 3),
+      byPerKw: dice.random.between(1, 10 ** dice.random.between(1, 4)),
+    }),
+    async run(stage, { node, position, byPerKw }) {
+      const { channels } = await stage.api(node).pending({});
+      const waiting = channels
+        .flatMap(({ closing, outputs }) => [closing?.bump, ...outputs.map(({ transaction }) => transaction)])
+        .filter((each) => each !== undefined);
+      const chosen = waiting[position % waiting.length];
+      if (chosen !== undefined)
+        await stage.api(node).bumpfee({ txid: chosen.txid, feeratePerKw: chosen.feeratePerKw + byPerKw });
+    },
+  }),
   setPolicy: stepKind({
     schema: fields('a policy', { ...peers, feeBaseMsat: amount('msat'), maxPpm: integer(11, 1_000_000).optional() }),
     draw: (dice) => ({

@@ -20,6 +20,12 @@ export const worldFaultSteps = {
     },
     run: ({ mesh }, { a, b }) => mesh.mend(a, b),
   }),
+  flap: stepKind({
+    schema: mendInput,
+    draw: anyPeers,
+    needsOneProcess: true,
+    run: ({ mesh }, { a, b }) => Promise.all([mesh.cut(a, b), mesh.mend(a, b)]),
+  }),
   partition: stepKind({
     schema: partitionInput,
     draw: ({ random, nodes }) => ({ groups: [random.shuffled(nodes).slice(0, random.between(1, nodes.length - 1))] }),
