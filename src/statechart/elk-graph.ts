@@ -1,18 +1,20 @@
 /**
- * Converts a sheet to a graph for the layout library ELK. Each compound state is a graph of its own. A line that leaves
+ * Converts a sheet to a graph for the layout library ELK. Each compound state and each group is a graph of its own. A line that leaves
  * it goes through ports, one on each border that it crosses. Lines that lead back are given to ELK in the opposite
  * direction, so that the states keep their order.
  */
-import type { ElkExtendedEdge, ElkNode, ElkPort, LayoutOptions } from 'elkjs';
+import type { ElkNode, LayoutOptions } from 'elkjs';
 import type { Block } from './block.ts';
-import type { Size } from './pack.ts';
-import type { Arrow, Sheet, SheetBox } from './sheets.ts';
+import { boxNode, dotNode, Draft, frameNode, junctionNode, type Way } from './elk-draft.ts';
+import { startsOf, type Group, type Start } from './groups.ts';
+import { isBelow, isWithin, type Arrow, type Sheet } from './sheets.ts';
 import type { Bundle } from './transitions.ts';
 
 /** Holds the text of a drawing: a block for each state or reference, and a label for each bundle of lines. */
 export interface Content {
   readonly blocks: ReadonlyMap<string, Block>;
   readonly bundles: readonly { readonly bundle: Bundle; readonly label: Block }[];
+  readonly groups: readonly Group[];
 }
 
 /** Describes a line of the drawing, from one box to another. */
@@ -20,6 +22,7 @@ export interface Line {
   readonly source: string;
   readonly target: string;
   readonly isInwards: boolean;
+  readonly isFromGroup: boolean;
   readonly arrows: readonly Arrow[];
   readonly label: Block;
   /**
@@ -39,237 +42,111 @@ export interface Graph {
   readonly beginnings: readonly { readonly edge: string; readonly target: string }[];
 }
 
-/** The space between a box's border and its text. */
-export const PADDING = 12;
-export const PADDING_ABOVE = 8;
-/** The space below the text of a state that has substates. */
-export const BELOW_HEADER = 10;
-const DOT = 9;
-const NARROWEST = 70;
+const NO_TEXT = { width: 0, height: 0 };
 
-const options: LayoutOptions = {
-  'elk.algorithm': 'layered',
-  'elk.direction': 'DOWN',
-  'elk.hierarchyHandling': 'SEPARATE_CHILDREN',
-  'elk.randomSeed': '1',
-  'elk.edgeRouting': 'ORTHOGONAL',
-  'elk.edgeLabels.placement': 'CENTER',
-  'elk.layered.considerModelOrder.strategy': 'NODES_AND_EDGES',
-  'elk.layered.considerModelOrder.components': 'MODEL_ORDER',
-  'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
-  'elk.layered.spacing.nodeNodeBetweenLayers': '22',
-  'elk.layered.spacing.edgeNodeBetweenLayers': '12',
-  'elk.layered.spacing.edgeEdgeBetweenLayers': '10',
-  'elk.spacing.nodeNode': '24',
-  'elk.spacing.edgeNode': '14',
-  'elk.spacing.edgeEdge': '12',
-  'elk.spacing.edgeLabel': '3',
-  'elk.spacing.componentComponent': '20',
-  'elk.aspectRatio': '1.8',
-  'elk.portConstraints': 'FIXED_SIDE',
-  'elk.json.edgeCoords': 'ROOT',
-  'elk.json.shapeCoords': 'ROOT',
-};
-
-/** Lines leave a box at the bottom and enter one at the top. */
-const sides = { out: 'SOUTH', into: 'NORTH' } as const;
-type Way = keyof typeof sides;
-
-type Node = ElkNode & { readonly ports: ElkPort[]; readonly edges: ElkExtendedEdge[]; readonly children: ElkNode[] };
-
-export function buildGraph({ top, boxes }: Sheet, { blocks, bundles }: Content): Graph {
-  const draft = new Draft(top.id);
+export function buildGraph(
+  { top, boxes, arrows }: Sheet,
+  { blocks, bundles, groups }: Content,
+  options: LayoutOptions,
+): Graph {
+  const draft = new Draft(top.id, options);
+  // A line from outside to a substate would run through a header above the substates.
+  const isEnteredFromAbove = (frame: string): boolean =>
+    arrows.some(({ source, target, isInwards }) => !isInwards && isBelow(target, frame) && !isWithin(source, frame));
   const beginnings = boxes.flatMap(({ id, kind, parent = top.id, isInitial }) => {
-    if (isInitial) draft.add(dotNode(`${id}#dot`), parent);
-    draft.add(boxNode(id, kind, blocks.get(id)), parent);
-    return isInitial ? [{ edge: draft.connect(parent, `${id}#dot`, id), target: id }] : [];
+    let frame = parent;
+    for (const group of groups.filter(({ members }) => members.includes(id))) {
+      if (!draft.has(group.id)) draft.add(frameNode(group.id, options, NO_TEXT), frame);
+      frame = group.id;
+    }
+    if (isInitial) draft.add(dotNode(`${id}#dot`), frame);
+    const text = blocks.get(id) ?? NO_TEXT;
+    draft.add(kind === 'frame' ? frameNode(id, options, text, isEnteredFromAbove(id)) : boxNode(id, text), frame);
+    return isInitial ? [{ edge: draft.connect(frame, `${id}#dot`, id), target: id }] : [];
   });
-  const places = new Map(boxes.map(({ id }, index) => [id, index]));
-  const isAfter = (one: string, other: string): boolean => (places.get(one) ?? 0) > (places.get(other) ?? 0);
+  const order = draft.within(top.id);
+  const isGroup = (id: string): boolean => groups.some((group) => group.id === id);
   const lines = bundles.flatMap(({ bundle, label }) => {
-    if (bundle.isInwards) return bundle.sources.map((source) => inwardLine(draft, bundle, source, label));
+    const around = draft.around(bundle.target);
+    if (bundle.isInwards) {
+      // A ring inside a group would seem to stand for that group.
+      const frame = around.find((id) => !isGroup(id)) ?? top.id;
+      return bundle.sources.flatMap((id) => inwardLines(draft, bundle, { id, members: [id] }, frame, label));
+    }
+    const starts = startsOf(bundle, groups);
+    const holding = starts.filter(({ id }) => isGroup(id) && around.includes(id));
+    const others = starts.filter((start) => !holding.includes(start));
+    const back = others.filter(({ id }) => order.indexOf(id) > order.indexOf(bundle.target));
+    const onward = others.filter((start) => !back.includes(start));
     return [
-      ...joinedLines(
-        draft,
-        bundle,
-        bundle.sources.filter((source) => !isAfter(source, bundle.target)),
-        label,
-        false,
-      ),
-      ...joinedLines(
-        draft,
-        bundle,
-        bundle.sources.filter((source) => isAfter(source, bundle.target)),
-        label,
-        true,
-      ),
+      ...holding.flatMap((start) => inwardLines(draft, bundle, start, start.id, label)),
+      ...joinedLines(draft, bundle, onward, label, false),
+      ...joinedLines(draft, bundle, back, label, true),
     ];
   });
   return { root: draft.root, lines, beginnings };
 }
 
-/** Collects the parts of a graph. */
-class Draft {
-  readonly root: Node;
-  readonly #nodes = new Map<string, Node>();
-  readonly #parents = new Map<string, string>();
-  #count = 0;
+type Course = Pick<Line, 'label' | 'pieces' | 'isReversed' | 'labelled'>;
 
-  constructor(top: string) {
-    this.root = { ...emptyNode(top), layoutOptions: { ...options, 'elk.padding': '[top=0,left=0,bottom=0,right=0]' } };
-    this.#nodes.set(top, this.root);
-  }
-
-  /** Adds a node to its parent, before the node `before` or else at the end. */
-  add(node: Node, parent: string, before?: string): void {
-    const { children } = this.node(parent);
-    const index = children.findIndex(({ id }) => id === before);
-    children.splice(index < 0 ? children.length : index, 0, node);
-    this.#nodes.set(node.id, node);
-    this.#parents.set(node.id, parent);
-  }
-
-  node(id: string): Node {
-    const node = this.#nodes.get(id);
-    if (node === undefined) throw new TypeError(`the sheet of ${this.root.id} has no box for ${id}`);
-    return node;
-  }
-
-  /** Returns the nodes around a node, from the inside out. */
-  around(id: string): string[] {
-    const parent = this.#parents.get(id);
-    return parent === undefined ? [] : [parent, ...this.around(parent)];
-  }
-
-  newId(): string {
-    this.#count += 1;
-    return `#${this.#count}`;
-  }
-
-  connect(frame: string, from: string, to: string, label?: Block): string {
-    const id = this.newId();
-    // ELK reserves no space for a label without text.
-    const labels = label && [{ id: `${id} label`, text: ' ', width: label.width, height: label.height }];
-    this.node(frame).edges.push({ id, sources: [from], targets: [to], ...(labels && { labels }) });
-    return id;
-  }
-
-  /**
-   * Connects a box to the border of the outermost frame around it that is still inside `outer`. Returns the edges and
-   * the port where they end.
-   */
-  climb(id: string, outer: string, way: Way): { readonly pieces: readonly string[]; readonly end: string } {
-    const pieces: string[] = [];
-    let end = id;
-    for (const frame of this.around(id)) {
-      if (frame === outer) break;
-      const port = this.newId();
-      this.node(frame).ports.push({
-        id: port,
-        width: 1,
-        height: 1,
-        layoutOptions: { 'elk.port.side': sides[way], 'elk.port.borderOffset': '-1' },
-      });
-      pieces.push(way === 'out' ? this.connect(frame, end, port) : this.connect(frame, port, end));
-      end = port;
-    }
-    return { pieces: way === 'out' ? pieces : pieces.reverse(), end };
-  }
-}
-
-const emptyNode = (id: string): Node => ({ id, ports: [], edges: [], children: [] });
-
-const dotNode = (id: string): Node => ({ ...emptyNode(id), width: DOT, height: DOT });
-
-function boxNode(id: string, kind: SheetBox['kind'], { width, height }: Size = { width: 0, height: 0 }): Node {
-  if (kind !== 'frame')
-    return { ...emptyNode(id), width: Math.max(NARROWEST, width + 2 * PADDING), height: height + 2 * PADDING_ABOVE };
-  return {
-    ...emptyNode(id),
-    layoutOptions: {
-      ...options,
-      'elk.padding': `[top=${PADDING_ABOVE + height + BELOW_HEADER},left=${PADDING},bottom=${PADDING},right=${PADDING}]`,
-      'elk.nodeSize.constraints': 'MINIMUM_SIZE',
-      'elk.nodeSize.minimum': `(${width + 2 * PADDING},0)`,
-    },
-  };
-}
-
-/** Returns a node at which the lines of a bundle join. */
-function junctionNode(id: string): Node {
-  const port = (way: Way): ElkPort => ({
-    id: `${id} ${way}`,
-    width: 0,
-    height: 0,
-    layoutOptions: { 'elk.port.side': sides[way] },
-  });
-  return {
-    ...emptyNode(id),
-    width: 1,
-    height: 1,
-    ports: [port('into'), port('out')],
-    layoutOptions: { 'elk.portConstraints': 'FIXED_SIDE' },
-  };
-}
-
-/** Adds a line that begins at a ring beside its target. */
-function inwardLine(draft: Draft, { target, arrows, isInwards }: Bundle, source: string, label: Block): Line {
-  const [frame = draft.root.id] = draft.around(target);
-  const ring = draft.newId();
-  draft.add(dotNode(ring), frame, target);
-  const edge = draft.connect(frame, ring, target, label);
-  return {
+/** Returns a line for each state that a start stands for. They all take the same course. */
+const linesFrom = ({ id, members }: Start, { target, arrows, isInwards }: Bundle, course: Course): Line[] =>
+  members.map((source) => ({
     source,
     target,
     isInwards,
+    isFromGroup: source !== id,
     arrows: arrows.filter((arrow) => arrow.source === source),
-    label,
-    pieces: [edge],
-    isReversed: false,
-    labelled: edge,
-  };
+    ...course,
+  }));
+
+/** Adds a line that begins at a ring in a frame around its target. */
+function inwardLines(draft: Draft, bundle: Bundle, start: Start, frame: string, label: Block): Line[] {
+  const ring = draft.newId();
+  draft.add(dotNode(ring), frame, bundle.target);
+  const goal = draft.climb(bundle.target, frame, 'into');
+  const edge = draft.connect(frame, ring, goal.end, label);
+  return linesFrom(start, bundle, { label, pieces: [edge, ...goal.pieces], isReversed: false, labelled: edge });
 }
 
-/** Adds lines from some of a bundle's sources. Several lines join on their way to the target. */
+/** Adds lines from some of a bundle's starts. Several lines join on their way to the target. */
 function joinedLines(
   draft: Draft,
   bundle: Bundle,
-  sources: readonly string[],
+  starts: readonly Start[],
   label: Block,
   isReversed: boolean,
 ): Line[] {
-  if (sources.length === 0) return [];
-  const { target, arrows, isInwards } = bundle;
-  const around = sources.map((source) => draft.around(source));
+  if (starts.length === 0) return [];
+  const { target } = bundle;
   const shared =
-    draft
-      .around(target)
-      .find((frame) => around.every((frames) => frames.includes(frame)) && !sources.includes(frame)) ?? draft.root.id;
+    draft.around(target).find((frame) => starts.every(({ id }) => draft.around(id).includes(frame))) ?? draft.root.id;
   const connect = (from: string, to: string, withLabel?: Block): string =>
     isReversed ? draft.connect(shared, to, from, withLabel) : draft.connect(shared, from, to, withLabel);
   const leaving: Way = isReversed ? 'into' : 'out';
   const entering: Way = isReversed ? 'out' : 'into';
   const goal = draft.climb(target, shared, entering);
-  const ends = sources.map((source) => ({ source, ...draft.climb(source, shared, leaving) }));
-  const lineOf = (end: (typeof ends)[number], between: readonly string[], labelled: string): Line => ({
-    source: end.source,
-    target,
-    isInwards,
-    arrows: arrows.filter(({ source }) => source === end.source),
-    label,
-    pieces: isReversed
-      ? [...goal.pieces, ...between.toReversed(), ...end.pieces]
-      : [...end.pieces, ...between, ...goal.pieces],
-    isReversed,
-    labelled,
+  // Without ports of their own, all lines from a group would begin in its corner.
+  const ends = starts.map((start) => {
+    const from = start.members.length > 1 ? draft.port(start.id, leaving) : start.id;
+    return { start, ...draft.climb(start.id, shared, leaving, from) };
   });
+  const linesOf = (end: (typeof ends)[number], between: readonly string[], labelled: string): Line[] =>
+    linesFrom(end.start, bundle, {
+      label,
+      pieces: isReversed
+        ? [...goal.pieces, ...between.toReversed(), ...end.pieces]
+        : [...end.pieces, ...between, ...goal.pieces],
+      isReversed,
+      labelled,
+    });
   const [only] = ends;
   if (only !== undefined && ends.length === 1) {
     const edge = connect(only.end, goal.end, label);
-    return [lineOf(only, [edge], edge)];
+    return linesOf(only, [edge], edge);
   }
   const junction = draft.newId();
   draft.add(junctionNode(junction), shared);
   const trunk = connect(`${junction} ${leaving}`, goal.end, label);
-  return ends.map((end) => lineOf(end, [connect(end.end, `${junction} ${entering}`), trunk], trunk));
+  return ends.flatMap((end) => linesOf(end, [connect(end.end, `${junction} ${entering}`), trunk], trunk));
 }

@@ -75,6 +75,8 @@ export interface LaidOutEdge {
    * taken from anywhere in the state.
    */
   readonly isInwards: boolean;
+  /** True if the line begins at a ring of a group. Each state of the group has an edge with the same points. */
+  readonly isFromGroup: boolean;
   /** The ids of all transitions that the line stands for. */
   readonly transitions: readonly string[];
   /**
@@ -98,6 +100,8 @@ export interface LaidOutChart {
   /** The states, each before its substates. */
   readonly nodes: readonly LaidOutState[];
   readonly references: readonly LaidOutReference[];
+  /** The frames without a name around states that share transitions, each before the frames inside it. */
+  readonly groups: readonly Box[];
   readonly edges: readonly LaidOutEdge[];
   /** The lines from a dot to the state or reference that is entered first. */
   readonly initials: readonly { readonly target: string; readonly points: readonly Point[] }[];

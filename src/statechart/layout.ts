@@ -1,33 +1,26 @@
 /** Gives every part of a chart its position. ELK lays out each sheet, and the sheets are put side by side. */
-import Elk, { type ElkExtendedEdge, type ElkNode } from 'elkjs';
+import Elk, { type ELK, type ElkExtendedEdge, type ElkNode } from 'elkjs';
+import { attempts, type Attempt } from './attempts.ts';
 import { labelBlock, stateBlock, type Block } from './block.ts';
-import { BELOW_HEADER, buildGraph, PADDING, PADDING_ABOVE, type Content, type Graph, type Line } from './elk-graph.ts';
-import type { Box, LaidOutChart, LaidOutEdge, LaidOutReference, LaidOutState, Point, TextLine } from './laid-out.ts';
+import { framed, inBox, laidOutState, type Drawing } from './drawing.ts';
+import { buildGraph, type Content, type Graph, type Line } from './elk-graph.ts';
+import { groupsOf } from './groups.ts';
+import type { Box, LaidOutChart, LaidOutEdge, Point } from './laid-out.ts';
 import type { Chart, ChartState } from './model.ts';
 import { pack } from './pack.ts';
 import { divide, type Sheet, type SheetBox } from './sheets.ts';
 import { bundlesOf, internalOf } from './transitions.ts';
 
-/** These are the greatest widths of text in a state's box, at a line, and at the top of a frame. */
-const STATE_WIDTH = 230;
-const LABEL_WIDTH = 170;
-const FRAME_WIDTH = 330;
+/** The text at the top of a sheet may be this wide, also where the sheet is narrower. */
+const HEADER_WIDTH = 330;
 /** Sheets are arranged so that the ratio of width to height is near this one. */
 const ASPECT = 0.8;
-
-/** Holds a part of the drawing, with positions from its own corner. */
-interface Drawing {
-  readonly width: number;
-  readonly height: number;
-  readonly nodes: readonly LaidOutState[];
-  readonly references: readonly LaidOutReference[];
-  readonly edges: readonly LaidOutEdge[];
-  readonly initials: LaidOutChart['initials'];
-  readonly junctions: readonly Point[];
-}
+/** GitHub shrinks a picture in a page to 1012 pixels, and its text with it. Frame and margin take the rest. */
+export const WIDEST_SHEET = 970;
 
 /** Holds the drawing of a whole chart. If the chart is too large for one sheet, each sheet is also drawn alone. */
-export interface Layout {
+export interface Drawn {
+  readonly chart: Chart;
   readonly whole: LaidOutChart;
   readonly parts: readonly LaidOutChart[];
 }
@@ -39,7 +32,7 @@ interface DrawnSheet {
   readonly inner: readonly DrawnSheet[];
 }
 
-export async function layOut(chart: Chart): Promise<Layout> {
+export async function layOut(chart: Chart): Promise<Drawn> {
   const elk = new Elk.default();
   const [root] = chart.states;
   const sheets: DrawnSheet[] = [];
@@ -54,101 +47,64 @@ export async function layOut(chart: Chart): Promise<Layout> {
     nodes: drawing.nodes.toSorted((a, b) => (order.get(a.id) ?? 0) - (order.get(b.id) ?? 0)),
   });
   const isLarge = sheets.some(({ inner }) => inner.length > 0);
+  // The whole of a large chart is no page, so its sheets may lie side by side.
+  const limit = isLarge ? Infinity : WIDEST_SHEET;
+  const opened = ({ top, own, inner }: DrawnSheet): Drawing => inFrame(chart, top, [own, ...inner.map(opened)], limit);
   return {
-    whole: finished(
-      root,
-      only.top === root
-        ? opened(chart, only)
-        : framed(
-            chart,
-            root,
-            sheets.map((sheet) => opened(chart, sheet)),
-          ),
-    ),
-    parts: isLarge ? sheets.flatMap(withInner).map(({ top, own }) => finished(top, framed(chart, top, [own]))) : [],
+    chart,
+    whole: finished(root, only.top === root ? opened(only) : inFrame(chart, root, sheets.map(opened), limit)),
+    parts: isLarge ? sheets.flatMap(withInner).map(({ top, own }) => finished(top, inFrame(chart, top, [own]))) : [],
   };
 }
 
-async function drawSheet(chart: Chart, sheet: Sheet, elk: InstanceType<typeof Elk.default>): Promise<DrawnSheet> {
-  const content: Content = {
-    blocks: new Map(sheet.boxes.map((box) => [box.id, blockOf(chart, box)])),
-    bundles: bundlesOf(sheet.arrows).map((bundle) => ({ bundle, label: labelBlock(bundle.label, LABEL_WIDTH) })),
-  };
-  const graph = buildGraph(sheet, content);
-  const own = read(chart, sheet, content, graph, (await elk.layout(graph.root)) as ElkNode);
+async function drawSheet(chart: Chart, sheet: Sheet, elk: ELK): Promise<DrawnSheet> {
+  const [first, ...others] = attempts;
+  let own = await attempted(chart, sheet, first, elk);
+  for (const attempt of others) {
+    if (own.width <= WIDEST_SHEET) break;
+    own = await attempted(chart, sheet, attempt, elk);
+  }
   const inner: DrawnSheet[] = [];
   for (const closed of sheet.inner) inner.push(await drawSheet(chart, closed, elk));
   return { top: sheet.top, own, inner };
 }
 
+async function attempted(
+  chart: Chart,
+  sheet: Sheet,
+  { stateWidth, labelWidth, options }: Attempt,
+  elk: ELK,
+): Promise<Drawing> {
+  const bundles = bundlesOf(sheet.arrows);
+  const content: Content = {
+    blocks: new Map(sheet.boxes.map((box) => [box.id, blockOf(chart, box, stateWidth)])),
+    bundles: bundles.map((bundle) => ({ bundle, label: labelBlock(bundle.label, labelWidth) })),
+    groups: groupsOf(sheet.boxes, bundles),
+  };
+  const graph = buildGraph(sheet, content, options);
+  return read(chart, sheet, content, graph, (await elk.layout(graph.root)) as ElkNode);
+}
+
 const withInner = (sheet: DrawnSheet): DrawnSheet[] => [sheet, ...sheet.inner.flatMap(withInner)];
 
-const opened = (chart: Chart, { top, own, inner }: DrawnSheet): Drawing =>
-  framed(chart, top, [own, ...inner.map((sheet) => opened(chart, sheet))]);
-
-function blockOf(chart: Chart, { state, kind }: SheetBox): Block {
+function blockOf(chart: Chart, { state, kind }: SheetBox, width: number): Block {
   if (kind === 'from' || kind === 'to')
-    return labelBlock([[{ kind: 'event', text: state.path.slice(1).join('.') }]], STATE_WIDTH);
-  return stateBlock(
-    state,
-    kind === 'closed' ? [] : internalOf(state, chart),
-    kind === 'frame' ? FRAME_WIDTH : STATE_WIDTH,
-  );
+    return labelBlock([[{ kind: 'event', text: state.path.slice(1).join('.') }]], width);
+  return stateBlock(state, kind === 'closed' ? [] : internalOf(state, chart), width);
 }
 
 /** Puts drawings into the frame of their parent state, with the state's text above them. */
-function framed(chart: Chart, state: ChartState, drawings: readonly Drawing[]): Drawing {
-  const packing = pack(drawings, ASPECT);
-  const header = stateBlock(state, internalOf(state, chart), Math.max(packing.width, FRAME_WIDTH));
-  const above = PADDING_ABOVE + header.height + BELOW_HEADER;
-  const box = {
-    x: 0,
-    y: 0,
-    width: Math.max(packing.width, header.width) + 2 * PADDING,
-    height: above + packing.height + PADDING,
-  };
-  const moved = drawings.map((drawing, index) => {
-    const { x = 0, y = 0 } = packing.corners[index] ?? {};
-    return move(drawing, x + PADDING, y + above);
-  });
-  return {
-    width: box.width,
-    height: box.height,
-    nodes: [laidOutState(chart, state, box, header), ...moved.flatMap(({ nodes }) => nodes)],
-    references: moved.flatMap(({ references }) => references),
-    edges: moved.flatMap(({ edges }) => edges),
-    initials: moved.flatMap(({ initials }) => initials),
-    junctions: moved.flatMap(({ junctions }) => junctions),
-  };
-}
-
-function move(drawing: Drawing, dx: number, dy: number): Drawing {
-  const to = <P extends Point>(point: P): P => ({ ...point, x: point.x + dx, y: point.y + dy });
-  const withText = <B extends Point & { readonly text: readonly TextLine[] }>(box: B): B => ({
-    ...to(box),
-    text: box.text.map(to),
-  });
-  return {
-    ...drawing,
-    nodes: drawing.nodes.map(withText),
-    references: drawing.references.map(withText),
-    edges: drawing.edges.map((edge) => ({
-      ...edge,
-      labelX: edge.labelX + dx,
-      labelY: edge.labelY + dy,
-      text: edge.text.map(to),
-      points: edge.points.map(to),
-    })),
-    initials: drawing.initials.map((initial) => ({ ...initial, points: initial.points.map(to) })),
-    junctions: drawing.junctions.map(to),
-  };
+function inFrame(chart: Chart, state: ChartState, drawings: readonly Drawing[], limit = WIDEST_SHEET): Drawing {
+  const packing = pack(drawings, ASPECT, limit);
+  const header = stateBlock(state, internalOf(state, chart), Math.max(packing.width, HEADER_WIDTH));
+  return framed(chart, state, header, drawings, packing);
 }
 
 /** Reads the positions that ELK chose for a sheet. */
 function read(
   chart: Chart,
   { boxes }: Sheet,
-  { blocks }: Content,
+  { blocks, groups }: Content,
   { lines, beginnings }: Graph,
   root: ElkNode,
 ): Drawing {
@@ -186,6 +142,7 @@ function read(
         ...placeOf(id),
         text: inBox(blockAt(id), placeOf(id)),
       })),
+    groups: groups.map(({ id }) => placeOf(id)),
     edges: lines.map((line, index) => {
       const points = withoutRepeats(line.pieces.flatMap(pointsOf));
       const label = edges.get(line.labelled)?.labels?.[0];
@@ -203,37 +160,13 @@ function read(
 const withoutRepeats = (points: readonly Point[]): Point[] =>
   points.filter(({ x, y }, index) => x !== points[index - 1]?.x || y !== points[index - 1]?.y);
 
-const inBox = (block: Block, box: Box): TextLine[] =>
-  block.text.map((line) => ({ ...line, x: line.x + box.x + PADDING, y: line.y + box.y + PADDING_ABOVE }));
-
-function laidOutState(chart: Chart, state: ChartState, box: Box, block: Block): LaidOutState {
-  const parent = chart.states.find(({ id }) => id === state.parent);
-  const { id, path, label, type, description, tags, entry, exit } = state;
-  return {
-    id,
-    path,
-    label,
-    type,
-    ...box,
-    depth: path.length,
-    ...(description !== undefined && { description }),
-    tags,
-    entry,
-    exit,
-    isInitial: parent?.initial === id,
-    isRegion: parent?.type === 'parallel',
-    internal: internalOf(state, chart).map((runs) => runs.map(({ text }) => text).join(' ')),
-    text: inBox(block, box),
-  };
-}
-
 function laidOutEdge(
   line: Line,
   stateOf: (id: string) => string,
   points: readonly Point[],
   corner: Point,
 ): LaidOutEdge {
-  const { source, target, isInwards, arrows, label } = line;
+  const { source, target, isInwards, isFromGroup, arrows, label } = line;
   const transitions = arrows.map(({ transition }) => transition);
   const [first] = transitions;
   return {
@@ -245,6 +178,7 @@ function laidOutEdge(
     actions: first?.actions ?? [],
     isAlways: transitions.every(({ isAlways }) => isAlways),
     isInwards,
+    isFromGroup,
     transitions: transitions.map(({ id }) => id),
     label: label.text.map(({ runs }) => runs.map(({ text }) => text).join(' ')),
     labelX: corner.x,

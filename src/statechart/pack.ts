@@ -22,11 +22,12 @@ function costOf({ width, height }: Size, aspect: number): number {
   return width * height * (1 + DISLIKE * Math.abs(Math.log2(width / height / aspect)));
 }
 
-export function pack(boxes: readonly Size[], aspect: number): Packing {
+/** Returns the best arrangement that is no wider than `limit`, or than the widest box. */
+export function pack(boxes: readonly Size[], aspect: number, limit: number): Packing {
   const widest = Math.max(...boxes.map(({ width }) => width));
   const total = boxes.reduce((sum, { width }) => sum + width + GAP, 0);
   let best = packWithin(boxes, widest);
-  for (let width = widest + STEP; width < total + STEP; width += STEP) {
+  for (let width = widest + STEP; width < total + STEP && width <= limit; width += STEP) {
     const packing = packWithin(boxes, width);
     if (costOf(packing, aspect) < costOf(best, aspect)) best = packing;
   }

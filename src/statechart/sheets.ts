@@ -47,7 +47,7 @@ export interface Arrow {
 
 /** Tells whether a state is the other one or is inside it. */
 export const isWithin = (id: string, ancestor: string): boolean => id === ancestor || id.startsWith(`${ancestor}.`);
-const isBelow = (id: string, ancestor: string): boolean => id !== ancestor && isWithin(id, ancestor);
+export const isBelow = (id: string, ancestor: string): boolean => id !== ancestor && isWithin(id, ancestor);
 
 /** Returns the sheets of a chart. If a sheet has more than `mostStates` states, its compound states are closed. */
 export function divide(chart: Chart, mostStates = MOST_STATES): Sheet[] {

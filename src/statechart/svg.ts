@@ -1,151 +1,130 @@
-/** Draws a chart as one SVG file without external parts, in light or dark colours as its reader prefers. */
+/** Draws a chart as one SVG file that loads nothing, in light or dark colours as its reader prefers. */
 import { escapeMarkup } from '../markup.ts';
-import { PADDING } from './elk-graph.ts';
-import type { LaidOutChart, LaidOutEdge, LaidOutReference, LaidOutState, Point, Run, TextLine } from './laid-out.ts';
-import { flow, styles } from './text.ts';
+import type { LaidOutChart, LaidOutEdge, LaidOutReference, LaidOutState, TextLine } from './laid-out.ts';
+import { descriptionElement, tipElement, type Tip } from './svg-description.ts';
+import { legendOf } from './svg-legend.ts';
+import { dotElement, grown, pathElement, rectElement, round, textElements } from './svg-shapes.ts';
+import { css, LIT_BOX, LIT_LINE } from './svg-style.ts';
+import { groupBy } from './transitions.ts';
 
 const MARGIN = 8;
+/** The longest entry of the legend needs this width. */
+const NARROWEST = 340;
 
-const css = `
-svg{--page:#fff;--frame:#f6f8fb;--state:#eaf1f9;--ink:#18202b;--muted:#566172;--line:#8795a6;--edge:#47566a;--event:#0a4a85;--guard:#864800;--tags:#6a3a9f}
-@media(prefers-color-scheme:dark){svg{--page:#10151c;--frame:#161d26;--state:#202b38;--ink:#e8edf4;--muted:#a3afbe;--line:#617185;--edge:#9aabbf;--event:#86c0f7;--guard:#eab26c;--tags:#c8aaf3}}
-text{font:${styles.description.size}px Helvetica,Arial,"Liberation Sans",sans-serif;fill:var(--ink)}
-.heading{font-size:${styles.heading.size}px;font-weight:bold}
-.title{font-size:${styles.title.size}px;font-weight:bold}
-.tags{fill:var(--tags)}
-.description{fill:var(--muted)}
-.event{fill:var(--event);font-weight:bold}
-.guard{fill:var(--guard)}
-rect{stroke:var(--line)}
-.page{fill:var(--page);stroke:none}
-.even{fill:var(--page)}
-.odd{fill:var(--frame)}
-.region{stroke-dasharray:6 4}
-.state,.closed{fill:var(--state)}
-.closed{stroke-width:2.5}
-.inset{fill:none}
-.elsewhere{fill:none;stroke:var(--edge);stroke-dasharray:1.5 3}
-path{fill:none;stroke:var(--edge);stroke-width:1.2;stroke-linejoin:round}
-.always{stroke-dasharray:4 3}
-.head{fill:var(--edge);stroke:none}
-.dot{fill:var(--edge);stroke:none}
-.ring{fill:var(--page);stroke:var(--edge);stroke-width:1.2}`.trim();
-
-export function renderSvg(chart: LaidOutChart): string {
-  const legend = flow(legendOf(chart), chart.width - 2 * PADDING);
-  const { lineHeight } = styles.description;
-  const width = round(chart.width + 2 * MARGIN);
-  const height = round(chart.height + legend.length * lineHeight + 3 * MARGIN);
-  const legendLines = legend.map(({ runs }, index) => ({
-    x: PADDING,
-    y: chart.height + MARGIN + (index + 0.8) * lineHeight,
-    runs,
-  }));
-  const about = [
-    chart.nodes[0]?.description,
-    `A statechart with ${chart.nodes.length} states, drawn from the machine that a Runnel node runs.`,
-  ];
+/** Returns the picture. `homes` names for each state the picture that shows it in full, if a chart has several. */
+export function renderSvg(chart: LaidOutChart, homes: ReadonlyMap<string, string> = new Map()): string {
+  const fileOf = (state: string): string => {
+    const home = homes.get(state) ?? chart.name;
+    return home === chart.name ? '' : `${home}.svg`;
+  };
+  // Selectors use short class names, since the ids of states are long and have dots.
+  const ids = [...new Set([...chart.nodes.map(({ id }) => id), ...chart.references.map(({ state }) => state)])];
+  const classOf = (state: string): string => `s${ids.indexOf(state)}`;
+  const states = chart.nodes.map((state) => stateElement(state, classOf(state.id), fileOf(state.id)));
+  const tips = states.flatMap((state) => state.tips);
+  const lines = groupBy(chart.edges, ({ labelX, labelY }) => `${round(labelX)} ${round(labelY)}`);
+  const inner = Math.max(round(chart.width), NARROWEST);
+  const legend = legendOf(chart, tips.length > 0, inner);
+  const top = -legend.height - 2 * MARGIN;
+  const page = { x: -MARGIN, y: top, width: round(inner + 2 * MARGIN), height: round(chart.height - top + MARGIN) };
+  const about = [chart.nodes[0]?.description, 'A statechart, drawn from the machine that a Runnel node runs.'];
+  // A group lies above the frames around it and below its states. It is translucent, since its states may be frames.
+  const isFrame = chart.nodes.map(({ type }) => type === 'compound' || type === 'parallel');
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="${-MARGIN} ${-MARGIN} ${width} ${height}" role="img" aria-labelledby="title desc">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${page.width}" height="${page.height}" viewBox="${page.x} ${page.y} ${page.width} ${page.height}" role="graphics-document" aria-labelledby="title" aria-describedby="desc">`,
     `<title id="title">${escapeMarkup(chart.title)}</title>`,
     `<desc id="desc">${escapeMarkup(about.filter(Boolean).join(' '))}</desc>`,
-    `<style>${css}</style>`,
-    '<defs><marker id="head" viewBox="0 0 8 8" refX="7.5" refY="4" markerWidth="7" markerHeight="7" orient="auto"><path class="head" d="M0 .5 8 4 0 7.5z"/></marker></defs>',
-    `<rect class="page" x="${-MARGIN}" y="${-MARGIN}" width="${width}" height="${height}"/>`,
-    ...chart.nodes.map(stateElement),
-    ...chart.references.map(referenceElement),
-    ...chart.initials.map(({ points }) => lineElement(points) + dotElement('dot', points[0], 4.5)),
-    ...edgeElements(chart.edges).filter(Boolean),
+    `<style>${[css, ...hoverRules(lines, tips, classOf)].join('\n')}</style>`,
+    `<defs>${markerElement('head', 9)}${markerElement('lit', 12)}</defs>`,
+    rectElement('page', page, 0),
+    `<g role="group" aria-label="Legend" transform="translate(0 ${top + MARGIN})">${legend.element}</g>`,
+    ...states.filter((_, index) => isFrame[index]).map(({ element }) => element),
+    ...chart.groups.map((group) => rectElement('group', group, 14)),
+    ...states.filter((_, index) => !isFrame[index]).map(({ element }) => element),
+    ...chart.references.map((box) => referenceElement(box, classOf(box.state), fileOf(box.state))),
+    ...chart.initials.map(({ points }) => pathElement('wire arrow', points) + dotElement('dot', points[0])),
+    ...lines.map(lineElement),
     ...chart.junctions.map((point) => dotElement('dot', point, 2.5)),
-    ...chart.edges.flatMap(({ text }) => textElements(text)),
-    ...textElements(legendLines),
+    ...tips.map((tip) => tipElement(tip, { width: inner, height: round(chart.height) })),
     '</svg>',
     '',
   ].join('\n');
 }
 
-const shade = (depth: number): string => (depth % 2 === 0 ? 'even' : 'odd');
+const markerElement = (id: string, size: number): string =>
+  `<marker id="${id}" viewBox="0 0 8 8" refX="7.5" refY="4" markerUnits="userSpaceOnUse" markerWidth="${size}" markerHeight="${size}" orient="auto"><path${id === 'head' ? ' class="dot"' : ''} d="M0 .5 8 4 0 7.5z"/></marker>`;
 
-function stateElement({ path, type, isRegion, depth, description, text, ...box }: LaidOutState): string {
-  const isFrame = type === 'compound' || type === 'parallel';
-  const name = isFrame ? `${shade(depth)}${isRegion ? ' region' : ''}` : 'state';
-  const inset = { x: box.x + 3, y: box.y + 3, width: box.width - 6, height: box.height - 6 };
+/** Returns the rules that light a line with the states at its ends, light the lines that leave a state, and show tips. */
+function hoverRules(
+  lines: readonly (readonly LaidOutEdge[])[],
+  tips: readonly Tip[],
+  classOf: (state: string) => string,
+): string[] {
+  const anyOf = (states: readonly string[]): string => [...new Set(states)].map((id) => `.${classOf(id)}`).join(',');
+  const chosen = (id: string): string => `svg:has(#${id}:is(:hover,:focus))`;
   return [
-    `<g data-state="${escapeMarkup(path.join('.'))}">`,
-    ...(description === undefined ? [] : [`<title>${escapeMarkup(description)}</title>`]),
-    rectElement(name, box),
-    ...(type === 'final' ? [rectElement('inset', inset, 6)] : []),
-    ...textElements(text),
-    '</g>',
-  ].join('');
-}
-
-function referenceElement({ isClosed, text, ...box }: LaidOutReference): string {
-  return rectElement(isClosed ? 'closed' : 'elsewhere', box, isClosed ? 8 : 11) + textElements(text).join('');
-}
-
-/** Returns the elements of lines. Where several lines have joined, only the first one is drawn. */
-function edgeElements(edges: readonly LaidOutEdge[]): string[] {
-  const drawn = new Set<string>();
-  return edges.map(({ points, isAlways, isInwards }) => {
-    const piece = (end: number): string => JSON.stringify(points.slice(end - 2, end));
-    let end = points.length;
-    while (end > 1 && drawn.has(piece(end))) end -= 1;
-    for (let index = 2; index <= points.length; index += 1) drawn.add(piece(index));
-    const line = end > 1 ? lineElement(points.slice(0, end), isAlways, end === points.length) : '';
-    return line + (isInwards ? dotElement('ring', points[0], 4.5) : '');
-  });
-}
-
-function lineElement(points: readonly Point[], isAlways = false, hasHead = true): string {
-  const path = points.map(({ x, y }) => `${round(x)} ${round(y)}`).join('L');
-  return `<path${isAlways ? ' class="always"' : ''} d="M${path}"${hasHead ? ' marker-end="url(#head)"' : ''}/>`;
-}
-
-function dotElement(name: string, point: Point | undefined, radius: number): string {
-  return point === undefined
-    ? ''
-    : `<circle class="${name}" cx="${round(point.x)}" cy="${round(point.y)}" r="${radius}"/>`;
-}
-
-function rectElement(
-  name: string,
-  box: Point & { readonly width: number; readonly height: number },
-  radius = 8,
-): string {
-  return `<rect class="${name}" x="${round(box.x)}" y="${round(box.y)}" width="${round(box.width)}" height="${round(box.height)}" rx="${radius}"/>`;
-}
-
-function textElements(lines: readonly TextLine[]): string[] {
-  return lines.map(({ x, y, runs }) => {
-    const spans = runs.map(
-      ({ kind, text }, index) => `<tspan class="${kind}">${index === 0 ? '' : ' '}${escapeMarkup(text)}</tspan>`,
-    );
-    return `<text x="${round(x)}" y="${round(y)}">${spans.join('')}</text>`;
-  });
-}
-
-function legendOf({ edges, initials, nodes, references }: LaidOutChart): Run[] {
-  const words = (text: string): Run => ({ kind: 'description', text });
-  const usesGuard = (text: string): boolean =>
-    [...nodes.flatMap((node) => node.text), ...edges.flatMap((edge) => edge.text)].some(({ runs }) =>
-      runs.some((run) => run.kind === 'guard' && run.text.startsWith(text)),
-    );
-  return [
-    { kind: 'event', text: 'event' },
-    { kind: 'guard', text: '[guard]' },
-    { kind: 'actions', text: '/ actions' },
-    ...(initials.length > 0 ? [words('· filled dot: begins here')] : []),
-    ...(edges.some(({ isInwards }) => isInwards) ? [words('· ring: from anywhere in a state around it')] : []),
-    ...(edges.some(({ isAlways }) => isAlways) ? [words('· dashed line: at once, when its guard holds')] : []),
-    ...(usesGuard('[else]') ? [words('· [else]: when no guard before it holds')] : []),
-    ...(nodes.some(({ isRegion }) => isRegion) ? [words('· dashed frame: a region, active beside the others')] : []),
-    ...(nodes.some(({ type }) => type === 'final') ? [words('· double frame: final')] : []),
-    ...(references.some(({ isClosed }) => isClosed)
-      ? [words('· thick frame: drawn in full in a frame of its own')]
-      : []),
-    ...(references.some(({ isClosed }) => !isClosed) ? [words('· dotted frame: a state that is drawn elsewhere')] : []),
+    `.line:is(:hover,:focus){${LIT_LINE}}`,
+    ...lines.flatMap((edges, index) => [
+      `${chosen(`l${index}`)} :is(${anyOf(edges.flatMap(({ source, target }) => [source, target]))})>rect:first-child{${LIT_BOX}}`,
+      `.leaf:is(${anyOf(edges.map(({ source }) => source))}):hover~#l${index}{${LIT_LINE}}`,
+    ]),
+    ...tips.map(({ id }) => `${chosen(id)} #${id}tip{display:inline}`),
   ];
 }
 
-const round = (length: number): number => Math.round(length * 10) / 10;
+/** Returns a state's element. Its name is a link if another file shows the state in full. */
+function stateElement(
+  { id, path, type, isRegion, depth, text, ...box }: LaidOutState,
+  name: string,
+  file: string,
+): { readonly element: string; readonly tips: readonly Tip[] } {
+  const isFrame = type === 'compound' || type === 'parallel';
+  const look = isFrame ? `${depth % 2 === 0 ? 'even' : 'odd'}${isRegion ? ' region' : ''}` : 'state';
+  const linesOf = (...kinds: readonly string[]): TextLine[] =>
+    text.filter(({ runs }) => kinds.includes(runs[0]?.kind ?? ''));
+  const title = textElements(linesOf('heading', 'title'));
+  const description = descriptionElement(linesOf('description'), name);
+  const element = [
+    `<g id="${escapeMarkup(id)}" class="${name}${isFrame ? '' : ' leaf'}" data-state="${escapeMarkup(path.join('.'))}">`,
+    rectElement(look, box),
+    type === 'final' ? rectElement('inset', grown(box, -3), 6) : '',
+    file === '' ? title : `<a href="${file}">${title}</a>`,
+    textElements(linesOf('tags')),
+    description.element,
+    textElements(linesOf('event', 'guard', 'actions')),
+    '</g>',
+  ];
+  return { element: element.join(''), tips: description.tips };
+}
+
+function referenceElement({ state, isClosed, text, ...box }: LaidOutReference, name: string, file: string): string {
+  const rect = rectElement(isClosed ? 'closed' : 'elsewhere', box, isClosed ? 8 : 11);
+  return `<a class="box leaf ${name}" href="${file}#${escapeMarkup(state)}">${rect}${textElements(text)}</a>`;
+}
+
+/** Returns the element for edges that share a label. Where they have joined, only the first one is drawn. */
+function lineElement(edges: readonly LaidOutEdge[], index: number): string {
+  const [first] = edges;
+  if (first === undefined) return '';
+  const drawn = new Set<string>();
+  const paths = edges.map(({ points, isAlways, isInwards, isFromGroup }) => {
+    const piece = (end: number): string => pathElement('', points.slice(end - 2, end));
+    let end = points.length;
+    while (end > 1 && drawn.has(piece(end))) end -= 1;
+    for (let next = 2; next <= points.length; next += 1) drawn.add(piece(next));
+    if (end === 1) return '';
+    const look = `wire${end === points.length ? ' arrow' : ''}${isAlways ? ' always' : ''}`;
+    const ring = isInwards || isFromGroup ? dotElement('ring', points[0]) : '';
+    return pathElement('reach', points.slice(0, end)) + pathElement(look, points.slice(0, end)) + ring;
+  });
+  const nameOf = (state: string): string => state.slice(state.lastIndexOf('.') + 1);
+  const ends = `${edges.map(({ source }) => nameOf(source)).join(', ')} → ${nameOf(first.target)}`;
+  const label = { x: first.labelX, y: first.labelY, width: first.labelWidth, height: first.labelHeight };
+  return [
+    `<g id="l${index}" class="line" tabindex="0" role="group"><title>${escapeMarkup(ends)}</title>`,
+    rectElement('label', grown(label, 1), 3),
+    ...paths,
+    textElements(first.text),
+    '</g>',
+  ].join('');
+}

@@ -46,6 +46,10 @@ export function textWidth(text: string, kind: TextKind): number {
   return (thousandths / 1_000) * size * (bold ? BOLD : 1) * ALLOWANCE;
 }
 
+/** Returns the width of runs in one line, with a space between them. */
+export const runsWidth = (runs: readonly Run[]): number =>
+  runs.reduce((sum, { kind, text }, index) => sum + textWidth(index === 0 ? text : ` ${text}`, kind), 0);
+
 export interface FlowedLine {
   readonly runs: readonly Run[];
   readonly width: number;

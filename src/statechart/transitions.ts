@@ -110,7 +110,7 @@ function conditionRuns(transition: ChartTransition | undefined): Run[] {
 
 const actionsRun = (actions: readonly string[]): Run => ({ kind: 'actions', text: `/ ${actions.join(', ')}` });
 
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): T[][] {
+export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): T[][] {
   const groups = new Map<string, T[]>();
   for (const item of items) {
     const key = keyOf(item);

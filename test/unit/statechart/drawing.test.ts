@@ -2,14 +2,32 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { escapeMarkup } from '../../../src/markup.ts';
+import { BOLTS_COMMIT, splitCitation } from '../../../src/statechart/bolt-links.ts';
 import { chartOf } from '../../../src/statechart/charts.ts';
-import { dashboardData, documents, drawAll, type Drawn } from '../../../src/statechart/files.ts';
+import { dashboardData, documents, drawAll, picturesOf } from '../../../src/statechart/files.ts';
 import type { Box, LaidOutChart } from '../../../src/statechart/laid-out.ts';
-import { layOut } from '../../../src/statechart/layout.ts';
+import { layOut, type Drawn } from '../../../src/statechart/layout.ts';
 import { chartNames, type ChartName } from '../../../src/statechart/names.ts';
+import { grown } from '../../../src/statechart/svg-shapes.ts';
 import { renderSvg } from '../../../src/statechart/svg.ts';
+import { tanglesOf } from '../../harness/tangles.ts';
 
 const folder = resolve(import.meta.dirname, '../../../docs/statecharts');
+
+/** GitHub's column for a Markdown page is this wide in a window of 1440 pixels. */
+const PAGE_WIDTH = 1_012;
+/** The lines of these charts cross so often, on all their sheets together. Those of the others never do. */
+const mostCrossings: Partial<Record<ChartName, number>> = {
+  channel: 4,
+  htlc: 1,
+  payment: 2,
+  forwarding: 2,
+  invoice: 1,
+  'client-session': 4,
+  'balance-output': 1,
+  'revoked-output': 1,
+};
 
 let all: Drawn[];
 beforeAll(async () => void (all = await drawAll()), 120_000);
@@ -87,16 +105,49 @@ describe.each(chartNames)('the drawing of %s', (name) => {
     }
   });
 
-  it('is a picture with every state, its description and its lines, and nothing from elsewhere', () => {
+  it('has few crossings, no two lines on one stretch, and no line through text', () => {
+    const { crossings, ...others } = tanglesOf(drawnOf(name).whole);
+    expect(crossings).toBeLessThanOrEqual(mostCrossings[name] ?? 0);
+    expect(others).toEqual({ shared: 0, struck: 0 });
+  });
+
+  it('has in each group exactly the states that a line from the group stands for', () => {
+    const { nodes, references, groups, edges } = drawnOf(name).whole;
+    const boxes = [...nodes, ...references.map((reference) => ({ ...reference, id: reference.state }))];
+    for (const { points, labelX, labelY, id } of edges.filter(({ isFromGroup }) => isFromGroup)) {
+      const start = { ...points[0]!, width: 0, height: 0 };
+      const group = groups.findLast((box) => isIn(start, grown(box, 1)))!;
+      const inside = boxes.filter((box) => isIn(box, group));
+      const outermost = inside.filter((box) => !inside.some((other) => other !== box && isIn(box, other)));
+      const sources = edges
+        .filter((edge) => edge.labelX === labelX && edge.labelY === labelY)
+        .filter(({ points: [first] }) => first?.x === start.x && first.y === start.y)
+        .map(({ source }) => source);
+      expect(sources.sort(), id).toEqual(outermost.map((box) => box.id).sort());
+    }
+  });
+
+  it('is a picture with every state, its description and its link, which loads nothing and has no script', () => {
     const { chart, whole: laidOut } = drawnOf(name);
     const svg = renderSvg(laidOut);
-    for (const { path, label } of chart.states) {
-      const [, element = ''] = svg.split(`<g data-state="${path.join('.')}">`);
-      expect(element).toMatch(/^<title>[^<]{10,}<\/title><rect /);
-      expect(element.split('</g>')[0]).toContain(`>${label}</tspan>`);
+    for (const { path, label, description = '' } of chart.states) {
+      const [element = ''] = svg.split(` data-state="${path.join('.')}">`)[1]?.split('</g>') ?? [];
+      expect(description.length).toBeGreaterThanOrEqual(10);
+      expect(element.replaceAll(/<[^>]*>/g, '')).toContain(escapeMarkup(description));
+      expect(element).toContain(`>${label}</tspan>`);
+      expect(/<a href="([^"]*)"/.exec(element)?.[1]).toBe(splitCitation(description).link?.url);
     }
     expect(svg).toContain('prefers-color-scheme:dark');
-    expect(svg.replace('http://www.w3.org/2000/svg', '')).not.toMatch(/https?:|href|@import|<script|undefined|NaN/);
+    const withoutLinks = svg
+      .replace('http://www.w3.org/2000/svg', '')
+      .replaceAll(`<a href="https://github.com/lightning/bolts/blob/${BOLTS_COMMIT}/`, '')
+      .replaceAll(/<a class="[\w ]+" href="#/g, '');
+    expect(withoutLinks).not.toMatch(/https?:|href|@import|<script|undefined|NaN/);
+  });
+
+  it('has pictures that GitHub shows in a page without shrinking their text', () => {
+    for (const picture of picturesOf(drawnOf(name)))
+      expect(Number(/ width="([\d.]+)"/.exec(renderSvg(picture))?.[1]), picture.name).toBeLessThanOrEqual(PAGE_WIDTH);
   });
 
   it('has parts, where it is large, that show together what the whole does', () => {
@@ -112,7 +163,6 @@ describe.each(chartNames)('the drawing of %s', (name) => {
     expect(parts.flatMap(({ edges }) => edges.map(({ id }) => id)).sort()).toEqual(
       whole.edges.map(({ id }) => id).sort(),
     );
-    for (const part of parts) expect(part.width).toBeLessThan(1_400);
   });
 
   it('is data for the dashboard', () => {
@@ -130,6 +180,25 @@ describe('docs/statecharts', () => {
       expect(readFileSync(join(folder, name), 'utf8') === text, `${name} has drifted: run ./scripts/statecharts`).toBe(
         true,
       );
+  });
+
+  it('has pictures whose links to other states lead to them', () => {
+    const files = documents(all);
+    const links = [...files].flatMap(([name, text]) =>
+      [...text.matchAll(/ href="([\w.-]*)(?:#([^"]+))?"/g)].map(([, file, id]) => ({ file: file || name, id })),
+    );
+    expect(links.length).toBeGreaterThan(70);
+    for (const { file, id } of links)
+      expect(files.get(file), file).toContain(id === undefined ? '<svg' : ` id="${id}"`);
+  });
+
+  it('has pages with the link of every state, since GitHub shows a picture without its links', () => {
+    const files = documents(all);
+    for (const { chart, parts } of all) {
+      const page = files.get(parts.length > 0 ? `${chart.name}-parts.md` : `${chart.name}.md`);
+      for (const { description = '' } of chart.states.slice(1))
+        expect(page).toContain(splitCitation(description).link?.url ?? '| state |');
+    }
   });
 
   it('is drawn the same every time', async () => {

@@ -7,6 +7,7 @@ import type {
   Point,
   TextLine,
 } from '../../../../statechart/laid-out.ts';
+import { Groups } from './groups.tsx';
 
 /** Draws a chart. The Tab key stops at it only once, and the arrow keys move from state to state. */
 export function ChartSvg(props: {
@@ -63,6 +64,7 @@ export function ChartSvg(props: {
           <path class="arrow" d="M0 0.5 8 4 0 7.5z" />
         </marker>
       </defs>
+      <Groups chart={chart} />
       {states.map((state) => (
         <State
           key={state.id}
