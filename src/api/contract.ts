@@ -6,6 +6,7 @@ import type { z } from 'zod';
 import type { Token } from '../tokens/token.ts';
 import { auditMethods } from './contract/audit.ts';
 import { backupMethods } from './contract/backup.ts';
+import { booksMethods } from './contract/books.ts';
 import { channelsMethods } from './contract/channels.ts';
 import { decodeMethods } from './contract/decode.ts';
 import { feeEstimatesMethods } from './contract/fee-estimates.ts';
@@ -54,6 +55,7 @@ export const contract = {
   ...momentsMethods,
   ...auditMethods,
   ...pendingMethods,
+  ...booksMethods,
   ...backupMethods,
   ...peerBackupsMethods,
   ...towersMethods,

@@ -1,6 +1,7 @@
 import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import { decodeJson } from '../../protocols/json.ts';
+import type { Msat } from '../../protocols/units.ts';
 import { StorageError, type Database } from '../storage/database.ts';
 import { HtlcStore } from './htlc-store.ts';
 import { packEntries, unpackEntries, type PackedEntries } from './journal-packing.ts';
@@ -62,13 +63,20 @@ export class ChannelStore implements Journals {
 
   save(data: ChannelData, row: string, ended: boolean): void {
     this.#database.run(
-      `INSERT INTO channels (channel_index, peer, row, ended) VALUES (?, ?, ?, ?)
+      `INSERT INTO channels (channel_index, peer, row, ended, first_local_msat) VALUES (?, ?, ?, ?, ?)
        ON CONFLICT (channel_index) DO UPDATE SET row = excluded.row, ended = excluded.ended`,
       data.channelIndex,
       data.remoteNodeId,
       row,
       ended,
+      data.toLocalMsat,
     );
+  }
+
+  /** Returns our balance before any payment. Channels of earlier versions have it only in their journals. */
+  firstLocalMsat(channelIndex: number): Msat | undefined {
+    const sql = 'SELECT first_local_msat FROM channels WHERE channel_index = ?';
+    return this.#database.get<{ first_local_msat: Msat | null }>(sql, channelIndex)?.first_local_msat ?? undefined;
   }
 
   /** Deletes all of a channel. */

@@ -122,4 +122,8 @@ export const channelMigrations: readonly Migration[] = [
       ) STRICT;
     `,
   },
+  {
+    name: 'our first balances, which outlive the journals',
+    sql: 'ALTER TABLE channels ADD COLUMN first_local_msat INTEGER;',
+  },
 ];

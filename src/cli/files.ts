@@ -20,9 +20,9 @@ export function readNamedFile(path: string): string {
 }
 
 /** Writes a file for its owner alone. A crash leaves the old file. Throws `NotDoneError`. */
-export function writeNamedFile(path: string, text: string): void {
+export function writeNamedFile(path: string, content: string | Uint8Array): void {
   try {
-    writeFileDurably(userPath(path), text);
+    writeFileDurably(userPath(path), content);
   } catch (error) {
     if (!(error instanceof RunnelError)) throw error;
     throw new NotDoneError(exitStatus.failed, error.code, error.message);

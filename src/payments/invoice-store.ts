@@ -105,6 +105,10 @@ const PAID_OVER_CHANNEL = `EXISTS (
 /** The table is that of `src/offers`. */
 const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices WHERE offer_id = ?)';
 
+/** The books need to know what each channel brought, and the rows of the parts go when their HTLCs end. */
+const takenParts = (parts: readonly InvoicePart[]): string =>
+  JSON.stringify(parts.map(({ channelIndex, amountMsat }) => [channelIndex, amountMsat.toString()]));
+
 export class InvoiceStore {
   readonly #database: Database;
 
@@ -164,13 +168,14 @@ export class InvoiceStore {
   /** Writes a new invoice, or what has changed of one that the disk has with `partsBefore`. */
   save(stored: StoredInvoice, partsBefore: readonly InvoicePart[] | undefined): void {
     const { state, data, preimage = NOT_KNOWN, customRecords } = stored;
-    const progress = [state, preimage, data.totalMsat, data.deadlineMs, data.receivedMsat, data.paidAtMs];
+    const taken = state === 'settling' ? takenParts(data.parts) : undefined;
+    const progress = [state, preimage, data.totalMsat, data.deadlineMs, data.receivedMsat, data.paidAtMs, taken];
     if (partsBefore === undefined) {
       this.#database.run(
-        `INSERT OR FAIL INTO invoices (state, preimage, total_msat, deadline_ms, received_msat, paid_ms, payment_hash,
-           invoice, description, amount_msat, payment_secret, min_final_cltv_expiry_delta, is_hold, created_ms,
-           expires_ms, token_id, is_temporary, is_hidden, custom_records)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+        `INSERT OR FAIL INTO invoices (state, preimage, total_msat, deadline_ms, received_msat, paid_ms, taken_parts,
+           payment_hash, invoice, description, amount_msat, payment_secret, min_final_cltv_expiry_delta, is_hold,
+           created_ms, expires_ms, token_id, is_temporary, is_hidden, custom_records)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
         ...progress,
         data.paymentHash,
         stored.invoice,
@@ -188,8 +193,8 @@ export class InvoiceStore {
       );
     } else {
       this.#database.run(
-        `UPDATE OR FAIL invoices SET state = ?, preimage = ?, total_msat = ?, deadline_ms = ?, received_msat = ?, paid_ms = ?
-           WHERE payment_hash = ?`,
+        `UPDATE OR FAIL invoices SET state = ?, preimage = ?, total_msat = ?, deadline_ms = ?, received_msat = ?, paid_ms = ?,
+           taken_parts = COALESCE(taken_parts, ?) WHERE payment_hash = ?`,
         ...progress,
         data.paymentHash,
       );

@@ -255,4 +255,13 @@ export const paymentsMigrations: readonly Migration[] = [
   totalsMigration,
   { name: 'circuits that begin a blinded path', sql: 'ALTER TABLE circuits ADD COLUMN introduced_onion_hash BLOB;' },
   { name: 'invoices with blinded paths', sql: 'ALTER TABLE invoices ADD COLUMN is_hidden INTEGER;' },
+  {
+    name: 'payments and receipts by the time of their booking',
+    sql: `
+      CREATE INDEX payments_succeeded ON payments (finished_ms) WHERE state = 'succeeded';
+      CREATE INDEX invoices_received ON invoices (paid_ms) WHERE paid_ms IS NOT NULL;
+      -- JSON: the channel index and the amount of each part that was taken. NULL for invoices that were paid before.
+      ALTER TABLE invoices ADD COLUMN taken_parts TEXT;
+    `,
+  },
 ];

@@ -1,5 +1,6 @@
 import type { DisplayTxid, Sat } from '../../protocols/units.ts';
 import type { Database, SqlParameter } from '../storage/database.ts';
+import type { Outpoint } from './records.ts';
 
 /** A transaction as the wallet's history shows it. */
 export interface Movement {
@@ -107,6 +108,22 @@ export class WalletHistory {
     return this.#database.get('SELECT 1 FROM wallet_transactions WHERE txid = ?', txid) && 'block';
   }
 
+  /** Returns the wallet's transaction in a block that spends an output, which need not be the wallet's. */
+  spenderOf({ txid, outputIndex }: Outpoint): DisplayTxid | undefined {
+    const sql = `SELECT txid FROM wallet_inputs JOIN wallet_transactions USING (txid)
+      WHERE spent_txid = ? AND spent_index = ? AND block_height IS NOT NULL`;
+    return this.#database.get<{ txid: DisplayTxid }>(sql, txid, outputIndex)?.txid;
+  }
+
+  /** Adds up the coins that the wallet had after a block: those that blocks had made by then, and not spent. */
+  coinsSatAt(height: number): Sat {
+    const sql = `SELECT SUM(amount_sat) AS coins_sat FROM wallet_transactions t JOIN wallet_outputs o USING (txid)
+      WHERE t.block_height <= ? AND NOT EXISTS (
+        SELECT 1 FROM wallet_inputs i CROSS JOIN wallet_transactions spender ON spender.txid = i.txid
+        WHERE i.spent_txid = o.txid AND i.spent_index = o.output_index AND spender.block_height <= ?)`;
+    return this.#database.get<{ coins_sat: Sat | null }>(sql, height, height)?.coins_sat ?? 0n;
+  }
+
   /** Gives a transaction a label, or removes it. Returns false if the wallet does not know the transaction. */
   setLabel(txid: DisplayTxid, label: string | undefined): boolean {
     if (this.#database.get('SELECT 1 FROM wallet_transactions WHERE txid = ?', txid) === undefined) return false;
@@ -137,6 +154,13 @@ export class WalletHistory {
   /** Returns the hash of the last block that the wallet has seen. It is undefined in the middle of a reorg. */
   tipHash(): string | undefined {
     return this.#database.get<{ tip_hash: string | null }>('SELECT tip_hash FROM wallet_state')?.tip_hash ?? undefined;
+  }
+
+  /** Returns the time of a block, if it is stored. */
+  blockTimeMs(height: number): number | undefined {
+    const sql = 'SELECT unix_time FROM wallet_block_times WHERE height = ?';
+    const row = this.#database.get<{ unix_time: number }>(sql, height);
+    return row && row.unix_time * 1_000;
   }
 
   setBlockTime(height: number, unixSeconds: number): void {

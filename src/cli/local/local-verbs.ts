@@ -4,7 +4,8 @@ import type { ClientOptions } from '../../api/client.ts';
 import { completionVerb } from '../completion/completion.ts';
 import type { Surroundings } from '../main.ts';
 import type { Verb } from '../verbs.ts';
-import { auditReportVerb, auditViewVerb } from './audit-page.ts';
+import { auditViewVerb } from './audit-page.ts';
+import { reportVerb } from './audit-report.ts';
 import { auditCompareVerb, auditVerifyVerb } from './audit.ts';
 import { dashboardVerb } from './dashboard.ts';
 import { fetchVerb } from './fetch.ts';
@@ -57,7 +58,7 @@ const localVerbs: readonly LocalVerb[] = [
   auditVerifyVerb,
   auditCompareVerb,
   auditViewVerb,
-  auditReportVerb,
+  reportVerb,
 ];
 
 /** Makes a command for each of these verbs. `run` gets what the user asked for. */

@@ -1,6 +1,7 @@
 import type { NodeApi } from '../../api/contract.ts';
 import type { Node } from '../node.ts';
 import { backupApi } from './backup-api.ts';
+import { booksApi } from './books-api.ts';
 import { auditApi } from './channels/audit-api.ts';
 import { channelsApi } from './channels/channels-api.ts';
 import { momentsApi } from './channels/moments-api.ts';
@@ -51,6 +52,7 @@ export function nodeApi(node: Node): NodeApi {
     ...momentsApi(node),
     ...auditApi(node),
     ...pendingApi(node),
+    ...booksApi(node),
     ...backupApi(node),
     ...peerBackupsApi(node),
     ...towersApi(node),

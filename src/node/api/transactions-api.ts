@@ -27,12 +27,16 @@ import {
 
 type WalletTransaction = Output<'transactions'>['transactions'][number];
 
+/** The parts of a node that read and keep the times of blocks. */
+export interface BlockTimeParts {
+  readonly wallet: Pick<Wallet, 'history'>;
+  readonly options: { readonly chain: Pick<Chain, 'blockTime'>; readonly clock: Clock };
+}
+
 export type TransactionsApiParts = TransactionParts &
   StreamTransactionParts &
-  NodeNames & {
-    readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'tipHeight'>;
-    readonly options: { readonly chain: Pick<Chain, 'blockTime'>; readonly clock: Clock };
-  };
+  BlockTimeParts &
+  NodeNames & { readonly wallet: Pick<Wallet, 'listTransactions' | 'tipHeight'> };
 
 const DEFAULT_LIMIT = 100;
 /** The time of a block, which the history can do without, is waited for this long. */
@@ -88,9 +92,13 @@ export function transactionsApi(node: TransactionsApiParts): Pick<NodeApi, 'tran
  * Reads the times of blocks that the wallet has no time for. If the backend is away or hangs, the answer lacks these
  * times. So it fails if transactions are to be chosen by time.
  */
-async function readBlockTimes({ wallet, options }: TransactionsApiParts, areNeeded: boolean): Promise<void> {
+export async function readBlockTimes(
+  { wallet, options }: BlockTimeParts,
+  areNeeded: boolean,
+  heights: readonly number[] = wallet.history.heightsWithoutTime(),
+): Promise<void> {
   try {
-    for (const height of wallet.history.heightsWithoutTime()) {
+    for (const height of heights) {
       const tip = wallet.history.tipHash();
       const asked = options.chain.blockTime(height);
       const unixSeconds = await (areNeeded ? asked : answerWithin(options.clock, TIME_PATIENCE_MS, asked));

@@ -52,8 +52,8 @@ export function nameOfLine(line: LineCase): string {
   return `${line.where}, ${line.atDeadline ? 'at its deadline, ' : ''}${words}`;
 }
 
-/** Plays one case; answers what was not as it should be. */
-export async function playLine(line: LineCase): Promise<string[]> {
+/** Plays one case; answers what was not as it should be, with what `inspect` finds at the end. */
+export async function playLine(line: LineCase, inspect?: (mesh: Mesh) => Promise<string[]>): Promise<string[]> {
   const { up, down } = endsOf(line);
   const { fate, reorg, closing } = line.end;
   const mesh = await Mesh.create({
@@ -118,7 +118,7 @@ export async function playLine(line: LineCase): Promise<string[]> {
       reorg ? endings[0]!.unburier() : undefined,
     );
     await quiet(mesh);
-    return faultsOf(mesh, line, endings, htlc, feeMsat);
+    return [...(await faultsOf(mesh, line, endings, htlc, feeMsat)), ...((await inspect?.(mesh)) ?? [])];
   });
 }
 

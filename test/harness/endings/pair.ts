@@ -12,9 +12,9 @@ const PUSHED_MSAT = 400_000_000n;
 
 /**
  * Plays one case of the table with two nodes, from the opening to the last confirmation; answers what was not as it
- * should be.
+ * should be, with what `inspect` finds at the end.
  */
-export async function playPair(end: EndingCase): Promise<string[]> {
+export async function playPair(end: EndingCase, inspect?: (mesh: Mesh) => Promise<string[]>): Promise<string[]> {
   const mesh = await meshFor(end);
   return telling(mesh, async () => {
     const { channel, htlc } = await openFor(mesh, end);
@@ -27,7 +27,7 @@ export async function playPair(end: EndingCase): Promise<string[]> {
     if (end.reorg) await channel.orphan();
     if (end.fate === 'taken by the cheater') await channel.cheatAgain();
     await mineUntil(mesh, 'the channel is closed', () => channel.isOver, end.reorg ? channel.unburier() : undefined);
-    return faultsOf(mesh, channel, htlc);
+    return [...(await faultsOf(mesh, channel, htlc)), ...((await inspect?.(mesh)) ?? [])];
   });
 }
 

@@ -38,7 +38,7 @@ describe('a row of the journal', () => {
   it('is read from any entry to any other', () => {
     const database = openDatabase({ path: ':memory:' });
     const store = new ChannelStore(database);
-    database.run("INSERT INTO channels VALUES (0, x'', '', 0)");
+    database.run("INSERT INTO channels (channel_index, peer, row, ended) VALUES (0, x'', '', 0)");
     const turns = [[2, 3, 4], [5], [6, 7]];
     const entryAt = (sequence: number): NewEntry => {
       const entry = { sequence, event: { type: 'connected' } } as NewEntry['entry'];
@@ -62,7 +62,7 @@ describe('a row of the journal', () => {
 it('keeps the HTLCs that an earlier version had in flight', () => {
   const database = openDatabase({ path: ':memory:' });
   database.migrate('channels', channelMigrations.slice(0, 3));
-  database.run("INSERT INTO channels VALUES (0, x'', '', 0)");
+  database.run("INSERT INTO channels (channel_index, peer, row, ended) VALUES (0, x'', '', 0)");
   const removal = { kind: 'fulfilled', paymentPreimage: Uint8Array.of(3) };
   database.run(
     "INSERT INTO htlcs VALUES (0, 'offered:5', 5, 'offered', 900, x'01', 700, x'02', 'RCVD_REMOVE_HTLC', ?, 4)",
@@ -89,7 +89,7 @@ it('moves and ends only the HTLCs that changed, in any order and with gaps betwe
     fc.property(fc.shuffledSubarray(rows), outcomes, (changed, isEnded) => {
       const database = openDatabase({ path: ':memory:' });
       const { htlcs } = new ChannelStore(database);
-      database.run("INSERT INTO channels VALUES (0, x'', '', 0)");
+      database.run("INSERT INTO channels (channel_index, peer, row, ended) VALUES (0, x'', '', 0)");
       const moved = (row: HtlcRow): HtlcRow | undefined =>
         isEnded[Number(row.details.id)] ? undefined : { ...row, state: 'RCVD_ADD_REVOCATION' };
       htlcs.save(

@@ -3,21 +3,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { contract } from '../../../src/api/contract.ts';
 import { csvLine } from '../../../src/cli/csv/csv.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
+import { parseCsv } from '../../harness/cli/csv.ts';
 import { fake, makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';
-
-/** A strict reader of RFC 4180. Throws for anything that the RFC does not allow. */
-function parseCsv(text: string, separator = ','): string[][] {
-  const lines: string[][] = [[]];
-  const cell = new RegExp(`(?:"((?:[^"]|"")*)"|([^"\\r\\n${separator}]*))(${separator}|\\r\\n|$)`, 'y');
-  while (cell.lastIndex < text.length) {
-    const at = cell.lastIndex;
-    const match = cell.exec(text);
-    if (match === null) throw new SyntaxError(`no cell at ${at}: ${text.slice(at, at + 20)}`);
-    lines.at(-1)?.push(match[1]?.replaceAll('""', '"') ?? match[2] ?? '');
-    if (match[3] === '\r\n') lines.push([]);
-  }
-  return lines.slice(0, -1);
-}
 
 describe('a line of CSV', () => {
   it('keeps numbers as they are, and texts as texts', () => {

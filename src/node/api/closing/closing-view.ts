@@ -13,8 +13,8 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
 import type { StateValue } from '../../../api/fields.ts';
 import { lifecycleOf } from '../../../channels/live-channel.ts';
+import { ownFeeOf } from '../../../channels/own-fee.ts';
 import type { PayingChild } from '../../../wallet/types.ts';
-import { ownFeeOf } from './own-fee.ts';
 import { blocksUntil, heightOfDepth, transactionView, type Outlook, type PendingChannel } from './pending-view.ts';
 
 export type Closing = NonNullable<PendingChannel['closing']>;

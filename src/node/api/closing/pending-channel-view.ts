@@ -9,6 +9,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { peersWords } from '../../../channels/entry-words.ts';
 import { lifecycleOf } from '../../../channels/live-channel.ts';
+import { ownFeeOf } from '../../../channels/own-fee.ts';
 import { settlementOf } from '../../../channels/settlement.ts';
 import {
   closingKindOf,
@@ -19,7 +20,6 @@ import {
   type Here,
   type PendingSubject,
 } from './closing-view.ts';
-import { ownFeeOf } from './own-fee.ts';
 import { outputViews, type Outlook, type PendingChannel, type PendingOutput } from './pending-view.ts';
 
 type Totals = PendingChannel['totals'];

@@ -1,9 +1,9 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { isMutualClose } from '../../../../machines/channel/spending.ts';
-import { SIMPLE_CLOSE_SEQUENCE } from '../../../../machines/commitment/simple-closing-transaction.ts';
-import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import type { ChannelData } from '../../machines/channel/data.ts';
+import { isMutualClose } from '../../machines/channel/spending.ts';
+import { SIMPLE_CLOSE_SEQUENCE } from '../../machines/commitment/simple-closing-transaction.ts';
+import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../protocols/units.ts';
 
 /**
  * Returns the part of a closing transaction's fee that this node pays. The opener pays for a commitment and for a close
