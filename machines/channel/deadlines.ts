@@ -13,11 +13,24 @@ export const GRACE_BLOCKS = 2;
 export const FULFILMENT_BLOCKS = 18;
 
 /**
+ * An opening may take this long from `open_channel` to the signatures. A silent peer must not keep a user waiting, nor
+ * occupy a place among the channels that wait for their funding.
+ */
+export const OPENING_TIMEOUT_MS = 300_000;
+/**
+ * BOLT 2, "The `channel_ready` Message": after so many blocks the accepter of a channel forgets a funding that never
+ * confirmed.
+ */
+export const FUNDING_TIMEOUT_BLOCKS = 2_016;
+
+type Channel = Pick<ChannelContext, 'data' | 'htlcs'>;
+
+/**
  * Returns why the channel must go to the chain at that height, or undefined. Either an HTLC that we offered has expired
  * and the peer has not removed it, or one that we fulfilled is about to expire while the peer still holds it. The
  * second reason does not count for an HTLC without an output, since the chain would not pay it.
  */
-export function deadlineFailure({ data, htlcs }: ChannelContext, height: number): ChannelFailure | undefined {
+export function deadlineFailure({ data, htlcs }: Channel, height: number): ChannelFailure | undefined {
   const hasOutput = ({ details }: HtlcRow): boolean => toSatFloor(details.amountMsat) >= data.local.dustLimitSatoshis;
   for (const htlc of htlcs.rows()) {
     const { direction, id, cltvExpiry } = htlc.details;
@@ -35,6 +48,14 @@ export function deadlineFailure({ data, htlcs }: ChannelContext, height: number)
     }
   }
   return undefined;
+}
+
+/** Returns the first height at which the channel must go to the chain, if its HTLCs stay as they are. */
+export function deadlineHeight(channel: Channel): number | undefined {
+  const heights = [...channel.htlcs.rows()].map(({ details: { direction, cltvExpiry } }) =>
+    direction === 'offered' ? cltvExpiry + GRACE_BLOCKS : cltvExpiry - FULFILMENT_BLOCKS,
+  );
+  return [...new Set(heights)].sort((a, b) => a - b).find((height) => deadlineFailure(channel, height) !== undefined);
 }
 
 /**

@@ -41,6 +41,13 @@ export class JournalKeys {
     this.#revoked = revoked;
   }
 
+  /** Returns keys that know the same as these, and learn on their own from now on. */
+  copy(data: () => ChannelData): JournalKeys {
+    const copy = new JournalKeys(data, this.#revoked);
+    for (const [number, point] of this.#points) copy.#points.set(number, point);
+    return copy;
+  }
+
   /** Returns the secrets with which our commitments were revoked. All come from one seed (BOLT 3). */
   get revokedSecrets(): SecretStore {
     return this.#revoked;

@@ -1,7 +1,9 @@
+import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import { letOthersWork } from '../runtime/other-work.ts';
 import type { JournalEvent, Journals } from './journal.ts';
 import { ChannelReplay, type ReplayStep } from './replay.ts';
+import type { Waypoints } from './waypoints.ts';
 
 /** A channel as it was after one entry of its journal, and what that entry did. */
 export interface Moment extends ReplayStep {
@@ -11,7 +13,9 @@ export interface Moment extends ReplayStep {
    * not in the journal.
    */
   readonly blockHeight: number;
-  /** The channel at that moment, with its HTLCs and points. Only `replayTo` may take it further. */
+  /** The channel before the entry. Undefined for the first entry, and for a checkpoint, which changes nothing. */
+  readonly previous: ChannelSnapshot | undefined;
+  /** The channel at that moment, with its HTLCs and points. */
   readonly channel: ChannelReplay;
 }
 
@@ -23,23 +27,24 @@ const MOST_SEARCHED = 500;
 /**
  * Takes a channel back to its state after an entry of this node's own journal, by a replay from the checkpoint before
  * it. Returns undefined if the journal does not have the entry, or has dropped it. Throws `ReplayError` for a journal
- * that contradicts itself. The replay goes on from `last` where that is nearer, and `last` is then of no further use.
+ * that contradicts itself. With `waypoints`, the replay begins at the nearest one, and leaves new ones on its way.
  */
 export async function replayTo(
   store: Journals,
   channelIndex: number,
   sequence: number,
-  last?: Moment,
+  waypoints?: Waypoints,
 ): Promise<Moment | undefined> {
   const start = store.lastCheckpoint(channelIndex, sequence) ?? 0;
-  const near = last !== undefined && last.entry.sequence >= start && last.entry.sequence < sequence ? last : undefined;
-  const replay = near?.channel ?? new ChannelReplay({ isTrusted: true });
+  const near = waypoints?.nearest(channelIndex, start, sequence);
+  const replay = near?.resume() ?? new ChannelReplay({ isTrusted: true });
   let blockHeight = near?.blockHeight;
-  for (let from = near === undefined ? start : replay.next; from <= sequence; from += ENTRIES_AT_ONCE) {
+  for (let from = near?.next ?? start; from <= sequence; from += ENTRIES_AT_ONCE) {
     const entries = store.journal(channelIndex, from, Math.min(ENTRIES_AT_ONCE, sequence - from + 1));
     // The journal may have been cut short meanwhile. Then there is nothing to begin from.
     if (entries[0]?.entry.sequence !== from) return undefined;
     for (const chained of entries) {
+      const previous = chained.entry.sequence === sequence && sequence > start ? replay.snapshot : undefined;
       const step = replay.step(chained);
       blockHeight = heightIn(chained.entry.event) ?? blockHeight;
       if (chained.entry.sequence !== sequence) continue;
@@ -47,9 +52,11 @@ export async function replayTo(
         ...step,
         hash: chained.hash,
         blockHeight: blockHeight ?? heightBefore(store, channelIndex, start) ?? heightOf(replay.data),
+        previous,
         channel: replay,
       };
     }
+    waypoints?.add({ channelIndex, next: replay.next, blockHeight, resume: replay.save() });
     await letOthersWork();
   }
   return undefined;

@@ -123,6 +123,24 @@ export class ChannelReplay {
     return this.snapshot;
   }
 
+  /**
+   * Returns a function that makes replays which go on from here, whatever this one does next. They trust the journal,
+   * since a turn's changes of HTLCs cannot be checked from its middle.
+   */
+  save(): () => ChannelReplay {
+    const { snapshot, policy, next, hash, isBetweenTurns } = this;
+    const keys = this.#keys.copy(() => snapshot.data);
+    return () => {
+      const replay = new ChannelReplay({ isTrusted: true });
+      replay.#keys = keys.copy(() => replay.data);
+      replay.#watch(channelAt(snapshot, replay.#environment(policy)));
+      replay.#next = next;
+      replay.#hash = hash;
+      replay.#isBetweenTurns = isBetweenTurns;
+      return replay;
+    };
+  }
+
   /** Returns the sequence of the next entry, or of the one that failed. */
   get next(): number {
     return this.#next ?? 0;

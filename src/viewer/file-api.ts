@@ -1,7 +1,8 @@
 import { hexOf } from '../../protocols/hex.ts';
 import type { Output } from '../api/contract.ts';
 import { AuditError } from '../audit/errors.ts';
-import { replayTo, type Moment } from '../channels/moment.ts';
+import { replayTo } from '../channels/moment.ts';
+import { Waypoints } from '../channels/waypoints.ts';
 import { momentView } from '../node/api/channels/moment-view.ts';
 import { entryView } from '../node/api/channels/part-views.ts';
 import { EndingSearch } from '../node/api/closing/ending-entries.ts';
@@ -24,7 +25,7 @@ const NO_WALLET = {
 export class FileApi {
   readonly #file: FileJournal;
   readonly #endings = new EndingSearch();
-  #last: Moment | undefined;
+  readonly #waypoints = new Waypoints();
 
   constructor(file: FileJournal) {
     this.#file = file;
@@ -36,9 +37,7 @@ export class FileApi {
 
   /** Rejects if the file's entries do not lead to that moment. */
   async moment(sequence: number): Promise<Output<'moment'>> {
-    const last = this.#last;
-    this.#last = undefined;
-    const moment = await replayTo(this.#file, INDEX, sequence, last);
+    const moment = await replayTo(this.#file, INDEX, sequence, this.#waypoints);
     if (moment === undefined) throw new AuditError('audit_chain', `the file has no entry ${sequence} in its place`);
     const { channel } = moment;
     const localPoint = (number: number): Uint8Array => {
@@ -49,7 +48,6 @@ export class FileApi {
     const ended = isEnding(channel.snapshot.value.lifecycle) ? await this.#endings.of(this.#file, INDEX) : undefined;
     const wallet = { ...NO_WALLET, depths: channel.policy };
     const view = momentView(moment, { localPoint, wallet, alias: undefined, ended });
-    this.#last = moment;
     return { ...this.#extent, ...view };
   }
 

@@ -34,6 +34,9 @@ const moment = z
     blockHeight: blockHeight.meta({
       description: 'Height of the last block in the journal by then; confirmations count up to it',
     }),
+    story: z.string().meta({
+      description: 'One sentence for people: what happened in the entry, what can come next, and until when',
+    }),
     event: decoded.meta({ description: "The peer's message or the event that the entry records" }),
     sent: z.array(decoded).meta({ description: 'Messages that this node sent in answer' }),
     transitions: z
@@ -47,6 +50,7 @@ const moment = z
     feeratePerKw: integer(0, 0xffff_ffff),
     state: channelState,
     stateValue,
+    stateValueBefore: stateValue.meta({ description: 'State of the channel statechart before the entry' }),
     capacitySat: sat,
     localMsat: msat.meta({ description: 'Our balance, without HTLCs in flight' }),
     remoteMsat: msat.meta({ description: "The peer's balance, without HTLCs in flight" }),
@@ -100,6 +104,7 @@ export const momentsMethods = {
         blockHeight: 109,
         fundingConfirmations: 6,
         feeratePerKw: 1_250,
+        story: "bob proposed a feerate of 10.0 sat/vB; now we must sign bob's commitment 3.",
         event: {
           name: 'update_fee',
           bolt: 'BOLT 2',
@@ -116,6 +121,13 @@ export const momentsMethods = {
           connection: 'online',
           lifecycle: 'normal',
           remoteCommitment: 'readyToSign',
+          localCommitment: 'current',
+          announcement: 'announced',
+        },
+        stateValueBefore: {
+          connection: 'online',
+          lifecycle: 'normal',
+          remoteCommitment: 'signed',
           localCommitment: 'current',
           announcement: 'announced',
         },

@@ -18,6 +18,7 @@ export function renderMoment(moment: Moment): string {
       'short channel id': moment.shortChannelId,
       time: localTimeToMs(moment.timeMs),
       height: moment.blockHeight,
+      story: moment.story,
       'new states': renderChanges(moment.transitions, moment.htlcChanges),
       state: moment.state,
       statechart: renderState(moment.stateValue),

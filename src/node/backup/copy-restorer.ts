@@ -1,3 +1,4 @@
+import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/deadlines.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { BackupContent } from '../../backup/backup-content.ts';
@@ -8,7 +9,6 @@ import { withoutAddresses, type RestorePlan } from '../../backup/restore.ts';
 import { MAX_REORG_DEPTH } from '../../chain/follower.ts';
 import type { Turn, TurnEvent } from '../../runtime/turn.ts';
 import { fromBackup } from '../../streams/backup.ts';
-import { FUNDING_TIMEOUT_BLOCKS } from '../chain/chain-feed.ts';
 import { FundingHistory } from '../chain/funding-history.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodeParts } from '../node-parts.ts';

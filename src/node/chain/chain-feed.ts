@@ -1,5 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcing.ts';
+import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/deadlines.ts';
 import { revokedNumberOf } from '../../../machines/channel/spending.ts';
 import type { Block, BlockRef, ChainEvent } from '../../chain/chain.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
@@ -9,12 +10,6 @@ import type { Database } from '../../storage/database.ts';
 import type { Streams } from '../../streams/streams.ts';
 import type { Wallet } from '../../wallet/wallet.ts';
 import { BlockWatch } from './block-watch.ts';
-
-/**
- * BOLT 2, "The `channel_ready` Message": after so many blocks the accepter of a channel forgets a funding that never
- * confirmed.
- */
-export const FUNDING_TIMEOUT_BLOCKS = 2_016;
 
 /**
  * Takes the chain's events into turns. What a block changes in channels, in the wallet and in the node's position in

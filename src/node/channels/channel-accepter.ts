@@ -1,5 +1,6 @@
 import { equals, fromString } from 'uint8arrays';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { OPENING_TIMEOUT_MS } from '../../../machines/channel/deadlines.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
@@ -9,7 +10,6 @@ import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import type { Turn } from '../../runtime/turn.ts';
-import { OPENING_TIMEOUT_MS } from './channel-opener.ts';
 import { acceptedTerms, typeRefusal } from './opening-terms.ts';
 
 export interface ChannelAccepterOptions {

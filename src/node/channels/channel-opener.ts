@@ -2,6 +2,7 @@ import { createActor, type ActorRefFrom } from 'xstate';
 import { batchMachine } from '../../../machines/batch/batch.machine.ts';
 import type { BatchEffect, BatchEvent, FundRequest } from '../../../machines/batch/batch.ts';
 import type { ChannelData, ChannelFailure } from '../../../machines/channel/data.ts';
+import { OPENING_TIMEOUT_MS } from '../../../machines/channel/deadlines.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { Msat, NodeId, Sat } from '../../../protocols/units.ts';
@@ -50,12 +51,6 @@ export interface ChannelOpenerOptions {
   readonly blockHeight: () => number;
   readonly logger: Pick<Logger, 'error'>;
 }
-
-/**
- * An opening may take this long from `open_channel` to the signatures. A silent peer must not keep a user waiting, nor
- * occupy a place among the channels that wait for their funding.
- */
-export const OPENING_TIMEOUT_MS = 300_000;
 
 /** The peers of the other channels see this reason, so it names nobody. */
 const GIVEN_UP = 'another channel that the same transaction was to fund could not be opened';

@@ -1,13 +1,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { Waypoints } from '../../../src/channels/waypoints.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { ChannelEnd, openChannel } from '../../../scripts/bench/channel-ends.ts';
 import { batch } from '../../../scripts/bench/traffic.ts';
 import { rowText } from '../../../src/channels/journal.ts';
-import { replayTo } from '../../../src/channels/moment.ts';
+import { replayTo, type Moment } from '../../../src/channels/moment.ts';
 import { ChannelReplay, replayChannel } from '../../../src/channels/replay.ts';
 import { rechained } from '../../harness/audit/journal-forger.ts';
 import { Bench } from '../../harness/node/bench.ts';
@@ -167,6 +168,26 @@ describe('a moment', () => {
       expect(moment?.channel.localPoint(number)).toEqual(replay.localPoint(number));
     }
     expect(await replayTo(store, index, replay.next)).toBeUndefined();
+  });
+
+  it('is the same from a waypoint, for which few entries are read', async () => {
+    const {
+      bench: { store },
+      index,
+    } = busyBench({ checkpointEntries: 1_000, keepEntries: 0 });
+    const last = store.journalHead(index)!.length - 1;
+    const waypoints = new Waypoints();
+    await replayTo(store, index, last, waypoints);
+    expect(last).toBeGreaterThan(20);
+    const factsOf = (moment: Moment | undefined): string =>
+      encodeJson([moment?.channel.snapshot, moment?.previous ?? null, moment?.sent, moment?.hash]);
+    const reads = vi.spyOn(store, 'journal');
+    for (let sequence = last; sequence >= 0; sequence--) {
+      const whole = await replayTo(store, index, sequence);
+      reads.mockClear();
+      expect(factsOf(await replayTo(store, index, sequence, waypoints))).toBe(factsOf(whole));
+      expect(reads.mock.calls.reduce((sum, [, , limit]) => sum + limit, 0)).toBeLessThanOrEqual(20);
+    }
   });
 
   it('is gone with the entries that were dropped', async () => {

@@ -22,6 +22,7 @@ import { chartOf, whatOf } from '../closing/pending-view.ts';
 import { whyOf } from '../closing/why.ts';
 import { commitmentsOf } from './commitment-views.ts';
 import { confirmationsOf, entryView, htlcViews, isPendingIn } from './part-views.ts';
+import { storyOf } from './story/story.ts';
 
 type MomentView = Output<'moment'>;
 
@@ -38,17 +39,15 @@ export function momentView(
   moment: Moment,
   around: MomentSurroundings,
 ): Omit<MomentView, 'channelId' | 'first' | 'total'> {
-  const { localPoint, wallet, ended } = around;
-  return {
-    ...stateView(moment, localPoint),
-    ...endView(moment, subjectThen(moment, around), { ...wallet, ...hereThen(moment) }, ended),
-  };
+  const { localPoint, wallet, alias, ended } = around;
+  const end = endView(moment, subjectThen(moment, around), { ...wallet, ...hereThen(moment) }, ended);
+  return { ...stateView(moment, localPoint), story: storyOf(moment, end.pending?.outputs ?? [], alias), ...end };
 }
 
 function stateView(
-  { entry, hash, sent, channel, blockHeight }: Moment,
+  { entry, hash, sent, channel, previous, blockHeight }: Moment,
   localPoint: PerCommitmentPoint,
-): Omit<MomentView, 'channelId' | 'first' | 'total'> {
+): Omit<MomentView, 'channelId' | 'first' | 'total' | 'story'> {
   const { data, htlcs, snapshot } = channel;
   const { value } = snapshot;
   const { transitions, htlcs: htlcChanges } = entryView({ entry, hash });
@@ -67,6 +66,7 @@ function stateView(
     feeratePerKw: data.feeratePerKw,
     state: lifecycleOf(value),
     stateValue: wholeValue(value),
+    stateValueBefore: wholeValue(previous?.value ?? value),
     capacitySat: data.fundingSatoshis,
     localMsat,
     remoteMsat,

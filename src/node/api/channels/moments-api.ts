@@ -5,6 +5,7 @@ import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { ChannelStore } from '../../../channels/channel-store.ts';
 import { replayTo } from '../../../channels/moment.ts';
+import { Waypoints } from '../../../channels/waypoints.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hereOf } from '../closing/pending-api.ts';
@@ -24,11 +25,12 @@ export interface MomentsApiParts extends EndingParts {
 export function momentsApi(node: MomentsApiParts): Pick<NodeApi, 'moment'> {
   const { channelStore: store, options } = node;
   const endings = new EndingSearch();
+  const waypoints = new Waypoints();
   return {
     moment: async ({ channel: ref, sequence }) => {
       const { data } = findChannel(node, ref).snapshot;
       const index = data.channelIndex;
-      const moment = await replayTo(store, index, sequence);
+      const moment = await replayTo(store, index, sequence, waypoints);
       const first = store.journalStart(index) ?? 0;
       const total = store.journalHead(index)?.length ?? 0;
       if (moment === undefined) {

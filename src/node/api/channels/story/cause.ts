@@ -1,0 +1,177 @@
+/**
+ * Words the event of an entry. A channel may refuse or ignore any event, so each phrase that claims a result looks at
+ * the channel's data for it.
+ */
+import type { FundingSpent } from '../../../../../machines/channel/events.ts';
+import { decodeMessage, type Message } from '../../../../../protocols/wire/messages.ts';
+import { printableText } from '../../../../../protocols/wire/text.ts';
+import { formatMsat } from '../../../../amounts.ts';
+import { peersWords } from '../../../../channels/entry-words.ts';
+import { perVbyte } from '../../../../feerates.ts';
+import { closingKindOf } from '../../closing/closing-view.ts';
+import type { Scene } from './scene.ts';
+import { commitmentChanges, htlcWords, knownHtlc } from './updates.ts';
+
+/** Longer texts of the peer are cut. The entry's message has all of them. */
+const MOST_QUOTED = 120;
+
+/** Returns undefined for an event of this node that its messages tell in full. */
+export function causeOf(scene: Scene): string | undefined {
+  const { entry, before, after, effects, sent, peer } = scene;
+  const { event } = entry;
+  const unlessSent = (words: string): string | undefined => (sent.length === 0 ? words : undefined);
+  switch (event.type) {
+    case 'message':
+      return `${peer} ${messageWords(scene, decodeMessage(entry.wire ?? new Uint8Array()))}`;
+    case 'created':
+      return `this node began the journal of a channel with ${peer}`;
+    case 'checkpoint':
+      return 'this node wrote the whole state into the journal, which changed nothing';
+    case 'restored':
+      return 'this node started again and read the channel from its disk';
+    case 'recover':
+      return 'the channel came back from a backup';
+    case 'outdated':
+      return 'a tower knew a later state of the channel than our disk';
+    case 'connected':
+      return `the connection to ${peer} came up`;
+    case 'disconnected':
+      return `the connection to ${peer} ended`;
+    case 'answerOverdue':
+      return `${peer} did not send ${event.message} in time`;
+    case 'open':
+      return unlessSent('this node was told to open the channel');
+    case 'openingTimedOut':
+      return 'the time for the opening ran out';
+    case 'placeNeeded':
+      return `${peer} asked for more unfunded channels than this node allows`;
+    case 'giveAlias':
+      return 'this node chose an alias for the channel';
+    case 'fundingReady':
+      return 'our wallet made the funding transaction';
+    case 'fundingUnavailable':
+      return 'no funding transaction could be made';
+    case 'fundingTimedOut':
+      return 'the funding transaction did not confirm in time';
+    case 'fundingMissing':
+      return 'the funding transaction is neither in a block nor in the mempool';
+    case 'fundingSeen':
+      return 'the funding transaction is in the mempool';
+    case 'fundingDoubleSpent':
+      return 'another transaction spent the coins of the funding transaction';
+    case 'fundingDepth':
+      return event.depth === 0
+        ? 'a reorg took the funding transaction out of its block'
+        : `the funding transaction has ${event.depth} ${event.depth === 1 ? 'confirmation' : 'confirmations'}`;
+    case 'fundingSpent':
+      return spendWords(scene, event);
+    case 'blockConnected':
+      return `block ${event.height} came`;
+    case 'blockDisconnected':
+      return `a reorg removed block ${event.height}`;
+    case 'addHtlc': {
+      const refusal = effects.find((effect) => effect.type === 'htlcRefused');
+      return refusal && `this node could not offer an HTLC of ${formatMsat(event.amountMsat)} sat (${refusal.reason})`;
+    }
+    case 'removeHtlc': {
+      const verb = event.removal.kind === 'fulfilled' ? 'fulfill' : 'fail';
+      return unlessSent(`this node chose to ${verb} ${knownHtlc(scene, 'received', event.id)}, and sent nothing`);
+    }
+    case 'setFeerate':
+      return unlessSent(`this node considered a feerate of ${perVbyte(event.feeratePerKw)}, and did not propose it`);
+    case 'closingFeerate':
+      return `the estimated feerate for a close became ${perVbyte(event.feeratePerKw)}`;
+    case 'quiesce':
+      return 'this node was told to ask for quiescence';
+    case 'quiescenceTimedOut':
+      return 'the time for quiescence ran out';
+    case 'close':
+      return `this node was told to close the channel together with ${peer}, at ${perVbyte(event.feeratePerKw)}`;
+    case 'forceClose':
+      return `this node was told to close the channel without ${peer}`;
+    case 'turnEnded':
+      return after.data.remoteCommitmentNumber > before.data.remoteCommitmentNumber
+        ? undefined
+        : 'this node ended a turn without a signature';
+  }
+}
+
+function messageWords(scene: Scene, message: Message): string {
+  const [was, is] = [scene.before.data, scene.after.data];
+  const plain = `sent ${message.type}`;
+  const ifTaken = (isTaken: boolean, words: string): string => (isTaken ? words : plain);
+  const hasSignedFirst = was.localSignatures === undefined && is.localSignatures !== undefined;
+  switch (message.type) {
+    case 'open_channel':
+      return `asked for a channel of ${message.fundingSatoshis} sat`;
+    case 'accept_channel':
+      return ifTaken(was.remote === undefined && is.remote !== undefined, 'accepted the channel');
+    case 'funding_created':
+      return ifTaken(hasSignedFirst, 'named the funding output and signed our first commitment');
+    case 'funding_signed':
+      return ifTaken(hasSignedFirst, 'signed our first commitment');
+    case 'channel_ready':
+      return 'said that it is ready to use the channel';
+    case 'update_add_htlc':
+      return `offered us ${htlcWords(message)}`;
+    case 'update_fulfill_htlc':
+    case 'update_fail_htlc':
+    case 'update_fail_malformed_htlc': {
+      const stateIn = ({ htlcs }: Scene['after']): string | undefined =>
+        htlcs.find(({ details }) => details.direction === 'offered' && details.id === message.id)?.state;
+      const htlc = knownHtlc(scene, 'offered', message.id);
+      return ifTaken(
+        stateIn(scene.after) === 'RCVD_REMOVE_HTLC' && stateIn(scene.before) !== 'RCVD_REMOVE_HTLC',
+        message.type === 'update_fulfill_htlc' ? `fulfilled our ${htlc} with its preimage` : `failed our ${htlc}`,
+      );
+    }
+    case 'update_fee':
+      return `proposed a feerate of ${perVbyte(message.feeratePerKw)}`;
+    case 'commitment_signed':
+      return ifTaken(
+        is.localCommitmentNumber > was.localCommitmentNumber,
+        `signed our commitment ${is.localCommitmentNumber}${commitmentChanges(scene, 'local')}`,
+      );
+    case 'revoke_and_ack':
+      return ifTaken(is.remoteRevocations > was.remoteRevocations, `revoked its commitment ${was.remoteRevocations}`);
+    case 'channel_reestablish':
+      return 'said with channel_reestablish where it stands';
+    case 'shutdown':
+      return 'sent shutdown, to close the channel together';
+    case 'closing_signed':
+      return `named a closing fee of ${message.feeSatoshis} sat`;
+    case 'closing_complete':
+      return `proposed a closing transaction and offered to pay its fee of ${message.feeSatoshis} sat`;
+    case 'closing_sig':
+      return ifTaken(
+        scene.effects.some(({ type }) => type === 'broadcastSimpleClose'),
+        'signed our closing transaction',
+      );
+    case 'stfu':
+      return message.initiator === 1 ? 'asked for quiescence' : 'agreed to quiescence';
+    case 'warning':
+    case 'error': {
+      const text = printableText(message.data);
+      const quoted = peersWords(text.length > MOST_QUOTED ? `${text.slice(0, MOST_QUOTED)}…` : text);
+      return `sent the ${message.type} ${quoted}`;
+    }
+    default:
+      return plain;
+  }
+}
+
+function spendWords({ after, peer }: Scene, { depth, blockHeight }: FundingSpent): string {
+  if (depth === 0) return `a reorg took a spend of the funding output out of block ${blockHeight}`;
+  const number = after.data.ending?.commitmentNumber;
+  const kind = after.data.fundingSpend === undefined ? undefined : closingKindOf(after);
+  const spends = {
+    mutual: 'the closing transaction',
+    local: `our commitment ${number}`,
+    remote: `${peer}'s commitment ${number}`,
+    remoteNext: `${peer}'s commitment ${number}`,
+    revoked: `commitment ${number}, which ${peer} had revoked, so ${peer} cheated`,
+    ahead: `a commitment of ${peer} that our lost state does not know`,
+    unknown: 'a spend of the funding output that this node cannot explain',
+  };
+  return `block ${blockHeight} holds ${kind === undefined ? 'a transaction that this node watched for' : spends[kind]}`;
+}

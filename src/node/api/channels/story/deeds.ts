@@ -1,0 +1,92 @@
+/** Words what this node did in an entry. Each phrase follows "we". */
+import type { ChannelEffect } from '../../../../../machines/channel/effects.ts';
+import type { Message } from '../../../../../protocols/wire/messages.ts';
+import { perVbyte } from '../../../../feerates.ts';
+import { listed, type Scene } from './scene.ts';
+import { commitmentChanges, htlcWords, knownHtlc } from './updates.ts';
+
+export function deedsOf(scene: Scene): string[] {
+  const { entry, effects } = scene;
+  // A checkpoint only repeats an earlier signature.
+  if (entry.event.type === 'checkpoint') return [];
+  const isHeard = hasConnection(scene);
+  const others = effects.filter(({ type }) => isHeard || type !== 'disconnect');
+  return [...(isHeard ? sentWords(scene) : []), ...new Set(others.flatMap((each) => effectWords(scene, each) ?? []))];
+}
+
+/** The node drops a message for a peer that is not connected. */
+function hasConnection({ entry: { event }, before }: Scene): boolean {
+  if (event.type === 'disconnected' || event.type === 'restored') return false;
+  return event.type === 'connected' || before.value.connection !== 'offline';
+}
+
+function sentWords(scene: Scene): string[] {
+  const { entry, sent } = scene;
+  const isResuming = entry.event.type === 'message' && entry.event.name === 'channel_reestablish';
+  // A new connection may repeat hundreds of messages, and none of them is a new step.
+  if (sent.length > 3 || (isResuming && sent.length > 0))
+    return [`sent ${listed([...new Set(sent.map(({ type }) => type))])}`];
+  return sent.map((message) => messageWords(scene, message));
+}
+
+function messageWords(scene: Scene, message: Message): string {
+  const { before, after, peer } = scene;
+  switch (message.type) {
+    case 'open_channel':
+      return `asked ${peer} for a channel of ${message.fundingSatoshis} sat`;
+    case 'accept_channel':
+      return 'accepted it';
+    case 'funding_created':
+    case 'funding_signed':
+      return `signed ${peer}'s first commitment`;
+    case 'channel_ready':
+      return 'said that we are ready to use the channel';
+    case 'update_add_htlc':
+      return `offered ${peer} ${htlcWords(message)}`;
+    case 'update_fulfill_htlc':
+      return `fulfilled ${peer}'s ${knownHtlc(scene, 'received', message.id)} with its preimage`;
+    case 'update_fail_htlc':
+    case 'update_fail_malformed_htlc':
+      return `failed ${peer}'s ${knownHtlc(scene, 'received', message.id)}`;
+    case 'update_fee':
+      return `proposed a feerate of ${perVbyte(message.feeratePerKw)}`;
+    case 'commitment_signed':
+      return `signed ${peer}'s commitment ${after.data.remoteCommitmentNumber}${commitmentChanges(scene, 'remote')}`;
+    case 'revoke_and_ack':
+      return `revoked our commitment ${before.data.localCommitmentNumber}`;
+    case 'closing_signed':
+      return `signed a closing transaction with a fee of ${message.feeSatoshis} sat`;
+    case 'closing_complete':
+      return `proposed a closing transaction whose fee of ${message.feeSatoshis} sat we pay`;
+    case 'closing_sig':
+      return 'signed it';
+    case 'announcement_signatures':
+      return "signed the channel's announcement";
+    case 'warning':
+      return 'sent a warning';
+    case 'error':
+      return 'sent an error';
+    default:
+      return `sent ${message.type}`;
+  }
+}
+
+function effectWords({ after }: Scene, effect: ChannelEffect): string | undefined {
+  switch (effect.type) {
+    case 'broadcastFunding':
+      return 'broadcast the funding transaction';
+    case 'broadcastCommitment':
+      return `broadcast our commitment ${after.data.localCommitmentNumber}`;
+    case 'broadcastClosing':
+    case 'broadcastSimpleClose':
+      return 'broadcast the closing transaction';
+    case 'broadcastTransaction':
+      return 'broadcast it again';
+    case 'announceChannel':
+      return 'announced the channel to the network';
+    case 'disconnect':
+      return `hung up (${effect.reason})`;
+    default:
+      return undefined;
+  }
+}

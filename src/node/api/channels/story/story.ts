@@ -1,0 +1,25 @@
+/** Tells an entry of a channel's journal in one sentence: what happened, what can come next, and until when. */
+import type { Moment } from '../../../../channels/moment.ts';
+import type { PendingOutput } from '../../closing/pending-view.ts';
+import { causeOf } from './cause.ts';
+import { deedsOf } from './deeds.ts';
+import { fateOf } from './fate.ts';
+import { nextOf } from './next.ts';
+import { outputNews } from './on-chain.ts';
+import { listed, type Scene } from './scene.ts';
+
+/** A stranger chooses the alias. It becomes part of the sentence only as one word that cannot be taken for us. */
+const NAME = /^(?!(?:we|us|our)$)[\p{L}\p{N}][\p{L}\p{N}._-]*$/iu;
+
+/** `outputs` are the views of the channel's outputs after the entry. The peer goes by its alias, if it has one. */
+export function storyOf(moment: Moment, outputs: readonly PendingOutput[], alias = ''): string {
+  const after = moment.channel.snapshot;
+  const peer = NAME.test(alias) ? alias : 'the peer';
+  const scene: Scene = { ...moment, before: moment.previous ?? after, after, outputs, peer };
+  const deeds = listed(deedsOf(scene));
+  const happened = [causeOf(scene), fateOf(scene), ...outputNews(scene), deeds !== '' && `we ${deeds}`].filter(Boolean);
+  const sentence = `${happened.length > 2 ? happened.join('; ') : happened.join(', and ')}; now ${nextOf(scene)}.`;
+  return sentence.startsWith(`${alias} `) && alias === peer
+    ? sentence
+    : sentence.charAt(0).toUpperCase() + sentence.slice(1);
+}
