@@ -2,6 +2,7 @@
 import { chartOf } from './charts.ts';
 import type { LaidOutChart } from './laid-out.ts';
 import { layOut, type Drawn } from './layout.ts';
+import type { Chart } from './model.ts';
 import { chartNames } from './names.ts';
 import { overviewOf } from './overview.ts';
 import { chartPage, indexPage, partsFile, partsPage } from './pages.ts';
@@ -39,11 +40,13 @@ function filesOf(drawn: Drawn): [string, string][] {
 export const picturesOf = ({ chart, whole, parts }: Drawn): LaidOutChart[] =>
   parts.length === 0 ? [whole] : [overviewOf(chart), ...parts];
 
-/** Returns the files for the dashboard: each chart with the positions of its parts. */
+/** Returns the files for the dashboard: each chart with the positions of its parts, and its transitions. */
 export function dashboardData(all: readonly Drawn[]): Files {
-  return new Map(all.map(({ whole }) => [`${whole.name}.json`, compact(whole)]));
+  return new Map(
+    all.map(({ whole, chart: { transitions } }) => [`${whole.name}.json`, compact({ ...whole, transitions })]),
+  );
 }
 
 /** Rounds positions to a tenth of a pixel, which is exact enough. */
-const compact = (chart: LaidOutChart): string =>
+const compact = (chart: LaidOutChart & Pick<Chart, 'transitions'>): string =>
   JSON.stringify(chart, (_key, value: unknown) => (typeof value === 'number' ? Math.round(value * 10) / 10 : value));

@@ -12,9 +12,8 @@ import { run, runnel } from '../harness/cli/in-process.ts';
 import { isThorough } from '../harness/effort.ts';
 
 const HOSTILE = '<img src=x onerror=alert(1)><!--<script>';
-const pictures = process.env.RUNNEL_SCREENSHOTS;
-/** The peer ends the channel with this error. The manual's picture gets a plain one. */
-const ERROR = pictures === undefined ? `this node gives up </script>${HOSTILE}` : 'this node is shutting down for good';
+/** The peer ends the channel with this error. */
+const ERROR = `this node gives up </script>${HOSTILE}`;
 const CORRECT = 'Everything in the file is correct.';
 const AGREE = 'Both files are correct, and agree on every commitment that both contain.';
 
@@ -69,7 +68,6 @@ describeInBrowser('the viewer of audit files', () => {
     await visitor.seesHeading(CORRECT);
     await visitor.sees(`The peer ended the channel with an error, saying: “${ERROR}”`);
     await visitor.sees(/^250\s001\.501 sat in 2 HTLCs$/);
-    if (pictures !== undefined) await visitor.page.screenshot({ path: join(pictures, 'audit-viewer.png') });
 
     await visitor.fills('Payment hash, or its first digits', 'zz');
     const rows = visitor.find('group', 'Table of payments').locator('tbody tr');

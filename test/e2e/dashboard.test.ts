@@ -236,9 +236,7 @@ describeInBrowser("a node's dashboard", () => {
       for (const [hash, heading] of places) {
         await visitor.goTo(hash);
         await visitor.seesHeading(heading);
-        // The chart of a channel takes axe most of a minute: it is drawn as the others are.
-        const without = hash.startsWith('#/channel/') ? '.chart svg' : undefined;
-        expect(await visitor.accessibilityProblems(rules, without), hash).toEqual([]);
+        expect(await visitor.accessibilityProblems(rules), hash).toEqual([]);
       }
       await visitor.goTo('#/overview');
       await visitor.clicks('button', 'Pay an invoice');
@@ -262,6 +260,18 @@ describeInBrowser("a node's dashboard", () => {
           `${hash} at ${width}`,
         ).toBeLessThanOrEqual(width);
       }
+    }
+  });
+
+  it('draws no text of a chart below 11 pixels, fitted or in detail', async () => {
+    await open({ width: 1_440, height: 900 });
+    for (const hash of [`#/channel/${channelId}`, '#/chart/htlc', '#/chart/payment']) {
+      await visitor.goTo(hash);
+      await visitor.page.locator('svg.outline').waitFor();
+      expect(await visitor.textsBelow(11), hash).toEqual([]);
+      await visitor.clicks('button', 'Details');
+      await visitor.page.locator('svg.detailed').waitFor();
+      expect(await visitor.textsBelow(11), hash).toEqual([]);
     }
   });
 

@@ -99,8 +99,11 @@ describeInBrowser('the pictures in docs/screenshots', () => {
 
       const { channels } = await alice.client.channels();
       const channel = channels.find(({ capacitySat }) => capacitySat === 10_000_000n)!;
-      await light.goTo(`#/@alice/channel/${channel.channelId}/at/30`);
-      await light.seesHeading('Entry 30');
+      const { entries } = await alice.client.journal({ channel: channel.channelId, from: 0, limit: 200 });
+      const { sequence } = entries.find(({ sent }) => sent?.includes('commitment_signed'))!;
+      await light.page.setViewportSize({ width: 1_440, height: 900 });
+      await light.goTo(`#/@alice/channel/${channel.channelId}/at/${sequence}`);
+      await light.seesHeading(`Entry ${sequence}`);
       await rest(2);
       await take(light, 'channel');
 

@@ -1,46 +1,19 @@
 /** Somebody who looks at the dashboard: headless Chromium, driven by what a person sees and does. */
-import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { AxeBuilder } from '@axe-core/playwright';
-import { chromium, type Browser, type Locator, type Page } from 'playwright-core';
+import type { Browser, Locator, Page } from 'playwright-core';
 import { describe } from 'vitest';
+import { findChromium, startBrowser } from '../../scripts/bench/chromium.ts';
+
+export { findChromium, startBrowser };
 
 const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
 
 export type Role = Parameters<Page['getByRole']>[0];
 
-/** Chromium of `RUNNEL_CHROMIUM`, or the first of its names on the PATH; undefined where there is none. */
-export function findChromium(): string | undefined {
-  const named = process.env.RUNNEL_CHROMIUM;
-  if (named !== undefined) return existsSync(named) ? named : undefined;
-  for (const name of ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable']) {
-    try {
-      return execFileSync('which', [name], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
-    } catch {
-      // Another name, perhaps.
-    }
-  }
-  return undefined;
-}
-
 /** `describe` for tests in a browser: they are skipped, and say so, where there is none. */
 export function describeInBrowser(title: string, tests: () => void): void {
   if (findChromium() !== undefined) describe(title, tests);
   else describe.skip(`${title} (skipped: no Chromium; install it, or name one with RUNNEL_CHROMIUM)`, tests);
-}
-
-export async function startBrowser(): Promise<Browser> {
-  return chromium.launch({
-    executablePath: findChromium(),
-    args: [
-      '--no-sandbox',
-      '--disable-gpu',
-      '--no-first-run',
-      '--disable-background-networking',
-      '--disable-component-update',
-      '--disable-sync',
-    ],
-  });
 }
 
 export interface Look {
@@ -129,12 +102,20 @@ export class Visitor {
     );
   }
 
-  /**
-   * What axe finds against WCAG 2.2 AA, or against its contrast alone, each as a line; `without` what a selector names.
-   */
-  async accessibilityProblems(of: 'all' | 'contrast' = 'all', without?: string): Promise<string[]> {
+  /** Returns the texts that are drawn smaller than `pixels`, after any scaling of a picture, each with its size. */
+  textsBelow(pixels: number): Promise<string[]> {
+    return this.page.evaluate(`[...document.body.querySelectorAll('*')].flatMap((element) => {
+      const text = [...element.childNodes].find((node) => node.nodeType === Node.TEXT_NODE && node.data.trim() !== '');
+      if (text === undefined || !element.checkVisibility()) return [];
+      const { a = 1, d = 1 } = element.getScreenCTM?.() ?? {};
+      const size = parseFloat(getComputedStyle(element).fontSize) * Math.min(a, d);
+      return size < ${pixels} - 0.005 ? [size.toFixed(2) + ' px: ' + text.data] : [];
+    })`);
+  }
+
+  /** What axe finds against WCAG 2.2 AA, or against its contrast alone, each as a line. */
+  async accessibilityProblems(of: 'all' | 'contrast' = 'all'): Promise<string[]> {
     const axe = new AxeBuilder({ page: this.page });
-    if (without !== undefined) axe.exclude(without);
     const { violations } = await (of === 'all' ? axe.withTags(RULES) : axe.withRules('color-contrast')).analyze();
     return violations.flatMap(({ id, nodes }) =>
       nodes.map(({ html, failureSummary }) => `${id}: ${html.slice(0, 160)} ${failureSummary ?? ''}`),

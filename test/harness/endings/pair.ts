@@ -17,18 +17,24 @@ const PUSHED_MSAT = 400_000_000n;
 export async function playPair(end: EndingCase, inspect?: (mesh: Mesh) => Promise<string[]>): Promise<string[]> {
   const mesh = await meshFor(end);
   return telling(mesh, async () => {
-    const { channel, htlc } = await openFor(mesh, end);
-    await channel.prepare();
-    await channel.toTheChain();
-    await mine(mesh);
-    channel.expectSeen();
-    mesh.heal(channel.nodes.opener, channel.nodes.accepter);
-    if (end.fate === 'fulfilled after') await htlc.learn();
-    if (end.reorg) await channel.orphan();
-    if (end.fate === 'taken by the cheater') await channel.cheatAgain();
-    await mineUntil(mesh, 'the channel is closed', () => channel.isOver, end.reorg ? channel.unburier() : undefined);
+    const { channel, htlc } = await playEnding(mesh, end);
     return [...(await faultsOf(mesh, channel, htlc)), ...((await inspect?.(mesh)) ?? [])];
   });
+}
+
+/** Takes the channel of a case from its opening to its last confirmation. */
+export async function playEnding(mesh: Mesh, end: EndingCase): Promise<{ channel: ChannelEnding; htlc: Htlc }> {
+  const { channel, htlc } = await openFor(mesh, end);
+  await channel.prepare();
+  await channel.toTheChain();
+  await mine(mesh);
+  channel.expectSeen();
+  mesh.heal(channel.nodes.opener, channel.nodes.accepter);
+  if (end.fate === 'fulfilled after') await htlc.learn();
+  if (end.reorg) await channel.orphan();
+  if (end.fate === 'taken by the cheater') await channel.cheatAgain();
+  await mineUntil(mesh, 'the channel is closed', () => channel.isOver, end.reorg ? channel.unburier() : undefined);
+  return { channel, htlc };
 }
 
 export function meshFor(end: EndingCase): Promise<Mesh> {

@@ -7,62 +7,53 @@ import type {
   Point,
   TextLine,
 } from '../../../../statechart/laid-out.ts';
+import { runsWidth } from '../../../../statechart/text.ts';
+import { ArrowHead } from './arrow-head.tsx';
 import { Groups } from './groups.tsx';
+import { moveFocus } from './roving.ts';
+import type { Hop } from './taken.ts';
+import { isBelow, isWithin } from './tree.ts';
 
-/** Draws a chart. The Tab key stops at it only once, and the arrow keys move from state to state. */
-export function ChartSvg(props: {
+export interface ChartSvgProps {
   readonly chart: LaidOutChart;
+  /** Only this state is drawn, with all that is inside it. */
+  readonly region: LaidOutState;
   readonly active: ReadonlySet<string>;
+  /** The ways out of these states stand out. */
+  readonly focus: ReadonlySet<string>;
+  readonly hops: readonly Hop[];
   readonly chosen: string | undefined;
-  readonly scale: number | undefined;
+  readonly scale: number;
   readonly label: string;
   readonly onChoose: (id: string) => void;
-}) {
-  const { chart, active, chosen, scale, label, onChoose } = props;
+}
+
+/** Draws a region of a chart as the build has laid it out. */
+export function ChartSvg({ chart, region, active, focus, hops, chosen, scale, label, onChoose }: ChartSvgProps) {
   const arrow = useId();
-  const states = chart.nodes.filter(({ path }) => path.length > 0);
-  const first = chosen ?? states.find(({ id, type }) => active.has(id) && type !== 'parallel')?.id ?? states[0]?.id;
-  const move = (event: KeyboardEvent): void => {
-    const at = states.findIndex(({ id }) => id === (event.target as Element).getAttribute('data-id'));
-    const steps: Readonly<Record<string, number>> = {
-      ArrowDown: at + 1,
-      ArrowRight: at + 1,
-      ArrowUp: at - 1,
-      ArrowLeft: at - 1,
-      Home: 0,
-      End: states.length - 1,
-    };
-    const to = steps[event.key];
-    if (at < 0 || to === undefined) return;
-    event.preventDefault();
-    const next = states[Math.max(0, Math.min(states.length - 1, to))];
-    const element = [...(event.currentTarget as Element).querySelectorAll<SVGGElement>('[data-id]')].find(
-      (one) => one.dataset.id === next?.id,
-    );
-    element?.focus();
+  const { x, y, width, height } = region;
+  const isInside = (point: Point | undefined): boolean =>
+    point !== undefined && point.x >= x && point.x <= x + width && point.y >= y && point.y <= y + height;
+  const states = chart.nodes.filter(({ id }) => isBelow(id, region.id));
+  const first = chosen ?? states.findLast(({ id }) => active.has(id))?.id ?? states[0]?.id;
+  const kindOf = ({ source, target, transitions, isInwards }: LaidOutEdge): string => {
+    if (hops.some(({ transition, to }) => transitions.includes(transition.id) && isWithin(to, target))) return 'taken';
+    return focus.has(source) && !isInwards ? 'next' : 'other';
   };
   return (
     <svg
-      viewBox={`0 0 ${chart.width} ${chart.height}`}
-      class={scale === undefined ? 'fitted' : undefined}
-      width={chart.width * (scale ?? 1)}
-      height={chart.height * (scale ?? 1)}
+      class="detailed"
+      viewBox={`${x} ${y} ${width} ${height}`}
+      width={Math.ceil(width * scale)}
+      height={Math.ceil(height * scale)}
       role="group"
       aria-label={label}
-      onKeyDown={move}
+      onKeyDown={moveFocus}
     >
       <defs>
-        <marker
-          id={arrow}
-          viewBox="0 0 8 8"
-          refX="7"
-          refY="4"
-          markerWidth="8"
-          markerHeight="8"
-          orient="auto-start-reverse"
-        >
-          <path class="arrow" d="M0 0.5 8 4 0 7.5z" />
-        </marker>
+        <ArrowHead id={`${arrow}other`} kind="other" />
+        <ArrowHead id={`${arrow}next`} kind="next" />
+        <ArrowHead id={`${arrow}taken`} kind="taken" size={12} />
       </defs>
       <Groups chart={chart} />
       {states.map((state) => (
@@ -76,8 +67,8 @@ export function ChartSvg(props: {
         />
       ))}
       <g aria-hidden="true">
-        <Lines lines={chart.nodes.find(({ path }) => path.length === 0)?.text ?? []} />
-        {chart.references.map((reference) => (
+        <Lines lines={region.text} />
+        {chart.references.filter(isInside).map((reference) => (
           <Reference
             key={reference.id}
             reference={reference}
@@ -85,16 +76,21 @@ export function ChartSvg(props: {
             onChoose={onChoose}
           />
         ))}
-        {chart.initials.map(({ target, points }) => (
-          <g key={target} class="initial">
-            <circle cx={points[0]?.x} cy={points[0]?.y} r="4" />
-            <path d={lineThrough(points)} marker-end={`url(#${arrow})`} />
-          </g>
-        ))}
-        {chart.edges.map((edge) => (
-          <Edge key={edge.id} edge={edge} arrow={arrow} isActive={active.has(edge.source)} />
-        ))}
-        {chart.junctions.map(({ x, y }, index) => (
+        {chart.initials
+          .filter(({ points }) => isInside(points[0]))
+          .map(({ target, points }) => (
+            <g key={target} class="initial">
+              <circle cx={points[0]?.x} cy={points[0]?.y} r="4" />
+              <path d={lineThrough(points)} marker-end={`url(#${arrow}other)`} />
+            </g>
+          ))}
+        {/* The lines of a group share their points, so those that stand out are drawn last. */}
+        {['other', 'next', 'taken'].flatMap((kind) =>
+          chart.edges
+            .filter((edge) => isInside(edge.points[0]) && kindOf(edge) === kind)
+            .map((edge) => <Edge key={edge.id} edge={edge} arrow={arrow} kind={kind} />),
+        )}
+        {chart.junctions.filter(isInside).map(({ x, y }, index) => (
           <circle key={index} class="junction" cx={x} cy={y} r="2.5" />
         ))}
       </g>
@@ -125,7 +121,7 @@ function State(props: {
       class={classes.filter(Boolean).join(' ')}
       data-id={id}
       role="button"
-      tabIndex={isFirst ? 0 : -1}
+      tabindex={isFirst ? 0 : -1}
       aria-label={`${path.join(' › ')}${isActive ? ', active' : ''}`}
       aria-pressed={isChosen}
       onFocus={() => onChoose(id)}
@@ -162,29 +158,22 @@ function Reference({
   );
 }
 
-function Edge({
-  edge,
-  arrow,
-  isActive,
-}: {
-  readonly edge: LaidOutEdge;
-  readonly arrow: string;
-  readonly isActive: boolean;
-}) {
+function Edge({ edge, arrow, kind }: { readonly edge: LaidOutEdge; readonly arrow: string; readonly kind: string }) {
   return (
-    <g class={`edge ${isActive ? 'from-active' : ''} ${edge.isAlways ? 'always' : ''}`}>
-      <path d={lineThrough(edge.points)} marker-end={`url(#${arrow})`} />
+    <g class={`edge ${kind} ${edge.isAlways ? 'always' : ''}`}>
+      <path d={lineThrough(edge.points)} marker-end={`url(#${arrow}${kind})`} />
       {edge.isInwards && <circle class="ring" cx={edge.points[0]?.x} cy={edge.points[0]?.y} r="4" />}
       <Lines lines={edge.text} />
     </g>
   );
 }
 
+/** A line is held to the width that the layout has left for it, since a system without that font draws a wider one. */
 function Lines({ lines }: { readonly lines: readonly TextLine[] }) {
   return (
     <>
       {lines.map(({ x, y, runs }, index) => (
-        <text key={index} x={x} y={y}>
+        <text key={index} x={x} y={y} textLength={runsWidth(runs)} lengthAdjust="spacingAndGlyphs">
           {runs.map(({ kind, text }, place) => (
             <tspan key={place} class={`line-${kind}`}>
               {place === 0 ? text : ` ${text}`}

@@ -1,104 +1,161 @@
 import { useSignal } from '@preact/signals';
-import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { StateValue } from '../../../../api/fields.ts';
-import type { Box, LaidOutChart } from '../../../../statechart/laid-out.ts';
+import type { LaidOutState } from '../../../../statechart/laid-out.ts';
 import type { ChartName } from '../../../../statechart/names.ts';
 import { Loader } from '../../api/loader.ts';
 import { Loaded } from '../states.tsx';
 import { activeStates, activeWords } from './active.ts';
-import { ChartSvg } from './chart-svg.tsx';
-import { loadChart } from './load-chart.ts';
+import { Details } from './details.tsx';
+import { Legend } from './legend.tsx';
+import { loadChart, type ChartData } from './load-chart.ts';
+import { OutlineSvg } from './outline-svg.tsx';
+import { outlineOf, type OutlineRequest } from './outline.ts';
+import { Regions } from './regions.tsx';
 import { StateText } from './state-text.tsx';
+import { leadingRegion, takenHops, type Step } from './taken.ts';
+import { childrenOf, isBelow, isWithin } from './tree.ts';
 import './chart.css';
 
 interface Props {
   /** The state that the machine is in. Undefined for a chart without a machine. */
   readonly value?: StateValue | undefined;
+  /** The machine came to `value` by this step. Its transitions are lit, and their region is shown. */
+  readonly step?: Step | undefined;
   readonly label: string;
 }
 
-/** Shows a statechart with the active states of its machine highlighted. A selected state is explained. */
+/** Shows a statechart, one region at a time, with the active states of its machine lit and one state explained. */
 export function ChartView({ name, ...props }: Props & { readonly name: ChartName }) {
   const loader = useMemo(() => new Loader(() => loadChart(name)), [name]);
   useEffect(() => () => loader.end(), [loader]);
-  return <Loaded from={loader}>{(chart) => <Drawing chart={chart} {...props} />}</Loaded>;
+  return (
+    <Loaded from={loader}>
+      {(chart) => chart.nodes[0] && <Drawing key={name} chart={chart} root={chart.nodes[0]} {...props} />}
+    </Loaded>
+  );
 }
 
-const STEP = 1.3;
-/** A chart is not made smaller than this, since its text could not be read. The user scrolls instead. */
-const LEAST_FIT = 0.5;
-/** If a chart has several regions, the state of this one is kept in view. */
+/** The details are never drawn smaller than they were laid out, since their smallest text has 11 pixels. */
+const SCALES = [1, 1.3, 1.7, 2.2];
+/** If a chart has several regions, this one is shown until another changes. */
 const MAIN_REGION = 'lifecycle';
 
-const fitOf = ({ clientWidth }: HTMLElement, { width }: LaidOutChart): number => Math.min(1, clientWidth / width);
-
-/** Scrolls the chart, but nothing around it, to a state that is not in view. */
-function reveal(scroller: HTMLElement, { x, y, width, height }: Box, scale: number): void {
-  const { scrollLeft, scrollTop, clientWidth, clientHeight } = scroller;
-  const [left, top, right, bottom] = [x * scale, y * scale, (x + width) * scale, (y + height) * scale];
-  const isSeen =
-    left >= scrollLeft && right <= scrollLeft + clientWidth && top >= scrollTop && bottom <= scrollTop + clientHeight;
-  if (!isSeen)
-    scroller.scrollTo((left + right - clientWidth) / 2, Math.min(top - 16, (top + bottom - clientHeight) / 2));
-}
-
-function Drawing({ chart, value, label }: Props & { readonly chart: LaidOutChart }) {
+function Drawing(props: Props & { readonly chart: ChartData; readonly root: LaidOutState }) {
+  const { chart, root, value, step, label } = props;
+  const { nodes } = chart;
   const chosen = useSignal<string | undefined>(undefined);
-  const scale = useSignal<number | undefined>(undefined);
-  const scroller = useRef<HTMLDivElement>(null);
-  const active = useMemo(() => activeStates(chart.nodes, value), [chart, value]);
-  const state = chart.nodes.find(({ id }) => id === chosen.value);
-  const place =
-    chart.nodes.findLast(({ id, type, path }) => active.has(id) && type === 'atomic' && path[0] === MAIN_REGION) ??
-    chart.nodes.find(({ id, type }) => active.has(id) && type === 'atomic');
-  useEffect(() => {
-    const { current } = scroller;
-    if (current !== null && current.clientWidth / chart.width < LEAST_FIT) scale.value = LEAST_FIT;
-  }, [chart]);
-  useEffect(() => {
-    if (scroller.current !== null && place !== undefined)
-      reveal(scroller.current, place, scale.value ?? fitOf(scroller.current, chart));
-  }, [place, scale.value]);
-  const zoomBy = (factor: number): void => {
-    const shown = scale.value ?? (scroller.current === null ? 1 : fitOf(scroller.current, chart));
-    scale.value = Math.max(0.1, Math.min(3, shown * factor));
-  };
+  const pinned = useSignal<string | undefined>(undefined);
+  /** The place in `SCALES`, or undefined for the outline. */
+  const zoom = useSignal<number | undefined>(undefined);
+  const active = useMemo(() => activeStates(nodes, value), [chart, value]);
+  const hops = useMemo(() => (step && value ? takenHops(chart, step, value) : []), [chart, step, value]);
+
+  const regions = root.type === 'parallel' ? childrenOf(nodes, root) : [root];
+  const changed = regions.filter(({ id }) => hops.some(({ to }) => isWithin(to, id)));
+  const main = regions.find((each) => each.label === MAIN_REGION) ?? regions[0] ?? root;
+  const followed = useRef(main);
+  followed.current = leadingRegion(changed, main, hops, step?.event) ?? followed.current;
+  const region = regions.find(({ id }) => id === pinned.value) ?? followed.current;
+
+  const present = nodes.findLast(({ id }) => active.has(id) && isWithin(id, region.id));
+  useLayoutEffect(() => void (chosen.value = undefined), [present, region]);
+  const picked = nodes.find(({ id }) => id === chosen.value && isBelow(id, region.id));
+  const state = picked ?? present ?? region;
+  const focus = picked ? new Set(nodes.map(({ id }) => id).filter((id) => isWithin(picked.id, id))) : active;
+  const drawing = { active, chosen: picked?.id, label, onChoose: (id: string) => (chosen.value = id) };
+  const scale = zoom.value === undefined ? undefined : SCALES[zoom.value];
   return (
     <div class="chart">
-      <div class="chart-bar">
-        {value === undefined ? (
-          <span />
-        ) : (
-          <ul class="active-states" aria-label="Active states">
-            {activeWords(value).map((words) => (
-              <li key={words}>{words}</li>
-            ))}
-          </ul>
-        )}
-        <div class="chart-zoom">
-          <button type="button" aria-label={`Zoom into ${label}`} onClick={() => zoomBy(STEP)}>
-            +
-          </button>
-          <button type="button" aria-label={`Zoom out of ${label}`} onClick={() => zoomBy(1 / STEP)}>
-            −
-          </button>
-          <button type="button" onClick={() => (scale.value = undefined)}>
-            Fit
-          </button>
+      <div class={`chart-parts ${regions.length > 1 ? 'with-regions' : ''}`}>
+        <div class="chart-states">
+          {regions.length > 1 ? (
+            <Regions {...{ regions, value, changed }} shown={region} onChoose={(id) => (pinned.value = id)} />
+          ) : (
+            value !== undefined && (
+              <ul class="active-states" aria-label="Active states">
+                {activeWords(value).map((words) => (
+                  <li key={words}>{words}</li>
+                ))}
+              </ul>
+            )
+          )}
+          {pinned.value !== undefined && value !== undefined && (
+            <button type="button" class="follow" onClick={() => (pinned.value = undefined)}>
+              Follow the changes
+            </button>
+          )}
+        </div>
+        <div class="chart-drawing">
+          {scale === undefined ? (
+            <Fitted request={{ tree: chart, region, focus, hops }} {...drawing} />
+          ) : (
+            <Details {...{ chart, region, focus, hops, scale }} place={state} {...drawing} />
+          )}
+        </div>
+        <div class="chart-side">
+          <Zoom label={label} zoom={zoom.value} onZoom={(to) => (zoom.value = to)} />
+          <StateText
+            state={state}
+            isActive={value === undefined ? undefined : active.has(state.id)}
+            isChosen={picked !== undefined}
+          />
+          <Legend hasValue={value !== undefined} hasStep={step !== undefined} isDetailed={scale !== undefined} />
         </div>
       </div>
-      {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- what scrolls must be reachable by keyboard */}
-      <div class="chart-scroll" ref={scroller} role="group" aria-label={`${label}, drawn`} tabIndex={0}>
-        <ChartSvg
-          chart={chart}
-          active={active}
-          chosen={chosen.value}
-          scale={scale.value}
-          label={label}
-          onChoose={(id) => (chosen.value = id)}
-        />
-      </div>
-      <StateText state={state} isActive={state !== undefined && active.has(state.id)} hasValue={value !== undefined} />
+    </div>
+  );
+}
+
+/** Lays the outline out anew for the width that it gets. */
+function Fitted({
+  request,
+  ...drawing
+}: Omit<Parameters<typeof OutlineSvg>[0], 'outline'> & { readonly request: Omit<OutlineRequest, 'width'> }) {
+  const frame = useRef<HTMLDivElement>(null);
+  const width = useSignal(0);
+  useLayoutEffect(() => {
+    const measure = (): void => void (width.value = frame.current?.clientWidth ?? 0);
+    const observer = new ResizeObserver(measure);
+    if (frame.current !== null) observer.observe(frame.current);
+    measure();
+    return () => observer.disconnect();
+  }, []);
+  return (
+    <div class="chart-fit" ref={frame}>
+      {width.value > 0 && <OutlineSvg outline={outlineOf({ width: width.value, ...request })} {...drawing} />}
+    </div>
+  );
+}
+
+function Zoom(props: {
+  readonly label: string;
+  readonly zoom: number | undefined;
+  readonly onZoom: (zoom: number | undefined) => void;
+}) {
+  const { label, zoom, onZoom } = props;
+  return (
+    <div class="chart-zoom">
+      <button type="button" aria-pressed={zoom === undefined} onClick={() => onZoom(undefined)}>
+        Fit
+      </button>
+      <button type="button" aria-pressed={zoom !== undefined} onClick={() => onZoom(0)}>
+        Details
+      </button>
+      {zoom !== undefined && (
+        <>
+          <button
+            type="button"
+            aria-label={`Zoom into ${label}`}
+            onClick={() => onZoom(Math.min(SCALES.length - 1, zoom + 1))}
+          >
+            +
+          </button>
+          <button type="button" aria-label={`Zoom out of ${label}`} onClick={() => onZoom(Math.max(0, zoom - 1))}>
+            −
+          </button>
+        </>
+      )}
     </div>
   );
 }

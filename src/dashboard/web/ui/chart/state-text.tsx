@@ -1,41 +1,45 @@
+import { splitCitation } from '../../../../statechart/bolt-links.ts';
 import type { LaidOutState } from '../../../../statechart/laid-out.ts';
+import { Explained } from './explained.tsx';
 
-/** Explains a state of a chart in words. */
-export function StateText({
-  state,
-  isActive,
-  hasValue,
-}: {
-  readonly state: LaidOutState | undefined;
-  readonly isActive: boolean;
-  readonly hasValue: boolean;
+/** Explains a state of a chart in words, with a link to its section of the BOLTs. */
+export function StateText(props: {
+  readonly state: LaidOutState;
+  /** Undefined for a chart without a machine. */
+  readonly isActive: boolean | undefined;
+  /** The user chose the state, so a screen reader tells of it. */
+  readonly isChosen: boolean;
 }) {
+  const { state, isActive, isChosen } = props;
+  const { text, link } = splitCitation(state.description ?? '');
+  const code = Object.entries({
+    Tags: state.tags,
+    'On entry': state.entry,
+    'On exit': state.exit,
+    'Stays in it on': state.internal,
+  }).filter(([, lines]) => lines.length > 0);
   return (
-    <div class="state-text" aria-live="polite">
-      {state === undefined ? (
-        <p class="muted">Choose a state to read what it means.</p>
-      ) : (
-        <>
-          <h3>
-            {state.path.join(' › ')}
-            {hasValue && <span class="muted">{isActive ? ' – active' : ' – not active'}</span>}
-          </h3>
-          {state.description !== undefined && <p>{state.description}</p>}
-          <Listed title="Tags" lines={state.tags} />
-          <Listed title="On entry" lines={state.entry} />
-          <Listed title="On exit" lines={state.exit} />
-          <Listed title="Stays in it on" lines={state.internal} />
-        </>
+    <div class="state-text" aria-live={isChosen ? 'polite' : 'off'}>
+      <p class="state-name">
+        {state.path.join(' › ') || state.label}
+        {isActive !== undefined && <span class="muted">{isActive ? ' – active' : ' – not active'}</span>}
+      </p>
+      {text !== '' && <Explained text={text} />}
+      {link !== undefined && (
+        <a href={link.url} target="_blank" rel="noreferrer">
+          {link.label}
+        </a>
+      )}
+      {code.length > 0 && (
+        <details>
+          <summary>What it does, by the names in the code</summary>
+          {code.map(([title, lines]) => (
+            <p key={title}>
+              <span class="muted">{title}:</span> <span class="mono">{lines.join(', ')}</span>
+            </p>
+          ))}
+        </details>
       )}
     </div>
-  );
-}
-
-function Listed({ title, lines }: { readonly title: string; readonly lines: readonly string[] }) {
-  if (lines.length === 0) return null;
-  return (
-    <p>
-      <span class="muted">{title}:</span> <span class="mono">{lines.join(', ')}</span>
-    </p>
   );
 }

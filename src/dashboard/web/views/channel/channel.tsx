@@ -41,10 +41,9 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
   const moment = moments.shown.value;
   const last = Math.max(detail.journalTail.at(-1)?.sequence ?? 0, (moment?.total ?? 1) - 1);
   const at = route.value?.at === undefined ? undefined : Math.min(route.value.at, last);
-  useEffect(() => {
-    if (at === undefined) moments.leave();
-    else moments.show(at);
-  }, [moments, at]);
+  // The present is told by the latest entry.
+  const told = at ?? detail.journalTail.at(-1)?.sequence;
+  useEffect(() => (told === undefined ? moments.leave() : moments.show(told)), [moments, told]);
   const goTo = (sequence: number | undefined): void => {
     const node = routeNode.value;
     const id = route.value?.id ?? channelId;

@@ -8,7 +8,7 @@ import type { Output } from '../../api/types.ts';
 import type { Moment } from './shown.ts';
 
 const MOST_KEPT = 60;
-/** A moment is loaded only after this time, since a moving slider passes many that nobody wants to see. */
+/** While the slider moves, a moment is loaded only after this time, since it passes many that nobody wants to see. */
 const SETTLE_MS = 90;
 
 /** Reads one channel's journal, from a node or from an audit file. The calls reject with `ApiFailure`. */
@@ -23,6 +23,7 @@ export class Moments {
   readonly #shown = signal<Moment | undefined>(undefined);
   readonly #failure = signal<ApiFailure | undefined>(undefined);
   #abort: AbortController | undefined;
+  #numLoading = 0;
 
   constructor(reader: JournalReader) {
     this.reader = reader;
@@ -56,9 +57,10 @@ export class Moments {
   }
 
   async #load(sequence: number, abort: AbortSignal): Promise<void> {
-    await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
-    if (abort.aborted) return;
+    const isMoving = this.#numLoading++ > 0;
     try {
+      if (isMoving) await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
+      if (abort.aborted) return;
       const moment = await this.reader.moment(sequence, abort);
       this.#kept.set(sequence, moment);
       const [oldest] = this.#kept.keys();
@@ -69,6 +71,8 @@ export class Moments {
     } catch (error) {
       if (abort.aborted) return;
       this.#failure.value = error instanceof ApiFailure ? error : new ApiFailure('page_error', String(error));
+    } finally {
+      this.#numLoading--;
     }
   }
 }

@@ -1,11 +1,15 @@
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { localTime } from '../../../../local-time.ts';
 import { Panel } from '../../ui/panel.tsx';
 import { Around } from './around.tsx';
 import type { Moments } from './moments.ts';
 
-const PLAY_MS = 700;
+/** A playing journal shows each entry for this long, which is enough to skim its sentence. */
+const PLAY_MS = 2_500;
+/** These parts of a page use the arrow keys themselves. */
+const USES_ARROWS = 'input, select, textarea, dialog, svg, .table, .chart-scroll';
 
 export interface TimelineProps {
   readonly moments: Moments;
@@ -19,8 +23,12 @@ export interface TimelineProps {
   readonly onMove: (sequence: number | undefined) => void;
 }
 
-/** Shows the journal as a line. Its slider goes back to any entry, and a button returns to the end. */
-export function Timeline({ moments, first, last, at, endName, onMove }: TimelineProps) {
+/**
+ * Shows the journal as a line. Its slider and the arrow keys go back to any entry, and a button returns to the end. The
+ * children stand between the slider and the list of entries.
+ */
+export function Timeline(props: TimelineProps & { readonly children: ComponentChildren }) {
+  const { moments, first, last, at, endName, onMove, children } = props;
   const { sequence: shownAt, timeMs } = moments.shown.value ?? {};
   const isPlaying = useSignal(false);
   const place = Math.min(at ?? last, last);
@@ -42,62 +50,81 @@ export function Timeline({ moments, first, last, at, endName, onMove }: Timeline
     isPlaying.value = false;
     onMove(Math.max(first, Math.min(last, sequence)));
   };
+  const back = (): void => stepTo(at === undefined ? last : place - 1);
+  useLayoutEffect(() => {
+    const onKey = (event: KeyboardEvent): void => {
+      const { key, altKey, ctrlKey, metaKey, shiftKey, target } = event;
+      if (altKey || ctrlKey || metaKey || shiftKey || (target instanceof Element && target.closest(USES_ARROWS)))
+        return;
+      if (key === 'ArrowLeft') back();
+      if (key === 'ArrowRight' && at !== undefined) stepTo(place + 1);
+    };
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  });
   const told = at === undefined ? 'now' : `entry ${place} of ${last}`;
   return (
-    <Panel
-      title="Timeline"
-      class="timeline"
-      aside={
-        <span class="muted">
-          {at === undefined
-            ? `${last + 1} entries in the journal`
-            : `${told}${timeMs === undefined ? '' : `, ${localTime(timeMs)}`}`}
-        </span>
-      }
-    >
-      <div class="slider">
-        <button type="button" onClick={play} aria-label={isPlaying.value ? 'Pause' : 'Play the journal'}>
-          {isPlaying.value ? '❚❚' : '▶'}
-        </button>
-        <button
-          type="button"
-          aria-label="One entry back"
-          disabled={place === first}
-          onClick={() => stepTo(at === undefined ? last : place - 1)}
-        >
-          ‹
-        </button>
-        <input
-          type="range"
-          min={first}
-          max={last}
-          step={1}
-          value={place}
-          aria-label="Entry of the journal"
-          aria-valuetext={told}
-          onInput={({ currentTarget }) => stepTo(Number(currentTarget.value))}
-        />
-        <button
-          type="button"
-          aria-label="One entry on"
-          disabled={at === undefined || place >= last}
-          onClick={() => stepTo(place + 1)}
-        >
-          ›
-        </button>
-        <button
-          type="button"
-          class={at === undefined ? 'primary' : undefined}
-          aria-pressed={at === undefined}
-          onClick={() => {
-            isPlaying.value = false;
-            onMove(undefined);
-          }}
-        >
-          {endName}
-        </button>
-      </div>
-      <Around reader={moments.reader} first={first} last={last} at={at} onMove={stepTo} />
-    </Panel>
+    <>
+      <Panel
+        title="Timeline"
+        class="timeline"
+        aside={
+          <span class="muted">
+            {at === undefined
+              ? `${last + 1} entries in the journal`
+              : `${told}${timeMs === undefined ? '' : `, ${localTime(timeMs)}`}`}
+          </span>
+        }
+      >
+        <div class="slider">
+          <button type="button" onClick={play} aria-label={isPlaying.value ? 'Pause' : 'Play the journal'}>
+            {isPlaying.value ? '❚❚' : '▶'}
+          </button>
+          <button
+            type="button"
+            aria-label="One entry back"
+            disabled={place === first}
+            title="One entry back (←)"
+            onClick={back}
+          >
+            ‹
+          </button>
+          <input
+            type="range"
+            min={first}
+            max={last}
+            step={1}
+            value={place}
+            aria-label="Entry of the journal"
+            aria-valuetext={told}
+            onInput={({ currentTarget }) => stepTo(Number(currentTarget.value))}
+          />
+          <button
+            type="button"
+            aria-label="One entry on"
+            title="One entry on (→)"
+            disabled={at === undefined || place >= last}
+            onClick={() => stepTo(place + 1)}
+          >
+            ›
+          </button>
+          <button
+            type="button"
+            class={at === undefined ? 'primary' : undefined}
+            aria-pressed={at === undefined}
+            onClick={() => {
+              isPlaying.value = false;
+              onMove(undefined);
+            }}
+          >
+            {endName}
+          </button>
+        </div>
+      </Panel>
+      {children}
+      <Panel title="Journal" class="entries">
+        <Around reader={moments.reader} first={first} last={last} at={at} onMove={stepTo} />
+      </Panel>
+    </>
   );
 }

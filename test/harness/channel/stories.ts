@@ -1,0 +1,121 @@
+/** Plays the lives of channels in a simulated mesh, and returns each end's journal as the API tells it. */
+import { channelIdOf } from '../../../machines/channel/context.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { encodeMessage } from '../../../protocols/wire/messages.ts';
+import type { Output } from '../../../src/api/contract.ts';
+import { momentsApi } from '../../../src/node/api/channels/moments-api.ts';
+import { auditLines } from '../../../src/testing/simulated/audit-lines.ts';
+import { Mesh, type MeshOptions } from '../../../src/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import { channelOf, isClosed, loseFrom, mineUntil, quiet, tell } from '../endings/endings.ts';
+import { meshFor, playEnding } from '../endings/pair.ts';
+import type { EndingCase } from '../endings/table.ts';
+
+export type Moment = Output<'moment'>;
+
+export interface End {
+  readonly moments: readonly Moment[];
+  readonly auditFile: () => string;
+}
+
+/** A life has both ends of a channel, the opener first. A cheater whose node is down is left out. */
+export type Life = End[];
+
+async function endOf({ node }: MeshNode): Promise<End> {
+  const store = node.channelStore;
+  const [index = 0] = store.indexes('ended');
+  const { data } = store.load(index)!;
+  const entries = store.journal(index, 0, 10_000);
+  const api = momentsApi(node);
+  const moments: Moment[] = [];
+  for (const { entry } of entries)
+    moments.push(await api.moment({ channel: hexOf(channelIdOf(data)), sequence: entry.sequence }));
+  return { moments, auditFile: () => `${auditLines(entries, data, node.options.signer).join('\n')}\n` };
+}
+
+async function lifeIn(mesh: Mesh, play: () => Promise<unknown>): Promise<Life> {
+  try {
+    await play();
+    return await Promise.all(mesh.nodes.filter(({ isUp }) => isUp).map(endOf));
+  } finally {
+    mesh.end();
+  }
+}
+
+/** Plays a case of the table of endings. */
+export async function ending(end: EndingCase): Promise<Life> {
+  const mesh = await meshFor(end);
+  return lifeIn(mesh, () => playEnding(mesh, end));
+}
+
+type Middle = (mesh: Mesh, alice: MeshNode, bob: MeshNode) => Promise<void>;
+
+/** Alice opens a public channel and pays Bob once. `middle` then begins its end. */
+async function between(options: Partial<MeshOptions>, middle: Middle): Promise<Life> {
+  const policyOf = () => ({ toSelfDelay: 6 });
+  const mesh = await Mesh.create({ seed: 'story', nodes: ['alice', 'bob'], policyOf, ...options });
+  const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
+  return lifeIn(mesh, async () => {
+    const isZeroConf = options.trusts !== undefined;
+    await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n, { pushMsat: 300_000_000n, isZeroConf }));
+    await quiet(mesh);
+    await mesh.mine(6);
+    await mesh.runFor(5_000);
+    await mesh.outcome(mesh.pay(alice, bob, 25_000_000n));
+    await mesh.runFor(1_000);
+    await middle(mesh, alice, bob);
+    await mineUntil(mesh, 'both have closed it', () => isClosed(alice, bob) && isClosed(bob, alice));
+  });
+}
+
+const close: Middle = async (mesh, alice, bob) => {
+  await mesh.outcome(mesh.close(alice, channelOf(alice, bob).index));
+  await mesh.runFor(1_000);
+};
+
+export const ordinary = (): Promise<Life> => between({}, close);
+
+/** The channel is zero-conf, and meets most that can happen to an open one before its legacy close. */
+export const eventful = (): Promise<Life> =>
+  between({ legacyClose: true, trusts: { bob: ['alice'] } }, async (mesh, alice, bob) => {
+    await mesh.outcome(mesh.probe(bob, alice, 7_000_000n, true));
+    await mesh.runFor(1_000);
+    await tell(mesh, alice, bob, { type: 'setFeerate', feeratePerKw: 1_500 });
+    await mesh.runFor(1_000);
+    await tell(mesh, alice, bob, { type: 'quiesce' });
+    await mesh.runFor(120_000);
+    loseFrom(bob, alice.nodeId, 'revoke_and_ack');
+    await mesh.outcome(mesh.pay(alice, bob, 3_000_000n));
+    await mesh.runFor(59_000);
+    bob.loses = () => false;
+    await mesh.runFor(60_000);
+    alice.crash();
+    alice.start();
+    await mesh.runFor(60_000);
+    const channelId = channelIdOf(channelOf(bob, alice).data);
+    const signature = new Uint8Array(64).fill(1);
+    bob.node.peers.send(alice.nodeId, [
+      encodeMessage({ type: 'commitment_signed', channelId, signature, htlcSignatures: [] }),
+    ]);
+    await mesh.runFor(60_000);
+    await close(mesh, alice, bob);
+  });
+
+/** Bob loses his database, and comes back from the backup. */
+export const restored = (): Promise<Life> =>
+  between({}, async (mesh, _alice, bob) => {
+    const backup = bob.backup ?? '';
+    bob.crash();
+    bob.loseData();
+    bob.recovery = { backup };
+    bob.start();
+    await mesh.runFor(60_000);
+  });
+
+/** Bob never answers for an HTLC, so Alice goes on chain when it has expired. */
+export const stuck = (): Promise<Life> =>
+  between({}, async (mesh, alice, bob) => {
+    loseFrom(bob, alice.nodeId, 'revoke_and_ack');
+    await mesh.outcome(mesh.pay(alice, bob, 30_000_000n));
+    await quiet(mesh);
+  });

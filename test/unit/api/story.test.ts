@@ -1,0 +1,126 @@
+/** The sentence and the lit transitions of each entry, over the whole journals of channels that end in different ways. */
+import { beforeAll, describe, expect, it } from 'vitest';
+import type { StateValue } from '../../../src/api/fields.ts';
+import { takenHops } from '../../../src/dashboard/web/ui/chart/taken.ts';
+import { stepOf } from '../../../src/dashboard/web/views/channel/step.ts';
+import { treeOf } from '../../harness/channel/chart-tree.ts';
+import { ending, eventful, ordinary, restored, stuck, type Life, type Moment } from '../../harness/channel/stories.ts';
+
+const offered = { offeredBy: 'opener', reorg: false } as const;
+
+/** Each life has these sentences, or parts of them, among those of its two ends. */
+const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: readonly string[]])[] = [
+  [
+    'a mutual close',
+    ordinary,
+    [
+      "We asked bob for a channel of 1000000 sat; now bob must accept it, within 5 minutes of the opening's start.",
+      'without a confirmation we forget the channel at block 2118.',
+      "We signed bob's commitment 1 with the new HTLC; now bob must revoke its commitment 0 (we hang up after a minute or more without an answer; an unsettled HTLC takes the channel on chain at block 137).",
+      "We fulfilled alice's HTLC 0 of 25000 sat with its preimage; now we must sign alice's commitment 2 (an unsettled HTLC takes the channel on chain at block 117).",
+      'alice signed our commitment 2 without the fulfilled HTLC, and we revoked our commitment 1; now either side can offer an HTLC or close the channel.',
+      'we proposed a closing transaction whose fee of 676 sat we pay; now bob must sign our closing transaction',
+    ],
+  ],
+  [
+    'a zero-conf channel with troubles, and a legacy close',
+    eventful,
+    [
+      "We signed bob's commitment 4 without the failed HTLC",
+      "We signed bob's commitment 5 with a feerate of 6.0 sat/vB",
+      'bob agreed to quiescence; now we send no update',
+      'alice said with channel_reestablish where it stands, and we sent revoke_and_ack and commitment_signed',
+      'This node started again and read the channel from its disk; now the channel waits for a new connection to bob.',
+      'bob sent commitment_signed, and we sent a warning and hung up (commitment 8: the signature',
+      'bob named a closing fee of 676 sat, and we broadcast the closing transaction',
+    ],
+  ],
+  [
+    'a lost database',
+    restored,
+    ['The channel came back from a backup, and this node has lost state; now we must not broadcast our commitment'],
+  ],
+  [
+    'an HTLC that expires',
+    stuck,
+    [
+      'Block 137 came; the channel failed (the peer still holds HTLC 1',
+      '(by “we” the peer means itself); the channel failed; we broadcast our commitment 3',
+    ],
+  ],
+  [
+    'a breach',
+    () => ending({ closing: 'revoked', by: 'accepter', fate: 'taken by the cheater', ...offered }),
+    [
+      "Block 104 holds commitment 1, which the peer had revoked, so the peer cheated; now we can take our HTLC 0 and the cheater's balance (from block 176 the peer can too) and our balance (after block 104).",
+      "our penalty took the cheater's balance and the delayed output of our HTLC 0",
+    ],
+  ],
+  [
+    'a forced close with reorgs',
+    () => ending({ closing: 'latest', by: 'opener', fate: 'timed out', offeredBy: 'opener', reorg: true }),
+    [
+      // The peer is away, so the error that the channel makes never leaves.
+      'This node was told to close the channel without the peer; the channel failed; we broadcast our commitment 1;',
+      'our HTLC 0 (after block 130, unless the peer shows the preimage first)',
+      'A reorg removed block 115, and the spend of our balance lost its block',
+    ],
+  ],
+  [
+    'a preimage that comes after the close',
+    () => ending({ closing: 'next', by: 'accepter', fate: 'fulfilled after', ...offered }),
+    ["we can take the peer's HTLC 0 (from block 130 the peer can too)", 'the peer took our HTLC 0'],
+  ],
+];
+
+/** A sentence foretells a number by the first pattern. The next one that matches the second must have that number. */
+const forecasts = [
+  [/must revoke its commitment (\d+)/, /revoked its commitment (\d+)/],
+  [/ sign our commitment (\d+)/, /signed our commitment (\d+)/],
+  [/we must sign [^;]*?'s commitment (\d+)/, /We signed [^;]*?'s commitment (\d+)/],
+] as const;
+
+const numberIn = (pattern: RegExp, moment: Moment | undefined): string | undefined =>
+  pattern.exec(moment?.story ?? '')?.[1];
+
+describe.each(lives)('the story of %s', (_name, play, told) => {
+  let journals: (readonly Moment[])[];
+  beforeAll(async () => {
+    journals = (await play()).map(({ moments }) => moments);
+  });
+
+  it('has one whole sentence for each entry', () => {
+    const stories = journals.flat().map(({ story }) => story);
+    expect(stories.filter((story) => !/^\w[^\n]+; now \w[^\n]+\.$/.test(story))).toEqual([]);
+    expect(stories.filter((story) => /undefined|NaN|Infinity|false|%|\. | {2}/.test(story))).toEqual([]);
+    expect(told.filter((part) => !stories.some((story) => story.includes(part)))).toEqual([]);
+  });
+
+  it('names the commitments that the channel has, and foretells what later entries bring', () => {
+    for (const moments of journals) {
+      for (const [at, moment] of moments.entries()) {
+        const { story, commitments } = moment;
+        const signed = numberIn(/signed our commitment (\d+)/, moment);
+        if (signed !== undefined) expect(`${commitments?.local.commitmentNumber}`, story).toBe(signed);
+        for (const [promise, deed] of forecasts) {
+          const later = moments.slice(at + 1).find((each) => deed.test(each.story));
+          if (promise.test(story) && later) expect(numberIn(deed, later), story).toBe(numberIn(promise, moment));
+        }
+      }
+      const end = moments.findIndex(({ state }) => state === 'closed');
+      expect(numberIn(/final at block (\d+)/, moments[end - 1])).toBe(`${moments[end]!.blockHeight}`);
+      const late = moments.findIndex(({ event, state }) => event.name === 'blockConnected' && state === 'failed');
+      if (late > 0)
+        expect(numberIn(/on chain at block (\d+)/, moments[late - 1])).toBe(`${moments[late]!.blockHeight}`);
+    }
+  });
+
+  it('lights a way through each region that changed', async () => {
+    const tree = await treeOf('channel');
+    for (const moment of journals.flat()) {
+      const hops = takenHops(tree, stepOf(moment), moment.stateValue as StateValue);
+      const regions = hops.map(({ to }) => to.split('.')[1]);
+      expect(regions, moment.story).toEqual(expect.arrayContaining(Object.keys(moment.transitions)));
+    }
+  });
+});
