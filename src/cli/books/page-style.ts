@@ -1,4 +1,4 @@
-/** The style of the books' page. On a phone each line of a table becomes a card, since eight columns do not fit. */
+/** The style of the books' page. On a phone each line of a table becomes a card, since its columns do not fit. */
 export const PAGE_STYLE = `
 :root { color-scheme: light dark; --ink: #1b1f24; --soft: #565f6a; --line: #d5dae0; --paper: #fff; --good: #14632e; --bad: #a4161a; --doubt: #7a4b00; }
 @media screen and (prefers-color-scheme: dark) {
@@ -19,7 +19,7 @@ tr { break-inside: avoid; }
 .total > * { border-top: 2px solid var(--ink); font-weight: 600; }
 .number { text-align: right; white-space: nowrap; }
 .whole::after { content: '.000'; visibility: hidden; }
-.long { overflow-wrap: anywhere; min-width: 9em; }
+.long { overflow-wrap: anywhere; min-width: 9em; max-width: 16em; }
 #entries tbody th { white-space: nowrap; }
 @media screen and (max-width: 62rem) {
   table, tbody, tr, tbody th { display: block; }
@@ -30,6 +30,7 @@ tr { break-inside: avoid; }
   td { display: flex; justify-content: space-between; gap: 1em; text-align: right; }
   td::before { content: attr(data-title); color: var(--soft); font-weight: normal; white-space: nowrap; }
   .whole::after { content: none; }
+  .long { max-width: none; }
 }
 @page { size: landscape; margin: 14mm; }
 @media print { body { font-size: 9pt; } main { max-width: none; padding: 0; } }

@@ -21,7 +21,7 @@ export interface BookTable {
 }
 
 /** The columns of the table by counterparty. */
-const groups = ['Received', 'Paid', 'Fees earned', 'Fees paid', 'On-chain costs', 'Other'] as const;
+const groups = ['Received', 'Paid', 'Forwarded', 'Fees earned', 'Fees paid', 'On-chain costs', 'Other'] as const;
 
 /** Each kind has a name for people, and counts in one group. */
 export const kinds: Readonly<Record<EntryKind, readonly [name: string, group: (typeof groups)[number]]>> = {
@@ -41,7 +41,7 @@ export const kinds: Readonly<Record<EntryKind, readonly [name: string, group: (t
   sweepFee: ['Fee of a sweep', 'On-chain costs'],
   walletFee: ['Fee of the wallet', 'On-chain costs'],
   dust: ['Dust and rounding', 'On-chain costs'],
-  forward: ['Forward', 'Other'],
+  forward: ['Forward', 'Forwarded'],
   rebalance: ['Rebalancing', 'Other'],
   channelOpen: ['Funding of a channel', 'Other'],
   channelClose: ['Payout of a close', 'Other'],
