@@ -41,13 +41,13 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
   #api: ApiPlace | undefined;
   #client: Client | undefined;
 
-  /** `flags` make the daemon what it is, beside those for its folder, API and chain. */
-  protected constructor(group: ProcessGroup, options: Options, flags: readonly string[]) {
+  /** `flags` make the daemon what it is, beside those for its folder, API and chain. Each start asks for them. */
+  protected constructor(group: ProcessGroup, options: Options, flags: () => readonly string[]) {
     this.options = options;
     this.#life = createActor(nodeLifeMachine, {
       input: {
         run: async () => {
-          this.#process = spawnDaemon(group, options, flags);
+          this.#process = spawnDaemon(group, options, flags());
           await this.#process.ended;
           return this.#process.failure();
         },

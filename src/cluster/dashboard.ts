@@ -8,6 +8,8 @@ import type { Cluster } from './cluster.ts';
 import { ClusterControl } from './control/control.ts';
 import { startControlServer } from './control/server.ts';
 import { TopologyControl, type TopologyControlOptions } from './control/topology-control.ts';
+import { clusterClassroom } from './lessons/cluster-classroom.ts';
+import { Lessons } from './lessons/lessons.ts';
 import type { NodeProcess } from './node-process.ts';
 import { warpCluster } from './pause.ts';
 import { ClusterSnapshots } from './snapshots/snapshots.ts';
@@ -29,7 +31,7 @@ export interface DashboardOptions {
   /** Gets a line for each step of a cheat. */
   readonly say?: (text: string) => void;
   readonly cheatPauseMs?: number;
-  /** With this, nodes and channels can be added and taken away, and snapshots can be taken. */
+  /** With this, nodes and channels can be added and taken away, snapshots can be taken, and lessons played. */
   readonly changeable?: Pick<TopologyControlOptions, 'cluster' | 'state' | 'basePort'>;
 }
 
@@ -54,14 +56,20 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   const { say = () => {}, cheatPauseMs: pauseMs = CHEAT_PAUSE_MS } = options;
   const cheats = new Cheats({ cluster, pauseMs, say });
   const warp = (seconds: number): Promise<void> => warpCluster(cluster, seconds);
-  const control = new ClusterControl({ ...cluster, warp, cheats, traffic, blockIntervalSeconds, logger });
+  const lessons = new Lessons();
+  const control = new ClusterControl({ ...cluster, warp, cheats, lessons, traffic, blockIntervalSeconds, logger });
   const topology = options.changeable && new TopologyControl({ ...options.changeable, control, traffic });
   const snapshots = options.changeable && new ClusterSnapshots({ ...options.changeable, control, traffic });
+  const teaching = topology && {
+    lessons,
+    room: () => clusterClassroom({ cluster, control, topology, traffic, signal: lessons.signal }),
+  };
   try {
     // The first client must already see the current mesh.
     await control.heard();
     await control.mesh();
-    const server = await startControlServer({ control, topology, snapshots, port, version: packageVersion(), logger });
+    const version = packageVersion();
+    const server = await startControlServer({ control, topology, snapshots, teaching, port, version, logger });
     const close = async (): Promise<void> => {
       control.close();
       await server.close();

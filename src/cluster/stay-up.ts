@@ -56,7 +56,10 @@ export function invitation({
   const { blockInterval: seconds, traffic } = options;
   const blocks = seconds === 0 ? 'without new blocks' : `with a block every ${seconds} s`;
   const payments = traffic === 0 ? '' : ` and ${traffic} random payments a second`;
-  const page = dashboard === undefined ? '' : `  Dashboard of all nodes:  ${dashboard.link}\n\n`;
+  const page =
+    dashboard === undefined
+      ? ''
+      : `  Dashboard of all nodes:  ${dashboard.link}\n  Its page Lessons plays five stories step by step, such as a cheat and its punishment.\n\n`;
   const watching = tower === undefined ? '' : `  ${first} towers                   # and: ${tower.name} tower guests\n`;
   const foreign = nodes.find(({ implementation }) => implementation !== undefined);
   const own =

@@ -9,7 +9,8 @@ export const TOWER_NAME = 'attic';
 export class TowerProcess extends DaemonProcess {
   /** Resolves once the tower takes nodes. Throws `ProcessFailedError`. */
   static async start(group: ProcessGroup, options: DaemonOptions): Promise<TowerProcess> {
-    const tower = new TowerProcess(group, options, ['--tower-only', '--tower-listen', `127.0.0.1:${options.port}`]);
+    const flags = ['--tower-only', '--tower-listen', `127.0.0.1:${options.port}`];
+    const tower = new TowerProcess(group, options, () => flags);
     await tower.restart();
     return tower;
   }

@@ -15,6 +15,7 @@ import { LiveChannel } from '../../channels/live-channel.ts';
 import { DATABASE_FILE, TOWER_DATABASE_FILE } from '../../daemon/data-files.ts';
 import { seedFromMnemonic } from '../../keys/mnemonic.ts';
 import { readSeedFile } from '../../keys/seed-file.ts';
+import type { Signer } from '../../keys/signer-api.ts';
 import { createSigner } from '../../keys/signer.ts';
 import { signedCommitment } from '../../runtime/channel-wire.ts';
 import { openDatabase, type Database } from '../../storage/database.ts';
@@ -30,22 +31,24 @@ export interface KeptCommitment {
 /** Signs a node's latest commitment of a channel with the node's seed. */
 export function keepCommitment(dataDir: string, channelId: string): KeptCommitment {
   const signer = createSigner(seedFromMnemonic(readSeedFile(dataDir)), 'regtest');
-  return read(join(dataDir, DATABASE_FILE), (database) => {
-    const store = new ChannelStore(database);
-    const snapshot = store
-      .indexes('live')
-      .map((index) => mustLoad(store, index))
-      .find(({ data }) => data.channelId !== undefined && hexOf(data.channelId) === channelId);
-    const { channelIndex = 0, funding, localSignatures } = snapshot?.data ?? {};
-    if (snapshot === undefined || funding === undefined || localSignatures === undefined)
-      throw new RunnelError('cheat_failed', `${dataDir} has no signed commitment of channel ${channelId}`);
-    const keys = { node: signer.node, channel: signer.channel(channelIndex) };
-    const { data, htlcs } = LiveChannel.restore(snapshot, keys, defaultPolicy, mustHaveJournal(store, channelIndex));
-    const pointOf = (number: number): Uint8Array => keys.channel.perCommitmentPoint(number);
-    const request = localCommitment(negotiated(data), htlcs, pointOf, 'latest');
-    const transaction = signedCommitment(request, localSignatures.signature, keys);
-    return { funding, number: request.commitmentNumber, transaction };
-  });
+  return read(join(dataDir, DATABASE_FILE), (database) => signLatestCommitment(database, signer, channelId));
+}
+
+export function signLatestCommitment(database: Database, signer: Signer, channelId: string): KeptCommitment {
+  const store = new ChannelStore(database);
+  const snapshot = store
+    .indexes('live')
+    .map((index) => mustLoad(store, index))
+    .find(({ data }) => data.channelId !== undefined && hexOf(data.channelId) === channelId);
+  const { channelIndex = 0, funding, localSignatures } = snapshot?.data ?? {};
+  if (snapshot === undefined || funding === undefined || localSignatures === undefined)
+    throw new RunnelError('cheat_failed', `the cheater has no signed commitment of channel ${channelId}`);
+  const keys = { node: signer.node, channel: signer.channel(channelIndex) };
+  const { data, htlcs } = LiveChannel.restore(snapshot, keys, defaultPolicy, mustHaveJournal(store, channelIndex));
+  const pointOf = (number: number): Uint8Array => keys.channel.perCommitmentPoint(number);
+  const request = localCommitment(negotiated(data), htlcs, pointOf, 'latest');
+  const transaction = signedCommitment(request, localSignatures.signature, keys);
+  return { funding, number: request.commitmentNumber, transaction };
 }
 
 /** Tells whether a tower has on disk the secret with which the victim's peer revoked the commitment. */

@@ -1,23 +1,18 @@
 /** Finds the parties of a cheat, and refuses one that could not be played to its end. */
-import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
+import { toMsat, toSatFloor } from '../../../protocols/units.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { ChainProcess } from '../chain-process.ts';
 import type { Cluster } from '../cluster.ts';
 import type { DaemonProcess } from '../daemon-process.ts';
 import type { NodeProcess } from '../node-process.ts';
 import type { TowerProcess } from '../tower-process.ts';
+import { LEAST_SAT, type Revocation } from './revoke.ts';
 
-/** The cheater must be able to send this much, so that its balance is worth a penalty's fee many times over. */
-const LEAST_SAT = 50_000n;
-
-export interface CheatPlan {
+export interface CheatPlan extends Revocation {
   readonly chain: ChainProcess;
   readonly tower: TowerProcess;
   readonly cheater: NodeProcess;
   readonly victim: NodeProcess;
-  readonly channelId: string;
-  /** The cheater pays this, and then tries to have it back. */
-  readonly amountMsat: Msat;
 }
 
 /** `channel` names a channel of the cheater, as its API takes it. Throws `ApiError`. */

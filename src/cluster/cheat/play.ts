@@ -1,17 +1,16 @@
 /** Plays a cheat: a node broadcasts a revoked commitment while its peer is dead, and the tower punishes it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Transaction } from 'bitcoinjs-lib';
-import { RunnelError } from '../../../protocols/errors.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import type { Output } from '../../api/client.ts';
+import type { Site } from '../../topology/site.ts';
+import { mineUntilSwept } from '../chain/until-swept.ts';
 import { waitForChain } from '../funding.ts';
 import { patienceMs, waitUntil } from '../wait.ts';
 import type { KeptCommitment } from './folders.ts';
 import type { CheatPlan } from './plan.ts';
+import { payToRevoke } from './revoke.ts';
 import type { CheatStep } from './steps.ts';
-
-/** A node may leave an output below this amount alone until fees are lower. The cheat does not wait for that. */
-const SMALL_SAT = 10_000n;
 
 export interface Staging {
   /** The cheat waits this long between its steps, so that people can follow it. */
@@ -45,15 +44,10 @@ export async function playCheat(plan: CheatPlan, { pauseMs, signal, onStep }: St
   const kept = keepCommitment(cheater.options.dataDir, channelId);
   await done('keep', `${cheater.name} keeps commitment ${kept.number} of the channel with ${victim.name}, signed`);
 
-  // Only a direct channel costs no fee.
-  const { status, failure } = await cheater.client.keysend({ nodeId: victim.id, amountMsat, maxFeeMsat: 0n });
-  if (status !== 'succeeded')
-    throw new RunnelError('cheat_failed', `the payment failed: ${failure?.message ?? status}`);
-  await until(`${tower.name} has the revocation`, () => towerCanPunish(tower.options.dataDir, victim.id, kept));
-  await until(`${victim.name} has the payment`, async () => {
-    const { htlcs } = await victim.client.channel({ channel: channelId });
-    return htlcs.every((htlc) => htlc.amountMsat !== amountMsat);
-  });
+  await payToRevoke(plan, until);
+  await until(`${tower.name} has the revocation`, async () =>
+    towerCanPunish(tower.options.dataDir, victim.id, kept) ? undefined : 'not yet',
+  );
   const paid = `${cheater.name} pays ${victim.name} ${toSatFloor(amountMsat)} sat, which revokes that commitment`;
   await done('revoke', `${paid}; ${tower.name} has its secret`);
 
@@ -81,8 +75,7 @@ export async function playCheat(plan: CheatPlan, { pauseMs, signal, onStep }: St
   return { commitment: kept.transaction, breach, sweeps };
 }
 
-const until = (what: string, holds: () => boolean | Promise<boolean>): Promise<void> =>
-  waitUntil(what, patienceMs([]), async () => ((await holds()) ? undefined : 'not yet'));
+const until: Site['until'] = (what, missing) => waitUntil(what, patienceMs([]), missing);
 
 /** Waits until the tower reports the commitment as a breach of which `holds` is true. */
 async function breachWhen(
@@ -102,25 +95,19 @@ async function breachWhen(
 }
 
 /** Mines a block if all of these transactions wait for one. */
-async function mineIfWaiting({ chain }: CheatPlan, txids: readonly (string | undefined)[]): Promise<void> {
+async function mineIfWaiting({ chain }: CheatPlan, txids: readonly string[]): Promise<void> {
   const mempool = await chain.mempool();
-  if (txids.every((txid) => txid !== undefined && mempool.includes(txid))) await chain.mine(1);
+  if (txids.every((txid) => mempool.includes(txid))) await chain.mine(1);
 }
 
 /** Mines until the victim has taken what the tower left to it: its own balance, and HTLCs. */
-async function collect(plan: CheatPlan): Promise<CheatOutcome['sweeps']> {
-  const { chain, victim, channelId: channel } = plan;
+async function collect({ chain, victim, channelId }: CheatPlan): Promise<CheatOutcome['sweeps']> {
+  const mine = async (blocks: number): Promise<void> => {
+    await chain.mine(blocks);
+    await waitForChain({ chain, nodes: [victim] });
+  };
   await waitForChain({ chain, nodes: [victim] });
-  await until(`${victim.name} has the money`, async () => {
-    const { outputs = [] } = (await victim.client.channel({ channel })).pending ?? {};
-    const open = outputs.filter(({ account, amountSat }) => account === 'limbo' && amountSat >= SMALL_SAT);
-    if (open.length === 0) return outputs.length > 0;
-    await mineIfWaiting(
-      plan,
-      open.map(({ transaction }) => transaction?.txid),
-    );
-    return false;
-  });
-  const { transactions } = await victim.client.transactions({ channel });
+  await mineUntilSwept({ rpc: chain.rpc, mine, until }, [{ name: victim.name, client: victim.client, channelId }]);
+  const { transactions } = await victim.client.transactions({ channel: channelId });
   return transactions.filter(({ kind }) => kind === 'sweep');
 }

@@ -17,6 +17,10 @@ export class ControlClient {
     this.#place = place;
   }
 
+  get url(): string {
+    return this.#place.url;
+  }
+
   async mesh(signal?: AbortSignal): Promise<Mesh> {
     return meshSchema.parse(await this.request('GET', '/cluster/mesh', undefined, signal));
   }

@@ -7,6 +7,7 @@ import { linkSchema, shapeSchema } from '../../links/inputs.ts';
 import { chainRulesSchema } from '../chain/inputs.ts';
 import { cheatSteps } from '../cheat/steps.ts';
 import { MAX_PER_SECOND, chainKinds, implementations } from '../choices.ts';
+import { lessonRunSchema } from '../lessons/contract.ts';
 
 const nodeName = z.string().regex(/^[a-z][a-z0-9]{0,31}$/, { error: "expected a node's name, such as alice" });
 
@@ -42,6 +43,8 @@ export const meshSchema = z.object({
   tower: tower.optional(),
   /** The cheat that is being played, or the last one. */
   cheat: cheat.optional(),
+  /** The lesson that is being played, or the last one. */
+  lesson: lessonRunSchema.optional(),
   /** The pairs with a channel, and the others that are cut or have a shape of their own. */
   links: z.array(linkSchema),
   /** The shape of the links that are not listed. */

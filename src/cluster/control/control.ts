@@ -10,6 +10,7 @@ import type { ChainProcess } from '../chain-process.ts';
 import { ChainControl, type ChainControlOptions } from '../chain/chain-control.ts';
 import { isPlain } from '../chain/inputs.ts';
 import type { Cheats } from '../cheat/cheats.ts';
+import type { Lessons } from '../lessons/lessons.ts';
 import type { Links } from '../links/links.ts';
 import type { NodeState } from '../node-life.ts';
 import { reconnect } from '../reconnect.ts';
@@ -29,6 +30,7 @@ export interface ControlOptions {
   readonly nodes: readonly ControlledNode[];
   readonly tower?: ControlledDaemon;
   readonly cheats: Pick<Cheats, 'last' | 'begin' | 'assertFree' | 'close'>;
+  readonly lessons?: Pick<Lessons, 'last' | 'assertNone' | 'onChange' | 'close'>;
   readonly chain: ChainControlOptions['chain'] & Pick<ChainProcess, 'height'>;
   /** Moves all clocks forward, and ends all processes for that. */
   readonly warp: (seconds: number) => Promise<void>;
@@ -70,12 +72,14 @@ export class ClusterControl {
       onError: (error) => logger.debug({ err: error }, 'could not mine'),
     });
     const poll = tower && setInterval(() => this.#touch(), TOWER_POLL_MS).unref();
+    options.lessons?.onChange(() => this.#touch());
     this.nodesChanged();
     this.#ends.push(
       () => this.#watched.forEach((end) => end()),
       options.traffic.onChange(() => this.#touch()),
       () => clearInterval(poll),
       () => options.cheats.close(),
+      () => options.lessons?.close(),
       () => this.chain.close(),
       () => options.links.close(),
     );
@@ -122,7 +126,7 @@ export class ClusterControl {
 
   /** Returns the current state of the mesh, but with what chain and tower said last. */
   get lastMesh(): Mesh {
-    const { nodes, chain, cheats, traffic } = this.#options;
+    const { nodes, chain, cheats, lessons, traffic } = this.#options;
     const { rules } = this.chain;
     return {
       phase: this.#phase,
@@ -135,6 +139,7 @@ export class ClusterControl {
       })),
       ...(this.#tower && { tower: this.#tower.last }),
       ...(cheats.last && { cheat: cheats.last }),
+      ...(lessons?.last && { lesson: lessons.last }),
       ...this.#options.links.shown(),
       blockHeight: this.#blockHeight,
       chain: chain.kind,
@@ -160,8 +165,9 @@ export class ClusterControl {
     return name === tower?.name ? tower : this.node(name);
   }
 
-  /** Throws `ApiError` while the cluster makes the payments that it checks. Any change would disturb them. */
+  /** Throws `ApiError` while the cluster makes the payments that it checks, or plays a lesson. Any change would disturb them. */
   assertReady(): void {
+    this.#options.lessons?.assertNone();
     if (this.#pause !== undefined) {
       throw new ApiError('conflict', 'cluster_paused', `the cluster is stopped while it ${this.#pause}`, {
         hint: 'try again once its nodes are up',
@@ -171,6 +177,12 @@ export class ClusterControl {
     throw new ApiError('conflict', 'cluster_preparing', 'the cluster is still making its first payments', {
       hint: 'try again once they are done',
     });
+  }
+
+  /** Like `assertReady`, for work that needs all daemons. */
+  assertIdle(): void {
+    this.assertReady();
+    for (const { name } of this.#watched.keys()) this.#options.cheats.assertFree(name);
   }
 
   setReady(): void {
@@ -220,8 +232,7 @@ export class ClusterControl {
 
   /** Does work that ends all processes and starts them again. Other commands are refused meanwhile. */
   async paused<Result>(reason: string, work: () => Promise<Result>): Promise<Result> {
-    this.assertReady();
-    for (const { name } of this.#watched.keys()) this.#options.cheats.assertFree(name);
+    this.assertIdle();
     this.#pause = reason;
     try {
       await Promise.allSettled(this.#underWay);

@@ -11,6 +11,7 @@ import { addChainRoutes } from './chain-routes.ts';
 import { cheatInput, nodeInput, trafficInput } from './contract.ts';
 import type { ClusterControl } from './control.ts';
 import { addHoldRoutes } from './hold-routes.ts';
+import { addLessonRoutes, type Teaching } from './lesson-routes.ts';
 import { addLinkRoutes } from './link-routes.ts';
 import { MessageStream } from './message-stream.ts';
 import { addProxy } from './proxy.ts';
@@ -23,6 +24,7 @@ export interface ControlServerOptions {
   /** Without it, the server has no routes for the topology. */
   readonly topology?: TopologyControl | undefined;
   readonly snapshots?: ClusterSnapshots | undefined;
+  readonly teaching?: Teaching | undefined;
   /** The port to listen on. With 0, any free port is used. */
   readonly port: number;
   readonly version: string;
@@ -59,6 +61,7 @@ export async function startControlServer({
   control,
   topology,
   snapshots,
+  teaching,
   port: wanted,
   version,
   logger,
@@ -94,6 +97,7 @@ export async function startControlServer({
   addHoldRoutes(routes, control);
   if (topology !== undefined) addTopologyRoutes(routes, topology);
   if (snapshots !== undefined) addSnapshotRoutes(routes, snapshots);
+  if (teaching !== undefined) addLessonRoutes(routes, control, teaching);
   post('/cluster/traffic', trafficInput, ({ perSecond }) => control.setTraffic(perSecond));
   post('/cluster/cheat', cheatInput, ({ cheater, channel }) => control.cheat(cheater, channel));
   await addDashboard(app, { kind: 'cluster', version });

@@ -37,7 +37,7 @@ export class TopologyControl {
   }
 
   survey(): Promise<Topology> {
-    return this.#inTurn(() => surveyTopology(this.#site()));
+    return this.#inTurn(() => surveyTopology(this.site()));
   }
 
   /** Takes the channels that the nodes have as the cluster's own, after a start from a saved file. */
@@ -105,7 +105,7 @@ export class TopologyControl {
   /** Runs a change that needs the nodes of these names, after all changes before it. */
   #change(names: readonly string[], change: (site: Site, layout: Topology) => Promise<void>): Promise<void> {
     return this.#inTurn(() =>
-      this.#options.control.changing(names, () => change(this.#site(), layoutOf(this.#settings()))),
+      this.#options.control.changing(names, () => change(this.site(), layoutOf(this.#settings()))),
     );
   }
 
@@ -132,7 +132,7 @@ export class TopologyControl {
     return node;
   }
 
-  #site(): Site {
+  site(): Site {
     const { cluster, control } = this.#options;
     const { nodes } = layoutOf(this.#settings());
     return {

@@ -6,6 +6,8 @@ export interface ClusterCall {
   readonly args: readonly (string | undefined)[];
   readonly options: Readonly<Record<string, unknown>>;
   readonly cluster: ControlClient;
+  /** Prints a line while the verb still works. With `--json` it prints nothing. */
+  readonly say: (text: string) => void;
 }
 
 /** A verb of `runnel cluster`, which steers a running cluster through its control server. */

@@ -5,6 +5,7 @@ import { json } from '../../cli/text.ts';
 import { shellWord } from '../../input/shell.ts';
 import { chainVerbs } from './chain-verbs.ts';
 import { holdVerbs } from './hold-verbs.ts';
+import { lessonVerbs } from './lesson-verbs.ts';
 import { linkVerbs } from './link-verbs.ts';
 import { nodeVerbs } from './node-verbs.ts';
 import { snapshotVerbs } from './snapshot-verbs.ts';
@@ -18,6 +19,7 @@ const topics: readonly (readonly [topic: string, verbs: readonly ClusterVerb[]])
   ['Its chain and time', chainVerbs],
   ['Its snapshots', snapshotVerbs],
   ['Held HTLCs', holdVerbs],
+  ['Lessons', lessonVerbs],
 ];
 
 type Output = Pick<Surroundings, 'environment' | 'out'>;
@@ -70,7 +72,8 @@ function createCommand(verb: ClusterVerb, surroundings: Output): Command {
     const given = command.optsWithGlobals<{ cluster?: string; datadir?: string; json?: boolean }>();
     const named = given.cluster ?? given.datadir ?? (surroundings.environment.RUNNEL_CLUSTER || undefined);
     const [cluster, options] = [new ControlClient(findCluster(named)), command.opts()];
-    const answer = await verb.run({ args: command.processedArgs as (string | undefined)[], options, cluster });
+    const say = (text: string): void => void (given.json === true || surroundings.out(`${text}\n`));
+    const answer = await verb.run({ args: command.processedArgs as (string | undefined)[], options, cluster, say });
     surroundings.out(`${given.json === true ? json(answer.json) : answer.text}\n`);
   });
 }

@@ -9,10 +9,12 @@ import { Header, LostNotice, homeHref } from './ui/shell.tsx';
 import { Waiting } from './ui/states.tsx';
 import { Toasts } from './ui/toasts.tsx';
 import { TokenForm } from './ui/token-form.tsx';
+import { LessonBar } from './views/lessons/lesson-bar.tsx';
 
 const loads: Readonly<Record<View, () => Promise<ComponentType>>> = {
   overview: async () => (await import('./views/overview/overview.tsx')).Overview,
   mesh: async () => (await import('./views/mesh/mesh.tsx')).MeshPage,
+  lessons: async () => (await import('./views/lessons/lessons.tsx')).LessonsPage,
   channels: async () => (await import('./views/channels.tsx')).Channels,
   channel: async () => (await import('./views/channel/channel.tsx')).ChannelPage,
   payments: async () => (await import('./views/payments/payments.tsx')).Payments,
@@ -54,6 +56,7 @@ export function App() {
         Skip to the content
       </a>
       <Header />
+      <LessonBar />
       <main id="main" tabIndex={-1}>
         <LostNotice />
         <CurrentView />

@@ -39,7 +39,7 @@ export function topologyCommands(host: MeshHost): TopologyCommands {
   );
 }
 
-function siteOf(host: MeshHost): Site {
+export function siteOf(host: MeshHost): Site {
   return {
     members: () =>
       host.nodes.map((client) => {

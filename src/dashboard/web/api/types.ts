@@ -4,6 +4,7 @@ import type { eventSchema } from '../../../api/events.ts';
 import type { AutoMine, Spike } from '../../../cluster/chain/texts.ts';
 import type { CheatStep } from '../../../cluster/cheat/steps.ts';
 import type { Implementation } from '../../../cluster/choices.ts';
+import type { LessonRun } from '../../../cluster/lessons/contract.ts';
 import type { LinkView } from '../../../links/inputs.ts';
 import type { LinkShape } from '../../../links/shape.ts';
 
@@ -32,6 +33,8 @@ export interface ClusterMesh {
   readonly tower?: ClusterTower;
   /** The cheat that is being played, or the last one. */
   readonly cheat?: ClusterCheat;
+  /** The lesson that is being played, or the last one. */
+  readonly lesson?: LessonRun;
   readonly links: readonly LinkView[];
   /** The shape of the links that are not listed. */
   readonly allLinks?: LinkShape;

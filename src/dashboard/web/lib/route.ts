@@ -3,6 +3,7 @@
 export const views = [
   'overview',
   'mesh',
+  'lessons',
   'channels',
   'channel',
   'payments',

@@ -38,6 +38,7 @@ export function Header() {
           />
         )}
         {!isTowerOnly.value && <PageLink view="mesh" title="Mesh" isHere={route.value?.view === 'mesh'} />}
+        {isCluster.value && <PageLink view="lessons" title="Lessons" isHere={route.value?.view === 'lessons'} />}
         {isCluster.value && <NodeChooser />}
         {pages
           .filter(({ view }) => view === 'overview' || !isTowerOnly.value)
