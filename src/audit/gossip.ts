@@ -1,4 +1,4 @@
-import { equals } from 'uint8arrays';
+import { compare, equals } from 'uint8arrays';
 import { announcementViolation, unsignedAnnouncement } from '../../machines/channel/announcing.ts';
 import type { NegotiatedChannel } from '../../machines/channel/data.ts';
 import { verifyChannelAnnouncement } from '../../protocols/gossip/channel-announcement.ts';
@@ -64,7 +64,7 @@ function checkUpdate(
   if (message.shortChannelId !== shortChannelId || !equals(message.chainHash, chainHash)) {
     throw new AuditError('audit_gossip', 'a channel_update is that of another channel');
   }
-  const ids = [localNodeId, remoteNodeId].sort(Buffer.compare);
+  const ids = [localNodeId, remoteNodeId].sort(compare);
   verifyChannelUpdate(gossip, ids[updateDirection(message)] ?? localNodeId);
 }
 
