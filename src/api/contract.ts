@@ -34,6 +34,8 @@ import { quiescenceMethods } from './contract/quiescence.ts';
 import { refundsMethods } from './contract/refunds.ts';
 import { routesMethods } from './contract/routes.ts';
 import { salesMethods } from './contract/sales.ts';
+import { searchMethods } from './contract/search.ts';
+import { sequenceMethods } from './contract/sequence.ts';
 import { streamsMethods } from './contract/streams.ts';
 import { tipsMethods } from './contract/tips.ts';
 import { tokensMethods } from './contract/tokens.ts';
@@ -53,6 +55,8 @@ export const contract = {
   ...quiescenceMethods,
   ...feeEstimatesMethods,
   ...momentsMethods,
+  ...sequenceMethods,
+  ...searchMethods,
   ...auditMethods,
   ...pendingMethods,
   ...booksMethods,

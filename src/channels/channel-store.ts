@@ -1,11 +1,12 @@
 import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
+import { hexOf } from '../../protocols/hex.ts';
 import { decodeJson } from '../../protocols/json.ts';
 import type { Msat } from '../../protocols/units.ts';
 import { StorageError, type Database } from '../storage/database.ts';
 import { HtlcStore } from './htlc-store.ts';
-import { packEntries, unpackEntries, type PackedEntries } from './journal-packing.ts';
-import type { ChainedEntry, JournalHead, Journals, NewEntry } from './journal.ts';
+import { packEntries, SEVERAL, unpackEntries, type PackedEntries } from './journal-packing.ts';
+import { entryText, type ChainedEntry, type JournalHead, type Journals, type NewEntry } from './journal.ts';
 import { channelMigrations } from './schema.ts';
 
 interface ChannelRow {
@@ -153,6 +154,27 @@ export class ChannelStore implements Journals {
     const sql =
       'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence <= ? ORDER BY sequence DESC LIMIT 1';
     return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
+  }
+
+  /** Returns the sequence of the first checkpoint after that entry. */
+  nextCheckpoint(channelIndex: number, sequence: number): number | undefined {
+    const sql =
+      'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence > ? ORDER BY sequence LIMIT 1';
+    return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
+  }
+
+  /**
+   * Returns the entries that have these bytes in them, of the turns that end from entry `from` on and before `end`.
+   * Rows hold bytes as they are, so only those that match are unpacked, and those in the formats of earlier versions.
+   */
+  mentions(channelIndex: number, bytes: Uint8Array, from: number, end: number): number[] {
+    const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ? AND sequence < ?
+      AND (substr(entry, 1, 1) != ? OR instr(entry, ?) > 0) ORDER BY sequence`;
+    const hex = hexOf(bytes);
+    return this.#database
+      .all<JournalRecord>(sql, channelIndex, from, end, Uint8Array.of(SEVERAL), bytes)
+      .flatMap(unpackEntries)
+      .flatMap(({ entry }) => (entryText(entry).includes(hex) ? [entry.sequence] : []));
   }
 
   /**

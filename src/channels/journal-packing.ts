@@ -12,7 +12,7 @@ const SINGLE = 1;
  * text has a line for each entry, and the number of bytes wherever the entry has hex. The raw bytes are those of each
  * entry in their order, and then its hash. Onions and signatures are random, so deflating them would only take time.
  */
-const SEVERAL = 2;
+export const SEVERAL = 2;
 const HEADER_BYTES = 5;
 const HASH_BYTES = 32;
 /** `encodeJson` writes this before hex and nowhere else, since the quotes in strings are escaped. */

@@ -42,7 +42,7 @@ export function settlementOf({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
  * Returns whose commitment the block holds, and its version in the channel's data. Returns undefined for one that the
  * peer had revoked, or that this node cannot rebuild.
  */
-function confirmedCommitment(data: ChannelData): readonly [Side, Version] | undefined {
+export function confirmedCommitment(data: ChannelData): readonly [Side, Version] | undefined {
   const { ending, localSignatures, localCommitmentNumber, remoteCommitmentNumber } = data;
   if (
     ending?.perCommitmentPoint === undefined ||

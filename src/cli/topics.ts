@@ -1,7 +1,7 @@
 /** Groups the verbs of `runnel` by what people want to do. Help and documentation show them in this order. */
 export const topics: readonly (readonly [topic: string, verbs: readonly string[]])[] = [
   ['To start', ['daemon', 'cluster', 'chain', 'demo shop', 'demo radio']],
-  ['The node', ['getinfo', 'overview', 'dashboard', 'debuglevel', 'stop', 'passphrase', 'service']],
+  ['The node', ['getinfo', 'overview', 'search', 'dashboard', 'debuglevel', 'stop', 'passphrase', 'service']],
   [
     'The wallet',
     ['newaddress', 'balance', 'utxos', 'transactions', 'withdraw', 'consolidate', 'bumpfee', 'estimatefee', 'labeltx'],
@@ -48,7 +48,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ['Access', ['token create', 'token list', 'token show', 'token revoke']],
   [
     'Journals and audits',
-    ['journal', 'moment', 'audit export', 'audit verify', 'audit compare', 'audit view', 'audit report'],
+    ['journal', 'moment', 'sequence', 'audit export', 'audit verify', 'audit compare', 'audit view', 'audit report'],
   ],
   ['Testing', ['simulate']],
   ['Statecharts', ['statechart']],

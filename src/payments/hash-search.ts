@@ -2,7 +2,7 @@ import { bytesOf } from '../../protocols/hex.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { Database } from '../storage/database.ts';
 
-/** A payment, probe or invoice that a search for the first digits of its payment hash has found. */
+/** A payment, probe, invoice or forward that a search for the first digits of its payment hash has found. */
 export interface HashMatch {
   readonly paymentHash: Uint8Array;
   readonly amountMsat: Msat | undefined;
@@ -13,18 +13,23 @@ export interface HashMatch {
 const MAX_MATCHES = 100;
 const HASH_DIGITS = 64;
 
+/** Forwards have no index by hash, which would cost each of them a page to write. So only the newest are searched. */
+const MAX_FORWARDS = 100_000;
+export const RECENT_FORWARDS = `circuits WHERE rowid > (SELECT MAX(rowid) FROM circuits) - ${MAX_FORWARDS}`;
+
 /** With the plus, SQLite searches the payment hashes, and not all payments of that purpose. */
 const ROWS = {
   payment: "payments WHERE +purpose = 'payment'",
   probe: "payments WHERE +purpose = 'probe'",
   invoice: 'invoices WHERE TRUE',
+  forward: `(SELECT payment_hash, outgoing_msat AS amount_msat, NULL AS description FROM ${RECENT_FORWARDS}) WHERE TRUE`,
 } as const;
 
 export type Hashed = keyof typeof ROWS;
 
 /**
- * Returns the payments, probes or invoices whose payment hash begins with these hex digits. With `tokenId`, only
- * payments and probes that this token made are searched.
+ * Returns the payments, probes, invoices or forwards whose payment hash begins with these hex digits. With `tokenId`,
+ * only payments and probes that this token made are searched.
  */
 export function searchHashes(database: Database, kind: Hashed, digits: string, tokenId?: number): HashMatch[] {
   const ofToken = tokenId === undefined ? '' : `AND token_id = ${tokenId}`;

@@ -3,6 +3,7 @@ import type { Database } from '../storage/database.ts';
 import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-store.ts';
 import { PaymentError } from './errors.ts';
 import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
+import { htlcPeriods, type HtlcPeriod } from './htlc-periods.ts';
 import { invoiceRecord } from './invoice-record.ts';
 import { hashKey, InvoiceStore, type InvoiceList, type InvoiceQuery } from './invoice-store.ts';
 import { Labels, type Labelled } from './labels.ts';
@@ -78,6 +79,11 @@ export class PaymentsReader {
   /** Returns what is known of the payment hashes that begin with these hex digits. See `searchHashes`. */
   searchHashes(kind: Hashed, digits: string, tokenId?: number): HashMatch[] {
     return searchHashes(this.#database, kind, digits, tokenId);
+  }
+
+  /** Returns when a payment hash was on its way in which of these channels. */
+  htlcPeriods(paymentHash: Uint8Array, channelIndexes: readonly number[]): HtlcPeriod[] {
+    return htlcPeriods(this.#database, paymentHash, channelIndexes);
   }
 
   listPayments(query?: PaymentQuery): PaymentList {

@@ -31,6 +31,8 @@ import {
 } from './payments.ts';
 import { renderAlarms, renderPending } from './pending.ts';
 import { renderProbeOutcome, renderProbes } from './probes.ts';
+import { renderMatches } from './search.ts';
+import { renderSequence } from './sequence.ts';
 import { renderStreamPayment, renderStreams } from './streams.ts';
 import { renderTips } from './tips.ts';
 import { renderRevoked, renderTokens } from './tokens.ts';
@@ -121,6 +123,8 @@ const renderers: Renderers = {
   channel: renderChannel,
   journal: renderJournal,
   moment: renderMoment,
+  sequence: renderSequence,
+  search: renderMatches,
   setpolicy: ({ channels }) =>
     table(
       ['CHANNEL', 'BASE FEE (MSAT)', 'PPM', 'CLTV DELTA', 'FOLLOWS THE BALANCE'],

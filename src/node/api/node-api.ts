@@ -25,9 +25,11 @@ import { paymentsApi } from './payments/payments-api.ts';
 import { probesApi } from './payments/probes-api.ts';
 import { refundsApi } from './payments/refunds-api.ts';
 import { routesApi } from './payments/routes-api.ts';
+import { sequenceApi } from './payments/sequence-api.ts';
 import { tipsApi } from './payments/tips-api.ts';
 import { peerBackupsApi } from './peer-backups-api.ts';
 import { peersApi } from './peers-api.ts';
+import { searchApi } from './search-api.ts';
 import { tokensApi } from './tokens-api.ts';
 import { towersApi } from './towers-api.ts';
 import { peerStreamsApi } from './trade/peer-streams-api.ts';
@@ -50,6 +52,8 @@ export function nodeApi(node: Node): NodeApi {
     ...quiescenceApi(node),
     ...feeEstimatesApi(node),
     ...momentsApi(node),
+    ...sequenceApi(node),
+    ...searchApi(node),
     ...auditApi(node),
     ...pendingApi(node),
     ...booksApi(node),

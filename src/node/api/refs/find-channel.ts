@@ -89,7 +89,7 @@ function withPeer(node: NodeNames, channels: readonly ShownChannel[], word: stri
   return channels.filter((shown) => called.has(peerOf(shown)));
 }
 
-function labelOf(node: NodeNames, shown: ShownChannel): string {
+export function labelOf(node: NodeNames, shown: ShownChannel): string {
   const { shortChannelId } = shown.snapshot.data;
   const scid = shortChannelId === undefined ? '' : `${formatScid(shortChannelId)} `;
   return `${scid}with ${nodeName(node, peerOf(shown))}`;

@@ -39,7 +39,7 @@ export function findHash(
   );
 }
 
-const labelOf = ({ amountMsat, description }: HashMatch): string =>
+export const labelOf = ({ amountMsat, description }: HashMatch): string =>
   [
     amountMsat === undefined ? 'any amount' : `${formatMsat(amountMsat)} sat`,
     ...(description === undefined || description === '' ? [] : [description]),

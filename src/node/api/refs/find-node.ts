@@ -91,7 +91,7 @@ export function nodesCalled(node: NodeNames, ids: ReadonlySet<NodeId>, word: str
   });
 }
 
-const knownIds = ({ nodeId, graph, peers, channels }: KnownNodes): ReadonlySet<NodeId> =>
+export const knownIds = ({ nodeId, graph, peers, channels }: KnownNodes): ReadonlySet<NodeId> =>
   new Set([
     nodeId,
     ...peers.list().map((peer) => peer.nodeId),

@@ -1,0 +1,8 @@
+import { SEARCHABLE_ON_A_NODE, type Found } from '../../search/matches.ts';
+import { paragraph, table } from '../text.ts';
+
+export function renderMatches({ matches, hasMore }: Found): string {
+  const rows = matches.map(({ kind, id, text }) => [kind, id, text]);
+  const list = table(['KIND', 'ID', 'WHAT'], rows, paragraph(`Nothing found. ${SEARCHABLE_ON_A_NODE}`));
+  return hasMore ? `${list}\nMore things match: give more characters.` : list;
+}
