@@ -1,4 +1,5 @@
 import type { CompareReport } from './compare.ts';
+import type { Judgement } from './judge-files.ts';
 import type { AuditReport } from './report.ts';
 
 /** Returns the verdict on one file, or on two, in the sentence that the command line and the viewer show first. */
@@ -11,4 +12,18 @@ export function headlineOf(report: AuditReport | CompareReport): string {
   return report.failure?.isMixUp
     ? 'This is a mix-up: each file is correct, but they are not the two ends of one channel.'
     : 'The files do not agree.';
+}
+
+export const isFaultless = ({ reports, comparisons }: Judgement): boolean =>
+  reports.every(({ holds }) => holds) && comparisons.every(({ report }) => report.agrees);
+
+/** Returns the verdict on any number of files. */
+export function headlineOfAll({ reports, comparisons }: Judgement): string {
+  const only = reports.length > 2 ? undefined : (comparisons[0]?.report ?? reports[0]);
+  if (only !== undefined) return headlineOf(only);
+  const numFaulty = reports.filter(({ holds }) => !holds).length;
+  if (numFaulty > 0) return `${numFaulty} of the ${reports.length} files ${numFaulty === 1 ? 'has' : 'have'} a fault.`;
+  if (comparisons.some(({ report }) => !report.agrees)) return 'The two ends of a channel do not agree.';
+  const agreement = comparisons.length === 0 ? '' : ', and the two ends of a channel agree wherever both are here';
+  return `All ${reports.length} files are correct${agreement}.`;
 }

@@ -1,36 +1,44 @@
 /** Checks the files that are given to the viewer, with the code of `runnel audit verify` and `compare`. */
-import { compareAudits, type CompareReport, type Verify } from '../audit/compare.ts';
+import type { ChannelData } from '../../machines/channel/data.ts';
+import type { DisplayTxid } from '../../protocols/units.ts';
+import { judgeFiles, type GivenFile, type Judgement } from '../audit/judge-files.ts';
 import { linesOf } from '../audit/lines.ts';
 import type { AuditReport } from '../audit/report.ts';
 import { verifyLines } from '../audit/verify.ts';
+import { txidsOf } from '../search/channel-txids.ts';
 import { PaymentList, type ListedPayment } from './payment-list.ts';
 
 export interface CheckedFile {
   readonly report: AuditReport;
   readonly payments: readonly ListedPayment[];
+  /** The channel's transactions on chain, each with what it does to the channel. */
+  readonly txids: ReadonlyMap<DisplayTxid, string>;
 }
 
-export interface Verdict {
+export interface Verdict extends Judgement {
   readonly files: readonly CheckedFile[];
-  /** Present for two files. */
-  readonly comparison?: CompareReport;
 }
 
-/** Checks one file, or the files of both ends. `onProgress` gets a number from 0 to 1. Throws `AuditError`. */
+/** `onProgress` gets a number from 0 to 1. Throws `AuditError`. */
 export function checkFiles(files: readonly Uint8Array[], onProgress: (done: number) => void): Verdict {
   const checked: CheckedFile[] = [];
-  const verifiers = files.map((bytes, index): Verify => (options) => {
-    const list = new PaymentList();
-    const report = verifyLines(linesOf([bytes]), bytes.length, {
-      ...options,
-      onEntry: (entry, channel) => list.take(entry, channel),
-      onProgress: ({ bytesRead }) => onProgress((index + bytesRead / bytes.length) / files.length),
-    });
-    checked[index] = { report, payments: list.payments };
-    return report;
-  });
-  const [one, other] = verifiers;
-  if (one !== undefined && other !== undefined) return { comparison: compareAudits([one, other]), files: checked };
-  one?.({});
-  return { files: checked };
+  const given = files.map((bytes, index): GivenFile => ({
+    bytes,
+    verify(options) {
+      const list = new PaymentList();
+      const numOthersDone = checked.filter((_, place) => place !== index).length;
+      let data: ChannelData | undefined;
+      const report = verifyLines(linesOf([bytes]), bytes.length, {
+        ...options,
+        onEntry(entry, channel) {
+          list.take(entry, channel);
+          data = channel.data;
+        },
+        onProgress: ({ bytesRead }) => onProgress((numOthersDone + bytesRead / bytes.length) / files.length),
+      });
+      checked[index] = { report, payments: list.payments, txids: data === undefined ? new Map() : txidsOf(data) };
+      return report;
+    },
+  }));
+  return { ...judgeFiles(given), files: checked };
 }

@@ -1,4 +1,5 @@
-import { hexOf } from '../../protocols/hex.ts';
+import { formatScid } from '../../protocols/gossip/short-channel-id.ts';
+import { bytesOf, hexOf } from '../../protocols/hex.ts';
 import type { Output } from '../api/contract.ts';
 import { AuditError } from '../audit/errors.ts';
 import { replayTo } from '../channels/moment.ts';
@@ -7,6 +8,8 @@ import { momentView } from '../node/api/channels/moment-view.ts';
 import { entryView } from '../node/api/channels/part-views.ts';
 import { EndingSearch } from '../node/api/closing/ending-entries.ts';
 import { isEnding } from '../node/api/closing/why.ts';
+import { traceJournal } from '../sequence/trace-journal.ts';
+import type { Trace } from '../sequence/trace.ts';
 import type { FileJournal } from './file-journal.ts';
 
 /** A file has one channel, so any index serves. */
@@ -21,7 +24,7 @@ const NO_WALLET = {
   isWalletScript: () => true,
 };
 
-/** Answers the two methods of the API that a channel's page needs, from an audit file. */
+/** Answers from an audit file what the pages of a channel and of a sequence ask a node. */
 export class FileApi {
   readonly #file: FileJournal;
   readonly #endings = new EndingSearch();
@@ -49,6 +52,20 @@ export class FileApi {
     const wallet = { ...NO_WALLET, depths: channel.policy };
     const view = momentView(moment, { localPoint, wallet, alias: undefined, ended });
     return { ...this.#extent, ...view };
+  }
+
+  /** Follows a payment hash up to the entry `last`. */
+  async trace(hash: string, last: number): Promise<Trace> {
+    const journals = this.#file;
+    const { channelId, shortChannelId, localNodeId, remoteNodeId } = journals.header;
+    const mentions = journals.mentions(hash).filter((sequence) => sequence <= last);
+    return {
+      channelId: hexOf(channelId),
+      ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
+      nodeId: hexOf(localNodeId),
+      peerId: hexOf(remoteNodeId),
+      ...(await traceJournal({ journals, channelIndex: INDEX, paymentHash: bytesOf(hash), mentions, last })),
+    };
   }
 
   get #extent(): Pick<Output<'moment'>, 'channelId' | 'first' | 'total'> {

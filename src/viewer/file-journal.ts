@@ -2,13 +2,14 @@ import { readEntryLine } from '../audit/entry-line.ts';
 import { AuditError } from '../audit/errors.ts';
 import { readHeader, type AuditHeader } from '../audit/header.ts';
 import { linesOf } from '../audit/lines.ts';
-import type { ChainedEntry, Journals } from '../channels/journal.ts';
+import type { ChainedEntry } from '../channels/journal.ts';
+import type { SegmentedJournals } from '../sequence/trace-journal.ts';
 
 /**
  * Serves the journal in an audit file. An entry is parsed only when it is asked for, so that a long file shows at once.
  * Nothing but the header is verified here.
  */
-export class FileJournal implements Journals {
+export class FileJournal implements SegmentedJournals {
   readonly header: AuditHeader;
   readonly #lines: string[] = [];
   readonly #checkpoints: number[] = [];
@@ -44,5 +45,14 @@ export class FileJournal implements Journals {
 
   lastCheckpoint(_channelIndex: number, sequence: number): number | undefined {
     return this.#checkpoints.findLast((each) => each <= sequence);
+  }
+
+  nextCheckpoint(_channelIndex: number, sequence: number): number | undefined {
+    return this.#checkpoints.find((each) => each > sequence);
+  }
+
+  /** Returns the entries that have these hex digits in them. It searches the text, and parses nothing. */
+  mentions(hex: string): number[] {
+    return this.#lines.flatMap((line, at) => (line.includes(hex) ? [this.journalStart() + at] : []));
   }
 }

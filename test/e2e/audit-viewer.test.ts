@@ -6,10 +6,12 @@ import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { hexOf } from '../../protocols/hex.ts';
 import { endedChannel } from '../harness/audit/ended-channel.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
 import { run, runnel } from '../harness/cli/in-process.ts';
 import { isThorough } from '../harness/effort.ts';
+import { filesOf, lineOfThree, rest } from '../harness/mesh/sequences.ts';
 
 const HOSTILE = '<img src=x onerror=alert(1)><!--<script>';
 /** The peer ends the channel with this error. */
@@ -148,6 +150,43 @@ describeInBrowser('the viewer of audit files', () => {
       await preview.context().close();
     },
   );
+
+  it('follows a payment through the files of several channels', { timeout: 120_000 }, async () => {
+    const mesh = await lineOfThree('viewer');
+    const hash = hexOf(await mesh.outcome(mesh.pay(mesh.named('alice'), mesh.named('carol'), 25_000_000n)));
+    await rest(mesh);
+    const paths = mesh.nodes.flatMap((node) =>
+      filesOf(node).map((bytes, at) => saved(`${node.name}-${at}.audit`, bytes)),
+    );
+    const { stdout } = await runnel('audit', 'report', ...paths, '--out', join(folder, 'way.html'));
+    expect(stdout).toMatch(/^All 4 files are correct/);
+    await open('way.html');
+    await visitor.seesHeading(/^All 4 files are correct/);
+    await visitor.fills('Search', ` '${hash.toUpperCase()}'`);
+    await visitor.press('Enter');
+    await visitor.clicks('link', /^HTLC/);
+    await visitor.sees('Node B offers HTLC 0 of 25');
+    const arrows = visitor.find('list', 'Messages and events').getByRole('listitem');
+    expect([await arrows.count(), await visitor.accessibilityProblems()]).toEqual([20, []]);
+
+    await arrows
+      .nth(6)
+      .getByRole('link', { name: /^Node C, entry/ })
+      .click();
+    await visitor.seesHeading('The channel, as carol-0.audit tells of it');
+    await visitor.clicks('link', /^Sequence of/);
+    await visitor.seesHeading('Its messages');
+    for (const [width, media] of [
+      [390, 'screen'],
+      [718, 'print'],
+    ] as const) {
+      await visitor.page.setViewportSize({ width, height: 844 });
+      await visitor.page.emulateMedia({ media });
+      expect(await visitor.page.evaluate('document.documentElement.scrollWidth - innerWidth')).toBe(0);
+      expect(await visitor.smallestText('main')).toBeGreaterThanOrEqual(11);
+    }
+    expect(await visitor.find('button', 'Print').isVisible()).toBe(false);
+  });
 
   it('is opened by `runnel audit view`', { timeout: 60_000 }, async () => {
     const { status, stdout } = await run(['audit', 'view', alice], { environment: { BROWSER: 'true' } });

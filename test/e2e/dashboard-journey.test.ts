@@ -109,6 +109,33 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     },
   );
 
+  it('follows that payment message by message, into a journal and back', { timeout: TIMEOUT_MS }, async () => {
+    const paymentHash = visitor.place.slice(-64);
+    const arrows = visitor.find('list', 'Messages and events').getByRole('listitem');
+    await visitor.clicks('link', 'Its messages as a sequence');
+    await expect.poll(() => arrows.getByRole('link').count(), { timeout: TIMEOUT_MS / 3 }).toBe(2 * 20);
+    expect(await visitor.find('list', 'Nodes').locator('strong').allTextContents()).toEqual(['alice', 'bob', 'carol']);
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+    expect(await visitor.smallestText('main')).toBeGreaterThanOrEqual(11);
+
+    await arrows
+      .nth(6)
+      .getByRole('link', { name: /^carol, entry/ })
+      .click();
+    await visitor.seesHeading('Channel with bob');
+    await visitor.clicks('link', /^Sequence of/);
+    await visitor.clicks('link', "alice's payment");
+    await visitor.seesHeading(/^Payment/);
+
+    await visitor.fills('Search', 'nobody');
+    await visitor.press('Enter');
+    await visitor.sees('Nothing found for “nobody”');
+    await visitor.fills('Search', ` "${paymentHash.slice(0, 12).toUpperCase()}" `);
+    await visitor.press('Enter');
+    await visitor.clicks('link', /^Forward/);
+    await visitor.seesHeading('Its messages');
+  });
+
   it('opens a channel, and sees it become usable', { timeout: TIMEOUT_MS }, async () => {
     await select('Nodes', /^carol/);
     await visitor.clicks('button', 'Open channel');

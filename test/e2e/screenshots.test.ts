@@ -91,6 +91,13 @@ describeInBrowser('the pictures in docs/screenshots', () => {
       await rest(4);
       await take(light, 'payment');
 
+      const small = await dave.client.invoice({ amountMsat: 25_000_000n, description: 'tea' });
+      await alice.client.pay({ invoice: small.invoice! });
+      await light.goTo(`#/sequence/${small.paymentHash}`);
+      await light.seesHeading('Its messages');
+      await rest(2);
+      await take(light, 'sequence');
+
       await trade(alice, dave);
       await light.goTo('#/@alice/trade?days=7');
       await light.seesHeading('Latest purchases');

@@ -122,6 +122,13 @@ export class Visitor {
     );
   }
 
+  /** The size in pixels of the smallest text that is shown within what a selector names. */
+  async smallestText(selector: string): Promise<number> {
+    return this.page.evaluate(`Math.min(...[...document.querySelectorAll(${JSON.stringify(`${selector} *`)})]
+      .filter((each) => each.checkVisibility() && [...each.childNodes].some((node) => node.nodeType === 3 && node.data.trim()))
+      .map((each) => parseFloat(getComputedStyle(each).fontSize)))`);
+  }
+
   #watch(link: string): void {
     const { origin } = new URL(link);
     this.page.on('console', (message) => {

@@ -10,7 +10,7 @@ export type Suggestion = readonly [word: string, meaning: string];
 export type Lookup = (valueName: string, dataDir: string | undefined) => Promise<readonly Suggestion[]>;
 
 /** The names of arguments and values that are files or folders. */
-const FILE_NAMES: ReadonlySet<string> = new Set(['file', 'path', 'folder']);
+const FILE_NAMES: ReadonlySet<string> = new Set(['file', 'other-file', 'path', 'folder']);
 
 /** The words of values that are lists with commas, by the name of the value. */
 const LISTS: Readonly<Record<string, readonly string[]>> = { rights };
@@ -59,7 +59,7 @@ export async function completions(program: Command, typed: readonly string[], lo
     return lines([...options, ...flagVerbsOf(program, command), ['--help', 'Show help']], current);
   }
   if (command.commands.length > 0) return position === 0 ? lines(verbsOf(command), current) : '';
-  const argument = command.registeredArguments[position];
+  const argument = command.registeredArguments.find(({ variadic }, place) => place === position || variadic);
   if (argument === undefined) return '';
   if (argument.name() === 'verb') return lines(verbsOf(program), current);
   return valuesOf(argument.name(), argument.argChoices, current);

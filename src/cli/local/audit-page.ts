@@ -11,20 +11,25 @@ import { verifier } from './audit.ts';
 import { openInBrowser } from './dashboard.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
-const otherFile = () => new Argument('[other-file]', 'Export of the other side, to compare both');
+const otherFiles = () =>
+  new Argument(
+    '[other-file...]',
+    'Export of the other side, to compare both; or of other channels, to follow payments',
+  );
 
 export const auditViewVerb: LocalVerb = {
   words: 'audit view',
   summary: 'Open an exported channel in the browser, and step through its life',
   description:
     'The page checks the files itself, and shows the verdict, why the channel ended, and each step with its chart, ' +
-    'balances and commitments. Without a file it waits for one to be dropped into it. Save that empty page with ' +
-    '--out for somebody who has no Runnel: it is one file, and loads nothing.',
+    'balances and commitments. It follows a payment through all files. Without a file it waits for some to be ' +
+    'dropped into it. Save that empty page with --out for somebody who has no Runnel: it is one file, and ' +
+    'loads nothing.',
   example: 'runnel audit view channel.audit',
-  args: [new Argument('[file]', 'File written by `runnel audit export`'), otherFile()],
+  args: [new Argument('[file]', 'File written by `runnel audit export`'), otherFiles()],
   options: [new Option('--out <path>', 'Write the page to this file, and open no browser')],
   async run({ args, options, json: asJson, surroundings }) {
-    const page = await pageOf(args, '');
+    const page = await pageOf(await filesAt(args), '');
     const named = options.out as string | undefined;
     const path = named ?? join(mkdtempSync(join(tmpdir(), 'runnel-audit-')), 'audit.html');
     writeNamedFile(path, page);
@@ -41,47 +46,52 @@ export const auditReportVerb: LocalVerb = {
     'of `runnel audit verify` as text. It reveals all that the files do.\n\n' +
     'The page is also written if a file is wrong, and the exit status is then 1.',
   example: 'runnel audit report channel.audit --html',
-  args: [new Argument('<file>', 'File written by `runnel audit export`'), otherFile()],
+  args: [new Argument('<file>', 'File written by `runnel audit export`'), otherFiles()],
   options: [
     new Option('--html', 'Write HTML, which is the default'),
     new Option('--out <path>', 'Write to this file (default: the name of the first file, and .html)'),
   ],
-  async run({ args: [one = '', other], options, json: asJson, surroundings }) {
-    const [{ compareAudits }, { headlineOf }, { renderCompare, renderReport }] = await Promise.all([
-      import('../../audit/compare.ts'),
+  async run({ args, options, json: asJson, surroundings }) {
+    const [{ judgeFiles }, { headlineOfAll, isFaultless }, { renderJudgement }] = await Promise.all([
+      import('../../audit/judge-files.ts'),
       import('../../audit/report-words.ts'),
       import('../render/audit.ts'),
     ]);
     const verify = await verifier(surroundings, asJson);
-    const report =
-      other === undefined
-        ? verify(one, {})
-        : compareAudits([(each) => verify(one, each), (each) => verify(other, each)]);
-    const summary =
-      'holds' in report ? renderReport(report) : renderCompare(report, [basename(one), basename(other ?? '')]);
-    const isCorrect = 'holds' in report ? report.holds : report.agrees;
-    const path = (options.out as string | undefined) ?? `${one}.html`;
-    writeNamedFile(path, await pageOf([one, other], summary));
-    surroundings.out(`${asJson ? json({ path, isCorrect }) : `${headlineOf(report)}\nThe report is in ${path}`}\n`);
-    if (!isCorrect)
-      throw new NotDoneError(exitStatus.failed, report.failure?.code ?? 'audit_divergence', 'the report names a fault');
+    const files = await filesAt(args);
+    const judgement = judgeFiles(files.map(({ path, bytes }) => ({ bytes, verify: (each) => verify(path, each) })));
+    const isCorrect = isFaultless(judgement);
+    const path = (options.out as string | undefined) ?? `${args[0]}.html`;
+    const names = files.map(({ name }) => name);
+    writeNamedFile(path, await pageOf(files, renderJudgement(judgement, names)));
+    const words = `${headlineOfAll(judgement)}\nThe report is in ${path}`;
+    surroundings.out(`${asJson ? json({ path, isCorrect }) : words}\n`);
+    if (isCorrect) return;
+    const { failure } =
+      [...judgement.comparisons.map(({ report }) => report), ...judgement.reports].find((each) => each.failure) ?? {};
+    throw new NotDoneError(exitStatus.failed, failure?.code ?? 'audit_divergence', 'the report names a fault');
   },
 };
 
-/** Throws `NotDoneError` if a file cannot be read, or is too large for a page. */
-async function pageOf(paths: readonly (string | undefined)[], summary: string): Promise<string> {
-  const [{ viewerPage }, { readAudit }, { AuditError }] = await Promise.all([
-    import('../../viewer/page.ts'),
+type NamedFile = PageContent['files'][number] & { readonly path: string };
+
+/** Throws `NotDoneError` if a file cannot be read, or if the files are too much for a page. */
+async function filesAt(args: readonly (string | undefined)[]): Promise<NamedFile[]> {
+  const [{ readAll }, { readAudit }, { AuditError }] = await Promise.all([
+    import('../../viewer/limits.ts'),
     import('../../audit/audit-file.ts'),
     import('../../audit/errors.ts'),
   ]);
+  const paths = args.filter((path) => path !== undefined);
   try {
-    const files: PageContent['files'] = paths.flatMap((path) =>
-      path === undefined ? [] : [{ name: basename(path), bytes: readAudit(path) }],
-    );
-    return viewerPage({ files, summary });
+    return (await readAll(paths, readAudit)).map(({ source: path, bytes }) => ({ path, name: basename(path), bytes }));
   } catch (error) {
     if (!(error instanceof AuditError)) throw error;
     throw new NotDoneError(exitStatus.usage, error.code, error.message);
   }
+}
+
+async function pageOf(files: PageContent['files'], summary: string): Promise<string> {
+  const { viewerPage } = await import('../../viewer/page.ts');
+  return viewerPage({ files, summary });
 }

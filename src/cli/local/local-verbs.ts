@@ -69,7 +69,9 @@ export function createLocalVerbs(run: (verb: LocalVerb, call: LocalCall) => Prom
     command.addHelpText('after', `\nExample:\n  $ ${verb.example}`);
     for (const argument of verb.args) command.addArgument(argument);
     for (const option of verb.options) command.addOption(option);
-    command.action(() => run(verb, { args: command.processedArgs as (string | undefined)[], options: command.opts() }));
+    command.action(() =>
+      run(verb, { args: command.processedArgs.flat() as (string | undefined)[], options: command.opts() }),
+    );
     return { words: verb.words, command };
   });
 }

@@ -2,7 +2,8 @@
 import { formatMsat } from '../../amounts.ts';
 import type { Output } from '../../api/contract.ts';
 import type { CompareReport, ComparedRange, Divergence, Version } from '../../audit/compare.ts';
-import { headlineOf } from '../../audit/report-words.ts';
+import type { Judgement } from '../../audit/judge-files.ts';
+import { headlineOf, headlineOfAll } from '../../audit/report-words.ts';
 import type { AuditReport } from '../../audit/report.ts';
 import type { StreamProof } from '../../audit/stream-proof.ts';
 import { localTime } from '../../local-time.ts';
@@ -111,6 +112,23 @@ function checkedText({ checked }: AuditReport): string {
     'HTLCs that the node offered': checked.htlcsOffered,
     'HTLCs that the peer offered': checked.htlcsReceived,
   });
+}
+
+/** Renders one file as `verify` does, two as `compare` does, and more as a part for each. */
+export function renderJudgement(judgement: Judgement, names: readonly string[]): string {
+  const { reports, comparisons } = judgement;
+  const compared = new Set(comparisons.flatMap(({ places }) => places));
+  const parts = [
+    ...comparisons.map(({ places: [one, other], report }) => {
+      const pair = [names[one] ?? '', names[other] ?? ''] as const;
+      return { title: pair.join(' and '), text: renderCompare(report, pair) };
+    }),
+    ...reports.flatMap((report, place) =>
+      compared.has(place) ? [] : [{ title: names[place] ?? '', text: renderReport(report) }],
+    ),
+  ];
+  if (reports.length <= 2) return parts.map(({ text }) => text).join('');
+  return [headlineOfAll(judgement), ...parts.map(({ title, text }) => section(title, text))].join('\n\n');
 }
 
 export function renderCompare(report: CompareReport, names: readonly [string, string]): string {

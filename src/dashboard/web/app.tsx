@@ -19,6 +19,8 @@ const loads: Readonly<Record<View, () => Promise<ComponentType>>> = {
   channel: async () => (await import('./views/channel/channel.tsx')).ChannelPage,
   payments: async () => (await import('./views/payments/payments.tsx')).Payments,
   payment: async () => (await import('./views/payments/payment.tsx')).PaymentPage,
+  sequence: async () => (await import('./views/sequence/sequence.tsx')).SequencePage,
+  search: async () => (await import('./views/search/search.tsx')).SearchPage,
   invoices: async () => (await import('./views/payments/invoices.tsx')).Invoices,
   trade: async () => (await import('./views/trade/trade.tsx')).Trade,
   streams: async () => (await import('./views/streams/streams.tsx')).Streams,
@@ -76,6 +78,8 @@ const OF_A_NODE: ReadonlySet<View> = new Set([
   'streams',
 ]);
 
+const OF_ALL_NODES: ReadonlySet<View> = new Set(['mesh', 'sequence', 'search']);
+
 const isWithoutNode = (view: View | undefined): boolean =>
   view !== undefined && OF_A_NODE.has(view) && isCluster.value && routeNode.value === undefined;
 
@@ -109,7 +113,7 @@ function CurrentView() {
       </>
     );
   }
-  if (isTowerOnly.value && (view === 'mesh' || OF_A_NODE.has(view))) {
+  if (isTowerOnly.value && (OF_ALL_NODES.has(view) || OF_A_NODE.has(view))) {
     return (
       <>
         <h1>This daemon is only a tower</h1>
@@ -119,8 +123,9 @@ function CurrentView() {
       </>
     );
   }
-  // The mesh tells which implementation a node is.
-  if (node !== undefined && isCluster.value && clusterMesh.value === undefined) return <Waiting />;
+  // The mesh tells which nodes there are, and which implementation each is.
+  if ((node !== undefined || OF_ALL_NODES.has(view)) && isCluster.value && clusterMesh.value === undefined)
+    return <Waiting />;
   const load = (implementationOf(node) && foreignLoads[view]) ?? loads[view];
   return <Lazy key={`${view} ${id} ${node}`} load={load} />;
 }

@@ -1,16 +1,23 @@
-import { signal, useSignal } from '@preact/signals';
+import { signal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
 import { harmless } from '../../dashboard/web/lib/text.ts';
+import { SearchForm } from '../../dashboard/web/ui/search-form.tsx';
 import { Problem } from '../../dashboard/web/ui/states.tsx';
 import { Toasts } from '../../dashboard/web/ui/toasts.tsx';
+import { FileSearch } from './file-search.tsx';
+import { FileSequence } from './file-sequence.tsx';
 import { FileView } from './file-view.tsx';
 import { filesInPage } from './given-files.ts';
 import { Inspection } from './inspection.ts';
+import { go, place, placeOfFile } from './place.ts';
 import { VerdictView } from './verdict.tsx';
 
 const inspection = signal<Inspection | undefined>(undefined);
 
 function inspect(files: readonly File[]): void {
   if (files.length === 0) return;
+  // The address of a report that is opened may name a place in it. Other files begin with the first one.
+  if (inspection.value !== undefined && place.value?.view === 'channel') go({ view: 'overview' });
   inspection.value?.end();
   inspection.value = new Inspection(files);
 }
@@ -29,10 +36,14 @@ export function App() {
     <main class="stack">
       <div class="page-head">
         <h1>Audit of a Lightning channel</h1>
+        {shown !== undefined && <SearchForm />}
         <div class="end buttons screen-only">
           <Choose label={shown === undefined ? 'Choose files' : 'Other files'} onFiles={inspect} />
-          {shown?.given.length === 1 && (
-            <Choose label="Add the peer's file" onFiles={(files) => inspect([...shown.given, ...files])} />
+          {shown !== undefined && (
+            <Choose
+              label={shown.given.length === 1 ? "Add the peer's file" : 'Add files'}
+              onFiles={(files) => inspect([...shown.given, ...files])}
+            />
           )}
           {shown !== undefined && (
             <button type="button" onClick={() => print()}>
@@ -68,7 +79,9 @@ function Welcome() {
   return (
     <div class="drop stack">
       <p>
-        <strong>Drop an audit file here, or the files of both ends of a channel.</strong>
+        <strong>
+          Drop an audit file here, or several: both ends of a channel, or the channels that a payment took.
+        </strong>
       </p>
       <p>
         A node writes one with <code>runnel audit export</code>. This page checks every hash, signature and balance in
@@ -79,31 +92,34 @@ function Welcome() {
 }
 
 function Files({ inspection }: { readonly inspection: Inspection }) {
-  const chosen = useSignal(0);
   const files = inspection.files.value;
   const failure = inspection.failure.value;
-  const file = files[chosen.value];
-  const checked = inspection.verdict.value?.files.filter(({ report }) => report.channel !== undefined)[chosen.value];
+  const { view, id = '', node, at, query } = place.value ?? {};
+  const isOfAllFiles = view === 'sequence' || view === 'search';
+  const file = isOfAllFiles ? undefined : (files.find((each) => String(each.place) === node) ?? files[0]);
+  useEffect(() => void (isOfAllFiles && scrollTo(0, 0)), [view, id]);
   if (failure !== undefined) return <Problem failure={failure} />;
   return (
     <>
       <VerdictView inspection={inspection} />
-      {files.length > 1 && (
+      {(files.length > 1 || isOfAllFiles) && (
         <div class="buttons screen-only" role="group" aria-label="Whose file to show">
-          {files.map(({ name }, index) => (
+          {files.map((each) => (
             <button
-              key={index}
+              key={each.place}
               type="button"
-              class={index === chosen.value ? 'primary' : undefined}
-              aria-pressed={index === chosen.value}
-              onClick={() => (chosen.value = index)}
+              class={each === file ? 'primary' : undefined}
+              aria-pressed={each === file}
+              onClick={() => go(placeOfFile(each))}
             >
-              {harmless(name, 60)}
+              {harmless(each.name, 60)}
             </button>
           ))}
         </div>
       )}
-      {file !== undefined && <FileView key={file} file={file} checked={checked} />}
+      {view === 'sequence' && <FileSequence inspection={inspection} paymentHash={id} />}
+      {view === 'search' && <FileSearch inspection={inspection} text={query?.q ?? ''} />}
+      {file !== undefined && <FileView key={`${file.place} ${at}`} inspection={inspection} file={file} start={at} />}
     </>
   );
 }

@@ -8,17 +8,24 @@ import { History } from '../../dashboard/web/views/channel/history.tsx';
 import { Moments } from '../../dashboard/web/views/channel/moments.ts';
 import { shownThen } from '../../dashboard/web/views/channel/shown.ts';
 import { localTime } from '../../local-time.ts';
-import type { CheckedFile } from '../check-files.ts';
-import type { OpenFile } from './inspection.ts';
+import type { Inspection, OpenFile } from './inspection.ts';
 import { Payments } from './payments.tsx';
 
-/** Shows the channel as one file tells of it. `checked` comes with the verdict. */
-export function FileView({ file, checked }: { readonly file: OpenFile; readonly checked: CheckedFile | undefined }) {
+const focusSlider = (): void => document.querySelector<HTMLElement>('.slider input')?.focus();
+
+/** Shows the channel as one file tells of it, at first after the entry `start`, or else at its end. */
+export function FileView(props: {
+  readonly inspection: Inspection;
+  readonly file: OpenFile;
+  readonly start: number | undefined;
+}) {
+  const { inspection, file, start } = props;
+  const checked = inspection.verdict.value?.files[file.place];
   const { name, reader, first } = file;
   const moments = useMemo(() => new Moments(reader), [reader]);
-  const chosen = useSignal<number | undefined>(undefined);
-  // Nothing follows from a wrong entry, so the story ends before it.
-  const last = checked === undefined ? file.last : (checked.report.entries?.last ?? first - 1);
+  const chosen = useSignal(start);
+  useEffect(() => (start === undefined ? undefined : focusSlider()), []);
+  const last = inspection.lastOf(file);
   const at = Math.min(chosen.value ?? last, last);
   useEffect(() => (at < first ? moments.leave() : moments.show(at)), [moments, at]);
   const moment = moments.shown.value;
@@ -62,7 +69,7 @@ export function FileView({ file, checked }: { readonly file: OpenFile; readonly 
           payments={checked.payments}
           onEntry={(sequence) => {
             chosen.value = sequence;
-            document.querySelector<HTMLElement>('.slider input')?.focus();
+            focusSlider();
           }}
         />
       )}

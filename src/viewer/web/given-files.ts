@@ -1,5 +1,7 @@
 /** Gets the bytes of audit files: those that a person has chosen, and those inside the page. */
 import { damagedGzip, isGzip, MAX_UNPACKED_BYTES, tooLargeForPage, tooLargeGzip } from '../../audit/other-forms.ts';
+import { ApiFailure } from '../../dashboard/web/api/failure.ts';
+import { readAll } from '../limits.ts';
 
 /** Returns the files that `runnel audit report` has put into the page. */
 export function filesInPage(): File[] {
@@ -12,8 +14,19 @@ export function filesInPage(): File[] {
   );
 }
 
+/** Returns the bytes of each file. Rejects with `ApiFailure`. */
+export async function contentsOf(files: readonly File[]): Promise<Uint8Array[]> {
+  const named = (file: File) =>
+    bytesOf(file).catch(({ message }: Error) => Promise.reject(new Error(`${file.name}: ${message}`)));
+  try {
+    return (await readAll(files, named)).map(({ bytes }) => bytes);
+  } catch (error) {
+    throw new ApiFailure('audit', (error as Error).message);
+  }
+}
+
 /** Returns a file's bytes, unpacked if it is a gzip. Rejects with the cause. */
-export async function bytesOf(file: File): Promise<Uint8Array> {
+async function bytesOf(file: File): Promise<Uint8Array> {
   if (file.size > MAX_UNPACKED_BYTES) throw tooLargeForPage();
   const bytes = new Uint8Array(await file.arrayBuffer());
   if (!isGzip(bytes)) return bytes;

@@ -2,17 +2,21 @@ import { signal } from '@preact/signals';
 import { ApiFailure } from '../../dashboard/web/api/failure.ts';
 import type { Output } from '../../dashboard/web/api/types.ts';
 import type { JournalReader } from '../../dashboard/web/views/channel/moments.ts';
+import type { Query } from '../../search/query.ts';
+import type { Trace } from '../../sequence/trace.ts';
 import type { Verdict } from '../check-files.ts';
-import { bytesOf } from './given-files.ts';
+import { contentsOf } from './given-files.ts';
 import { Helper } from './helper.ts';
 import type { Jobs } from './worker.ts';
 
 export interface OpenFile extends ReturnType<Jobs['open']> {
   readonly name: string;
+  /** Its place among the given files, and so in the verdict. */
+  readonly place: number;
   readonly reader: JournalReader;
 }
 
-/** Holds what the page knows of one or two files. They can be read at once, and the verdict follows. */
+/** Holds what the page knows of its files. They can be read at once, and the verdict follows. */
 export class Inspection {
   readonly given: readonly File[];
   readonly files = signal<readonly OpenFile[]>([]);
@@ -36,24 +40,33 @@ export class Inspection {
     this.#checker.end();
   }
 
+  /** Returns the last entry of a file that can be shown. Nothing follows from a wrong entry, so a story ends before it. */
+  lastOf({ place, first, last }: OpenFile): number {
+    const report = this.verdict.value?.reports[place];
+    return report === undefined ? last : (report.entries?.last ?? first - 1);
+  }
+
+  /** Audit files have no aliases, so the nodes get letters in the order in which the files name them. */
+  nameOf(nodeId: string): string {
+    const index = [...new Set(this.files.value.flatMap((file) => [file.nodeId, file.peerId]))].indexOf(nodeId);
+    return `Node ${'ABCDEFGHIJKLMNOPQRSTUVWXYZ'[index] ?? index + 1}`;
+  }
+
+  trace(file: OpenFile, paymentHash: string): Promise<Trace> {
+    return this.#reader.do('trace', file.index, paymentHash, this.lastOf(file));
+  }
+
+  /** The worker reads a search's text, since it has the code for invoices. */
+  readQuery(text: string): Promise<Query> {
+    return this.#reader.do('readQuery', text);
+  }
+
   async #inspect(): Promise<void> {
-    if (this.given.length > 2)
-      throw new ApiFailure(
-        'too_many',
-        `these are ${this.given.length} files`,
-        'choose one, or both ends of one channel',
-      );
-    const contents = await Promise.all(
-      this.given.map((file) =>
-        bytesOf(file).catch(({ message }: Error) =>
-          Promise.reject(new ApiFailure('audit', `${file.name}: ${message}`)),
-        ),
-      ),
-    );
+    const contents = await contentsOf(this.given);
     // A file whose header is wrong cannot be shown, and the checker says why.
     const opened = await Promise.allSettled(contents.map((bytes) => this.#reader.do('open', bytes)));
     this.files.value = opened.flatMap((each, place) =>
-      each.status === 'fulfilled' ? [this.#fileOf(this.given[place]?.name ?? '', each.value)] : [],
+      each.status === 'fulfilled' ? [this.#fileOf(place, each.value)] : [],
     );
     this.verdict.value = await this.#checker.do('check', contents).catch((failure: ApiFailure) => {
       const name = this.given[opened.findIndex(({ status }) => status === 'rejected')]?.name;
@@ -62,12 +75,12 @@ export class Inspection {
     this.#checker.end();
   }
 
-  #fileOf(name: string, opened: ReturnType<Jobs['open']>): OpenFile {
+  #fileOf(place: number, opened: ReturnType<Jobs['open']>): OpenFile {
     const reader: JournalReader = {
       journal: async (from, limit) =>
         (await this.#reader.do('journal', opened.index, from, limit)) as Output<'journal'>,
       moment: async (sequence) => (await this.#reader.do('moment', opened.index, sequence)) as Output<'moment'>,
     };
-    return { ...opened, name, reader };
+    return { ...opened, name: this.given[place]?.name ?? '', place, reader };
   }
 }

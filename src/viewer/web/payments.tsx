@@ -7,13 +7,14 @@ import { Status } from '../../dashboard/web/ui/badge.tsx';
 import { Id } from '../../dashboard/web/ui/id.tsx';
 import { Pager } from '../../dashboard/web/ui/pager.tsx';
 import { Facts, Panel, Table } from '../../dashboard/web/ui/panel.tsx';
+import { SequenceLink } from '../../dashboard/web/ui/sequence-link.tsx';
 import { pastedWord } from '../../input/clean.ts';
 import { localTime } from '../../local-time.ts';
 import type { ListedPayment } from '../payment-list.ts';
 
 const PAGE = 25;
 
-/** Lists the HTLCs of a file, with their sums. Each leads to the entry that added it. */
+/** Lists the HTLCs of a file, with their sums. Each leads to the entry that added it, and to its sequence. */
 export function Payments(props: {
   readonly payments: readonly ListedPayment[];
   readonly onEntry: (sequence: number) => void;
@@ -56,7 +57,7 @@ export function Payments(props: {
                 <Sat msat={payment.amountMsat} unit={false} />
               </td>
               <td>
-                <Id of={payment.paymentHash} what="payment hash" />
+                <Id of={payment.paymentHash} what="payment hash" /> <SequenceLink paymentHash={payment.paymentHash} />
               </td>
               <td>
                 <Status status={payment.outcome} />

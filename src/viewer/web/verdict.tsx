@@ -1,7 +1,7 @@
 /** Says whether the files are correct, what is wrong if they are not, and what they cannot prove. */
-import type { ComponentChildren } from 'preact';
+import { Fragment, type ComponentChildren } from 'preact';
 import type { CompareReport, Version } from '../../audit/compare.ts';
-import { headlineOf } from '../../audit/report-words.ts';
+import { headlineOf, headlineOfAll, isFaultless } from '../../audit/report-words.ts';
 import type { AuditReport } from '../../audit/report.ts';
 import { counted, harmless } from '../../dashboard/web/lib/text.ts';
 import { Sat } from '../../dashboard/web/ui/amount.tsx';
@@ -19,16 +19,23 @@ export function VerdictView({ inspection }: { readonly inspection: Inspection })
       </Frame>
     );
   }
-  const { files, comparison } = verdict;
-  const [first] = files;
-  const isGood = comparison?.agrees ?? first?.report.holds;
-  const tone = isGood ? 'good' : comparison?.failure?.isMixUp ? 'warn' : 'bad';
-  const judged = comparison ?? first?.report;
+  const { reports, comparisons } = verdict;
+  const isMixUp = comparisons.some(({ report }) => report.failure?.isMixUp);
+  const nameAt = (place: number): string => harmless(inspection.given[place]?.name ?? '', 100);
   return (
-    <Frame tone={tone} headline={judged === undefined ? '' : headlineOf(judged)}>
-      {comparison !== undefined && <Difference comparison={comparison} />}
-      {files.map(({ report }, index) => (
-        <Findings key={index} name={inspection.given[index]?.name ?? ''} report={report} />
+    <Frame tone={isFaultless(verdict) ? 'good' : isMixUp ? 'warn' : 'bad'} headline={headlineOfAll(verdict)}>
+      {comparisons.map(({ places: [one, other], report }) => (
+        <Fragment key={one}>
+          {reports.length > 2 && (
+            <p class="wrap">
+              <strong>{nameAt(one)}</strong> and <strong>{nameAt(other)}</strong>: {headlineOf(report)}
+            </p>
+          )}
+          <Difference comparison={report} />
+        </Fragment>
+      ))}
+      {reports.map((report, place) => (
+        <Findings key={place} name={nameAt(place)} report={report} />
       ))}
     </Frame>
   );
@@ -51,7 +58,7 @@ function Findings({ name, report: { failure, checked } }: { readonly name: strin
   return (
     <div class="wrap">
       <p>
-        <strong>{harmless(name, 100)}</strong>: {correct}
+        <strong>{name}</strong>: {correct}
         {failure === undefined ? '.' : ', and then comes a fault.'}
       </p>
       {failure !== undefined && (

@@ -1,5 +1,6 @@
 /** Does the viewer's heavy work beside the page: one worker checks the files, and another replays moments. */
 import { hexOf } from '../../../protocols/hex.ts';
+import { readQuery } from '../../search/query.ts';
 import { checkFiles } from '../check-files.ts';
 import { FileApi } from '../file-api.ts';
 import { FileJournal } from '../file-journal.ts';
@@ -20,7 +21,7 @@ const jobs = {
   check: (files: readonly Uint8Array[]) => checkFiles(files, (done) => say({ done })),
   open(bytes: Uint8Array) {
     const journal = new FileJournal(bytes);
-    const { channelId, localNodeId, remoteNodeId } = journal.header;
+    const { channelId, localNodeId, remoteNodeId, withheld } = journal.header;
     return {
       index: apis.push(new FileApi(journal)) - 1,
       channelId: hexOf(channelId),
@@ -28,10 +29,13 @@ const jobs = {
       peerId: hexOf(remoteNodeId),
       first: journal.journalStart(),
       last: journal.journalHead().length - 1,
+      numWithheld: withheld?.numEntries ?? 0,
     };
   },
   journal: (file: number, from: number, limit: number) => asJson(apiOf(file).journal(from, limit)),
   moment: async (file: number, sequence: number) => asJson(await apiOf(file).moment(sequence)),
+  trace: (file: number, paymentHash: string, last: number) => apiOf(file).trace(paymentHash, last),
+  readQuery,
 };
 
 export type Jobs = typeof jobs;

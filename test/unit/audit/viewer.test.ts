@@ -28,8 +28,8 @@ it('a file gives each moment as its node does, forwards and backwards, but for w
 });
 
 it('the payments of a file explain its balances to the millisatoshi', () => {
-  const { files, comparison } = checkFiles(ended.files.map(bytesOf), () => {});
-  expect(comparison?.agrees).toBe(true);
+  const { files, comparisons } = checkFiles(ended.files.map(bytesOf), () => {});
+  expect(comparisons).toMatchObject([{ report: { agrees: true } }]);
   expect(files[0]!.payments.map(({ direction, amountMsat, outcome }) => [direction, amountMsat, outcome])).toEqual([
     ['offered', 250_000_001n, 'paid'],
     ['received', 40_000_000n, 'paid'],

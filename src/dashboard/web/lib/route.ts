@@ -8,6 +8,8 @@ export const views = [
   'channel',
   'payments',
   'payment',
+  'sequence',
+  'search',
   'invoices',
   'trade',
   'streams',
@@ -29,7 +31,7 @@ export interface Route {
 }
 
 /** These views show a single thing, which the address must name. */
-const NAMED: ReadonlySet<View> = new Set(['channel', 'payment', 'chart']);
+const NAMED: ReadonlySet<View> = new Set(['channel', 'payment', 'sequence', 'chart']);
 
 /** Returns the route of an address, or undefined if this page has no such address. */
 export function parseRoute(hash: string): Route | undefined {

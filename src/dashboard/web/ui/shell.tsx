@@ -9,6 +9,7 @@ import { formatRoute, type View } from '../lib/route.ts';
 import { harmless } from '../lib/text.ts';
 import { nodeInfo } from '../state/node-info.ts';
 import { Badge, type Tone } from './badge.tsx';
+import { SearchForm } from './search-form.tsx';
 import { ThemeChooser } from './theme.tsx';
 import { clearToasts } from './toasts.tsx';
 
@@ -55,6 +56,7 @@ export function Header() {
           isHere={route.value?.view === 'charts' || route.value?.view === 'chart'}
         />
       </nav>
+      {!isTowerOnly.value && <SearchForm />}
       <div class="top-end">
         <NodeState />
         <ThemeChooser />

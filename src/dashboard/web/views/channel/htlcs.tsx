@@ -4,6 +4,7 @@ import { Sat } from '../../ui/amount.tsx';
 import { ChartView } from '../../ui/chart/chart-view.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Panel, Table } from '../../ui/panel.tsx';
+import { SequenceLink } from '../../ui/sequence-link.tsx';
 import type { Shown } from './shown.ts';
 
 type Htlc = Shown['htlcs'][number];
@@ -54,7 +55,7 @@ export function Htlcs({ htlcs }: { readonly htlcs: readonly Htlc[] }) {
                   <Sat msat={msatOf(amountMsat)} />
                 </td>
                 <td>
-                  <Id of={paymentHash} what="payment hash" />
+                  <Id of={paymentHash} what="payment hash" /> <SequenceLink paymentHash={paymentHash} />
                 </td>
                 <td class="number">{cltvExpiry}</td>
                 <td class="mono">{state}</td>

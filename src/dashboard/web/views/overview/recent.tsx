@@ -6,6 +6,7 @@ import { harmless, shortId } from '../../lib/text.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Status } from '../../ui/badge.tsx';
 import { Panel, Table } from '../../ui/panel.tsx';
+import { SequenceLink } from '../../ui/sequence-link.tsx';
 import { Ago } from '../../ui/time.tsx';
 
 export function RecentPayments({ payments }: { readonly payments: Output<'payments'>['payments'] }) {
@@ -84,9 +85,9 @@ export function RecentForwards({ forwards }: { readonly forwards: Output<'forwar
       ) : (
         <Table
           label="Recent forwards"
-          head={['When', 'From', 'To', { number: 'Amount, sat' }, { number: 'Fee, sat' }, 'Status']}
+          head={['When', 'From', 'To', { number: 'Amount, sat' }, { number: 'Fee, sat' }, 'Status', 'Messages']}
         >
-          {forwards.map(({ incoming, outgoing, createdAtMs, feeMsat, status, failureCode }) => (
+          {forwards.map(({ paymentHash, incoming, outgoing, createdAtMs, feeMsat, status, failureCode }) => (
             <tr key={`${incoming.channelId} ${incoming.htlcId}`}>
               <td>
                 <Ago timeMs={createdAtMs} />
@@ -101,6 +102,9 @@ export function RecentForwards({ forwards }: { readonly forwards: Output<'forwar
               </td>
               <td title={failureCode}>
                 <Status status={status} />
+              </td>
+              <td>
+                <SequenceLink paymentHash={paymentHash} />
               </td>
             </tr>
           ))}

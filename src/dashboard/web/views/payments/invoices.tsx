@@ -6,6 +6,7 @@ import { msatOf } from '../../lib/amounts.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Status } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
+import { SequenceLink } from '../../ui/sequence-link.tsx';
 import { Ago } from '../../ui/time.tsx';
 import { Listing } from './listing.tsx';
 import { WhatFor } from './what-for.tsx';
@@ -25,6 +26,7 @@ export function Invoices() {
         { number: 'Received, sat' },
         'Status',
         'Invoice',
+        'Messages',
       ]}
       load={async (page, abort) => {
         const { total, invoices } = await client.call('invoices', page, abort);
@@ -54,6 +56,7 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
         <HeldPayment client={client} invoice={of} />
       </td>
       <td>{invoice !== undefined && <Id of={invoice} what="invoice" />}</td>
+      <td>{status !== 'open' && <SequenceLink paymentHash={paymentHash} />}</td>
     </tr>
   );
 }

@@ -11,6 +11,7 @@ import { Sat } from '../../ui/amount.tsx';
 import { Status } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Facts, Panel } from '../../ui/panel.tsx';
+import { SequenceLink } from '../../ui/sequence-link.tsx';
 import { Loaded } from '../../ui/states.tsx';
 import { Ago } from '../../ui/time.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
@@ -41,6 +42,11 @@ export function PaymentPage() {
         <h1>
           Payment <span class="mono">{shortId(paymentHash)}</span>
         </h1>
+        <span class="end">
+          <SequenceLink paymentHash={loader.data.value?.paymentHash ?? paymentHash}>
+            Its messages as a sequence
+          </SequenceLink>
+        </span>
       </div>
       <Loaded from={loader}>
         {(payment) => (

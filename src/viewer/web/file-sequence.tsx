@@ -1,0 +1,69 @@
+import { useEffect, useMemo } from 'preact/hooks';
+import { Loader } from '../../dashboard/web/api/loader.ts';
+import { harmless, shortId } from '../../dashboard/web/lib/text.ts';
+import { Id } from '../../dashboard/web/ui/id.tsx';
+import { Loaded } from '../../dashboard/web/ui/states.tsx';
+import { SequenceView } from '../../dashboard/web/views/sequence/sequence-view.tsx';
+import { sequenceOf } from '../../sequence/sequence.ts';
+import type { Trace } from '../../sequence/trace.ts';
+import type { Inspection, OpenFile } from './inspection.ts';
+import { placeOfFile } from './place.ts';
+
+interface FileTrace {
+  readonly file: OpenFile;
+  readonly trace: Trace;
+}
+
+/** Shows a payment in all files that have it. It is read again once the verdict says how far each file holds. */
+export function FileSequence(props: { readonly inspection: Inspection; readonly paymentHash: string }) {
+  const { inspection, paymentHash } = props;
+  const files = inspection.files.value;
+  const verdict = inspection.verdict.value;
+  const loader = useMemo(() => new Loader(() => tracesOf(inspection, paymentHash)), [paymentHash, files, verdict]);
+  useEffect(() => () => loader.end(), [loader]);
+  const notes = files.flatMap(({ name, place, numWithheld }) => [
+    ...(verdict?.reports[place]?.holds === false ? [`${harmless(name, 60)} is read only up to its fault.`] : []),
+    ...(numWithheld > 0 ? [`${harmless(name, 60)} withholds its last ${numWithheld} entries.`] : []),
+  ]);
+  return (
+    <>
+      <div class="page-head">
+        <h2>Sequence of a payment</h2>
+        <Id of={paymentHash} what="payment hash" />
+      </div>
+      <Loaded from={loader}>
+        {(found) => (
+          <SequenceView
+            sequence={sequenceOf(
+              found.map(({ trace }) => trace),
+              new Set(),
+            )}
+            nameOf={(nodeId) => inspection.nameOf(nodeId)}
+            captionOf={(nodeId) => {
+              const own = found.filter(({ file }) => file.nodeId === nodeId).map(({ file }) => harmless(file.name, 30));
+              return own.length === 0 ? shortId(nodeId) : own.join(', ');
+            }}
+            placeOf={(channelId, { nodeId, sequence }) => {
+              const { file } =
+                found.find(
+                  ({ trace }) =>
+                    trace.channelId === channelId &&
+                    trace.nodeId === nodeId &&
+                    trace.steps.some((step) => step.sequence === sequence),
+                ) ?? {};
+              return file === undefined ? { view: 'overview' } : placeOfFile(file, sequence);
+            }}
+            notes={notes}
+          />
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+async function tracesOf(inspection: Inspection, paymentHash: string): Promise<FileTrace[]> {
+  const all = await Promise.all(
+    inspection.files.value.map(async (file) => ({ file, trace: await inspection.trace(file, paymentHash) })),
+  );
+  return all.filter(({ trace }) => trace.htlcs.length + trace.steps.length > 0);
+}
