@@ -10,8 +10,9 @@ import { abridged, firstProblems } from '../input/error-size.ts';
 import { InputError } from '../input/errors.ts';
 import { userPath } from '../input/paths.ts';
 import { readTextFile } from '../input/read-file.ts';
-import { configKeys, configSchema, type ConfigKey } from './keys.ts';
+import { configKeys, type ConfigKey } from './keys.ts';
 import { readPassphrase, type Passphrase } from './passphrase.ts';
+import { configSchema } from './schema.ts';
 
 /** The complete and valid configuration. Amounts are bigint, and paths absolute. */
 export type Config = z.output<typeof configSchema> &

@@ -1,6 +1,7 @@
 /** Says which settings of `runneld` a topology may give to a node. The mesh itself chooses addresses, chain and files. */
 import { z } from 'zod';
-import { configKeys, configSchema } from '../config/keys.ts';
+import { configKeys } from '../config/keys.ts';
+import { configSchema } from '../config/schema.ts';
 import { amount, fields, type AmountInput } from './fields.ts';
 
 type Config = z.output<typeof configSchema>;

@@ -1,6 +1,6 @@
 /** Asks the nodes of a mesh that runs for its topology. */
 import type { Output } from '../api/client.ts';
-import { configSchema } from '../config/keys.ts';
+import { configSchema } from '../config/schema.ts';
 import type { SidePolicy } from './node-settings.ts';
 import { assertUp, isLasting, type Member, type Site } from './site.ts';
 import type { Topology, TopologyChannel } from './topology.ts';

@@ -7,7 +7,7 @@ import { RunnelError } from '../../protocols/errors.ts';
 import { toMsat, type Msat, type Sat } from '../../protocols/units.ts';
 import { MAX_SAT } from '../api/fields.ts';
 import { implementations } from '../cluster/choices.ts';
-import { configSchema } from '../config/keys.ts';
+import { configSchema } from '../config/schema.ts';
 import { firstProblems } from '../input/error-size.ts';
 import { fieldProblems } from '../input/field-problems.ts';
 import { amount, fields, nodeName, shortOrLong, type AmountInput } from './fields.ts';

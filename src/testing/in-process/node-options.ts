@@ -1,6 +1,7 @@
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
-import { configKeys, configSchema } from '../../config/keys.ts';
+import { configKeys } from '../../config/keys.ts';
+import { configSchema } from '../../config/schema.ts';
 import { behaviourOf } from '../../daemon/behaviour.ts';
 import { generateMnemonic } from '../../keys/mnemonic.ts';
 import type { NodeOptions } from '../../node/node-options.ts';

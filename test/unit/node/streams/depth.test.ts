@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { networks } from '../../../../src/config/keys.ts';
+import { networks } from '../../../../src/config/schema.ts';
 import { marginsOf } from '../../../../src/streams/margins.ts';
 import { PeerPair } from '../../../harness/streams/peer-pair.ts';
 import { StreamPair } from '../../../harness/streams/stream-pair.ts';
