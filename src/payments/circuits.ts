@@ -1,8 +1,6 @@
 import { equals } from 'uint8arrays';
 import type { ReturnCode } from '../../machines/channel/effects.ts';
 import {
-  createCircuit,
-  restoreCircuit,
   type CircuitData,
   type CircuitEffect,
   type CircuitEvent,
@@ -11,58 +9,31 @@ import {
   type OutgoingHtlc,
 } from '../../machines/forwarding/circuit.ts';
 import type { CircuitState } from '../../machines/forwarding/forwarding.machine.ts';
-import { MAX_WAIT_MS } from '../../machines/forwarding/peer-share.ts';
 import { GIVE_UP_BLOCKS } from '../../machines/forwarding/rules.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
-import { forwardRecord, type CircuitStore, type StoredCircuit } from './circuit-store.ts';
-import type { ChannelDirectory, OwnChannel } from './directory.ts';
+import { forwardRecord, type CircuitStore } from './circuit-store.ts';
+import type { OwnChannel } from './directory.ts';
+import { ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
 import { htlcKey } from './htlc-key.ts';
-import { Lanes, type Lane, type LaneCounts, type LaneForward, type LanesOptions, type Place } from './lanes.ts';
-import { LiveActor } from './live-actor.ts';
+import { type LaneCounts } from './lanes.ts';
+import { newCircuit, restoredCircuit, storedCircuit, type ForwardRequest, type LiveCircuit } from './live-circuit.ts';
 import type { MaskedFailures } from './masked-failures.ts';
-import type { NextHop, ReadOnion } from './onion-reader.ts';
+import type { NextHop } from './onion-reader.ts';
 import { outgoingChannel } from './outgoing-channel.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { UnexpectedEvent } from './records.ts';
-import { Timers } from './timers.ts';
 import type { Upstream } from './upstream.ts';
 
-interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, LaneForward {
-  readonly key: string;
-  readonly actor: LiveActor<CircuitEvent, CircuitEffect, CircuitState, CircuitData>;
-  /** Undefined if one of the two channels is unknown. */
-  readonly lane: Lane<LiveCircuit> | undefined;
-  /** A circuit that waits is forwarded with this. It is not stored, so a restart refuses those that wait. */
-  readonly request: ForwardRequest | undefined;
-  finishedAtMs: number | undefined;
-}
-
-/** An HTLC to be forwarded: the received HTLC, and what its onion asks for. */
-export interface ForwardRequest extends Pick<ReadOnion, 'sharedSecret' | 'introducedOnionHash'> {
-  readonly channelIndex: number;
-  readonly htlc: HtlcDetails;
-  readonly next: NextHop;
-}
-
-export interface CircuitsOptions extends LanesOptions {
+export interface CircuitsOptions extends ForwardQueueOptions {
   readonly store: CircuitStore;
   readonly presentTurn: PresentTurn;
   readonly upstream: Upstream;
   readonly maskedFailures: MaskedFailures;
-  readonly directory: ChannelDirectory;
-  /** Runs `work` soon, in a turn of its own. */
-  readonly later: (work: () => void) => void;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
 const REFERENCE = 'forward/';
-const PLACES: Partial<Record<CircuitState, Place>> = {
-  waiting: 'waiting',
-  offering: 'passing',
-  offered: 'passing',
-  stranded: 'passing',
-};
 
 /** The forwarding circuits that are not finished. There are at most as many as HTLCs in our channels. */
 export class Circuits {
@@ -72,13 +43,11 @@ export class Circuits {
   readonly #touched = new Set<LiveCircuit>();
   /** The circuits that asked a channel for an HTLC. The channel answers within the turn. */
   readonly #asking = new Set<LiveCircuit>();
-  readonly #lanes: Lanes<LiveCircuit>;
-  readonly #timers: Timers;
+  readonly #queue: ForwardQueue;
 
   constructor(options: CircuitsOptions) {
     this.#options = options;
-    this.#lanes = new Lanes(options);
-    this.#timers = new Timers(options.clock, options.later);
+    this.#queue = new ForwardQueue(options, (key) => this.#resume(key));
     this.#load();
   }
 
@@ -87,41 +56,17 @@ export class Circuits {
   }
 
   get laneCounts(): LaneCounts {
-    return this.#lanes.counts;
+    return this.#queue.lanes.counts;
   }
 
   /** Pairs a received HTLC with an outgoing one, and asks the channel that its onion names for it. */
   forward(request: ForwardRequest): void {
-    const { channelIndex, htlc, next, sharedSecret, introducedOnionHash } = request;
     const { directory, clock } = this.#options;
-    const { shortChannelId, channel } = outgoingChannel(directory, next);
-    const data: CircuitData = {
-      incoming: { channelIndex, id: htlc.id, amountMsat: htlc.amountMsat, cltvExpiry: htlc.cltvExpiry },
-      outgoing: {
-        shortChannelId,
-        channelIndex: channel?.channelIndex,
-        id: undefined,
-        amountMsat: next.amountMsat,
-        cltvExpiry: next.cltvExpiry,
-      },
-      paymentHash: htlc.paymentHash,
-      paymentPreimage: undefined,
-      failure: undefined,
-    };
-    const circuit: LiveCircuit = {
-      key: htlcKey(data.incoming),
-      actor: new LiveActor((emit) => createCircuit(data, emit)),
-      lane: this.#laneOf(data),
-      request,
-      amountMsat: next.amountMsat,
-      sharedSecret,
-      onionHash: sha256(next.onion),
-      introducedOnionHash,
-      createdAtMs: clock.now(),
-      finishedAtMs: undefined,
-    };
+    const outgoing = outgoingChannel(directory, request.next);
+    const lane = this.#queue.laneOf(request.channelIndex, outgoing.channel?.channelIndex);
+    const circuit = newCircuit(request, outgoing, lane, clock.now());
     this.#byIncoming.set(circuit.key, circuit);
-    this.#admit(circuit, next, channel);
+    this.#admit(circuit, request.next, outgoing.channel);
   }
 
   /**
@@ -214,7 +159,7 @@ export class Circuits {
         circuit.finishedAtMs ??= clock.now();
         this.#forget(circuit);
       }
-      if (actor.isChanged) store.save(stored(circuit));
+      if (actor.isChanged) store.save(storedCircuit(circuit));
       actor.markSaved();
     }
     this.#touched.clear();
@@ -225,28 +170,24 @@ export class Circuits {
     this.#byOutgoing.clear();
     this.#touched.clear();
     this.#asking.clear();
-    this.#lanes.clear();
+    this.#queue.lanes.clear();
     this.stop();
     this.#load();
   }
 
   /** Stops all timers. */
   stop(): void {
-    this.#timers.clear();
+    this.#queue.stop();
   }
 
   #load(): void {
     for (const row of this.#options.store.live()) {
-      const circuit = live(row, this.#laneOf(row.data));
+      const { incoming, outgoing } = row.data;
+      const circuit = restoredCircuit(row, this.#queue.laneOf(incoming.channelIndex, outgoing.channelIndex));
       this.#byIncoming.set(circuit.key, circuit);
       this.#index(circuit);
-      this.#move(circuit, undefined);
+      this.#queue.moved(circuit, undefined);
     }
-  }
-
-  #laneOf({ incoming, outgoing: { channelIndex } }: CircuitData): Lane<LiveCircuit> | undefined {
-    const peer = this.#options.directory.peerOf(incoming.channelIndex);
-    return peer === undefined || channelIndex === undefined ? undefined : this.#lanes.of(peer, channelIndex);
   }
 
   #admit(circuit: LiveCircuit, next: NextHop, channel: OwnChannel | undefined): void {
@@ -256,12 +197,14 @@ export class Circuits {
       pathKey: next.pathKey,
       channel: channel && { channelUpdate: this.#channelUpdate(circuit.actor.data), ...channel },
       blockHeight: this.#options.directory.blockHeight(),
-      admission: circuit.lane === undefined ? 'pass' : this.#lanes.admission(circuit.lane, circuit),
+      admission: circuit.lane === undefined ? 'pass' : this.#queue.lanes.admission(circuit.lane, circuit),
     });
   }
 
   /** Ends the wait of a circuit. Both channels may have changed meanwhile, so all is checked again. */
-  #resume(circuit: LiveCircuit): void {
+  #resume(key: string): void {
+    const circuit = this.#byIncoming.get(key);
+    if (circuit?.actor.state !== 'waiting') return;
     const { directory } = this.#options;
     const { request, actor } = circuit;
     if (request === undefined || directory.isUnwelcome(request.channelIndex, request.htlc))
@@ -269,30 +212,10 @@ export class Circuits {
     else this.#admit(circuit, request.next, directory.byShortChannelId(actor.data.outgoing.shortChannelId));
   }
 
-  /** Tells the circuit's lane of its new state. The room that it leaves goes to those that wait. */
-  #move(circuit: LiveCircuit, from: Place): void {
-    const { lane, key, actor, createdAtMs } = circuit;
-    const to = PLACES[actor.state];
-    if (to === 'waiting') this.#timers.set(key, createdAtMs + MAX_WAIT_MS, () => this.#waitIsOver(key));
-    if (lane === undefined || from === to) return;
-    this.#lanes.move(lane, circuit, from, to);
-    if (from === 'waiting') this.#timers.cancel(key);
-    if (from !== 'passing') return;
-    for (const next of lane.waiting) {
-      if (this.#lanes.admission(lane, next) === 'wait') break;
-      this.#resume(next);
-    }
-  }
-
-  #waitIsOver(key: string): void {
-    const circuit = this.#byIncoming.get(key);
-    if (circuit?.actor.state === 'waiting') this.#resume(circuit);
-  }
-
   /** Finds the failed circuit of an HTLC that the chain seemed to have given back for good. */
   #failedBefore({ channelIndex, id }: HtlcLocation): LiveCircuit | undefined {
     const row = this.#options.store.failedOver(channelIndex, id);
-    return row && live(row, undefined);
+    return row && restoredCircuit(row, undefined);
   }
 
   #tell(circuit: LiveCircuit | undefined, event: CircuitEvent): boolean {
@@ -310,21 +233,23 @@ export class Circuits {
         if (circuit.actor.state !== before) this.#publish(circuit, before);
       });
     }
-    const { outgoing } = circuit.actor.data;
-    const place = PLACES[circuit.actor.state];
+    const {
+      state,
+      data: { outgoing },
+    } = circuit.actor;
     for (const effect of circuit.actor.send(event)) this.#perform(circuit, effect);
     if (outgoing.id !== circuit.actor.data.outgoing.id) this.#forgetOutgoing(outgoing);
     this.#index(circuit);
-    this.#move(circuit, place);
+    this.#queue.moved(circuit, state);
   }
 
   #publish(circuit: LiveCircuit, before: CircuitState): void {
     const { publish } = this.#options;
-    const forward = forwardRecord(stored(circuit));
+    const forward = forwardRecord(storedCircuit(circuit));
     publish({ type: 'forward', forward });
     if (circuit.lane !== undefined) {
-      if (forward.limit === undefined) this.#lanes.eased(circuit.lane);
-      else if (before !== 'failing') this.#lanes.refused(circuit.lane, forward.limit);
+      if (forward.limit === undefined) this.#queue.lanes.eased(circuit.lane);
+      else if (before !== 'failing') this.#queue.lanes.refused(circuit.lane, forward.limit);
     }
     this.#warn(circuit);
     if (before === 'stranded' && circuit.actor.state === 'failed')
@@ -424,24 +349,4 @@ export class Circuits {
   #forgetOutgoing({ channelIndex, id }: OutgoingHtlc): void {
     if (channelIndex !== undefined && id !== undefined) this.#byOutgoing.delete(htlcKey({ channelIndex, id }));
   }
-}
-
-/** Restores a circuit from its row. */
-function live({ state, data, ...rest }: StoredCircuit, lane: LiveCircuit['lane']): LiveCircuit {
-  const actor = new LiveActor((emit: (effect: CircuitEffect) => void) => restoreCircuit(state, data, emit));
-  const { amountMsat } = data.outgoing;
-  return { ...rest, lane, amountMsat, request: undefined, key: htlcKey(data.incoming), actor: actor.markSaved() };
-}
-
-function stored(circuit: LiveCircuit): StoredCircuit {
-  const { actor, sharedSecret, onionHash, introducedOnionHash, createdAtMs, finishedAtMs } = circuit;
-  return {
-    state: actor.state,
-    data: actor.data,
-    sharedSecret,
-    onionHash,
-    introducedOnionHash,
-    createdAtMs,
-    finishedAtMs,
-  };
 }
