@@ -1,4 +1,4 @@
-import { and, assertEvent } from 'xstate';
+import { assertEvent } from 'xstate';
 import { announcementViolation } from './announcing.ts';
 import { negotiated } from './context.ts';
 import { receiveCommitment, receiveRevocation, signCommitment } from './dance.ts';
