@@ -38,13 +38,13 @@ RUN npm pack && mkdir /opt/runnel && tar --extract --file runnel-node-*.tgz --st
 WORKDIR /opt/runnel
 RUN cp /build/package-lock.json /build/.npmrc . \
   && npm ci --omit=dev --ignore-scripts \
-  && chmod +x dist/src/cli/runnel*.js
+  && chmod +x dist/programs/runnel*.js
 
 
 FROM system AS runnel
 COPY --from=runnel-files /opt/runnel /opt/runnel
-RUN ln -s /opt/runnel/dist/src/cli/runneld.js /usr/local/bin/runneld \
-  && ln -s /opt/runnel/dist/src/cli/runnel.js /usr/local/bin/runnel \
+RUN ln -s /opt/runnel/dist/programs/runneld.js /usr/local/bin/runneld \
+  && ln -s /opt/runnel/dist/programs/runnel.js /usr/local/bin/runnel \
   && install --directory --owner=runnel --group=runnel --mode=700 /var/lib/runnel
 ENV RUNNEL_DIR=/var/lib/runnel
 USER runnel

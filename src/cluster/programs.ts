@@ -3,22 +3,24 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { RunnelError } from '../../protocols/errors.ts';
 
-const programs = {
+/** The build bundles each of these modules into `dist/programs`, under the program's name. */
+export const programSources = {
   runneld: 'src/cli/runneld.js',
   runnel: 'src/cli/runnel.js',
+  cluster: 'src/cluster/main.js',
   chain: 'src/chain/embedded/main.js',
   adapter: 'src/cluster/foreign/main.js',
   guard: 'src/cluster/guard.js',
   janitor: 'src/cluster/janitor.js',
 } as const;
-export type Program = keyof typeof programs;
+export type Program = keyof typeof programSources;
 
 /**
  * Returns the path of a compiled program, even if the caller itself runs uncompiled. Throws if nothing has been
  * compiled.
  */
 export function programPath(program: Program): string {
-  return compiled(programs[program]);
+  return compiled(`programs/${program}.js`);
 }
 
 /** Returns the argument for `node --import` with which a process ends together with the one that started it. */

@@ -6,16 +6,17 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { NodeProcess } from '../../src/cluster/node-process.ts';
+import { programPath } from '../../src/cluster/programs.ts';
 import { answerTo, startResolver, startWeb } from '../harness/addresses/servers.ts';
 import { recordName, shopZones, txt, unsigned } from '../harness/addresses/signed-zones.ts';
-import { repo, startTestCluster } from '../harness/cluster/programs.ts';
+import { startTestCluster } from '../harness/cluster/programs.ts';
 import { isThorough } from '../harness/effort.ts';
 
 const METADATA = '[["text/plain","Tips"]]';
 
 /** Returns what the command prints, also if it fails. */
 function runnel({ options }: NodeProcess, ...args: readonly string[]): Promise<string> {
-  const program = join(repo, 'dist/src/cli/runnel.js');
+  const program = programPath('runnel');
   return promisify(execFile)(process.execPath, [program, '--datadir', options.dataDir, ...args]).then(
     ({ stdout }) => stdout,
     (error: { code: number; stderr: string }) => `status ${error.code}: ${error.stderr}`,

@@ -24,7 +24,7 @@ describe('a paid API', () => {
   beforeAll(async () => {
     compilePrograms();
     folder = mkdtempSync(join(tmpdir(), 'runnel-paid-api-'));
-    demo = new RunningProgram('src/cli/runnel.js', ['demo', 'shop', '--no-open'], folder);
+    demo = new RunningProgram('programs/runnel.js', ['demo', 'shop', '--no-open'], folder);
     page = await demo.says(/Buy in the browser: +(\S+)/);
     const nodeOf = async (verb: string): Promise<Client> => {
       const api = findApi(await dataDirOf(verb));
@@ -110,7 +110,7 @@ describe('a paid API', () => {
   it('closes while somebody listens to what has no end', { timeout: 60_000 }, async () => {
     const [dataDir, shop] = [await dataDirOf('fetch'), new URL(page).origin];
     const request = ['fetch', `${shop}/live`, '--max-sat', '50'];
-    const listener = new RunningProgram('src/cli/runnel.js', ['--datadir', dataDir, ...request], folder);
+    const listener = new RunningProgram('programs/runnel.js', ['--datadir', dataDir, ...request], folder);
     try {
       await listener.says(/celsius/);
       demo.child.kill('SIGINT');

@@ -1,12 +1,12 @@
 /** Two nodes as processes, over libp2p: one pays the other through a stream channel, by the commands that people type. */
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { fundWallets, waitForChain } from '../../src/cluster/funding.ts';
 import type { NodeProcess } from '../../src/cluster/node-process.ts';
+import { programPath } from '../../src/cluster/programs.ts';
 import { waitUntil } from '../../src/cluster/wait.ts';
-import { repo, startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
+import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 300_000;
 
@@ -17,7 +17,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.stop());
 
 async function runnel({ options }: NodeProcess, ...args: readonly string[]): Promise<string> {
-  const program = join(repo, 'dist/src/cli/runnel.js');
+  const program = programPath('runnel');
   const { stdout } = await promisify(execFile)(process.execPath, [program, '--datadir', options.dataDir, ...args]);
   return stdout;
 }

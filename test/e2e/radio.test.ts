@@ -15,7 +15,7 @@ describeInBrowser('the radio of the demo', () => {
   beforeAll(async () => {
     compilePrograms();
     folder = mkdtempSync(join(tmpdir(), 'runnel-radio-'));
-    demo = new RunningProgram('src/cli/runnel.js', ['demo', 'radio', '--no-open'], folder);
+    demo = new RunningProgram('programs/runnel.js', ['demo', 'radio', '--no-open'], folder);
     link = await demo.says(/Listen in the browser: +(\S+)/);
   }, 300_000);
   afterAll(async () => {

@@ -1,10 +1,10 @@
 /** Two daemons, each a node and the other's tower, by the commands that people type. */
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { repo, startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
+import { programPath, type Program } from '../../src/cluster/programs.ts';
+import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 300_000;
 
@@ -15,13 +15,8 @@ beforeAll(async () => {
 }, TIMEOUT_MS);
 afterAll(() => cluster?.stop());
 
-const execute = (program: string, { options }: NodeProcess, args: readonly string[]) =>
-  promisify(execFile)(process.execPath, [
-    join(repo, `dist/src/cli/${program}.js`),
-    '--datadir',
-    options.dataDir,
-    ...args,
-  ]);
+const execute = (program: Program, { options }: NodeProcess, args: readonly string[]) =>
+  promisify(execFile)(process.execPath, [programPath(program), '--datadir', options.dataDir, ...args]);
 
 const runnel = async (node: NodeProcess, ...args: readonly string[]): Promise<string> =>
   (await execute('runnel', node, args)).stdout;

@@ -3,7 +3,6 @@
  * alice (libp2p) bob (BOLT 8) middle, an LDK node (BOLT 8) carol; and bob (BOLT 8) beside, another LDK node.
  */
 import { execFile, spawn } from 'node:child_process';
-import { join } from 'node:path';
 import { fromString } from 'uint8arrays';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readAddress, writeAddress } from '../../protocols/mail/address.ts';
@@ -11,9 +10,9 @@ import { encodeLetter, LETTER_TYPE, readLetter, RECEIPT_TYPE } from '../../proto
 import { blindedPath } from '../../protocols/onion/blinded-path.ts';
 import { decode, encode } from '../../protocols/wire/codec.ts';
 import type { NodeProcess } from '../../src/cluster/node-process.ts';
+import { programPath } from '../../src/cluster/programs.ts';
 import { TRUNK_SAT } from '../../src/cluster/topology.ts';
 import { waitUntil } from '../../src/cluster/wait.ts';
-import { repo } from '../harness/cluster/programs.ts';
 import { isThorough } from '../harness/effort.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';
 import { Interop } from '../harness/ldk/nodes.ts';
@@ -23,7 +22,7 @@ const TIMEOUT_MS = 300_000;
 const PATIENT = { timeoutSeconds: 120 };
 
 const commandLine = (node: NodeProcess, args: readonly string[]): string[] => [
-  join(repo, 'dist/src/cli/runnel.js'),
+  programPath('runnel'),
   '--datadir',
   node.options.dataDir,
   ...args,

@@ -1,0 +1,60 @@
+/**
+ * Bundles the compiled programs with their packages into `dist/programs`. Node.js needs three times as long to find and
+ * load a daemon's modules one by one, and a cluster does that for each of its nodes.
+ */
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative, resolve, sep } from 'node:path';
+import { build, type Metafile, type Plugin } from 'esbuild';
+import { programSources } from '../src/cluster/programs.ts';
+
+const DIST = resolve('dist');
+const OUT = join(DIST, 'programs');
+
+/** These packages load binaries from their own folders. */
+const WITH_BINARIES = ['libsql', 'secp256k1', 'tiny-secp256k1'];
+/** Only the build lays out charts, so an installed package has no ELK. */
+const BUILD_ONLY = ['elkjs'];
+
+/** Gives each module the URL that it has in `dist`, since it finds pages and workers from there. */
+const ownUrls: Plugin = {
+  name: 'own-urls',
+  setup(bundler) {
+    bundler.onLoad({ filter: /\.js$/ }, ({ path }) => {
+      if (!path.startsWith(DIST + sep)) return undefined;
+      const url = `new URL(${JSON.stringify(relative(OUT, path))}, import.meta.url).href`;
+      return { contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', url) };
+    });
+  },
+};
+
+/** Collects the licences of the bundled packages, most of which ask to be passed on with their code. */
+function licences({ inputs }: Metafile): string {
+  const folders = Object.keys(inputs).flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []);
+  const texts = [...new Set(folders)].map((folder) => {
+    const read = (file: string): string => readFileSync(join(folder, file), 'utf8').trim();
+    const { name, version, license } = JSON.parse(read('package.json')) as Partial<Record<string, string>>;
+    const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file));
+    return [`== ${name} ${version} ${license ?? ''}`, ...files.map(read)].join('\n\n');
+  });
+  return `${texts.toSorted().join('\n\n')}\n`;
+}
+
+rmSync(OUT, { recursive: true, force: true });
+const { metafile } = await build({
+  entryPoints: Object.entries(programSources).map(([out, source]) => ({ out, in: join(DIST, source) })),
+  outdir: OUT,
+  bundle: true,
+  splitting: true,
+  platform: 'node',
+  target: 'node20.19',
+  format: 'esm',
+  external: [...WITH_BINARIES, ...BUILD_ONLY],
+  // Packages in CommonJS ask for the modules of Node.js with `require`.
+  banner: {
+    js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
+  },
+  plugins: [ownUrls],
+  metafile: true,
+  logLevel: 'warning',
+});
+writeFileSync(join(OUT, 'LICENSES.txt'), licences(metafile));
