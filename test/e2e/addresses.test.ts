@@ -10,7 +10,6 @@ import { programPath } from '../../src/cluster/programs.ts';
 import { answerTo, startResolver, startWeb } from '../harness/addresses/servers.ts';
 import { recordName, shopZones, txt, unsigned } from '../harness/addresses/signed-zones.ts';
 import { startTestCluster } from '../harness/cluster/programs.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const METADATA = '[["text/plain","Tips"]]';
 
@@ -23,7 +22,7 @@ function runnel({ options }: NodeProcess, ...args: readonly string[]): Promise<s
   );
 }
 
-describe.skipIf(!isThorough)('Lightning addresses', () => {
+describe('Lightning addresses', () => {
   it('are paid by BIP 353 and by LNURL-pay, and the payer proves it', { timeout: 300_000 }, async () => {
     const { root, shop, chain } = shopZones();
     const records = [

@@ -7,7 +7,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { isAlive } from '../harness/cluster/programs.ts';
 import { ClusterRun, allGone, processesOf } from '../harness/cluster/run.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const TIMEOUT_MS = 180_000;
 
@@ -23,7 +22,7 @@ const start = (...args: readonly string[]): ClusterRun => new ClusterRun(folder,
 const bitcoindOf = (state: string): number => Number(readFileSync(join(state, 'chain/regtest/bitcoind.pid'), 'utf8'));
 
 // On the embedded chain, test/e2e/cluster.test.ts has the same each time.
-describe.skipIf(bitcoind === undefined || !isThorough)('scripts/cluster --chain bitcoind', () => {
+describe.skipIf(bitcoind === undefined)('scripts/cluster --chain bitcoind', () => {
   it(
     '--check pays to the msat, and leaves nothing behind',
     async () => {

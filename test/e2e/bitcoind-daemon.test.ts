@@ -1,17 +1,15 @@
 /** `runneld` on a real bitcoind: what it waits for, what it refuses, and what it outlives. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { waitUntil } from '../../src/cluster/wait.ts';
 import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
 import { Daemons, type Daemon } from '../harness/cluster/daemon.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const TIMEOUT_MS = 120_000;
 
-describe.skipIf(bitcoind === undefined || !isThorough)('a daemon on a real bitcoind', () => {
+describe.skipIf(bitcoind === undefined)('a daemon on a real bitcoind', () => {
   let daemons: Daemons;
   let shared: Bitcoind;
 

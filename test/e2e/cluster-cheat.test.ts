@@ -6,7 +6,6 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { meshSchema, type Mesh } from '../../src/cluster/control/contract.ts';
 import { chainKind } from '../harness/cluster/programs.ts';
 import { ClusterRun, allGone, processesOf } from '../harness/cluster/run.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const TIMEOUT_MS = 240_000;
 const WAITING = { timeout: 120_000, interval: 200 };
@@ -65,7 +64,7 @@ describe('scripts/cluster --tower', { timeout: TIMEOUT_MS }, () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it.runIf(isThorough)('keeps its tower for the next run, which punishes amid other payments and ends', async () => {
+  it('keeps its tower for the next run, which punishes amid other payments and ends', async () => {
     const state = join(folder, 'kept');
     const first = start('--tower', '--nodes', '3', '--topology', 'ring', '--keep', state);
     await first.saysOnStderr('Ctrl+C');

@@ -8,7 +8,6 @@ import { meshSchema } from '../../src/cluster/control/contract.ts';
 import { programPath } from '../../src/cluster/programs.ts';
 import { chainKind, compilePrograms } from '../harness/cluster/programs.ts';
 import { ClusterRun } from '../harness/cluster/run.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const TIMEOUT_MS = 300_000;
 const FILE = `
@@ -51,7 +50,7 @@ it('refuses a wrong file by its line, before anything is started', async () => {
   expect(existsSync(join(folder, 'never'))).toBe(false);
 });
 
-it.runIf(isThorough)(
+it(
   'changes a cluster under traffic, continues it with --keep, and starts an equal one from its file',
   async () => {
     const kept = ['--file', 'shop.yaml', '--keep', 'kept', '--payments', '4', '--block-interval', '0'];

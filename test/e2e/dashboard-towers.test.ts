@@ -11,7 +11,6 @@ import { SeededRandom } from '../../src/cluster/seeded-random.ts';
 import { Traffic } from '../../src/cluster/traffic.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
-import { isThorough } from '../harness/effort.ts';
 
 /** `./scripts/screenshots` names a folder. Its picture has more nodes than the test needs. */
 const pictures = process.env.RUNNEL_SCREENSHOTS;
@@ -61,7 +60,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     await visitor.sees('Covered while you are away by attic (own)');
   });
 
-  it.runIf(isThorough)('says by itself that the cover is gone with the tower, and back with it', SLOW, async () => {
+  it('says by itself that the cover is gone with the tower, and back with it', SLOW, async () => {
     await visitor.goTo('#/overview');
     await visitor.page.getByRole('region', { name: 'Tower' }).getByRole('button', { name: 'Kill' }).click();
     await visitor.goTo('#/@bob/overview');
@@ -106,7 +105,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
       'Overview',
       'Statecharts',
     ]);
-    if (isThorough) expect(await owner.accessibilityProblems()).toEqual([]);
+    expect(await owner.accessibilityProblems()).toEqual([]);
     await owner.goTo('#/channels');
     await owner.seesHeading('This daemon is only a tower');
     await owner.clicks('link', 'Statecharts');

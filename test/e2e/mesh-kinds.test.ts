@@ -6,15 +6,14 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { findBitcoind } from '../../src/cluster/bitcoind.ts';
 import { startMesh, type MeshWith, type TestNode } from '../../src/testing/testing.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const kinds = [
   { kind: 'in one process', options: {}, runs: true },
-  { kind: 'on processes', options: { processes: true }, runs: isThorough },
+  { kind: 'on processes', options: { processes: true }, runs: true },
   {
     kind: 'on processes and a bitcoind',
     options: { processes: true, chain: 'bitcoind' },
-    runs: isThorough && findBitcoind() !== undefined,
+    runs: findBitcoind() !== undefined,
   },
 ] as const;
 
@@ -37,7 +36,7 @@ for (const { kind, options, runs } of kinds) {
     let folder: string;
 
     beforeAll(async () => {
-      if (isThorough) compilePrograms();
+      compilePrograms();
       folder = mkdtempSync(join(tmpdir(), 'mesh-kinds-'));
       mesh = await startMesh({ channels: [['alice', 'bob', 1_000_000n]], ...options });
     }, 180_000);

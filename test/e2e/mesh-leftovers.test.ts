@@ -8,7 +8,6 @@ import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { isAlive } from '../../src/storage/is-alive.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const program = `
   const { startMesh } = await import('${pathToFileURL(resolve('dist/src/testing/testing.js')).href}');
@@ -16,7 +15,7 @@ const program = `
   process.once('SIGUSR2', () => mesh.stop());
   console.log('ready');`;
 
-it.for(isThorough ? (['SIGKILL', 'SIGUSR2'] as const) : (['SIGKILL'] as const))(
+it.for(['SIGKILL', 'SIGUSR2'] as const)(
   'a mesh on processes leaves nothing after its test got %s',
   { timeout: 180_000 },
   async (signal) => {

@@ -5,7 +5,6 @@ import type { NodeProcess } from '../../src/cluster/node-process.ts';
 import { TRUNK_SAT, type Edge } from '../../src/cluster/topology.ts';
 import { waitUntil } from '../../src/cluster/wait.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const TIMEOUT_MS = 300_000;
 
@@ -16,7 +15,6 @@ const edges: readonly Edge[] = [
 
 let cluster: TestCluster;
 beforeAll(async () => {
-  if (!isThorough) return;
   cluster = await startTestCluster(3, edges);
 }, TIMEOUT_MS);
 afterAll(() => cluster?.stop());
@@ -31,7 +29,7 @@ async function runnel({ options: { dataDir } }: NodeProcess, ...args: string[]):
 
 const codeIn = (printed: string): string => /ln[oir]1\w+/.exec(printed)?.[0] ?? '';
 
-it.skipIf(!isThorough)(
+it(
   'a shop that hides is paid by one code before and after a kill, and pays a customer back',
   async () => {
     const [customer, , shop] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];

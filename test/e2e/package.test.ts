@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { findChromium } from '../harness/browser.ts';
 import { repo } from '../harness/cluster/programs.ts';
-import { effort, isThorough } from '../harness/effort.ts';
+import { effort } from '../harness/effort.ts';
 import { failingTests, typed, withBug, writeHundredTests, writeIn } from '../harness/example-shop.ts';
 
 const TIMEOUT_MS = 600_000;
@@ -48,7 +48,6 @@ const filesOf = (project: string): string[] =>
     .toSorted();
 
 beforeAll(async () => {
-  if (!isThorough) return;
   folder = mkdtempSync(join(tmpdir(), "runnel's package "));
   // A fresh clone, with the packages that `npm ci` has installed in this checkout.
   await run(folder, 'git', 'clone', '--quiet', repo, 'clone');
@@ -61,7 +60,7 @@ afterAll(() => {
   if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
 }, TIMEOUT_MS);
 
-describe.skipIf(!isThorough)('the package', () => {
+describe('the package', () => {
   it('is the same from the repository as from a file, and has what runs', { timeout: TIMEOUT_MS }, async () => {
     const [fromFile, fromGit] = [
       await projectWith('from file', tarball),
@@ -167,7 +166,7 @@ describe.skipIf(!isThorough)('the package', () => {
   });
 });
 
-describe.skipIf(!isThorough)('the example shop, in a project of its own', { timeout: TIMEOUT_MS }, () => {
+describe('the example shop, in a project of its own', { timeout: TIMEOUT_MS }, () => {
   const shop = (): string => at('from file');
   const passes = async (command: string): Promise<string> => {
     const { isOk, said } = await typed(shop(), command);
@@ -232,7 +231,10 @@ describe.skipIf(!isThorough)('the example shop, in a project of its own', { time
     rmSync(join(shop(), file));
   });
 
-  const orders = Array.from({ length: effort('RUNNEL_ORDERS', { quick: 1, thorough: 1 }) }, (_, index) => index + 1);
+  const orders = Array.from(
+    { length: effort('RUNNEL_FIXTURE_ORDERS', { quick: 1, thorough: 20 }) },
+    (_, index) => index + 1,
+  );
   it.each(orders)('passes 100 tests in two workers in random order %i', async (seed) => {
     writeHundredTests(shop());
     const said = await passes(`npx vitest run hundred/ --maxWorkers=2 --sequence.shuffle --sequence.seed=${seed}`);

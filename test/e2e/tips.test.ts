@@ -4,7 +4,6 @@ import type { NodeProcess } from '../../src/cluster/node-process.ts';
 import { TRUNK_SAT, type Edge } from '../../src/cluster/topology.ts';
 import { waitUntil } from '../../src/cluster/wait.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const TIMEOUT_MS = 600_000;
 const TIP_MSAT = 1_000_001n;
@@ -17,7 +16,6 @@ const edges: readonly Edge[] = [
 
 let cluster: TestCluster;
 beforeAll(async () => {
-  if (!isThorough) return;
   cluster = await startTestCluster(3, edges);
 }, TIMEOUT_MS);
 afterAll(() => cluster?.stop());
@@ -28,7 +26,7 @@ async function received({ client }: NodeProcess): Promise<bigint> {
 }
 
 // Tips leave once a minute, so this takes minutes.
-it.skipIf(!isThorough)(
+it(
   'a listener who is killed while tipping pays host and app what was tipped, once',
   async () => {
     const [listener, host, app] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];

@@ -1,6 +1,6 @@
 /**
- * How much is tried of what could be tried for hours. By default a part of it, so that all tests together take minutes;
- * with `RUNNEL_THOROUGH=1`, which `./scripts/test --thorough` sets, and CI with it, all that fits into an hour.
+ * Tests that could run for hours try a part of their cases, so that the suite fits into the time that CI has. They try
+ * all with `RUNNEL_THOROUGH=1`, which `./scripts/test --thorough` sets.
  */
 export const isThorough = process.env['RUNNEL_THOROUGH'] === '1';
 

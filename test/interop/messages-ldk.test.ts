@@ -13,7 +13,6 @@ import type { NodeProcess } from '../../src/cluster/node-process.ts';
 import { programPath } from '../../src/cluster/programs.ts';
 import { TRUNK_SAT } from '../../src/cluster/topology.ts';
 import { waitUntil } from '../../src/cluster/wait.ts';
-import { isThorough } from '../harness/effort.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';
 import { Interop } from '../harness/ldk/nodes.ts';
 
@@ -35,7 +34,7 @@ const runnel = (node: NodeProcess, ...args: string[]): Promise<{ status: unknown
     );
   });
 
-describe.skipIf(!isThorough)('onion messages with LDK', { timeout: TIMEOUT_MS }, () => {
+describe('onion messages with LDK', { timeout: TIMEOUT_MS }, () => {
   let world: Interop;
   let alice: NodeProcess;
   let bob: NodeProcess;

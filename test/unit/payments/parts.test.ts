@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { MPP_TIMEOUT_MS } from '../../../machines/invoice/rules.ts';
+import { isThorough } from '../../harness/effort.ts';
 import { FakeNet, fates, finish, quietly, revive, run } from '../../harness/payments/fixtures.ts';
 
 const BALANCE = 100_000_000n;
@@ -93,7 +94,7 @@ describe('a payment that no channel carries alone', () => {
     for (const [fate, befall] of Object.entries(fates)) {
       it(`ends alike everywhere, whenever ${victim} is ${fate}`, () => {
         let paidTimes = 0;
-        for (let steps = 0; ; steps++) {
+        for (let steps = 0; ; steps += isThorough ? 1 : 3) {
           const net = diamond();
           const [alice, dave] = [net.node('alice'), net.node('dave')];
           quietly(dave.hub.createInvoice({ amountMsat: 150_000_000n }));
