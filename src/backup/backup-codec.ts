@@ -1,4 +1,4 @@
-import { toString, fromString } from 'uint8arrays';
+import { concat, toString, fromString } from 'uint8arrays';
 import { hexOf } from '../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
 import type { BackupCipher } from '../keys/signer-api.ts';
@@ -38,7 +38,7 @@ export function encodeBackup(content: BackupContent, { network, cipher }: Backup
   const version = content.streams === undefined ? VERSIONS.plain : VERSIONS.withStreams;
   const header = `runnel-channel-backup v${version} ${network} ${hexOf(cipher.fingerprint)}`;
   const sealed = cipher.seal(bytes(encodeJson(content)), nonce, bytes(header));
-  return `${header} ${toString(Uint8Array.from([...nonce, ...sealed]), 'base64pad')}\n`;
+  return `${header} ${toString(concat([nonce, sealed]), 'base64pad')}\n`;
 }
 
 /**

@@ -10,7 +10,7 @@ import { fatalLine } from './fatal.ts';
 import { outliveReader } from './outlive-reader.ts';
 import type { Flags } from './runneld-flags.ts';
 import { endSignal } from './signals.ts';
-import { letHeapGrow } from './v8-settings.ts';
+import { letHeapGrow, optimizeWhenBusy } from './v8-settings.ts';
 import { packageVersion } from './version.ts';
 
 /** The severity of an error in syslog. */
@@ -48,7 +48,11 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
       },
     });
     const systemd = new SystemdNotices(process.env, (err) => logger.warn({ err }, 'systemd could not be told'));
-    const start: typeof startNode = (...args) => startNode(...args).finally(letHeapGrow);
+    const start: typeof startNode = async (...args) => {
+      const node = await startNode(...args).finally(letHeapGrow);
+      optimizeWhenBusy(node.events);
+      return node;
+    };
     await runDaemon({ config, logger, version: packageVersion(), startNode: start, recovery, signal, systemd });
     return exitStatus.stopped;
   } catch (error) {
