@@ -254,5 +254,6 @@ function show(report: Report, dashboard: string | undefined, { json }: ClusterOp
   if (problems.length > 0) return;
   const punished = cheat === undefined ? '' : ` the tower punished ${cheat.cheater},`;
   const rounded = nodes.some((node) => roundingMsat(node, nodes) > 0n) ? ', between two lnds to the sat' : '';
-  progress.say(`all ${outcomes.length} payments arrived,${punished} and every balance is right to the msat${rounded}`);
+  const payments = outcomes.length === 1 ? 'the payment' : `all ${outcomes.length} payments`;
+  progress.say(`${payments} arrived,${punished} and every balance is right to the msat${rounded}`);
 }
