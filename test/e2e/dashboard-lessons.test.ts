@@ -112,6 +112,7 @@ describeInBrowser('the lessons of a cluster', () => {
     await expect(verb('stop')).rejects.toThrow('no lesson is being played');
   });
 
+  // The tests in one process play every lesson each time.
   it.runIf(isThorough).each(catalog)('plays $name to its end', SLOW, async ({ title, numSteps }) => {
     await play(title);
     await bar().getByText('Look at:').getByRole('link').click();
