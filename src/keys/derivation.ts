@@ -1,4 +1,5 @@
 import { HARDENED_OFFSET, HDKey } from '@scure/bip32';
+import { childSecret } from './child-secrets.ts';
 
 /**
  * Derives every key from the seed (BIP32). All steps are hardened except the last two of an address.
@@ -71,23 +72,23 @@ export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
   const channels = hardened(lightning, CHANNEL_BRANCH);
   const streams = hardened(lightning, STREAM_BRANCH);
   return {
-    nodeKey: secretOf(hardened(lightning, NODE_BRANCH)),
-    backupKey: secretOf(hardened(lightning, BACKUP_BRANCH)),
-    offerSecret: secretOf(hardened(lightning, OFFER_BRANCH)),
-    streamPayeeKey: secretOf(hardened(streams, STREAM_KEYS.payee)),
+    nodeKey: hardenedSecret(lightning, NODE_BRANCH),
+    backupKey: hardenedSecret(lightning, BACKUP_BRANCH),
+    offerSecret: hardenedSecret(lightning, OFFER_BRANCH),
+    streamPayeeKey: hardenedSecret(streams, STREAM_KEYS.payee),
     streamRefundPath(channelIndex) {
       const fingerprint = master.fingerprint.toString(16).padStart(8, '0');
       const steps = [LIGHTNING_PURPOSE, coin, STREAM_BRANCH, STREAM_KEYS.refund, channelIndex];
       return [fingerprint, ...steps.map((step) => `${step}h`)].join('/');
     },
     streamSecrets: (channelIndex) => ({
-      refund: secretOf(hardened(hardened(streams, STREAM_KEYS.refund), channelIndex)),
-      payer: secretOf(hardened(hardened(streams, STREAM_KEYS.payer), channelIndex)),
+      refund: hardenedSecret(hardened(streams, STREAM_KEYS.refund), channelIndex),
+      payer: hardenedSecret(hardened(streams, STREAM_KEYS.payer), channelIndex),
     }),
     account: master.derive(`m/84'/${coin}'/0'`),
     channelSecrets(channelIndex) {
       const channel = hardened(channels, channelIndex);
-      const secret = (name: keyof typeof CHANNEL_KEYS): Uint8Array => secretOf(hardened(channel, CHANNEL_KEYS[name]));
+      const secret = (name: keyof typeof CHANNEL_KEYS): Uint8Array => hardenedSecret(channel, CHANNEL_KEYS[name]);
       return {
         funding: secret('funding'),
         revocation: secret('revocation'),
@@ -100,15 +101,13 @@ export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
   };
 }
 
-function hardened(parent: HDKey, index: number): HDKey {
+const hardened = (parent: HDKey, index: number): HDKey => parent.deriveChild(hardenedIndex(index));
+
+const hardenedSecret = (parent: HDKey, index: number): Uint8Array => childSecret(parent, hardenedIndex(index));
+
+function hardenedIndex(index: number): number {
   if (!Number.isInteger(index) || index < 0 || index >= HARDENED_OFFSET) {
     throw new RangeError(`a hardened index is an integer from 0 to 2^31-1, not ${index}`);
   }
-  return parent.deriveChild(HARDENED_OFFSET + index);
-}
-
-/** Returns the secret key of a node of the tree. Every node has one, since the tree starts from the seed. */
-export function secretOf(key: HDKey): Uint8Array {
-  if (key.privateKey === null) throw new TypeError('an extended public key has no secret key');
-  return key.privateKey;
+  return HARDENED_OFFSET + index;
 }

@@ -6,7 +6,7 @@ import { childSecret } from '../../../src/keys/child-secrets.ts';
 describe('the secret of a child', () => {
   it('is that of @scure/bip32', () => {
     const seeds = fc.uint8Array({ minLength: 64, maxLength: 64 });
-    const indexes = fc.oneof(fc.nat(), fc.constantFrom(0, 255, 256, 2 ** 31 - 1, 2 ** 31));
+    const indexes = fc.oneof(fc.nat(2 ** 32 - 1), fc.constantFrom(0, 255, 256, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1));
     fc.assert(
       fc.property(seeds, indexes, (seed, index) => {
         const parent = HDKey.fromMasterSeed(seed);
