@@ -1,4 +1,4 @@
-import { concat, toString, fromString } from 'uint8arrays';
+import { toString, fromString } from 'uint8arrays';
 import { hexOf } from '../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
 import type { BackupCipher } from '../keys/signer-api.ts';
@@ -38,7 +38,7 @@ export function encodeBackup(content: BackupContent, { network, cipher }: Backup
   const version = content.streams === undefined ? VERSIONS.plain : VERSIONS.withStreams;
   const header = `runnel-channel-backup v${version} ${network} ${hexOf(cipher.fingerprint)}`;
   const sealed = cipher.seal(bytes(encodeJson(content)), nonce, bytes(header));
-  return `${header} ${toString(concat([nonce, sealed]), 'base64pad')}\n`;
+  return `${header} ${Buffer.concat([nonce, sealed]).toString('base64')}\n`;
 }
 
 /**
@@ -97,13 +97,8 @@ function open(base64: string, cipher: BackupCipher, header: string): BackupConte
 
 /** Decodes base64 and accepts only one text for the same bytes: the unused bits of the last character must be zero. */
 function fromBase64(base64: string): Uint8Array {
-  let decoded: Uint8Array;
-  try {
-    decoded = fromString(base64, 'base64pad');
-  } catch {
-    throw damaged('it is not valid base64');
-  }
-  if (toString(decoded, 'base64pad') !== base64) throw damaged('it is not valid base64');
+  const decoded = Buffer.from(base64, 'base64');
+  if (decoded.toString('base64') !== base64) throw damaged('it is not valid base64');
   return decoded;
 }
 
