@@ -1,6 +1,7 @@
 /** Reads a channel for the books, with its funding. */
 import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import { channelIdOf } from '../../machines/channel/context.ts';
+import type { ChannelData } from '../../machines/channel/data.ts';
 import { displayTxid, hexOf } from '../../protocols/hex.ts';
 import { toMsat, type Msat, type NodeId } from '../../protocols/units.ts';
 import { decodeMessage } from '../../protocols/wire/messages.ts';
@@ -22,7 +23,10 @@ export interface BookedChannel extends ChannelSnapshot {
 /** The command or message that names the push is among so many first entries of a journal. */
 const OPENING_ENTRIES = 3;
 
-/** Returns undefined for a channel that the node has forgotten meanwhile. */
+/**
+ * Returns undefined for a channel that never held money, or that the node has forgotten meanwhile. Any peer can open
+ * such a channel with the outpoint of another, and the two would share an account.
+ */
 export function bookedChannel(
   store: ChannelStore,
   index: number,
@@ -31,20 +35,27 @@ export function bookedChannel(
   const snapshot = store.load(index);
   if (snapshot === undefined) return undefined;
   const { data } = snapshot;
+  const funded = fundingOf(data, wallet);
+  if (funded === undefined && data.nextLocalHtlcId === 0n && data.nextRemoteHtlcId === 0n) return undefined;
   const unpushedMsat = data.isOpener ? toMsat(data.fundingSatoshis) : 0n;
   const firstMsat = data.isRecovered ? undefined : (store.firstLocalMsat(index) ?? firstOfJournal(store, snapshot));
-  const reference = data.funding && displayTxid(data.funding.txid);
-  const blockHeight =
-    (reference && wallet.get(reference)?.blockHeight) ||
-    (data.confirmation?.blockHeight ?? data.fundingSpend?.blockHeight);
   return {
     ...snapshot,
     account: hexOf(channelIdOf(data)),
     peer: hexOf(data.remoteNodeId),
     firstMsat: firstMsat ?? unpushedMsat,
     isPushKnown: firstMsat !== undefined,
-    funded: reference === undefined || blockHeight === undefined ? undefined : { reference, blockHeight },
+    funded,
   };
+}
+
+/** The wallet is asked only about our own funding, since a peer may name any txid as that of its funding. */
+function fundingOf(data: ChannelData, wallet: WalletTransactions): Confirmed | undefined {
+  if (data.funding === undefined) return undefined;
+  const reference = displayTxid(data.funding.txid);
+  const own = data.isOpener ? wallet.get(reference) : undefined;
+  const blockHeight = own?.blockHeight ?? data.confirmation?.blockHeight ?? data.fundingSpend?.blockHeight;
+  return blockHeight === undefined ? undefined : { reference, blockHeight };
 }
 
 /** Earlier versions noted the push only in the journal. */
