@@ -28,6 +28,13 @@ const WITHOUT_WALLET: Partial<Record<EntryKind, EntryKind>> = {
   sweep: 'sweepFee',
 };
 
+/** Coins from or to an outside address do not come from the channel's peer or go to it, so they name no counterparty. */
+function withoutWallet(entry: ChainEntry): ChainEntry {
+  const kind = WITHOUT_WALLET[entry.kind] ?? entry.kind;
+  const isOutside = kind === 'deposit' || kind === 'withdrawal';
+  return { ...entry, kind, counterparty: isOutside ? undefined : entry.counterparty };
+}
+
 /** Returns the entries of channels together with those of the wallet. */
 export function withWalletEntries(ofChannels: readonly ChainEntry[], wallet: WalletTransactions): ChainEntry[] {
   const transfers = new Map<DisplayTxid, Map<string, ChainEntry>>();
@@ -38,7 +45,7 @@ export function withWalletEntries(ofChannels: readonly ChainEntry[], wallet: Wal
       const byAccount = transfers.get(reference) ?? new Map<string, ChainEntry>();
       byAccount.set(account, { ...entry, amountMsat: amountMsat + (byAccount.get(account)?.amountMsat ?? 0n) });
       transfers.set(reference, byAccount);
-    } else others.push({ ...entry, kind: WITHOUT_WALLET[kind] ?? kind });
+    } else others.push(withoutWallet(entry));
   }
   const joined = [...wallet.values()].flatMap((movement) =>
     entriesOf(movement, [...(transfers.get(movement.txid)?.values() ?? [])]),

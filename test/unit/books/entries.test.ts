@@ -52,6 +52,8 @@ describe('the books', () => {
     expect(wallet).toMatchObject({ withdrawal: -50_000_000n, walletFee: -toMsat(sent.feeSat) });
     expect([closed!.openFee, open!.openFee]).toEqual([-toMsat((feeSat! + 1n) / 2n), -toMsat(feeSat! / 2n)]);
     expect(closed).toMatchObject({ push: -20_000_500n, dust: -500n, withdrawal: -279_999_000n - closed!.closeFee! });
+    const paidOut = books.counterparties.filter((each) => 'withdrawal' in netsOf(each));
+    expect(paidOut.map(({ counterparty }) => counterparty)).toEqual([undefined]);
     expect(netsOf(await bob.books({}))).toMatchObject({ push: 20_000_500n, dust: -500n, channelClose: 0n });
     expect(await bookFaults(host.simulation, 3)).toEqual([]);
   });
