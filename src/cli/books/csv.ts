@@ -23,6 +23,12 @@ const COLUMNS = [
 
 type Line = Partial<Record<(typeof COLUMNS)[number], CsvCell>>;
 
+const timeCell = (timeMs: number | undefined, zone: string): CsvCell =>
+  timeMs === undefined ? undefined : timeInZone(timeMs, zone).replace(' ', 'T');
+
+/** Returns the time of the closing balances. A period that is not over yet ends when the report is made. */
+const closingMs = ({ madeAtMs }: Summary, until: number | undefined): number => Math.min(until ?? Infinity, madeAtMs);
+
 /** Yields the opening balances, the entries with the balance after each, the remainders, and the closing balances. */
 export async function* entriesCsv(
   summary: Summary,
@@ -30,7 +36,7 @@ export async function* entriesCsv(
   pages: AsyncIterable<readonly Entry[]>,
 ): AsyncGenerator<string> {
   const written = (timeMs: number | undefined, line: Line): string => {
-    const all: Line = { time: timeMs && timeInZone(timeMs, zone).replace(' ', 'T'), zone, ...line };
+    const all: Line = { time: timeCell(timeMs, zone), zone, ...line };
     return csvLine(COLUMNS.map((column) => all[column]));
   };
   const ofAccount = (timeMs: number | undefined, account: Account, line: Line): string =>
@@ -40,7 +46,8 @@ export async function* entriesCsv(
       alias: account.alias,
       ...line,
     });
-  const { accounts, madeAtMs } = summary;
+  const { accounts } = summary;
+  const endMs = closingMs(summary, until);
   const names = new Map(accounts.map((each) => [each.account, accountName(each)]));
   const balances = new Map<string, Msat>(accounts.map(({ account, openingMsat }) => [account, openingMsat]));
   yield CSV_START + csvLine(COLUMNS);
@@ -65,8 +72,8 @@ export async function* entriesCsv(
     const remainderMsat = each.closingMsat - (balances.get(each.account) ?? 0n);
     const closing = { balance_msat: each.closingMsat, description: each.notes.join(' ') };
     if (remainderMsat !== 0n)
-      yield ofAccount(until ?? madeAtMs, each, { kind: 'remainder', amount_msat: remainderMsat, ...closing });
-    yield ofAccount(until ?? madeAtMs, each, { kind: 'closingBalance', ...closing });
+      yield ofAccount(endMs, each, { kind: 'remainder', amount_msat: remainderMsat, ...closing });
+    yield ofAccount(endMs, each, { kind: 'closingBalance', ...closing });
   }
 }
 
@@ -82,9 +89,7 @@ export function sumsCsv(summary: Summary, { since, until, zone }: ZonedPeriod, b
   const titles = columns.map(
     (title) => `${title.toLowerCase().replace(/\W/g, '_')}${WITHOUT_UNIT.has(title) ? '' : '_msat'}`,
   );
-  const period = [since, until ?? summary.madeAtMs].map(
-    (timeMs) => timeMs && timeInZone(timeMs, zone).replace(' ', 'T'),
-  );
+  const period = [since, closingMs(summary, until)].map((timeMs) => timeCell(timeMs, zone));
   // The last line of the table by kind is no total of the others: it is the closing balance, which they must explain.
   const lines = (by === 'kind' ? [...rows, total] : rows).map((row) => [...period, zone, ...row]);
   return CSV_START + [['from', 'to', 'zone', ...titles], ...lines].map(csvLine).join('');

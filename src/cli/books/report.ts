@@ -30,8 +30,15 @@ export const reportBooks: LocalVerb['run'] = async ({ options: given, json: asJs
   const period = readPeriod(options, Date.now());
   const client = createClient(await findNode());
   const progress = createProgress(asJson ? undefined : surroundings.terminal);
-  const { since, until } = period;
+  const { since, until, zone } = period;
   const summary = await showing(progress, 'adding up …', () => client.books({ since, until }));
+  if (since !== undefined && since > summary.madeAtMs) {
+    const [begins, now] = [since, summary.madeAtMs].map((timeMs) => timeInZone(timeMs, zone));
+    throw new UsageError(
+      `the period begins at ${begins}, but the node's time is ${now}: check the date`,
+      BOOKS_EXAMPLE,
+    );
+  }
   const pages = pagesOf(client, summary, period, progress);
   const save = (path: string, content: string | Uint8Array): void => {
     writeNamedFile(path, content);

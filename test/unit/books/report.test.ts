@@ -105,6 +105,12 @@ describe('runnel audit report', () => {
     expect(total(parties, 'net_msat')).toBe(total(lines, 'amount_msat'));
   });
 
+  it('dates the closing balances of a period that is not over by the day of the report', async () => {
+    const closing = readCsv((await report('--csv')).stdout).find(({ kind }) => kind === 'closingBalance');
+    const [sums] = readCsv((await report('--by', 'account')).stdout);
+    for (const time of [closing?.time, sums?.to]) expect(time).toMatch(/^2023-11-15T/);
+  });
+
   it('writes a page in which texts are no markup', async () => {
     const path = join(folder, 'books.html');
     expect((await report('--html', '--out', path)).stdout).toContain(`The report is in ${path}`);
@@ -115,6 +121,7 @@ describe('runnel audit report', () => {
 
   it.each([
     [['--csv', '--html'], /two formats/],
+    [['--from', '2023-11-20'], /the period begins at 2023-11-20 00:00:00\+09:00, but/],
     [['--csv', 'books.csv'], /name the file to write with --out/],
   ])('refuses %j', async (args, message) => {
     expect(await report(...args)).toMatchObject({ status: 2, stderr: expect.stringMatching(message) });
