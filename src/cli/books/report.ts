@@ -70,7 +70,13 @@ function formatOf({ html, csv, by, out }: BooksOptions, asJson: boolean): 'html'
       `${csv ? '--csv' : '--by'} and ${html ? '--html' : '--json'} are two formats: choose one`,
       `${BOOKS_EXAMPLE} --csv`,
     );
-  return isCsv ? 'csv' : html === true || out !== undefined ? 'html' : 'summary';
+  if (isCsv) return 'csv';
+  if (html === true || /\.html?$/i.test(out ?? '')) return 'html';
+  if (out === undefined) return 'summary';
+  throw new UsageError(
+    `--out: ${JSON.stringify(out)} does not tell the format: end the name in .html or .csv, or add --html or --csv`,
+    `${BOOKS_EXAMPLE} --out books.csv`,
+  );
 }
 
 function pageName({ madeAtMs }: Summary, { since, until, zone }: ZonedPeriod): string {

@@ -121,6 +121,8 @@ describe('runnel audit report', () => {
 
   it.each([
     [['--csv', '--html'], /two formats/],
+    [['--out', 'books.xlsx'], /end the name in \.html or \.csv/],
+    [['--json', '--out', 'books.json'], /does not tell the format/],
     [['--from', '2023-11-20'], /the period begins at 2023-11-20 00:00:00\+09:00, but/],
     [['--csv', 'books.csv'], /name the file to write with --out/],
   ])('refuses %j', async (args, message) => {
