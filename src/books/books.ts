@@ -73,7 +73,7 @@ export class Books {
       entries.push(...books.#addChannel(index));
       await letOthersWork();
     }
-    await books.#date(withWalletEntries(entries, books.transactions));
+    await books.#date(await withWalletEntries(entries, books.transactions));
     return books;
   }
 
@@ -147,22 +147,25 @@ export class Books {
 
   /** A block's time may be before that of its parent. It then counts as the parent's, so that no coin is spent before it exists. */
   async #date(entries: readonly ChainEntry[]): Promise<void> {
-    const { wallet, readBlockTimes } = this.sources;
     const mined = entries.filter(({ blockHeight }) => blockHeight <= this.cutoff.height);
-    const heights = [...new Set(mined.map(({ blockHeight }) => blockHeight))].sort((a, b) => a - b);
-    const times = new Map<number, number>();
-    let latestMs = 0;
-    for (const height of heights) {
-      // A block that arrives meanwhile keeps the wallet from storing a time.
-      let timeMs = wallet.history.blockTimeMs(height);
-      for (; timeMs === undefined; timeMs = wallet.history.blockTimeMs(height)) await readBlockTimes([height]);
-      latestMs = Math.max(latestMs, timeMs);
-      times.set(height, latestMs);
-      if (times.size % PAGE_ROWS === 0) await letOthersWork();
+    const dated: Dated[] = [];
+    for (const entry of mined.sort((a, b) => a.blockHeight - b.blockHeight)) {
+      const last = dated.at(-1);
+      const timeMs = last?.blockHeight === entry.blockHeight ? last.timeMs : await this.#blockTimeMs(entry.blockHeight);
+      dated.push({ timeMs: Math.max(timeMs, last?.timeMs ?? 0), ...entry });
+      if (dated.length % PAGE_ROWS === 0) await letOthersWork();
     }
-    this.#onChain = mined
-      .map((entry) => ({ timeMs: times.get(entry.blockHeight) ?? latestMs, ...entry }))
-      .sort((a, b) => a.blockHeight - b.blockHeight);
+    this.#onChain = dated;
+  }
+
+  /** The wallet stores no time if a block arrives while the backend answers, so the backend may be asked again. */
+  async #blockTimeMs(height: number): Promise<number> {
+    const { wallet, readBlockTimes } = this.sources;
+    for (;;) {
+      const timeMs = wallet.history.blockTimeMs(height);
+      if (timeMs !== undefined) return timeMs;
+      await readBlockTimes([height]);
+    }
   }
 
   /** Returns the position of the first on-chain entry at or after a time. */

@@ -36,7 +36,10 @@ function withoutWallet(entry: ChainEntry): ChainEntry {
 }
 
 /** Returns the entries of channels together with those of the wallet. */
-export function withWalletEntries(ofChannels: readonly ChainEntry[], wallet: WalletTransactions): ChainEntry[] {
+export async function withWalletEntries(
+  ofChannels: readonly ChainEntry[],
+  wallet: WalletTransactions,
+): Promise<ChainEntry[]> {
   const transfers = new Map<DisplayTxid, Map<string, ChainEntry>>();
   const others: ChainEntry[] = [];
   for (const entry of ofChannels) {
@@ -47,10 +50,12 @@ export function withWalletEntries(ofChannels: readonly ChainEntry[], wallet: Wal
       transfers.set(reference, byAccount);
     } else others.push(withoutWallet(entry));
   }
-  const joined = [...wallet.values()].flatMap((movement) =>
-    entriesOf(movement, [...(transfers.get(movement.txid)?.values() ?? [])]),
-  );
-  return [...joined, ...others];
+  const joined: ChainEntry[][] = [];
+  for (const movement of wallet.values()) {
+    joined.push(entriesOf(movement, [...(transfers.get(movement.txid)?.values() ?? [])]));
+    if (joined.length % PAGE === 0) await letOthersWork();
+  }
+  return [...joined.flat(), ...others];
 }
 
 /**
