@@ -20,7 +20,7 @@ export interface BookedChannel extends ChannelSnapshot {
   readonly funded: Confirmed | undefined;
 }
 
-/** The command or message that names the push is among so many first entries of a journal. */
+/** The command or message that names the push is among this many entries at the start of a journal. */
 const OPENING_ENTRIES = 3;
 
 /**

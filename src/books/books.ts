@@ -39,7 +39,7 @@ export interface Period {
   readonly endMs: number;
 }
 
-/** A page has about so many payments, receipts, forwards and on-chain entries each. Other work goes on between pages. */
+/** A page has about this many each of payments, receipts, forwards and on-chain entries. Other work goes on between pages. */
 const PAGE_ROWS = 250;
 
 type Dated = BookEntry & ChainEntry;
@@ -53,7 +53,7 @@ export class Books {
   readonly transactions: WalletTransactions;
   readonly #bookings: HtlcBookings;
   readonly #lightning: LightningEntries;
-  /** These are in the order of their blocks. Those without an amount tell only that something happened in a block. */
+  /** The on-chain entries are in the order of their blocks. One without an amount only marks its block for `heightBefore`. */
   #onChain: readonly Dated[] = [];
 
   private constructor(sources: BooksSources, cutoff: Cutoff, transactions: WalletTransactions) {

@@ -16,7 +16,7 @@ export interface Leg extends Pick<HtlcDetails, 'direction' | 'id' | 'amountMsat'
 export const signedMsat = ({ direction, amountMsat }: Pick<Leg, 'direction' | 'amountMsat'>): Msat =>
   direction === 'offered' ? -amountMsat : amountMsat;
 
-/** A turn reads the clock for each thing that it writes, so its times differ. None takes longer than this. */
+/** A turn reads the clock for each thing that it writes. The books assume that these times differ by at most this much. */
 const TURN_MS = 1_000;
 
 export class HtlcBookings {

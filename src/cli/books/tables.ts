@@ -48,7 +48,7 @@ export const kinds: Readonly<Record<EntryKind, readonly [name: string, group: (t
   sweep: ['Sweep', 'Other'],
 };
 
-/** An id is shown by so many of its first digits. */
+/** A table shortens an id to this many digits. */
 const DIGITS = 12;
 
 export function accountName({ type, account, shortChannelId }: Account): string {
