@@ -34,7 +34,8 @@ export const glossary: readonly Term[] = [
   },
   {
     name: 'expiry',
-    meaning: 'The expiry of an HTLC is the block height from which the side that offered it may take the money back.',
+    meaning:
+      'An expiry is a deadline, and that of an HTLC is the block height from which the side that offered it may take the money back.',
   },
   {
     name: 'forward',
