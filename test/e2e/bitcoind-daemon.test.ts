@@ -1,6 +1,7 @@
 /** `runneld` on a real bitcoind: what it waits for, what it refuses, and what it outlives. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { waitUntil } from '../../src/cluster/wait.ts';
 import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
