@@ -1,14 +1,12 @@
 /** Runs a node of the cluster. */
-import { existsSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import type { Client } from '../api/client.ts';
 import { isMultiaddr } from '../api/fields.ts';
-import { BACKUP_FILE } from '../backup/backup-file.ts';
-import { DATABASE_FILE } from '../daemon/data-files.ts';
 import type { Implementation } from './choices.ts';
 import { DaemonProcess, type DaemonOptions } from './daemon-process.ts';
 import { programFlags } from './foreign/mixed.ts';
 import { detoursPath } from './links/link-end.ts';
+import { endRestore, restoreFlags } from './lost-database.ts';
 import type { ProcessGroup } from './process.ts';
 
 export interface NodeProcessOptions extends DaemonOptions {
@@ -36,7 +34,7 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
       implementation === undefined
         ? [...listen, '--detours-file', detours, ...flags]
         : [...programFlags(implementation), '--port', String(lightningPort || port)];
-    const node = new NodeProcess(group, options, () => ['--alias', name, ...own, ...restoreFlags(options)]);
+    const node = new NodeProcess(group, options, () => ['--alias', name, ...own, ...restoreFlags(options.dataDir)]);
     await node.restart();
     return node;
   }
@@ -55,25 +53,14 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
     return this.implementation === undefined ? addressOf(this.options.port) : this.started(this.#lightningAddress);
   }
 
-  /** Deletes the database of a node that is down. Its next start restores the channel backup. */
-  loseDatabase(): void {
-    for (const suffix of ['', '-wal', '-shm'])
-      rmSync(join(this.options.dataDir, `${DATABASE_FILE}${suffix}`), { force: true });
-  }
-
   /** A node that still waits for its chain answers too, but does not listen for peers yet. */
   protected async lack(client: Client): Promise<string | undefined> {
     const { nodeId, addresses } = await client.getinfo();
+    endRestore(this.options.dataDir);
     this.#id = nodeId;
     this.#lightningAddress = addresses.find((address) => !isMultiaddr(address));
     return addresses.length > 0 ? undefined : 'it waits for its chain';
   }
-}
-
-/** A daemon refuses to start with a channel backup but no database, unless it is told to restore. */
-function restoreFlags({ dataDir }: NodeProcessOptions): string[] {
-  const backup = join(dataDir, BACKUP_FILE);
-  return existsSync(backup) && !existsSync(join(dataDir, DATABASE_FILE)) ? ['--restore-backup', backup] : [];
 }
 
 const addressOf = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`;

@@ -18,9 +18,9 @@ export interface Classroom extends Site {
   /** Ends random payments and automatic blocks. The result lets them go on. */
   hush(): () => void;
   kill(name: string): Promise<void>;
-  /** Starts a node unless it runs, and resolves once it has read the chain. Without a database, it restores its backup. */
+  /** Starts a node unless it runs, and resolves once it has read the chain. After `loseDatabase`, it restores its backup. */
   start(name: string): Promise<void>;
-  /** Deletes the database of a node that is down. Its seed and its channel backup stay. */
+  /** Takes the database from a node that is down. Its seed and its channel backup stay. */
   loseDatabase(name: string): Promise<void>;
   /** Signs a node's latest commitment of a channel, which no API hands out. */
   keepCommitment(name: string, channelId: string): Promise<KeptCommitment>;

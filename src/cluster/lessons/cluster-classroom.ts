@@ -3,6 +3,7 @@ import type { Cluster } from '../cluster.ts';
 import type { ClusterControl } from '../control/control.ts';
 import type { TopologyControl } from '../control/topology-control.ts';
 import { waitForChain } from '../funding.ts';
+import { setDatabaseAside } from '../lost-database.ts';
 import type { NodeProcess } from '../node-process.ts';
 import type { Traffic } from '../traffic.ts';
 import type { Classroom } from './classroom.ts';
@@ -57,7 +58,7 @@ export function clusterClassroom({ cluster, control, topology, traffic, signal }
       if (tower?.state === 'up') await tower.watchFor(node);
       await control.reconnect();
     },
-    loseDatabase: async (name) => processOf(name).loseDatabase(),
+    loseDatabase: async (name) => setDatabaseAside(processOf(name).options.dataDir),
     async keepCommitment(name, channelId) {
       // This brings most of a node's code with it, which a cluster without a cheat does not need.
       const { keepCommitment } = await import('../cheat/folders.ts');
