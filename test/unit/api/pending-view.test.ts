@@ -204,7 +204,7 @@ describe('the words', () => {
       'a penalty',
       row('revoked_to_local', 'waiting'),
       {},
-      'revoked, so we take it as a penalty; our transaction is being made',
+      'revoked, so we take it as a penalty; our transaction is being made; the peer can take it from height 245, in 125 blocks',
     ],
     [
       'a penalty with a deadline',

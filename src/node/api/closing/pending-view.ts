@@ -80,9 +80,12 @@ export function outputView(row: OutputRow, rows: readonly OutputRow[], outlook: 
     ...(spend && { spendingTxid: displayTxid(spend.txid) }),
     ...(scene.punisher === 'tower' && { takenByTower: true }),
     what: whatOf(row),
-    text,
+    text: deadline === undefined ? text : `${text}; ${raceText(deadline, outlook.height)}`,
   };
 }
+
+const raceText = (deadline: number, height: number): string =>
+  `the peer can take it from height ${deadline}, in ${blocks(blocksUntil(deadline, height))}`;
 
 /** The name of the statechart for each kind of output, the same as in `outputCharts`. */
 export const chartOf: Readonly<Record<OutputKind, PendingOutput['chart']>> = {
@@ -212,9 +215,6 @@ function expired(scene: Scene): Wait {
 
 function claimable(scene: Scene): Wait {
   const sweep = transactionOf(scene);
-  const deadline = deadlineOf(scene);
-  const inTime = deadline === undefined ? '' : blocks(blocksUntil(deadline, scene.height));
-  const left = deadline === undefined ? '' : `; the peer can take it from height ${deadline}, in ${inTime}`;
   const isPostponed = scene.row.outpoint !== undefined && scene.isPostponed(scene.row.outpoint);
   const ours =
     sweep === undefined
@@ -222,7 +222,7 @@ function claimable(scene: Scene): Wait {
         ? 'not taken until fees fall: the fee would eat too much of it'
         : notMade(scene)
       : `our transaction ${sweep.txid} at ${perVbyte(sweep.feeratePerKw)} waits for a block`;
-  return { waitsFor: 'block', text: `${ours}${left}` };
+  return { waitsFor: 'block', text: ours };
 }
 
 /** The text for an output that we may take while no transaction of ours is known to take it. */

@@ -55,9 +55,8 @@ function Branch({ node }: { readonly node: Node }) {
           {kind === 'output' && outpoint !== undefined && <Id of={outpoint} what="outpoint" />}
         </p>
         <p class="muted">
-          {text}
+          <span class={deadline === undefined ? undefined : 'deadline'}>{text}</span>
           {blockHeight !== undefined && `; in block ${blockHeight}`}
-          {deadline !== undefined && <span class="deadline">; the peer can take it from height {deadline} on</span>}
         </p>
         {kind === 'transaction' && confirmationsNeeded > 0 && (
           <p class="confirmations">
