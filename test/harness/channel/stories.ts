@@ -10,6 +10,7 @@ import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { channelOf, isClosed, loseFrom, mineUntil, quiet, tell } from '../endings/endings.ts';
 import { meshFor, playEnding } from '../endings/pair.ts';
 import type { EndingCase } from '../endings/table.ts';
+import { Guarded } from '../towers/guarded.ts';
 
 export type Moment = Output<'moment'>;
 
@@ -75,6 +76,14 @@ const close: Middle = async (mesh, alice, bob) => {
 
 export const ordinary = (): Promise<Life> => between({}, close);
 
+const REFUSED_HTLC = {
+  reference: 'refused',
+  amountMsat: 4_000_000n,
+  paymentHash: new Uint8Array(32),
+  cltvExpiry: 500,
+  onionRoutingPacket: new Uint8Array(1_366),
+};
+
 /** The channel is zero-conf, and meets most that can happen to an open one before its legacy close. */
 export const eventful = (): Promise<Life> =>
   between({ legacyClose: true, trusts: { bob: ['alice'] } }, async (mesh, alice, bob) => {
@@ -83,6 +92,7 @@ export const eventful = (): Promise<Life> =>
     await tell(mesh, alice, bob, { type: 'setFeerate', feeratePerKw: 1_500 });
     await mesh.runFor(1_000);
     await tell(mesh, alice, bob, { type: 'quiesce' });
+    await tell(mesh, alice, bob, { type: 'addHtlc', ...REFUSED_HTLC });
     await mesh.runFor(120_000);
     loseFrom(bob, alice.nodeId, 'revoke_and_ack');
     await mesh.outcome(mesh.pay(alice, bob, 3_000_000n));
@@ -119,3 +129,31 @@ export const stuck = (): Promise<Life> =>
     await mesh.outcome(mesh.pay(alice, bob, 30_000_000n));
     await quiet(mesh);
   });
+
+/** No block takes the funding. Another transaction spends Alice's coins, and Bob gives up waiting. */
+export async function unfunded(): Promise<Life> {
+  const mesh = await Mesh.create({ seed: 'story', nodes: ['alice', 'bob'] });
+  const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
+  return lifeIn(mesh, async () => {
+    await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
+    await quiet(mesh);
+    await tell(mesh, bob, alice, { type: 'fundingTimedOut' });
+    await tell(mesh, alice, bob, { type: 'fundingDoubleSpent' });
+    await quiet(mesh);
+  });
+}
+
+/** Mallory cheats while Bob is down, and his tower punishes her. */
+export async function guarded(): Promise<Life> {
+  const scene = await Guarded.watched('story');
+  const { mesh, mallory, bob } = scene;
+  return lifeIn(mesh, async () => {
+    const copy = await scene.keepAndPay();
+    bob.crash();
+    await scene.cheat(copy);
+    await mineUntil(mesh, 'the tower has punished', () => scene.penaltyOf(copy) !== undefined);
+    bob.start();
+    await quiet(mesh);
+    await mineUntil(mesh, 'bob has closed it', () => isClosed(bob, mallory));
+  });
+}

@@ -4,7 +4,8 @@ import type { StateValue } from '../../../src/api/fields.ts';
 import { takenHops } from '../../../src/dashboard/web/ui/chart/taken.ts';
 import { stepOf } from '../../../src/dashboard/web/views/channel/step.ts';
 import { treeOf } from '../../harness/channel/chart-tree.ts';
-import { ending, eventful, ordinary, restored, stuck, type Life, type Moment } from '../../harness/channel/stories.ts';
+import { ending, eventful, guarded, ordinary, restored, stuck, unfunded } from '../../harness/channel/stories.ts';
+import type { Life, Moment } from '../../harness/channel/stories.ts';
 
 const offered = { offeredBy: 'opener', reorg: false } as const;
 
@@ -28,6 +29,7 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
     [
       "We signed bob's commitment 4 without the failed HTLC",
       "We signed bob's commitment 5 with a feerate of 6.0 sat/vB",
+      'This node could not offer an HTLC of 4000 sat (the channel is paused for quiescence',
       'bob agreed to quiescence; now we send no update',
       'alice said with channel_reestablish where it stands, and we sent revoke_and_ack and commitment_signed',
       'This node started again and read the channel from its disk; now the channel waits for a new connection to bob.',
@@ -54,6 +56,19 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
     [
       "Block 104 holds commitment 1, which the peer had revoked, so the peer cheated; now we can take our HTLC 0 and the cheater's balance (from block 176 the peer can too) and our balance (after block 104).",
       "our penalty took the cheater's balance and the delayed output of our HTLC 0",
+    ],
+  ],
+  [
+    'a breach that a tower punishes',
+    guarded,
+    ["a tower's penalty took the cheater's balance; now we can take our balance."],
+  ],
+  [
+    'a funding that never confirms',
+    unfunded,
+    [
+      'spent the coins of the funding transaction; the channel is given up; we sent an error; now nothing is left to do.',
+      'the channel is given up (the funding did not confirm within 2016 blocks)',
     ],
   ],
   [
@@ -108,7 +123,8 @@ describe.each(lives)('the story of %s', (_name, play, told) => {
         }
       }
       const end = moments.findIndex(({ state }) => state === 'closed');
-      expect(numberIn(/final at block (\d+)/, moments[end - 1])).toBe(`${moments[end]!.blockHeight}`);
+      if (moments.at(-1)?.state !== 'abandoned')
+        expect(numberIn(/final at block (\d+)/, moments[end - 1])).toBe(`${moments[end]!.blockHeight}`);
       const late = moments.findIndex(({ event, state }) => event.name === 'blockConnected' && state === 'failed');
       if (late > 0)
         expect(numberIn(/on chain at block (\d+)/, moments[late - 1])).toBe(`${moments[late]!.blockHeight}`);

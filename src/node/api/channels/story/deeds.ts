@@ -2,7 +2,8 @@
 import type { ChannelEffect } from '../../../../../machines/channel/effects.ts';
 import type { Message } from '../../../../../protocols/wire/messages.ts';
 import { perVbyte } from '../../../../feerates.ts';
-import { listed, type Scene } from './scene.ts';
+import { listed } from '../../../../listed.ts';
+import type { Scene } from './scene.ts';
 import { commitmentChanges, htlcWords, knownHtlc } from './updates.ts';
 
 export function deedsOf(scene: Scene): string[] {

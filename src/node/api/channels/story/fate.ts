@@ -2,7 +2,7 @@ import { lifecycleOf } from '../../../../channels/live-channel.ts';
 import type { Scene } from './scene.ts';
 
 /** The event's own words already give the reason for these failures. */
-const TOLD_FAILURES: ReadonlySet<string> = new Set(['peer_error', 'force_close']);
+const TOLD_FAILURES: ReadonlySet<string> = new Set(['peer_error', 'force_close', 'funding_double_spent']);
 
 /** Says how the entry changed the channel's fate, if it did. */
 export function fateOf({ before, after }: Scene): string | undefined {

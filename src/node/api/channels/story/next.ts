@@ -8,9 +8,10 @@ import {
   OPENING_TIMEOUT_MS,
 } from '../../../../../machines/channel/deadlines.ts';
 import { lifecycleOf } from '../../../../channels/live-channel.ts';
+import { listed } from '../../../../listed.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
 import { chainNext } from './on-chain.ts';
-import { listed, named, type Scene } from './scene.ts';
+import { named, type Scene } from './scene.ts';
 
 const AWAITED_SPEND = 'a block must confirm a transaction that spends the funding output';
 

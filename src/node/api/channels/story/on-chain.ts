@@ -1,8 +1,9 @@
 /** Words the outputs that a channel left on chain: what an entry did to them, and what they wait for. */
 import type { OutputRow } from '../../../../../machines/onchain/output.ts';
+import { listed } from '../../../../listed.ts';
 import { outpointKey } from '../../../../sweep/sweep.ts';
 import { heightOfDepth, whatOf, type PendingOutput } from '../../closing/pending-view.ts';
-import { listed, named, type Scene } from './scene.ts';
+import { named, type Scene } from './scene.ts';
 
 const keyOf = (row: OutputRow): string => (row.outpoint === undefined ? whatOf(row) : outpointKey(row.outpoint));
 

@@ -1,5 +1,6 @@
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
 import type { Moment } from '../../../../channels/moment.ts';
+import { listed } from '../../../../listed.ts';
 import type { PendingOutput } from '../../closing/pending-view.ts';
 
 /** The story of one entry of a journal is told from these facts. */
@@ -11,12 +12,6 @@ export interface Scene extends Pick<Moment, 'entry' | 'effects' | 'sent' | 'chan
   /** The sentence calls the peer by this name. */
   readonly peer: string;
 }
-
-const lists = new Intl.ListFormat('en-GB');
-
-/** Joins phrases as `a, b and c`, and leaves out those that do not apply. */
-export const listed = (phrases: readonly (string | false | undefined)[]): string =>
-  lists.format(phrases.filter((phrase) => typeof phrase === 'string'));
 
 /** Names one or two things, and counts more, since a channel may have hundreds of HTLCs. */
 export const named = (names: readonly string[], plural: string): string =>

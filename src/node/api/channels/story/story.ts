@@ -1,12 +1,13 @@
 /** Tells an entry of a channel's journal in one sentence: what happened, what can come next, and until when. */
 import type { Moment } from '../../../../channels/moment.ts';
+import { listed } from '../../../../listed.ts';
 import type { PendingOutput } from '../../closing/pending-view.ts';
 import { causeOf } from './cause.ts';
 import { deedsOf } from './deeds.ts';
 import { fateOf } from './fate.ts';
 import { nextOf } from './next.ts';
 import { outputNews } from './on-chain.ts';
-import { listed, type Scene } from './scene.ts';
+import type { Scene } from './scene.ts';
 
 /** A stranger chooses the alias. It becomes part of the sentence only as one word that cannot be taken for us. */
 const NAME = /^(?!(?:we|us|our)$)[\p{L}\p{N}][\p{L}\p{N}._-]*$/iu;

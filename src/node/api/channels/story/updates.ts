@@ -6,7 +6,8 @@ import type { HtlcDetails } from '../../../../../machines/htlc/htlc.machine.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
 import { formatMsat } from '../../../../amounts.ts';
 import { perVbyte } from '../../../../feerates.ts';
-import { listed, type Scene } from './scene.ts';
+import { listed } from '../../../../listed.ts';
+import type { Scene } from './scene.ts';
 
 export const htlcWords = ({ id, amountMsat }: { readonly id: bigint; readonly amountMsat: Msat }): string =>
   `HTLC ${id} of ${formatMsat(amountMsat)} sat`;
