@@ -1,11 +1,12 @@
 /** Follows each satoshi of closed channels through the blocks: to a wallet, to miners, or to an output too small to fetch. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { sumOf, toSatCeil, type Msat, type Sat } from '../../../protocols/units.ts';
+import { listed } from '../../listed.ts';
 import { heightOf, transactionsAt } from '../chain/blocks.ts';
 import { SMALL_SAT } from '../chain/until-swept.ts';
 import { check, type Classroom, type End } from './classroom.ts';
 import type { Step } from './contract.ts';
-import { listed, lookAt, sat } from './words.ts';
+import { lookAt, sat } from './words.ts';
 
 /** The coins of all wallets, by outpoint. */
 export type Coins = ReadonlyMap<string, { readonly owner: string; readonly amountSat: Sat }>;
@@ -35,7 +36,7 @@ export const balancesOf = (ends: readonly End[]): [string, Msat][] =>
     [peer, remoteMsat],
   ]);
 
-/** Returns the last step of a lesson that has closed these channels. Fails if money is missing, or a node got more than is `due`. */
+/** Returns the last step of a lesson that has closed these channels. Fails if a large output is in no wallet, or a node got more than is `due`. */
 export async function closeBooks(
   room: Classroom,
   books: Books,

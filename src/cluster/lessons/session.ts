@@ -1,6 +1,7 @@
 /** Brings a mesh to rest before a lesson, and puts it in order afterwards, however the lesson has ended. */
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { minOf, toMsat } from '../../../protocols/units.ts';
+import { listed } from '../../listed.ts';
 import { addChannel } from '../../topology/add-channel.ts';
 import { isLasting, isUsable } from '../../topology/site.ts';
 import type { Topology, TopologyChannel } from '../../topology/topology.ts';
@@ -8,7 +9,6 @@ import { SMALL_SAT } from '../chain/until-swept.ts';
 import { endsIn, refusal, type Classroom, type End, type Lesson } from './classroom.ts';
 import type { Step } from './contract.ts';
 import { sweep } from './moves.ts';
-import { listed } from './words.ts';
 
 /** The last random payments end within so many looks at the nodes. An HTLC that stays longer is being held. */
 const LOOKS_FOR_REST = 100;
@@ -36,8 +36,11 @@ export async function openSession(room: Classroom, lesson: Lesson): Promise<Sess
       },
       async tidy() {
         try {
-          await script.return(undefined);
-          return await putInOrder(room, before);
+          // The nodes are started again also if the script fails to clean up.
+          const [left] = await Promise.allSettled([script.return(undefined)]);
+          const ending = await putInOrder(room, before);
+          if (left.status === 'rejected') throw left.reason;
+          return ending;
         } finally {
           goOn();
         }
@@ -94,8 +97,7 @@ async function putInOrder(room: Classroom, before: Topology): Promise<string> {
     const busy = (await endsIn(room)).find(({ state, numHtlcs }) => state === 'normal' && numHtlcs > 0);
     return busy && `${busy.name} has one with ${busy.peer}`;
   });
-  const ending = (await endsIn(room)).filter((end) => !isLasting(end));
-  await sweep(room, ending);
+  await sweep(room, endingIn(await endsIn(room)));
   const lost = missingIn(await room.survey(), before);
   if (lost.length === 0) return 'All nodes run, and have the channels that they had before.';
   await room.mine(defaultPolicy.irrevocableDepth);
@@ -107,6 +109,12 @@ async function putInOrder(room: Classroom, before: Topology): Promise<string> {
   const pairs = listed(lost.map(({ from, to }) => `${from} – ${to}`));
   const opened = lost.length === 1 ? `a new channel joins ${pairs}` : `new channels join ${pairs}`;
   return `All nodes run. ${defaultPolicy.irrevocableDepth} more blocks have made the close final, and ${opened}.`;
+}
+
+/** Returns both ends of each channel that is ending, since one of its nodes may not know that yet. */
+function endingIn(ends: readonly End[]): End[] {
+  const ids = new Set(ends.filter((end) => !isLasting(end)).map(({ channelId }) => channelId));
+  return ends.filter(({ channelId }) => ids.has(channelId));
 }
 
 function missingIn(now: Topology, before: Topology): TopologyChannel[] {

@@ -8,9 +8,6 @@ import type { Step } from './contract.ts';
 export const sat = (amountSat: Sat): string => `${grouped(amountSat)} sat`;
 export const msat = (amountMsat: Msat): string => `${formatGroupedMsat(amountMsat)} sat`;
 
-/** Joins words as in `alice, bob and carol`. */
-export const listed = (words: readonly string[]): string => new Intl.ListFormat('en-GB').format(words);
-
 export const lookAt = (route: Route, text: string): Step['look'] => ({ text, href: formatRoute(route) });
 
 /** Links to a channel as it is now, so that the link shows the same after later steps. */

@@ -1,7 +1,7 @@
 /** Plays the lessons on meshes in this process. Each step checks its own result, so a run that is done has passed them. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { catalog, lessonNamed } from '../../../src/cluster/lessons/catalog.ts';
-import type { Classroom } from '../../../src/cluster/lessons/classroom.ts';
+import { clientOf, endsIn, type Classroom, type Script } from '../../../src/cluster/lessons/classroom.ts';
 import { Lessons } from '../../../src/cluster/lessons/lessons.ts';
 import { parseRoute } from '../../../src/dashboard/web/lib/route.ts';
 import { topologyOf } from '../../../src/topology/topology.ts';
@@ -40,6 +40,7 @@ describe('on the default cluster', () => {
       expect(text).not.toMatch(/undefined|NaN/);
       expect(parseRoute(look.href)).toBeDefined();
     }
+    if (lesson.name === 'payment') expect(steps.map(({ look }) => parseRoute(look.href)?.view)).toContain('sequence');
     const [wholeMsat, ...partsMsat] = amountsIn(steps.at(-1)!.text);
     expect(wholeMsat).toBeGreaterThan(0n);
     expect(partsMsat.reduce((sum, part) => sum + part)).toBe(wholeMsat);
@@ -72,6 +73,40 @@ describe('on two nodes', () => {
       failure: undefined,
       numSteps: last,
     });
+    await expectInOrder(classroom, 1);
+  });
+
+  it('waits for the money of a peer that learns late that it must close', SLOW, async () => {
+    const { mesh, room } = classroom;
+    // The restored node reaches its peer only when the run already waits for the money.
+    const until: Classroom['until'] = async (what, missing) => {
+      if (what.includes('in the wallets')) await mesh.mend('alice', 'bob');
+      await room.until(what, missing);
+    };
+    await lessons.play({ ...room, until }, lessonNamed('database'), NEVER_MS);
+    await runWhen(lessons, ({ steps }) => steps.length === 1);
+    lessons.command('next');
+    await runWhen(lessons, ({ steps }) => steps.length === 2);
+    await mesh.cut('alice', 'bob');
+    lessons.command('stop');
+    expect(await runWhen(lessons, (run) => run.state === 'stopped')).not.toHaveProperty('failure');
+    expect((await endsIn(room)).filter(({ limboSat = 0n }) => limboSat > 0n)).toEqual([]);
+  });
+
+  it('starts the nodes again although a script fails to clean up', SLOW, async () => {
+    const { room } = classroom;
+    async function* play(): Script {
+      try {
+        await room.kill('bob');
+        yield { title: '', text: '', look: { text: '', href: '' } };
+      } finally {
+        await clientOf(room, 'bob').getinfo();
+      }
+      return undefined;
+    }
+    await lessons.play(room, { ...lessonNamed('vanish'), cast: async () => play() }, NEVER_MS);
+    lessons.command('stop');
+    await runWhen(lessons, (run) => run.state === 'failed');
     await expectInOrder(classroom, 1);
   });
 

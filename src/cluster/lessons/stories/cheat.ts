@@ -55,7 +55,7 @@ async function* play(room: Classroom, end: End): Script {
     text:
       `${cheater} turns its node off and broadcasts the copy. Miners know nothing of revocations, so block ` +
       `${cheatedAt} holds it. It would pay ${cheater} ${sat(stolen.amountSat)}, but only from block ` +
-      `${stolen.deadline} on. Until then, the secret can spend that output.`,
+      `${stolen.deadline} on. ${victim} can spend that output at once, with the secret and a key of its own.`,
     look: await look(victim, `The revoked commitment, as ${victim} sees it`),
   };
 
@@ -67,9 +67,9 @@ async function* play(room: Classroom, end: End): Script {
   yield {
     title: `${punisher} punishes`,
     text:
-      `With the secret, ${punisher} has signed a penalty transaction that takes all of ${cheater}'s ` +
-      `${sat(taken.amountSat)}. By block ${punishedAt}, ${victim}'s wallet has that and its own balance. ${cheater} ` +
-      `tried to win ${msat(amountMsat)}, and has lost the ${msat(localMsat)} that were rightly its own.`,
+      `With secret and key, ${punisher} has signed a penalty transaction that takes all of ${cheater}'s ` +
+      `${sat(taken.amountSat)}. By block ${punishedAt}, ${victim}'s wallet has that and its own balance, less fees. ` +
+      `${cheater} tried to win ${msat(amountMsat)}, and has lost the ${msat(localMsat)} that were rightly its own.`,
     look: await look(victim, 'The penalty among the closing transactions'),
   };
 

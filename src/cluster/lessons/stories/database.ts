@@ -1,10 +1,11 @@
 /** Tells of a node that loses its database, and gets its money back with its seed and its channel backup. */
 import { sumOf } from '../../../../protocols/units.ts';
+import { listed } from '../../../listed.ts';
 import { isUsable } from '../../../topology/site.ts';
 import { balancesOf, closeBooks, coinsIn, openBooks } from '../books.ts';
 import { check, clientOf, endsIn, refusal, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
 import { channelAt, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
-import { listed, lookAt, lookAtChannel, msat, sat } from '../words.ts';
+import { lookAt, lookAtChannel, msat, sat } from '../words.ts';
 
 export const database: Lesson = {
   name: 'database',
@@ -53,7 +54,7 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
   yield {
     title: 'The database is lost',
     text:
-      `${loser} is killed, and its database is deleted. Only its seed and the backup are left. An older copy of the ` +
+      `${loser} is killed, and its database is taken away. Only its seed and the backup are left. An older copy of the ` +
       'database would be worse than none: its commitments are revoked, and to broadcast one is to cheat.',
     look: lookAt({ view: 'mesh' }, `The mesh without ${loser}`),
   };

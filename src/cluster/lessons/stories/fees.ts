@@ -39,7 +39,7 @@ async function* play(room: Classroom, end: End): Script {
     text:
       `The commitment of ${name} and ${peer} is signed now, for a block that may be months away. At today's ` +
       `${perVbyte(usual.feeratePerKw)} it pays miners ${sat(usual.feeSat)}, out of the balance of ${opener}, who ` +
-      'opened the channel. It also has two small outputs, the anchors.',
+      'opened the channel. Each side that has money in it also gets a small output, its anchor.',
     look: await look("The commitment's fee and anchors"),
   };
 
@@ -85,9 +85,9 @@ async function* play(room: Classroom, end: End): Script {
     yield {
       title: 'The anchor pays for a forced close',
       text:
-        `${name} loses touch with ${peer}, and closes by force. No miner would take the commitment alone, and its fee cannot change without ` +
-        `${peer}. So ${name} spends its anchor, with a coin of its wallet, in a child that pays ${sat(child.feeSat)}. ` +
-        `Miners get that only with the parent: block ${closedAt} holds both.`,
+        `${name} loses touch with ${peer}, and closes by force. No miner would take the commitment alone, and its fee ` +
+        `cannot change without ${peer}. So ${name} spends its anchor, with a coin of its wallet, in a child that pays ` +
+        `${sat(child.feeSat)}. Miners get that only with the parent: block ${closedAt} holds both.`,
       look: await look('The commitment in its block'),
     };
 
@@ -97,7 +97,7 @@ async function* play(room: Classroom, end: End): Script {
     yield {
       title: 'Each sweep pays the high price too',
       text:
-        `By block ${sweptAt} both have swept their balances into their wallets. The close has cost ${name} ` +
+        `By block ${sweptAt} each balance that is worth the fee is swept into its wallet. The close has cost ${name} ` +
         `${sat(pending.totals.feesSat)} in fees. This is why a node keeps coins in its wallet, and closes by force ` +
         'only when it must.',
       look: await look('The fee of each closing transaction'),

@@ -2,12 +2,13 @@
 import { sumOf, toMsat, type Msat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/client.ts';
 import { ApiError } from '../../../api/errors.ts';
+import { listed } from '../../../listed.ts';
 import { isUsable, memberOf } from '../../../topology/site.ts';
 import { distancesFrom } from '../../../topology/ways.ts';
 import { check, clientOf, endsIn, found, refusal, type Classroom, type End } from '../classroom.ts';
 import type { Lesson, Script } from '../classroom.ts';
 import { giveBack, payAndHold } from '../moves.ts';
-import { listed, lookAt, lookAtChannel, msat } from '../words.ts';
+import { lookAt, lookAtChannel, msat } from '../words.ts';
 
 const HOPS = 3;
 const USUAL_MSAT = toMsat(50_000n);
@@ -132,7 +133,7 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
       text:
         `${payee} reveals the preimage ${preimage.slice(0, 8)}… to take its HTLC. Each node before it shows the same ` +
         `preimage to take its own, until ${payer} holds it as proof of payment. Nobody had to trust anybody.`,
-      look: lookAt({ view: 'payment', node: payer, id: paymentHash }, `The payment at ${payer}, hop by hop`),
+      look: lookAt({ view: 'sequence', id: paymentHash }, 'Each message of the payment, there and back'),
     };
 
     const after = await found(room, 'the HTLCs have left all commitments', async () => {

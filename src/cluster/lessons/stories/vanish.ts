@@ -35,7 +35,7 @@ async function* play(room: Classroom, end: End): Script {
       title: `${payer} offers an HTLC`,
       text:
         `${payer} pays ${peer} ${msat(htlc.amountMsat)}. Both have signed commitments with the HTLC: it is ${peer}'s ` +
-        `against the preimage, and ${payer}'s again from block ${htlc.cltvExpiry} on. ${peer} has not answered yet.`,
+        `against the preimage, and after block ${htlc.cltvExpiry} ${payer} may take it back. ${peer} has not answered yet.`,
       look: await look('The HTLC in both commitments'),
     };
 
