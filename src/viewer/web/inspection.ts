@@ -70,7 +70,7 @@ export class Inspection {
     );
     // The check would take the processor from the replay of the first picture, for which the auditor waits.
     const [shown] = this.files.value;
-    await Promise.allSettled([shown?.reader.moment(shown.last)]);
+    await Promise.allSettled([shown?.reader.moment(shown.last, new AbortController().signal)]);
     this.verdict.value = await this.#checker.do('check', contents).catch((failure: ApiFailure) => {
       const name = this.given[opened.findIndex(({ status }) => status === 'rejected')]?.name;
       throw name === undefined ? failure : new ApiFailure(failure.code, `${name}: ${failure.message}`, failure.hint);
