@@ -1,4 +1,4 @@
-import { concat } from 'uint8arrays';
+import { concat, equals } from 'uint8arrays';
 import type { CommitmentSpec } from '../../machines/commitment/spec.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { encodeJson } from '../../protocols/json.ts';
@@ -36,6 +36,23 @@ export class CommitmentLog {
   get range(): { readonly first: number; readonly last: number } | undefined {
     return this.#first === undefined || this.#last === undefined ? undefined : { first: this.#first, last: this.#last };
   }
+}
+
+export interface LogDifference {
+  readonly number: number;
+  readonly kind: 'content' | 'signatures';
+}
+
+/** Returns the first commitment that both logs have, but not in the same version. */
+export function differenceOf(one: CommitmentLog, other: CommitmentLog): LogDifference | undefined {
+  if (one.range === undefined || other.range === undefined) return undefined;
+  const last = Math.min(one.range.last, other.range.last);
+  for (let number = Math.max(one.range.first, other.range.first); number <= last; number++) {
+    const [a, b] = [one.get(number), other.get(number)];
+    if (a === undefined || b === undefined || !equals(a.content, b.content)) return { number, kind: 'content' };
+    if (!equals(a.signatures, b.signatures)) return { number, kind: 'signatures' };
+  }
+  return undefined;
 }
 
 /**

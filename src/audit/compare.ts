@@ -4,13 +4,13 @@ import type { Side } from '../../machines/htlc/htlc-states.ts';
 import { displayTxid, hexOf } from '../../protocols/hex.ts';
 import { encodeJson } from '../../protocols/json.ts';
 import type { DisplayTxid } from '../../protocols/units.ts';
-import { CommitmentLog, inOrder } from './commitment-log.ts';
+import { CommitmentLog, differenceOf, inOrder, type LogDifference } from './commitment-log.ts';
 import type { Committed } from './committed.ts';
 import type { AuditHeader } from './header.ts';
 import type { AuditReport } from './report.ts';
 import type { VerifyOptions } from './verify.ts';
 
-/** Verifies one of the two files. */
+/** Verifies one file. */
 export type Verify = (options: VerifyOptions) => AuditReport;
 
 /** Says whether both sides' exports of one channel agree. */
@@ -22,7 +22,7 @@ export interface CompareReport {
   readonly divergence?: Divergence;
   /** The reason why the files cannot be compared. */
   readonly failure?: {
-    readonly code: 'audit_does_not_hold' | 'audit_other_channel' | 'audit_no_overlap';
+    readonly code: 'audit_does_not_hold' | 'audit_other_channel' | 'audit_no_overlap' | 'audit_divergence';
     readonly reason: string;
     /** Present if nothing is wrong with the files, but they are not the two ends of one channel. */
     readonly isMixUp?: true;
@@ -72,24 +72,39 @@ export interface Version {
   readonly htlcSignatures: readonly string[];
 }
 
-type Logs = Readonly<Record<Side, CommitmentLog>>;
+/** Holds what a comparison needs of one file, so that the file is verified once for any number of comparisons. */
+export interface VerifiedFile {
+  readonly verify: Verify;
+  readonly report: AuditReport;
+  /** Undefined if the header is wrong. */
+  readonly header: AuditHeader | undefined;
+  readonly logs: Readonly<Record<Side, CommitmentLog>>;
+}
+
+type Pair = readonly [VerifiedFile, VerifiedFile];
+
+export function verifiedFile(verify: Verify): VerifiedFile {
+  const logs = { local: new CommitmentLog(), remote: new CommitmentLog() };
+  let header: AuditHeader | undefined;
+  const report = verify({
+    onHeader: (read) => void (header = read),
+    onCommitted: (each) => logs[each.owner].add(each),
+  });
+  return { verify, report, header, logs };
+}
 
 /** Verifies both files, and compares the commitments in one with those in the other. */
-export function compareAudits(verify: readonly [Verify, Verify]): CompareReport {
-  const logs = [newLogs(), newLogs()] as const;
-  const headers: AuditHeader[] = [];
-  const files = [0, 1].map((index) =>
-    verify[index as 0 | 1]({
-      onHeader: (header) => void headers.push(header),
-      onCommitted: (each) => logs[index as 0 | 1][each.owner].add(each),
-    }),
-  ) as [AuditReport, AuditReport];
-  const failure = failureOf(files, headers);
+export const compareAudits = ([one, other]: readonly [Verify, Verify]): CompareReport =>
+  compareVerified([verifiedFile(one), verifiedFile(other)]);
+
+export function compareVerified(pair: Pair): CompareReport {
+  const files = [pair[0].report, pair[1].report] as const;
+  const failure = failureOf(pair);
   if (failure !== undefined) return { agrees: false, files, compared: [], failure };
-  const sides = [sideOf(files, logs, 0), sideOf(files, logs, 1)] as const;
+  const sides = [sideOf(pair, 0), sideOf(pair, 1)] as const;
   const compared = sides.map(rangeOf);
   const found = firstDifference(sides);
-  if (found !== undefined) return { agrees: false, files, compared, divergence: divergenceOf(verify, found) };
+  if (found !== undefined) return { agrees: false, files, compared, divergence: divergenceOf(pair, found) };
   if (compared.every(({ first }) => first === undefined)) {
     return {
       agrees: false,
@@ -104,9 +119,8 @@ export function compareAudits(verify: readonly [Verify, Verify]): CompareReport 
   return { agrees: true, files, compared };
 }
 
-const newLogs = (): Logs => ({ local: new CommitmentLog(), remote: new CommitmentLog() });
-
-function failureOf([a, b]: CompareReport['files'], [mine, theirs]: readonly AuditHeader[]): CompareReport['failure'] {
+function failureOf(pair: Pair): CompareReport['failure'] {
+  const [{ report: a, header: mine }, { report: b, header: theirs }] = pair;
   const broken = [a, b].find(({ holds }) => !holds);
   if (broken !== undefined || mine === undefined || theirs === undefined) {
     return {
@@ -116,10 +130,8 @@ function failureOf([a, b]: CompareReport['files'], [mine, theirs]: readonly Audi
   }
   if (!same(mine.channelId, theirs.channelId) || !same(mine.chainHash, theirs.chainHash))
     return mixUp(`the files are of two different channels, ${nameOf(a)} and ${nameOf(b)}`);
-  if (same(mine.localNodeId, theirs.localNodeId))
-    return mixUp(
-      same(mine, theirs) ? 'both are the same file' : `both files are from the node ${hexOf(mine.localNodeId)}`,
-    );
+  if (same(mine, theirs)) return mixUp('both are the same file');
+  if (same(mine.localNodeId, theirs.localNodeId)) return failureOfOneEnd(pair, hexOf(mine.localNodeId));
   if (!same(mine.localNodeId, theirs.remoteNodeId) || !same(mine.remoteNodeId, theirs.localNodeId)) {
     return otherChannel('the files name different nodes for the same channel, so at least one of them is forged');
   }
@@ -135,6 +147,17 @@ function failureOf([a, b]: CompareReport['files'], [mine, theirs]: readonly Audi
     : otherChannel(
         'the files give different keys or capacities for the same channel, so at least one of them is forged. The funding transaction in the chain shows which funding keys are real',
       );
+}
+
+/** Two exports of one end are a harmless mix-up, unless they contradict each other. */
+function failureOfOneEnd([a, b]: Pair, nodeId: string): CompareReport['failure'] {
+  const both = `both files are from the node ${nodeId}`;
+  const difference = differenceOf(a.logs.local, b.logs.local) ?? differenceOf(a.logs.remote, b.logs.remote);
+  if (difference === undefined) return mixUp(both);
+  return {
+    code: 'audit_divergence',
+    reason: `${both}, and have two versions of a commitment ${difference.number}. So that node has changed its journal, or continued from an old copy of it`,
+  };
 }
 
 const keysOf = ({
@@ -159,10 +182,10 @@ interface OwnersSide {
   readonly signers: CommitmentLog;
 }
 
-function sideOf(files: CompareReport['files'], logs: readonly [Logs, Logs], index: 0 | 1): OwnersSide {
-  const other = index === 0 ? 1 : 0;
-  const { nodeId = '', peerId = '' } = files[index].channel ?? {};
-  return { index, ownerId: nodeId, signerId: peerId, owners: logs[index].local, signers: logs[other].remote };
+function sideOf(pair: Pair, index: 0 | 1): OwnersSide {
+  const [own, other] = [pair[index], pair[index === 0 ? 1 : 0]];
+  const { nodeId = '', peerId = '' } = own.report.channel ?? {};
+  return { index, ownerId: nodeId, signerId: peerId, owners: own.logs.local, signers: other.logs.remote };
 }
 
 function rangeOf({ ownerId, owners, signers }: OwnersSide): ComparedRange {
@@ -175,10 +198,8 @@ function rangeOf({ ownerId, owners, signers }: OwnersSide): ComparedRange {
 
 const countOf = (range: CommitmentLog['range']): number => (range === undefined ? 0 : range.last - range.first + 1);
 
-interface Difference {
+interface Difference extends LogDifference {
   readonly side: OwnersSide;
-  readonly number: number;
-  readonly kind: Divergence['kind'];
 }
 
 /**
@@ -186,31 +207,20 @@ interface Difference {
  * file.
  */
 function firstDifference(sides: readonly [OwnersSide, OwnersSide]): Difference | undefined {
-  const found = sides.flatMap((side) => differenceIn(side) ?? []);
+  const found = sides.flatMap((side) => {
+    const difference = differenceOf(side.owners, side.signers);
+    return difference === undefined ? [] : [{ side, ...difference }];
+  });
   const place = ({ side, number }: Difference): number =>
     (side.index === 0 ? side.owners : side.signers).get(number)?.sequence ?? 0;
   return found.sort((a, b) => place(a) - place(b))[0];
 }
 
-function differenceIn(side: OwnersSide): Difference | undefined {
-  const { first, last } = rangeOf(side);
-  if (first === undefined || last === undefined) return undefined;
-  for (let number = first; number <= last; number++) {
-    const [a, b] = [side.owners.get(number), side.signers.get(number)];
-    if (a === undefined || b === undefined || !equals(a.content, b.content)) return { side, number, kind: 'content' };
-    if (!equals(a.signatures, b.signatures)) return { side, number, kind: 'signatures' };
-  }
-  return undefined;
-}
-
 /** Reads both files again, to return the two versions in full. */
-function divergenceOf(
-  verify: readonly [Verify, Verify],
-  { side: { index, ownerId, signerId }, number, kind }: Difference,
-): Divergence {
+function divergenceOf(pair: Pair, { side: { index, ownerId, signerId }, number, kind }: Difference): Divergence {
   const find = (file: 0 | 1, owner: Side): Committed => {
     let found: Committed | undefined;
-    verify[file]({
+    pair[file].verify({
       onCommitted: (each) => void (each.owner === owner && each.request.commitmentNumber === number && (found = each)),
     });
     if (found === undefined) throw new RangeError(`commitment ${number} cannot be found again`);

@@ -1,14 +1,6 @@
 /** Checks any number of audit files together. The viewer and `runnel audit report` share this. */
-import { hexOf } from '../../protocols/hex.ts';
-import { compareAudits, type CompareReport, type Verify } from './compare.ts';
-import { readHeader } from './header.ts';
-import { linesOf } from './lines.ts';
+import { compareVerified, verifiedFile, type CompareReport, type Verify } from './compare.ts';
 import type { AuditReport } from './report.ts';
-
-export interface GivenFile {
-  readonly bytes: Uint8Array;
-  readonly verify: Verify;
-}
 
 export interface Comparison {
   /** The places of the two files among those that were given. */
@@ -23,31 +15,26 @@ export interface Judgement {
 }
 
 /**
- * Verifies each file, and compares it with the first file of its channel's other end. Exactly two files are compared
- * whatever they are, so that a mix-up is named. Throws `AuditError` if a file is no audit file.
+ * Verifies each file, and compares it with every other file of its channel. Throws `AuditError` if a file is no audit
+ * file.
  */
-export function judgeFiles(files: readonly GivenFile[]): Judgement {
-  const ends = files.map((file, place) => ({ ...file, ...endOf(file.bytes), place }));
-  const reports = new Map<number, AuditReport>();
+export function judgeFiles(verifiers: readonly Verify[]): Judgement {
+  const files = verifiers.map(verifiedFile);
   const comparisons: Comparison[] = [];
-  for (const one of ends) {
-    const other = ends.find(({ place, channelId, nodeId }) =>
-      ends.length === 2 ? place !== one.place : channelId === one.channelId && nodeId !== one.nodeId,
-    );
-    if (other === undefined || reports.has(one.place)) continue;
-    const report = compareAudits([one.verify, other.verify]);
-    reports.set(one.place, report.files[0]).set(other.place, report.files[1]);
-    comparisons.push({ places: [one.place, other.place], report });
+  for (const [place, one] of files.entries()) {
+    const channelId = one.report.channel?.channelId;
+    for (const [otherPlace, other] of files.entries()) {
+      if (otherPlace <= place || channelId === undefined || other.report.channel?.channelId !== channelId) continue;
+      const report = compareVerified([one, other]);
+      if (files.length === 2 || isTelling(report)) comparisons.push({ places: [place, otherPlace], report });
+    }
   }
-  return { reports: ends.map(({ place, verify }) => reports.get(place) ?? verify({})), comparisons };
+  return { reports: files.map(({ report }) => report), comparisons };
 }
 
-function endOf(bytes: Uint8Array): { readonly channelId?: string; readonly nodeId?: string } {
-  try {
-    const { channelId, localNodeId } = readHeader(linesOf([bytes]).next().value?.text ?? '');
-    return { channelId: hexOf(channelId), nodeId: hexOf(localNodeId) };
-  } catch {
-    // The file's own check says what is wrong with its header.
-    return {};
-  }
-}
+/**
+ * Among many files, several exports of one end and exports of different times are no mistake. A file that is wrong by
+ * itself has its own report.
+ */
+const isTelling = ({ failure }: CompareReport): boolean =>
+  failure?.isMixUp !== true && failure?.code !== 'audit_no_overlap' && failure?.code !== 'audit_does_not_hold';

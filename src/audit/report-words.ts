@@ -19,11 +19,14 @@ export const isFaultless = ({ reports, comparisons }: Judgement): boolean =>
 
 /** Returns the verdict on any number of files. */
 export function headlineOfAll({ reports, comparisons }: Judgement): string {
-  const only = reports.length > 2 ? undefined : (comparisons[0]?.report ?? reports[0]);
+  const only = reports.length === 2 ? comparisons[0]?.report : reports.length === 1 ? reports[0] : undefined;
   if (only !== undefined) return headlineOf(only);
   const numFaulty = reports.filter(({ holds }) => !holds).length;
   if (numFaulty > 0) return `${numFaulty} of the ${reports.length} files ${numFaulty === 1 ? 'has' : 'have'} a fault.`;
-  if (comparisons.some(({ report }) => !report.agrees)) return 'The two ends of a channel do not agree.';
-  const agreement = comparisons.length === 0 ? '' : ', and the two ends of a channel agree wherever both are here';
-  return `All ${reports.length} files are correct${agreement}.`;
+  if (comparisons.some(({ report }) => !report.agrees)) return 'Files of one channel do not agree.';
+  if (reports.length === 2) return 'Both files are correct. They are of two channels, so there is nothing to compare.';
+  const correct = `All ${reports.length} files are correct`;
+  return comparisons.length === 0
+    ? `${correct}. No commitment is here from both ends, so there is nothing to compare.`
+    : `${correct}, and the two ends of a channel agree wherever both are here.`;
 }

@@ -1,7 +1,8 @@
 /** Checks the files that are given to the viewer, with the code of `runnel audit verify` and `compare`. */
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { DisplayTxid } from '../../protocols/units.ts';
-import { judgeFiles, type GivenFile, type Judgement } from '../audit/judge-files.ts';
+import type { Verify } from '../audit/compare.ts';
+import { judgeFiles, type Judgement } from '../audit/judge-files.ts';
 import { linesOf } from '../audit/lines.ts';
 import type { AuditReport } from '../audit/report.ts';
 import { verifyLines } from '../audit/verify.ts';
@@ -22,23 +23,20 @@ export interface Verdict extends Judgement {
 /** `onProgress` gets a number from 0 to 1. Throws `AuditError`. */
 export function checkFiles(files: readonly Uint8Array[], onProgress: (done: number) => void): Verdict {
   const checked: CheckedFile[] = [];
-  const given = files.map((bytes, index): GivenFile => ({
-    bytes,
-    verify(options) {
-      const list = new PaymentList();
-      const numOthersDone = checked.filter((_, place) => place !== index).length;
-      let data: ChannelData | undefined;
-      const report = verifyLines(linesOf([bytes]), bytes.length, {
-        ...options,
-        onEntry(entry, channel) {
-          list.take(entry, channel);
-          data = channel.data;
-        },
-        onProgress: ({ bytesRead }) => onProgress((numOthersDone + bytesRead / bytes.length) / files.length),
-      });
-      checked[index] = { report, payments: list.payments, txids: data === undefined ? new Map() : txidsOf(data) };
-      return report;
-    },
-  }));
+  const given = files.map((bytes, index): Verify => (options) => {
+    const list = new PaymentList();
+    const numOthersDone = checked.filter((_, place) => place !== index).length;
+    let data: ChannelData | undefined;
+    const report = verifyLines(linesOf([bytes]), bytes.length, {
+      ...options,
+      onEntry(entry, channel) {
+        list.take(entry, channel);
+        data = channel.data;
+      },
+      onProgress: ({ bytesRead }) => onProgress((numOthersDone + bytesRead / bytes.length) / files.length),
+    });
+    checked[index] = { report, payments: list.payments, txids: data === undefined ? new Map() : txidsOf(data) };
+    return report;
+  });
   return { ...judgeFiles(given), files: checked };
 }

@@ -59,7 +59,13 @@ export const auditReportVerb: LocalVerb = {
     ]);
     const verify = await verifier(surroundings, asJson);
     const files = await filesAt(args);
-    const judgement = judgeFiles(files.map(({ path, bytes }) => ({ bytes, verify: (each) => verify(path, each) })));
+    const judgement = judgeFiles(
+      files.map(
+        ({ path }) =>
+          (each) =>
+            verify(path, each),
+      ),
+    );
     const isCorrect = isFaultless(judgement);
     const path = (options.out as string | undefined) ?? `${args[0]}.html`;
     const names = files.map(({ name }) => name);

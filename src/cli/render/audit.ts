@@ -114,7 +114,7 @@ function checkedText({ checked }: AuditReport): string {
   });
 }
 
-/** Renders one file as `verify` does, two as `compare` does, and more as a part for each. */
+/** Renders one file as `verify` does, two of one channel as `compare` does, and others as a part for each. */
 export function renderJudgement(judgement: Judgement, names: readonly string[]): string {
   const { reports, comparisons } = judgement;
   const compared = new Set(comparisons.flatMap(({ places }) => places));
@@ -127,7 +127,7 @@ export function renderJudgement(judgement: Judgement, names: readonly string[]):
       compared.has(place) ? [] : [{ title: names[place] ?? '', text: renderReport(report) }],
     ),
   ];
-  if (reports.length <= 2) return parts.map(({ text }) => text).join('');
+  if (reports.length <= 2 && parts.length === 1) return parts.map(({ text }) => text).join('');
   return [headlineOfAll(judgement), ...parts.map(({ title, text }) => section(title, text))].join('\n\n');
 }
 

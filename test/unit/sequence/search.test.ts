@@ -1,6 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
-import { headlineOfAll } from '../../../src/audit/report-words.ts';
+import { headlineOfAll, isFaultless } from '../../../src/audit/report-words.ts';
+import { renderJudgement } from '../../../src/cli/render/audit.ts';
 import { renderMatches } from '../../../src/cli/render/search.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
 import { readQuery } from '../../../src/search/query.ts';
@@ -93,6 +94,13 @@ it('many files are each verified, compared by channel, and searched', () => {
     '1 of the 3 files has a fault.',
     [true, true, false],
   ]);
+});
+
+it('the files of two channels are no mix-up, and have nothing to compare', () => {
+  const verdict = checkFiles(filesOf(mesh.named('bob')), () => {});
+  const headline = 'Both files are correct. They are of two channels, so there is nothing to compare.';
+  expect([isFaultless(verdict), headlineOfAll(verdict)]).toEqual([true, headline]);
+  expect(renderJudgement(verdict, ['in', 'out'])).toMatch(/^Both files are correct.*\n\nin\n[^]*\n\nout\n/);
 });
 
 it('a page refuses more files than it holds, before it reads one', async () => {
