@@ -10,7 +10,7 @@ import { namesOf } from '../../sequence/trace-journal.ts';
 import type { Wallet } from '../../wallet/wallet.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from './channels/shown-channel.ts';
 import { ALL_TRANSACTIONS } from './closing/wallet-transactions.ts';
-import { searchJournals, type SequenceApiParts } from './payments/sequence-api.ts';
+import { traceChannels, type SequenceApiParts } from './payments/sequence-api.ts';
 import { labelOf as channelLabel } from './refs/find-channel.ts';
 import { labelOf as hashLabel } from './refs/find-hash.ts';
 import { knownIds, type KnownNodes } from './refs/find-node.ts';
@@ -53,10 +53,13 @@ function paymentsOf({ payments }: Parts, query: Query): Match[] {
 /** Finds the HTLCs of which the node has no record: those in flight, and by their whole hash those in the journals. */
 async function htlcsOf(node: Parts, query: Query, channels: readonly ShownChannel[]): Promise<Match[]> {
   const { first = '' } = query.digits ?? {};
-  const searched = first.length === HASH_DIGITS ? await searchJournals(node, bytesOf(first)) : undefined;
+  // Other bytes than payment hashes are in a journal too, so only a replay shows that there was such an HTLC.
+  const traces = first.length === HASH_DIGITS ? (await traceChannels(node, bytesOf(first))).traces : [];
+  const traced = new Set(traces.filter(({ htlcs }) => htlcs.length > 0).map(({ channelId }) => channelId));
   return channels.flatMap((shown) => {
-    const isMentioned = (searched?.get(shown.snapshot.data.channelIndex)?.mentions.length ?? 0) > 0;
-    const hashes = isMentioned ? [first] : [...shown.htlcs.rows()].map(({ details }) => hexOf(details.paymentHash));
+    const hashes = traced.has(namesOf(shown.snapshot.data).channelId)
+      ? [first]
+      : [...shown.htlcs.rows()].map(({ details }) => hexOf(details.paymentHash));
     return hashes
       .filter((id) => isId(query, id))
       .map((id): Match => ({ kind: 'htlc', id, text: `in the channel ${channelLabel(node, shown)}` }));

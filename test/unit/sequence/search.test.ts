@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import { bytesOf, displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { headlineOfAll, isFaultless } from '../../../src/audit/report-words.ts';
 import { renderJudgement } from '../../../src/cli/render/audit.ts';
 import { renderMatches } from '../../../src/cli/render/search.ts';
@@ -45,6 +45,15 @@ it('each node finds a payment by its hash or its invoice, as people paste them',
     expect(all).toEqual([[['payment', hash]], [['forward', hash]], [['invoice', hash]]]);
   }
   expect(await found('carol', probe)).toEqual([['htlc', probe]]);
+});
+
+it('other bytes in a journal than a payment hash are no HTLC', async () => {
+  const { node } = mesh.named('bob');
+  const { preimage } = await nodeApi(mesh.named('alice').node).payment({ paymentHash: hash });
+  expect(
+    node.channelStore.mentions(channelOf(mesh.named('bob'), mesh.named('alice')).index, bytesOf(preimage!), 0, 1_000),
+  ).not.toEqual([]);
+  expect(await found('bob', preimage!)).toEqual([]);
 });
 
 it('a node finds its channels, their transactions and other nodes', async () => {

@@ -22,18 +22,10 @@ export interface SequenceApiParts extends OwnChannels, NodeNames {
 
 /** The API's view of a payment in the node's journals. Tests give a small `recentEntries`, as if they were long. */
 export function sequenceApi(node: SequenceApiParts, recentEntries = RECENT_ENTRIES): Pick<NodeApi, 'sequence'> {
-  const journals = node.channelStore;
   return {
     sequence: async ({ paymentHash: digits }) => {
       const paymentHash = findHash(node.payments, ['payment', 'probe', 'invoice', 'forward'], digits);
-      const searched = await searchJournals(node, paymentHash, recentEntries);
-      const traces: Trace[] = [];
-      for (const [channelIndex, { mentions, last, isPruned }] of searched) {
-        const traced = await traceJournal({ journals, channelIndex, paymentHash, mentions, last });
-        const lacksBeginning = traced.lacksBeginning || isPruned;
-        if (!lacksBeginning && traced.htlcs.length + traced.steps.length === 0) continue;
-        traces.push({ ...namesOf(mustLoad(journals, channelIndex).data), ...traced, lacksBeginning });
-      }
+      const { traces, isSearchWhole } = await traceChannels(node, paymentHash, recentEntries);
       const aliases = [node.nodeId, ...traces.map(({ peerId }) => peerId)].flatMap((nodeId) => {
         const alias = aliasOf(node, nodeId);
         return alias === undefined ? [] : [[nodeId, alias] as const];
@@ -44,17 +36,35 @@ export function sequenceApi(node: SequenceApiParts, recentEntries = RECENT_ENTRI
         isPayer: node.payments.searchHashes('payment', hexOf(paymentHash)).length > 0,
         aliases: Object.fromEntries(aliases),
         traces,
-        isSearchWhole: [...searched.values()].every(({ isWhole }) => isWhole),
+        isSearchWhole,
       };
     },
   };
 }
 
-/** Returns where each channel's journal has a payment hash, by the channel's index. */
-export async function searchJournals(
+/** Returns a trace for each channel that had a payment hash. */
+export async function traceChannels(
   node: SequenceApiParts,
   paymentHash: Uint8Array,
   recentEntries = RECENT_ENTRIES,
+): Promise<{ traces: Trace[]; isSearchWhole: boolean }> {
+  const journals = node.channelStore;
+  const searched = await searchJournals(node, paymentHash, recentEntries);
+  const traces: Trace[] = [];
+  for (const [channelIndex, { mentions, last, isPruned }] of searched) {
+    const traced = await traceJournal({ journals, channelIndex, paymentHash, mentions, last });
+    const lacksBeginning = traced.lacksBeginning || isPruned;
+    if (!lacksBeginning && traced.htlcs.length + traced.steps.length === 0) continue;
+    traces.push({ ...namesOf(mustLoad(journals, channelIndex).data), ...traced, lacksBeginning });
+  }
+  return { traces, isSearchWhole: [...searched.values()].every(({ isWhole }) => isWhole) };
+}
+
+/** Returns where each channel's journal has a payment hash, by the channel's index. */
+async function searchJournals(
+  node: SequenceApiParts,
+  paymentHash: Uint8Array,
+  recentEntries: number,
 ): Promise<Map<number, Mentions>> {
   const store = node.channelStore;
   const indexes = [...store.indexes('ended'), ...store.indexes('live')];
