@@ -54,7 +54,10 @@ export async function traceJournal(request: TraceRequest): Promise<Omit<Trace, k
   const segmentOf = (sequence: number | undefined): number | undefined =>
     sequence === undefined ? undefined : (journals.lastCheckpoint(channelIndex, sequence) ?? first);
   let start = segmentOf(mentions[0]);
-  while (start !== undefined && start > first && standingAt(request, start) !== undefined) start = segmentOf(start - 1);
+  while (start !== undefined && start > first && standingAt(request, start) !== undefined) {
+    start = segmentOf(start - 1);
+    await letOthersWork();
+  }
   const lacksBeginning = start !== undefined && standingAt(request, start) !== undefined;
   while (start !== undefined && start <= last && !tracer.isCut) {
     const from: number = start;
