@@ -1,5 +1,6 @@
 /** Checks any number of audit files together. The viewer and `runnel audit report` share this. */
 import { compareVerified, verifiedFile, type CompareReport, type Verify } from './compare.ts';
+import { isContradiction } from './report-words.ts';
 import type { AuditReport } from './report.ts';
 
 export interface Comparison {
@@ -26,15 +27,10 @@ export function judgeFiles(verifiers: readonly Verify[]): Judgement {
     for (const [otherPlace, other] of files.entries()) {
       if (otherPlace <= place || channelId === undefined || other.report.channel?.channelId !== channelId) continue;
       const report = compareVerified([one, other]);
-      if (files.length === 2 || isTelling(report)) comparisons.push({ places: [place, otherPlace], report });
+      // Among many files, several exports of one end and exports of different times are no mistake.
+      if (files.length === 2 || report.agrees || isContradiction(report))
+        comparisons.push({ places: [place, otherPlace], report });
     }
   }
   return { reports: files.map(({ report }) => report), comparisons };
 }
-
-/**
- * Among many files, several exports of one end and exports of different times are no mistake. A file that is wrong by
- * itself has its own report.
- */
-const isTelling = ({ failure }: CompareReport): boolean =>
-  failure?.isMixUp !== true && failure?.code !== 'audit_no_overlap' && failure?.code !== 'audit_does_not_hold';

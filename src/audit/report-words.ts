@@ -14,6 +14,12 @@ export function headlineOf(report: AuditReport | CompareReport): string {
     : 'The files do not agree.';
 }
 
+/** Says whether each of two files is correct by itself, and still they cannot both be true. */
+export const isContradiction = ({ divergence, failure }: CompareReport): boolean =>
+  divergence !== undefined ||
+  failure?.code === 'audit_divergence' ||
+  (failure?.code === 'audit_other_channel' && failure.isMixUp !== true);
+
 export const isFaultless = ({ reports, comparisons }: Judgement): boolean =>
   reports.every(({ holds }) => holds) && comparisons.every(({ report }) => report.agrees);
 

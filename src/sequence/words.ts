@@ -90,7 +90,7 @@ export function gapWords(gaps: readonly Gap[], { nameOf }: Pick<Wording, 'nameOf
       case 'pruned':
         return `${name}'s journal of ${gap.channel.name} begins after the payment did: its older entries were dropped.`;
       case 'cut':
-        return `${name}'s journal of ${gap.channel.name} has more about this hash than is shown, so outcomes may be out of date.`;
+        return `${name}'s journal of ${gap.channel.name} goes on beyond what is shown, so messages may be missing and outcomes out of date.`;
       case 'oneEnd':
         return `${gap.channel.name} is shown without ${name}'s journal, so nothing says when or whether ${name} got a message.`;
       case 'clock':

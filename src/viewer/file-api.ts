@@ -54,17 +54,21 @@ export class FileApi {
     return { ...this.#extent, ...view };
   }
 
-  /** Follows a payment hash up to the entry `last`. */
+  /** Follows a payment hash up to the entry `last`. The trace is cut if the journal goes on with the payment in flight. */
   async trace(hash: string, last: number): Promise<Trace> {
     const journals = this.#file;
-    const { channelId, shortChannelId, localNodeId, remoteNodeId } = journals.header;
+    const { channelId, shortChannelId, localNodeId, remoteNodeId, withheld } = journals.header;
+    const { firstSequence, numEntries } = journals.header;
     const mentions = journals.mentions(hash).filter((sequence) => sequence <= last);
+    const traced = await traceJournal({ journals, channelIndex: INDEX, paymentHash: bytesOf(hash), mentions, last });
+    const hasMoreEntries = withheld !== undefined || last < firstSequence + numEntries - 1;
     return {
       channelId: hexOf(channelId),
       ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
       nodeId: hexOf(localNodeId),
       peerId: hexOf(remoteNodeId),
-      ...(await traceJournal({ journals, channelIndex: INDEX, paymentHash: bytesOf(hash), mentions, last })),
+      ...traced,
+      isCut: traced.isCut || (hasMoreEntries && traced.htlcs.some(({ outcome }) => outcome === 'inFlight')),
     };
   }
 

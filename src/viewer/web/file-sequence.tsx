@@ -1,4 +1,5 @@
 import { useEffect, useMemo } from 'preact/hooks';
+import { isContradiction } from '../../audit/report-words.ts';
 import { Loader } from '../../dashboard/web/api/loader.ts';
 import { harmless, shortId } from '../../dashboard/web/lib/text.ts';
 import { Id } from '../../dashboard/web/ui/id.tsx';
@@ -21,10 +22,6 @@ export function FileSequence(props: { readonly inspection: Inspection; readonly 
   const verdict = inspection.verdict.value;
   const loader = useMemo(() => new Loader(() => tracesOf(inspection, paymentHash)), [paymentHash, files, verdict]);
   useEffect(() => () => loader.end(), [loader]);
-  const notes = files.flatMap(({ name, place, numWithheld }) => [
-    ...(verdict?.reports[place]?.holds === false ? [`${harmless(name, 60)} is read only up to its fault.`] : []),
-    ...(numWithheld > 0 ? [`${harmless(name, 60)} withholds its last ${numWithheld} entries.`] : []),
-  ]);
   return (
     <>
       <div class="page-head">
@@ -53,12 +50,32 @@ export function FileSequence(props: { readonly inspection: Inspection; readonly 
                 ) ?? {};
               return file === undefined ? { view: 'overview' } : placeOfFile(file, sequence);
             }}
-            notes={notes}
+            notes={notesOf(inspection)}
           />
         )}
       </Loaded>
     </>
   );
+}
+
+/** Says why a sequence cannot be trusted as it is drawn, or is not whole. */
+function notesOf({ given, files, verdict }: Inspection): string[] {
+  const { reports = [], comparisons = [] } = verdict.value ?? {};
+  const nameAt = (place: number): string => harmless(given[place]?.name ?? '', 60);
+  return [
+    ...reports.flatMap(({ holds }, place) =>
+      holds ? [] : [`${nameAt(place)} has a fault. It is read only up to there, and even that part may be altered.`],
+    ),
+    ...comparisons
+      .filter(({ report }) => isContradiction(report))
+      .map(
+        ({ places: [one, other] }) =>
+          `${nameAt(one)} and ${nameAt(other)} contradict each other. The picture joins both, so it may be untrue.`,
+      ),
+    ...files.value
+      .filter(({ numWithheld }) => numWithheld > 0)
+      .map(({ place, numWithheld }) => `${nameAt(place)} withholds its last ${numWithheld} entries.`),
+  ];
 }
 
 async function tracesOf(inspection: Inspection, paymentHash: string): Promise<FileTrace[]> {

@@ -139,6 +139,9 @@ describe('a payment over two channels', () => {
     expect(traces).toEqual(await tracesOf(mesh.nodes, hash));
     const early = await files[0]!.trace(hexOf(hash), traces[0]!.steps[2]!.sequence);
     expect([early.steps.length, early.htlcs[0]?.outcome]).toEqual([3, 'inFlight']);
+    const withEarly = sequenceOf([early, ...traces.slice(1)], new Set());
+    expect(withEarly.rows.filter(({ isUnreceived }) => isUnreceived)).toEqual([]);
+    expect(withEarly.gaps).toContainEqual(expect.objectContaining({ kind: 'cut', nodeId: alice.nodeId }));
     expect(sequenceOf([early, ...traces, early], new Set())).toEqual(sequenceOf(traces, new Set()));
   });
 
