@@ -2,6 +2,7 @@
 import { formatMsat } from '../amounts.ts';
 import { isId, type Match } from '../search/matches.ts';
 import type { Query } from '../search/query.ts';
+import { OUTCOME_WORDS } from '../sequence/words.ts';
 import type { CheckedFile } from './check-files.ts';
 
 export interface NamedFile extends CheckedFile {
@@ -25,7 +26,7 @@ export function searchFile(query: Query, file: NamedFile, nameOf: (nodeId: strin
       .map(({ paymentHash: id, amountMsat, outcome }): Match => ({
         kind: 'htlc',
         id,
-        text: `${formatMsat(amountMsat)} sat, ${outcome}`,
+        text: `${formatMsat(amountMsat)} sat, ${OUTCOME_WORDS[outcome]}`,
       })),
     ...nodes.map((id): Match => ({ kind: 'node', id, text: `${nameOf(id)}, in the channel ${channel}` })),
     ...(isNamed ? [{ kind: 'channel', id: channelId, text: channel } as const] : []),

@@ -3,16 +3,17 @@ import { useEffect } from 'preact/hooks';
 import { sumOf } from '../../../protocols/units.ts';
 import { counted } from '../../dashboard/web/lib/text.ts';
 import { Sat } from '../../dashboard/web/ui/amount.tsx';
-import { Status } from '../../dashboard/web/ui/badge.tsx';
 import { Id } from '../../dashboard/web/ui/id.tsx';
 import { Pager } from '../../dashboard/web/ui/pager.tsx';
 import { Facts, Panel, Table } from '../../dashboard/web/ui/panel.tsx';
 import { SequenceLink } from '../../dashboard/web/ui/sequence-link.tsx';
+import { OutcomeBadge } from '../../dashboard/web/views/sequence/outcome-badge.tsx';
 import { pastedWord } from '../../input/clean.ts';
 import { localTime } from '../../local-time.ts';
 import type { ListedPayment } from '../payment-list.ts';
 
 const PAGE = 25;
+const PAID: ReadonlySet<ListedPayment['outcome']> = new Set(['paid', 'claimed']);
 
 /** Lists the HTLCs of a file, with their sums. Each leads to the entry that added it, and to its sequence. */
 export function Payments(props: {
@@ -25,7 +26,7 @@ export function Payments(props: {
   useEffect(() => void (offset.value = 0), [wanted.value]);
   const found = payments.filter(({ paymentHash }) => paymentHash.startsWith(wanted.value));
   const paid = (direction: ListedPayment['direction']) => {
-    const all = payments.filter((each) => each.direction === direction && each.outcome === 'paid');
+    const all = payments.filter((each) => each.direction === direction && PAID.has(each.outcome));
     return (
       <>
         <Sat msat={sumOf(all.map(({ amountMsat }) => amountMsat))} /> in {counted(all.length, 'HTLC')}
@@ -60,7 +61,7 @@ export function Payments(props: {
                 <Id of={payment.paymentHash} what="payment hash" /> <SequenceLink paymentHash={payment.paymentHash} />
               </td>
               <td>
-                <Status status={payment.outcome} />
+                <OutcomeBadge outcome={payment.outcome} />
               </td>
             </tr>
           ))}

@@ -47,14 +47,17 @@ export const nameIn =
 export const arrowsOf = (mesh: Mesh, { rows }: Sequence): string[] =>
   rows.map(({ step, peerId }) => `${nameIn(mesh)(step.actorId)} ${step.kind} ${nameIn(mesh)(peerId)}`);
 
-/** Returns the audit file of each announced channel of a node, with its gossip. */
-export function filesOf({ node: { channelStore: store, gossip, options } }: MeshNode): Uint8Array[] {
-  return [...store.indexes('ended'), ...store.indexes('live')].map((index) => {
-    const { data } = store.load(index)!;
-    const id = data.shortChannelId!;
-    const updates = ([0, 1] as const).map((direction) => gossip.store.update(id, direction)!);
-    const announced = { announcement: gossip.store.announcement(id), updates };
-    const lines = auditLines(store.journal(index, 0, 100_000), data, options.signer, announced);
-    return new TextEncoder().encode(`${lines.join('\n')}\n`);
-  });
+/** Returns the audit file of a channel, with the gossip that the node still has of it. */
+export function fileOf({ node: { channelStore: store, gossip, options } }: MeshNode, index: number): Uint8Array {
+  const { data } = store.load(index)!;
+  const id = data.shortChannelId!;
+  const updates = ([0, 1] as const).flatMap((direction) => gossip.store.update(id, direction) ?? []);
+  const announced = { announcement: gossip.store.announcement(id), updates };
+  const lines = auditLines(store.journal(index, 0, 100_000), data, options.signer, announced);
+  return new TextEncoder().encode(`${lines.join('\n')}\n`);
+}
+
+export function filesOf(node: MeshNode): Uint8Array[] {
+  const store = node.node.channelStore;
+  return [...store.indexes('ended'), ...store.indexes('live')].map((index) => fileOf(node, index));
 }

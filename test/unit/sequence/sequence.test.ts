@@ -11,6 +11,7 @@ import { isMessage, type Trace } from '../../../src/sequence/trace.ts';
 import { gapWords, rowWords } from '../../../src/sequence/words.ts';
 import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import { checkFiles } from '../../../src/viewer/check-files.ts';
 import { FileApi } from '../../../src/viewer/file-api.ts';
 import { FileJournal } from '../../../src/viewer/file-journal.ts';
 import { channelOf, loseFrom, mineUntil, tell, usable } from '../../harness/endings/endings.ts';
@@ -18,6 +19,7 @@ import { copyCommitment } from '../../harness/endings/revoked.ts';
 import {
   arrowsOf,
   CAPACITY_MSAT,
+  fileOf,
   filesOf,
   lineOfThree,
   meshOf,
@@ -294,6 +296,8 @@ describe('an HTLC that ends on chain', { timeout: 60_000 }, () => {
       ...dance('bob', 'alice', 'update_fulfill_htlc'),
     ]);
     expect(outcomesOf(await whole(mesh, dust))).toEqual(['failed', 'noOutput']);
+    const { files } = checkFiles([fileOf(bob, channelOf(bob, carol).index)], () => {});
+    expect(files[0]?.payments.map(({ outcome }) => outcome)).toEqual(['claimed', 'noOutput']);
   });
 
   it('times out while the payee is away, whose journal ends with it in flight', async () => {

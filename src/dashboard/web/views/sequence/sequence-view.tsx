@@ -1,24 +1,12 @@
 import type { NodeId } from '../../../../../protocols/units.ts';
 import { localTime } from '../../../../local-time.ts';
 import type { Sequence } from '../../../../sequence/sequence.ts';
-import type { Outcome } from '../../../../sequence/trace.ts';
-import { gapWords, OUTCOME_WORDS } from '../../../../sequence/words.ts';
+import { gapWords } from '../../../../sequence/words.ts';
 import { Sat } from '../../ui/amount.tsx';
-import { Badge, type Tone } from '../../ui/badge.tsx';
 import { Panel, Table } from '../../ui/panel.tsx';
+import { OutcomeBadge } from './outcome-badge.tsx';
 import { SequenceRow, type Surroundings } from './sequence-row.tsx';
 import './sequence.css';
-
-const TONES: Readonly<Record<Outcome, Tone>> = {
-  inFlight: 'busy',
-  dropped: 'idle',
-  paid: 'good',
-  failed: 'bad',
-  noOutput: 'warn',
-  claimed: 'good',
-  timedOut: 'bad',
-  punished: 'bad',
-};
 
 interface Props extends Surroundings {
   readonly sequence: Sequence;
@@ -69,7 +57,7 @@ function Htlcs({ sequence, nameOf }: Props) {
               <Sat msat={amountMsat} unit={false} />
             </td>
             <td>
-              <Badge tone={TONES[outcome]}>{OUTCOME_WORDS[outcome]}</Badge>
+              <OutcomeBadge outcome={outcome} />
             </td>
             <td class="mono">{channel.name}</td>
             <td class="number">{String(htlcId)}</td>
