@@ -27,6 +27,22 @@ const ownUrls: Plugin = {
   },
 };
 
+/**
+ * The programs load these modules from `dist`, as the libraries do. A scenario of `runnel simulate` may import a
+ * library, and `instanceof` fails between two copies of a class of errors.
+ */
+const SHARED = ['protocols/errors.js', 'src/api/api-error.js', 'src/input/errors.js', 'src/testing/mesh-error.js'];
+
+const sharedErrors: Plugin = {
+  name: 'shared-errors',
+  setup(bundler) {
+    bundler.onResolve({ filter: /errors?\.js$/ }, ({ path, resolveDir }) => {
+      const file = resolve(resolveDir, path);
+      return SHARED.includes(relative(DIST, file)) ? { path: relative(OUT, file), external: true } : undefined;
+    });
+  },
+};
+
 /** Collects the licences of the bundled packages, most of which ask to be passed on with their code. */
 function licences({ inputs }: Metafile): string {
   const folders = Object.keys(inputs).flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []);
@@ -53,7 +69,7 @@ const { metafile } = await build({
   banner: {
     js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
   },
-  plugins: [ownUrls],
+  plugins: [ownUrls, sharedErrors],
   metafile: true,
   logLevel: 'warning',
 });

@@ -1,0 +1,42 @@
+/** The bundled `runnel simulate` plays a scenario that imports the library, which is not bundled. */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { expect, it, onTestFinished } from 'vitest';
+import { programPath } from '../../src/cluster/programs.ts';
+import { compilePrograms, repo } from '../harness/cluster/programs.ts';
+
+const SCENARIO = `
+  import { ApiError, MeshError } from '${pathToFileURL(join(repo, 'dist/src/testing/testing.js')).href}';
+  export default {
+    topology: { nodes: ['alice'] },
+    steps: ['refuse'],
+    stepKinds: {
+      refuse: {
+        draw: () => ({}),
+        async run({ mesh }) {
+          const error = await mesh.node('alice').channel({ channel: '103x1x0' }).catch((error) => error);
+          throw error instanceof ApiError ? new MeshError('no_channel', 'there is none') : new Error('no ApiError');
+        },
+      },
+    },
+  };`;
+
+it('a scenario and the program know each other’s errors', { timeout: 300_000 }, async () => {
+  compilePrograms();
+  const folder = mkdtempSync(join(tmpdir(), 'runnel-simulate-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'scenario.mjs');
+  writeFileSync(file, SCENARIO);
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    programPath('runnel'),
+    'simulate',
+    file,
+    '--seed',
+    '1',
+  ]);
+  expect(stdout).toContain('step 1 (refuse) was refused: there is none');
+});
