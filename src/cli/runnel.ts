@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-import { askSecret } from './ask-secret.ts';
 /** `runnel` is the command line of a running node. Every verb is a method of its API; see `runnel --help`. */
+import { askSecret } from './ask-secret.ts';
 import { ask } from './ask.ts';
 import { runCommandLine } from './main.ts';
 
