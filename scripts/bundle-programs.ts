@@ -12,6 +12,8 @@ const OUT = join(DIST, 'programs');
 
 /** These packages load binaries from their own folders. */
 const WITH_BINARIES = ['libsql', 'secp256k1', 'tiny-secp256k1'];
+/** bitcore-lib throws if a process loads two copies of it, and a scenario may import one with `runnel/testing`. */
+const ONCE_A_PROCESS = ['bitcore-lib'];
 /** Only the build lays out charts, so an installed package has no ELK. */
 const BUILD_ONLY = ['elkjs'];
 
@@ -64,7 +66,7 @@ const { metafile } = await build({
   platform: 'node',
   target: 'node20.19',
   format: 'esm',
-  external: [...WITH_BINARIES, ...BUILD_ONLY],
+  external: [...WITH_BINARIES, ...ONCE_A_PROCESS, ...BUILD_ONLY],
   // Packages in CommonJS ask for the modules of Node.js with `require`.
   banner: {
     js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
