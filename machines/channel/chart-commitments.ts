@@ -9,7 +9,7 @@ export const remoteCommitment = channelSetup.createStateConfig({
   states: {
     signed: {
       description:
-        'The commitment of the peer has every update, and the peer revoked the one before it. Nobody has to act. ' +
+        'The commitment of the peer has every update, and the peer revoked the one before it. Nobody owes a signature for it. ' +
         '(BOLT 2, "Committing Updates So Far: commitment_signed")',
       always: { guard: 'hasUpdatesToSign', target: 'readyToSign' },
     },
@@ -58,7 +58,7 @@ export const localCommitment = channelSetup.createStateConfig({
   states: {
     current: {
       description:
-        'The commitment of this node has every update. Nobody has to act. ' +
+        'The commitment of this node has every update. Nobody owes a signature for it. ' +
         '(BOLT 2, "Committing Updates So Far: commitment_signed")',
       always: { guard: 'hasUpdatesToReceive', target: 'outdated' },
     },
