@@ -78,6 +78,8 @@ describeInBrowser('the lessons of a cluster', () => {
       .first()
       .waitFor();
     await bar().getByText('alice broadcasts the old commitment').waitFor();
+    const tree = visitor.page.getByRole('heading', { name: 'On chain', exact: true });
+    await expect.poll(async () => (await tree.boundingBox())?.y).toBeLessThan(450);
     if (pictures !== undefined) {
       mkdirSync(pictures, { recursive: true });
       await visitor.page.getByText('The lesson begins').waitFor({ state: 'hidden' });

@@ -1,7 +1,7 @@
 /** Writes the amounts, names and links of a lesson's steps. */
 import type { Msat, Sat } from '../../../protocols/units.ts';
 import { formatGroupedMsat, grouped } from '../../dashboard/web/lib/amounts.ts';
-import { formatRoute, type Route } from '../../dashboard/web/lib/route.ts';
+import { formatRoute, type ChannelPart, type Route } from '../../dashboard/web/lib/route.ts';
 import { clientOf, type Classroom } from './classroom.ts';
 import type { Step } from './contract.ts';
 
@@ -16,7 +16,8 @@ export async function lookAtChannel(
   node: string,
   channelId: string,
   text: string,
+  part?: ChannelPart,
 ): Promise<Step['look']> {
   const { total } = await clientOf(room, node).journal({ channel: channelId, limit: 1 });
-  return lookAt({ view: 'channel', node, id: channelId, at: total - 1 }, text);
+  return lookAt({ view: 'channel', node, id: channelId, at: total - 1, query: part && { part } }, text);
 }

@@ -1,5 +1,6 @@
-/** Tells of a node that broadcasts a revoked commitment, and loses the whole channel for it. */
 import { toMsat, toSatFloor } from '../../../../protocols/units.ts';
+/** Tells of a node that broadcasts a revoked commitment, and loses the whole channel for it. */
+import type { ChannelPart } from '../../../dashboard/web/lib/route.ts';
 import { memberOf } from '../../../topology/site.ts';
 import { LEAST_SAT, payToRevoke } from '../../cheat/revoke.ts';
 import { closeBooks, openBooks } from '../books.ts';
@@ -17,7 +18,7 @@ export const cheat: Lesson = {
 
 async function* play(room: Classroom, end: End): Script {
   const { name: cheater, peer: victim, channelId } = end;
-  const look = (node: string, text: string) => lookAtChannel(room, node, channelId, text);
+  const look = (node: string, text: string, part?: ChannelPart) => lookAtChannel(room, node, channelId, text, part);
   const books = await openBooks(room);
 
   const kept = await room.keepCommitment(cheater, channelId);
@@ -26,7 +27,7 @@ async function* play(room: Classroom, end: End): Script {
     text:
       `In the channel, ${cheater} has ${msat(end.localMsat)} and ${victim} ${msat(end.remoteMsat)}. Commitment ` +
       `${kept.number} says so, and has both signatures. ${cheater} puts a copy aside, which an honest node never does.`,
-    look: await look(cheater, `Commitment ${kept.number} at ${cheater}`),
+    look: await look(cheater, `Commitment ${kept.number} at ${cheater}`, 'commitments'),
   };
 
   const amountMsat = toMsat(toSatFloor(end.spendableMsat) / 2n);
@@ -56,7 +57,7 @@ async function* play(room: Classroom, end: End): Script {
       `${cheater} turns its node off and broadcasts the copy. Miners know nothing of revocations, so block ` +
       `${cheatedAt} holds it. It would pay ${cheater} ${sat(stolen.amountSat)}, but only from block ` +
       `${stolen.deadline} on. ${victim} can spend that output at once, with the secret and a key of its own.`,
-    look: await look(victim, `The revoked commitment, as ${victim} sees it`),
+    look: await look(victim, `The revoked commitment, as ${victim} sees it`, 'chain'),
   };
 
   const punishedAt = await sweep(room, [otherEnd(end)]);
@@ -70,7 +71,7 @@ async function* play(room: Classroom, end: End): Script {
       `With secret and key, ${punisher} has signed a penalty transaction that takes all of ${cheater}'s ` +
       `${sat(taken.amountSat)}. By block ${punishedAt}, ${victim}'s wallet has that and its own balance, less fees. ` +
       `${cheater} tried to win ${msat(amountMsat)}, and has lost the ${msat(localMsat)} that were rightly its own.`,
-    look: await look(victim, 'The penalty among the closing transactions'),
+    look: await look(victim, 'The penalty among the closing transactions', 'chain'),
   };
 
   await room.start(cheater);

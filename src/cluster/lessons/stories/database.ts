@@ -87,7 +87,7 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
     text:
       `Block ${closedAt} holds what ${peers} broadcast. A commitment pays the other side to a key that never changes, ` +
       `so the seed is enough to spend that output. By block ${sweptAt}, ${loser} has its balance in its wallet.`,
-    look: await lookAtChannel(room, loser, first.channelId, `The output that ${loser} has taken`),
+    look: await lookAtChannel(room, loser, first.channelId, `The output that ${loser} has taken`, 'chain'),
   };
 
   const endedAt = await sweep(room, ends.map(otherEnd));

@@ -1,5 +1,6 @@
-/** Tells of a fee spike: what it does to a commitment, to a payment, and to a channel that has to close. */
 import { toMsat } from '../../../../protocols/units.ts';
+/** Tells of a fee spike: what it does to a commitment, to a payment, and to a channel that has to close. */
+import type { ChannelPart } from '../../../dashboard/web/lib/route.ts';
 import { perVbyte } from '../../../feerates.ts';
 import { memberOf } from '../../../topology/site.ts';
 import { balancesOf, closeBooks, openBooks } from '../books.ts';
@@ -29,7 +30,7 @@ export const fees: Lesson = {
 async function* play(room: Classroom, end: End): Script {
   const { name, peer, channelId } = end;
   const opener = end.opener === 'local' ? name : peer;
-  const look = (text: string) => lookAtChannel(room, name, channelId, text);
+  const look = (text: string, part?: ChannelPart) => lookAtChannel(room, name, channelId, text, part);
   const books = await openBooks(room);
 
   const usual = (await channelAt(room, name, channelId)).commitments?.local;
@@ -40,7 +41,7 @@ async function* play(room: Classroom, end: End): Script {
       `The commitment of ${name} and ${peer} is signed now, for a block that may be months away. At today's ` +
       `${perVbyte(usual.feeratePerKw)} it pays miners ${sat(usual.feeSat)}, out of the balance of ${opener}, who ` +
       'opened the channel. Each side that has money in it also gets a small output, its anchor.',
-    look: await look("The commitment's fee and anchors"),
+    look: await look("The commitment's fee and anchors", 'commitments'),
   };
 
   const spike = FACTOR * usual.feeratePerKw;
@@ -88,7 +89,7 @@ async function* play(room: Classroom, end: End): Script {
         `${name} loses touch with ${peer}, and closes by force. No miner would take the commitment alone, and its fee ` +
         `cannot change without ${peer}. So ${name} spends its anchor, with a coin of its wallet, in a child that pays ` +
         `${sat(child.feeSat)}. Miners get that only with the parent: block ${closedAt} holds both.`,
-      look: await look('The commitment in its block'),
+      look: await look('The commitment in its block', 'chain'),
     };
 
     const sweptAt = await sweep(room, [end, otherEnd(end)]);
@@ -100,7 +101,7 @@ async function* play(room: Classroom, end: End): Script {
         `By block ${sweptAt} each balance that is worth the fee is swept into its wallet. The close has cost ${name} ` +
         `${sat(pending.totals.feesSat)} in fees. This is why a node keeps coins in its wallet, and closes by force ` +
         'only when it must.',
-      look: await look('The fee of each closing transaction'),
+      look: await look('The fee of each closing transaction', 'chain'),
     };
 
     return await closeBooks(room, books, [end], balancesOf([{ ...end, ...balances }]));

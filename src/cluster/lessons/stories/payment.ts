@@ -100,7 +100,10 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
         `From gossip, ${payer} knows all public channels and their fees, but not their balances. The best route for ` +
         `this amount is ${[payer, ...planned.hops.map(({ nodeId }) => nameOf(nodeId))].join(' → ')}. For forwarding, ` +
         `${listed(forwarders.map(({ nodeId, feeMsat }) => `${nameOf(nodeId)} asks ${msat(feeMsat)}`))}.`,
-      look: lookAt({ view: 'mesh' }, 'The three channels in the mesh'),
+      look: lookAt(
+        { view: 'mesh', query: { channel: planned.hops[0]?.shortChannelId ?? '' } },
+        'The first of these channels in the mesh',
+      ),
     };
 
     await payAndHold(room, { payer, payee, maxFeeMsat: 2n * planned.feeMsat }, invoice);
@@ -119,6 +122,7 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
         second.name,
         second.channelId,
         `The HTLC that ${second.name} offers ${second.peer}`,
+        'htlcs',
       ),
     };
 
@@ -151,7 +155,13 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
         `${payer} has ${msat(-gainOf(payer))} less. ${payee} has ${msat(gainOf(payee))} more, ` +
         `${listed(earners.map(({ name }) => `${name} ${msat(gainOf(name))}`))}. That adds up to the millisatoshi, ` +
         'and no transaction went to the chain.',
-      look: await lookAtChannel(room, payer, first.channelId, `The new balances of ${payer} and ${first.peer}`),
+      look: await lookAtChannel(
+        room,
+        payer,
+        first.channelId,
+        `The new balances of ${payer} and ${first.peer}`,
+        'balances',
+      ),
     };
   } finally {
     await giveBack(room, payee, invoice);

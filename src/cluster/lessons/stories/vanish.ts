@@ -1,6 +1,7 @@
-/** Tells of a peer that vanishes while it holds an HTLC, so that the payer needs the chain to get its money back. */
 import { GRACE_BLOCKS } from '../../../../machines/channel/deadlines.ts';
 import { toMsat } from '../../../../protocols/units.ts';
+/** Tells of a peer that vanishes while it holds an HTLC, so that the payer needs the chain to get its money back. */
+import type { ChannelPart } from '../../../dashboard/web/lib/route.ts';
 import { balancesOf, closeBooks, openBooks } from '../books.ts';
 import { check, clientOf, found, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
 import { channelAt, channelToSend, confirm, foundInChannel, giveBack, heightIn } from '../moves.ts';
@@ -21,7 +22,7 @@ export const vanish: Lesson = {
 
 async function* play(room: Classroom, end: End): Script {
   const { name: payer, peer, channelId } = end;
-  const look = (text: string) => lookAtChannel(room, payer, channelId, text);
+  const look = (text: string, part?: ChannelPart) => lookAtChannel(room, payer, channelId, text, part);
   const books = await openBooks(room);
   const terms = { amountMsat: toMsat(AMOUNT_SAT), description: 'Lesson: a peer vanishes', holdBlocks: HOLD_BLOCKS };
   const invoice = await clientOf(room, peer).holdinvoice(terms);
@@ -36,7 +37,7 @@ async function* play(room: Classroom, end: End): Script {
       text:
         `${payer} pays ${peer} ${msat(htlc.amountMsat)}. Both have signed commitments with the HTLC: it is ${peer}'s ` +
         `against the preimage, and after block ${htlc.cltvExpiry} ${payer} may take it back. ${peer} has not answered yet.`,
-      look: await look('The HTLC in both commitments'),
+      look: await look('The HTLC in both commitments', 'htlcs'),
     };
 
     await room.kill(peer);
@@ -75,7 +76,7 @@ async function* play(room: Classroom, end: End): Script {
         `Block ${timedOutAt} holds ${payer}'s HTLC-timeout transaction, for a fee of ${sat(timeout.feeSat)}. The ` +
         `preimage is now worth nothing. But ${payer} must wait ${limits.remote?.toSelfDelay} blocks for its money: ` +
         `the time in which ${peer} could punish an old commitment.`,
-      look: await look('The outputs that wait for their delay'),
+      look: await look('The outputs that wait for their delay', 'chain'),
     };
 
     const sweptAt = await sweep(room, [end]);

@@ -30,6 +30,12 @@ export interface Route {
   readonly query?: Readonly<Record<string, string>>;
 }
 
+/** An address can name one of these parts of a channel's page as `?part=`, and the page then scrolls to it. */
+export type ChannelPart = 'balances' | 'htlcs' | 'commitments' | 'chain';
+
+/** Returns the id of a part's element. */
+export const partId = (part: ChannelPart): string => `part-${part}`;
+
 /** These views show a single thing, which the address must name. */
 const NAMED: ReadonlySet<View> = new Set(['channel', 'payment', 'sequence', 'chart']);
 

@@ -6,11 +6,12 @@ export function Panel(props: {
   readonly title: string;
   readonly aside?: ComponentChildren;
   readonly class?: string;
+  readonly id?: string;
   readonly children: ComponentChildren;
 }) {
   const id = useId();
   return (
-    <section class={`panel ${props.class ?? ''}`} aria-labelledby={id}>
+    <section id={props.id} class={`panel ${props.class ?? ''}`} aria-labelledby={id}>
       <header>
         <h2 id={id}>{props.title}</h2>
         {props.aside}

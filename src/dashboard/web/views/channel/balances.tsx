@@ -1,4 +1,5 @@
 import { formatWholeSat, msatOf, satToMsat } from '../../lib/amounts.ts';
+import { partId } from '../../lib/route.ts';
 import { BalanceBar, Sat } from '../../ui/amount.tsx';
 import { Panel } from '../../ui/panel.tsx';
 import type { Shown } from './shown.ts';
@@ -9,7 +10,7 @@ export function Balances({ shown }: { readonly shown: Shown }) {
   const [local, remote, capacity] = [msatOf(localMsat), msatOf(remoteMsat), satToMsat(capacitySat)];
   const inFlight = capacity - local - remote;
   return (
-    <Panel title="Balances" class="balances">
+    <Panel title="Balances" id={partId('balances')} class="balances">
       <BalanceBar
         localMsat={local}
         remoteMsat={remote}

@@ -3,6 +3,7 @@ import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
 import { replace, route, routeNode } from '../../api/location.ts';
 import { currentClient, isViewed } from '../../api/server.ts';
 import type { NodeClient } from '../../api/types.ts';
+import { partId, type ChannelPart } from '../../lib/route.ts';
 import { nameOr } from '../../lib/text.ts';
 import { ChannelState } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
@@ -55,6 +56,10 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
     });
   };
   const isPast = at !== undefined && moment !== undefined;
+  const part = moment?.sequence === told ? (route.value?.query?.part as ChannelPart | undefined) : undefined;
+  useEffect(() => {
+    if (part !== undefined) document.getElementById(partId(part))?.scrollIntoView();
+  }, [part, at]);
   const shown = isPast ? shownThen(moment) : shownNow(detail);
   return (
     <div class={`stack ${isPast ? 'past' : ''}`}>

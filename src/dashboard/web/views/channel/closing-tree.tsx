@@ -1,4 +1,5 @@
 import { satToMsat } from '../../lib/amounts.ts';
+import { partId } from '../../lib/route.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Badge } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
@@ -13,7 +14,7 @@ type Node = NonNullable<Detail['closingTree']>;
  */
 export function ClosingTree({ root }: { readonly root: Node }) {
   return (
-    <Panel title="On chain">
+    <Panel title="On chain" id={partId('chain')}>
       <ul class="tree">
         <Branch node={root} />
       </ul>

@@ -1,4 +1,5 @@
 import { msatOf, satToMsat } from '../../lib/amounts.ts';
+import { partId } from '../../lib/route.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Facts, Panel } from '../../ui/panel.tsx';
@@ -9,7 +10,7 @@ type Both = NonNullable<Shown['commitments']>;
 /** Shows both commitment transactions, and who can spend each output. */
 export function Commitments({ commitments: { local, remote } }: { readonly commitments: Both }) {
   return (
-    <div class="grid">
+    <div class="grid" id={partId('commitments')}>
       <CommitmentPanel title="Our commitment" owner="ours" other="theirs" commitment={local} />
       <CommitmentPanel title="Their commitment" owner="theirs" other="ours" commitment={remote} />
     </div>

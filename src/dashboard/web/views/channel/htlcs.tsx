@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { msatOf } from '../../lib/amounts.ts';
+import { partId } from '../../lib/route.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { ChartView } from '../../ui/chart/chart-view.tsx';
 import { Id } from '../../ui/id.tsx';
@@ -16,7 +17,7 @@ export function Htlcs({ htlcs }: { readonly htlcs: readonly Htlc[] }) {
   const opened = useSignal<string | undefined>(undefined);
   const shown = htlcs.slice(0, MOST_ROWS);
   return (
-    <Panel title="HTLCs" aside={<span class="muted">{htlcs.length} in flight</span>}>
+    <Panel title="HTLCs" id={partId('htlcs')} aside={<span class="muted">{htlcs.length} in flight</span>}>
       {htlcs.length === 0 ? (
         <p class="muted">None in flight.</p>
       ) : (
