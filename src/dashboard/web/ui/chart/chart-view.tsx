@@ -38,7 +38,7 @@ export function ChartView({ name, ...props }: Props & { readonly name: ChartName
 
 /** The details are never drawn smaller than they were laid out, since their smallest text has 11 pixels. */
 const SCALES = [1, 1.3, 1.7, 2.2];
-/** If a chart has several regions, this one is shown until another changes. */
+/** If a chart has several regions, this one is shown unless another has changed. */
 const MAIN_REGION = 'lifecycle';
 
 function Drawing(props: Props & { readonly chart: ChartData; readonly root: LaidOutState }) {
@@ -55,7 +55,8 @@ function Drawing(props: Props & { readonly chart: ChartData; readonly root: Laid
   const changed = regions.filter(({ id }) => hops.some(({ to }) => isWithin(to, id)));
   const main = regions.find((each) => each.label === MAIN_REGION) ?? regions[0] ?? root;
   const followed = useRef(main);
-  followed.current = leadingRegion(changed, main, hops, step?.event) ?? followed.current;
+  // A live chart has no step while its newest entry is loaded, and must not flicker meanwhile.
+  if (step !== undefined) followed.current = leadingRegion(changed, main, hops, step.event) ?? main;
   const region = regions.find(({ id }) => id === pinned.value) ?? followed.current;
 
   const present = nodes.findLast(({ id }) => active.has(id) && isWithin(id, region.id));
