@@ -113,6 +113,7 @@ function Files({ inspection }: { readonly inspection: Inspection }) {
               onClick={() => go(placeOfFile(each))}
             >
               {harmless(each.name, 60)}
+              {inspection.verdict.value?.reports[each.place]?.failure !== undefined && ' (wrong)'}
             </button>
           ))}
         </div>

@@ -23,7 +23,7 @@ const pages: readonly { readonly view: View; readonly title: string; readonly be
 
 export function Header() {
   return (
-    <header class="top">
+    <header class="top screen-only">
       <a class="brand" href={formatRoute({ view: isCluster.value ? 'mesh' : 'overview' })}>
         <svg viewBox="0 0 32 32" width="22" height="22" aria-hidden="true">
           <path d="M3 12c6-6 9 6 15 0 4-4 7-3 11 0M3 21c6-6 9 6 15 0 4-4 7-3 11 0" />

@@ -46,7 +46,7 @@ export function Matches(props: {
             <li key={index}>
               {to === undefined ? <span>{title}</span> : <a href={formatRoute(to)}>{title}</a>}
               <span class="wrap">
-                {harmless(facts)} {source !== undefined && <span class="muted">({harmless(source, 60)})</span>}
+                {harmless(facts)} {source !== undefined && <span class="muted">(known to {harmless(source, 60)})</span>}
               </span>
             </li>
           );

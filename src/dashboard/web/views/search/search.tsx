@@ -2,6 +2,7 @@ import { SEARCHABLE_ON_A_NODE, type Match } from '../../../../search/matches.ts'
 import { askEveryNode, nodesKey } from '../../api/every-node.ts';
 import { route } from '../../api/location.ts';
 import type { Route } from '../../lib/route.ts';
+import { harmless } from '../../lib/text.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { Matches, type ShownMatch } from './matches.tsx';
@@ -18,6 +19,7 @@ export function SearchPage() {
     <>
       <div class="page-head">
         <h1>Search</h1>
+        <span class="mono muted wrap">{harmless(text.trim(), 80)}</span>
       </div>
       <Loaded from={loader}>
         {({ answers, silent }) => {
