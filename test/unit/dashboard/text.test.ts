@@ -106,7 +106,7 @@ describe('the address', () => {
   ])('%s', (hash, route) => expect(parseRoute(hash)).toEqual(route));
 
   it('says any route so that it can be read again', () => {
-    const named = new Set(['channel', 'payment', 'chart']);
+    const named = new Set(['channel', 'payment', 'sequence', 'chart']);
     const part = fc
       .string({ minLength: 1, maxLength: 12, unit: 'grapheme' })
       .filter((text) => !text.startsWith('@') && text.isWellFormed());
