@@ -14,6 +14,8 @@ const OUT = join(DIST, 'programs');
 const WITH_BINARIES = ['libsql', 'secp256k1', 'tiny-secp256k1'];
 /** bitcore-lib throws if a process loads two copies of it, and a scenario may import one with `runnel/testing`. */
 const ONCE_A_PROCESS = ['bitcore-lib'];
+/** In a bundle, `import()` of a package in CommonJS gives nothing but its default export. */
+const COMMON_JS_ON_DEMAND = ['yaml'];
 /** Only the build lays out charts, so an installed package has no ELK. */
 const BUILD_ONLY = ['elkjs'];
 
@@ -66,7 +68,7 @@ const { metafile } = await build({
   platform: 'node',
   target: 'node20.19',
   format: 'esm',
-  external: [...WITH_BINARIES, ...ONCE_A_PROCESS, ...BUILD_ONLY],
+  external: [...WITH_BINARIES, ...ONCE_A_PROCESS, ...COMMON_JS_ON_DEMAND, ...BUILD_ONLY],
   // Packages in CommonJS ask for the modules of Node.js with `require`.
   banner: {
     js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
@@ -75,4 +77,8 @@ const { metafile } = await build({
   metafile: true,
   logLevel: 'warning',
 });
+for (const { entryPoint = '' } of Object.values(metafile.outputs)) {
+  if (metafile.inputs[entryPoint]?.format === 'cjs')
+    throw new Error(`${entryPoint} would lose its named exports: add its package to COMMON_JS_ON_DEMAND`);
+}
 writeFileSync(join(OUT, 'LICENSES.txt'), licences(metafile));
