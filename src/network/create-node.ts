@@ -9,7 +9,6 @@ import type { Libp2p, PeerId, PrivateKey } from '@libp2p/interface';
 import type { KadDHT } from '@libp2p/kad-dht';
 import { ping } from '@libp2p/ping';
 import type { Ping } from '@libp2p/ping';
-import { yamux } from '@libp2p/yamux';
 import { CODE_UNIX, multiaddr } from '@multiformats/multiaddr';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
@@ -25,6 +24,7 @@ import { abortConnection } from './hang-up.ts';
 import { hostOf, InboundRate } from './inbound-rate.ts';
 import type { Liars } from './liars.ts';
 import type { NetworkLimits } from './limits.ts';
+import { muxer } from './muxer.ts';
 import { nodeIdOf } from './node-ids.ts';
 import { noiseCrypto } from './noise-crypto.ts';
 import { makeRoom, type Guest } from './places.ts';
@@ -82,7 +82,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
     connectionProtector: wholeFrames,
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [
-      yamux({
+      muxer({
         maxInboundStreams: MAX_STREAMS_PER_CONNECTION,
         maxOutboundStreams: MAX_STREAMS_PER_CONNECTION,
         streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES, maxReadBufferLength: STREAM_BUFFER_BYTES },
