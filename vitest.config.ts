@@ -19,7 +19,8 @@ export default defineConfig({
       {
         extends: true,
         // Nothing here keeps state in a module. So files share what they import, which would cost a third of the time.
-        test: { name: 'runnel', include: ['test/**/*.test.ts'], exclude: [interop], isolate: false },
+        // An `exclude` of its own would make the project ignore that of the command line.
+        test: { name: 'runnel', include: ['test/**/*.test.ts', `!${interop}`], isolate: false },
       },
       {
         extends: true,
