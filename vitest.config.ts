@@ -1,6 +1,10 @@
 import { defineConfig } from 'vitest/config';
 
-const interop = 'test/interop/**/*.test.ts';
+/**
+ * These files each get a process of their own. LDK's library may be loaded only once in a process. The test of BOLT 3's
+ * keys resets the modules, after which other files would meet two copies of a class.
+ */
+const isolated = ['test/interop/**/*.test.ts', 'test/vectors/bolt03-keys.test.ts'];
 
 export default defineConfig({
   test: {
@@ -20,13 +24,15 @@ export default defineConfig({
         extends: true,
         // Nothing here keeps state in a module. So files share what they import, which would cost a third of the time.
         // An `exclude` of its own would make the project ignore that of the command line.
-        test: { name: 'runnel', include: ['test/**/*.test.ts', `!${interop}`], isolate: false },
+        test: {
+          name: 'runnel',
+          include: ['test/**/*.test.ts', ...isolated.map((files) => `!${files}`)],
+          isolate: false,
+        },
       },
       {
         extends: true,
-        // LDK's library may be loaded once in a process. A file that resets the modules would have it loaded again, and the
-        // two would damage each other's memory.
-        test: { name: 'interop', include: [interop], isolate: true },
+        test: { name: 'isolated', include: isolated, isolate: true },
       },
     ],
   },
