@@ -10,7 +10,6 @@ import { hexOf } from '../../protocols/hex.ts';
 import { endedChannel } from '../harness/audit/ended-channel.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
 import { run, runnel } from '../harness/cli/in-process.ts';
-import { isThorough } from '../harness/effort.ts';
 import { filesOf, lineOfThree, rest } from '../harness/mesh/sequences.ts';
 
 const HOSTILE = '<img src=x onerror=alert(1)><!--<script>';
@@ -115,10 +114,7 @@ describeInBrowser('the viewer of audit files', () => {
       [gzipSync(text).subarray(0, -99), 'this gzip is damaged'],
     ] as const;
     await open('viewer.html');
-    const cases = [
-      ...altered.slice(0, isThorough ? undefined : 2).map((copy) => [copy, 'The file is wrong.'] as const),
-      ...harmless,
-    ];
+    const cases = [...altered.map((copy) => [copy, 'The file is wrong.'] as const), ...harmless];
     for (const [index, [content, verdict]] of cases.entries()) {
       await choose(/^(Choose|Other) files/, saved(`copy ${index}`, content));
       await visitor.sees(new RegExp(`^copy ${index}\\b`));

@@ -11,7 +11,6 @@ import { SeededRandom } from '../../src/cluster/seeded-random.ts';
 import { Traffic } from '../../src/cluster/traffic.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
-import { isThorough } from '../harness/effort.ts';
 
 const TIMEOUT_MS = 90_000;
 const [alice, bob, carol] = [0, 1, 2];
@@ -257,9 +256,8 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     expect(visitor.offences).toEqual([]);
   });
 
-  // These take most of two minutes; one node's dashboard, whose parts are the same, is looked at each time.
   for (const theme of ['light', 'dark'] as const) {
-    it.runIf(isThorough)(
+    it(
       `can be used by everybody: axe finds no fault with the main views, ${theme}`,
       { timeout: TIMEOUT_MS },
       async () => {

@@ -16,7 +16,6 @@ import { localTime } from '../../src/local-time.ts';
 import { systemClock } from '../../src/runtime/clock.ts';
 import { exampleOutput, fakeNode, serve, TOKEN, type FakeNode } from '../harness/api/fake-node.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
-import { isThorough } from '../harness/effort.ts';
 
 /** What a stranger may call a node, hoping that somebody shows it as it stands. */
 const HOSTILE = '<img src=x onerror=alert(1)>\u202e"><script>alert(2)</script>\u0000\n';
@@ -228,8 +227,11 @@ describeInBrowser("a node's dashboard", () => {
     expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(FIRST_VIEW_BYTES);
   });
 
-  // Axe takes its time: contrast in the dark is left to the thorough run.
-  it.each([['light', 'all'] as const, ...(isThorough ? [['dark', 'contrast'] as const] : [])])(
+  // Axe takes its time: in the dark it checks only the contrast.
+  it.each([
+    ['light', 'all'],
+    ['dark', 'contrast'],
+  ] as const)(
     'has nothing for axe to find, %s (%s)',
     async (theme, rules) => {
       await open({ theme, calm: true });
