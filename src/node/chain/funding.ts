@@ -49,6 +49,8 @@ export class Funding {
   readonly #options: FundingOptions;
   readonly #endings = new Map<string, Ending>();
   readonly #unconfirmed: UnconfirmedWatch;
+  /** The height that was last watched, until the next block comes. */
+  #watchedHeight: number | undefined;
 
   constructor(options: FundingOptions) {
     this.#options = options;
@@ -151,6 +153,9 @@ export class Funding {
    * reachable.
    */
   blockConnected({ transactions }: Block): void {
+    // A transaction that was made since the last watch waits from here on, however many blocks now come in a row.
+    if (this.#watchedHeight !== undefined) this.watch(this.#watchedHeight);
+    this.#watchedHeight = undefined;
     const spent = new Set(transactions.flatMap(({ ins }) => ins.map(outpointOf)));
     for (const [txid, ending] of this.#endings) {
       ending.offersLeft -= 1;
@@ -169,6 +174,7 @@ export class Funding {
       (transaction) => this.#endings.get(transaction.getId())?.isPayable !== false,
     );
     this.#unconfirmed.update(payable, height);
+    this.#watchedHeight = height;
   }
 
   /**

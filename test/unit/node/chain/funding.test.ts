@@ -176,6 +176,16 @@ describe('what waits for a block', () => {
     expect(codes(1_037)).toEqual([]);
   });
 
+  it('is an alarm also if all those blocks come in a row', async () => {
+    const { funding, block, deposit, alarms } = setUp();
+    funding.watch(1_000);
+    funding.broadcastEnding(spending(deposit));
+    await setImmediate();
+    for (let i = 0; i < 40; i++) block();
+    funding.watch(1_040);
+    expect(alarms.list()).toMatchObject([{ code: 'unconfirmed', message: expect.stringContaining('for 40 blocks') }]);
+  });
+
   it('is the funding transaction too', () => {
     const { funding, events, offered, block } = setUp();
     funding.fund(new Map([[0, request]]));
