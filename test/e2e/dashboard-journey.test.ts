@@ -192,6 +192,8 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     const before = await cluster.nodes[alice]!.client.balance();
     const { channels: open } = await cluster.nodes[alice]!.client.channels();
     const { localMsat } = open.find(({ nodeId }) => nodeId === cluster.nodes[bob]!.id)!;
+    // A peer that hears of the close broadcasts its own commitment, and chance would decide which one the chain takes.
+    await cluster.nodes[alice]!.client.disconnect({ nodeId: cluster.nodes[bob]!.id, stay: true });
     await visitor.clicks('button', /^Force close/);
     await visitor
       .find('dialog', /by force/)

@@ -95,9 +95,13 @@ for (const { kind, options, runs } of kinds) {
       await pay(mesh.alice, mesh.bob, 7_000_000n);
       const [{ channelId: channel = '' } = {}] = (await mesh.alice.channels()).channels;
       const closing = async () => (await mesh.alice.channel({ channel })).closing;
+      await mesh.settle();
       await mesh.fees({ miners: '200sat/vB', ...(!isBitcoind && { estimate: '20sat/vB' }) });
+      // A peer that hears of the close broadcasts its own commitment, and chance would decide which one the chain takes.
+      await mesh.kill('bob');
       await mesh.alice.close({ channel, force: true });
       await eventually(async () => expect((await mesh.chain()).mempool).not.toEqual([]));
+      await mesh.restart('bob');
       await mesh.mine(1);
       await mesh.mine(40);
       await eventually(async () => expect(await alarmsOf(mesh.alice)).toContain('unconfirmed'));
