@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runCommandLine } from '../../src/cli/main.ts';
 import type { NodeProcess } from '../../src/cluster/node-process.ts';
+import { waitForGossip } from '../../src/cluster/open-channels.ts';
 import { TRUNK_SAT, type Edge } from '../../src/cluster/topology.ts';
 import { waitUntil } from '../../src/cluster/wait.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
@@ -42,6 +43,8 @@ it(
       const infos = await Promise.all([shop, customer].map(({ client }) => client.getinfo()));
       return infos.every(({ numActiveChannels }) => numActiveChannels === 1) ? undefined : 'one is not';
     });
+    // A kill loses the gossip of the last second, and the shop's blinded paths need its peer's policy.
+    await waitForGossip(cluster, edges);
     expect(await runnel(customer, ...order)).toContain('nothing was sent now');
     const invoice = codeIn(await runnel(customer, 'fetchinvoice', offer));
     expect(await runnel(customer, 'pay', invoice)).toMatch(/status +succeeded/);
