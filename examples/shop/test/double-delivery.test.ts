@@ -27,8 +27,10 @@ function forgetfulShop(node: Client): string[] {
   };
   const again = (error: unknown): void => {
     close();
+    // A call that outlasts its test may meet a node that starts for the next one.
+    if (!isOpen) return;
     if (!(error instanceof ConnectionError)) throw error;
-    if (isOpen) listen().catch(again);
+    listen().catch(again);
   };
   listen().catch(again);
   onTestFinished(() => {
