@@ -42,7 +42,7 @@ beforeAll(async () => {
   const { host, hash } = new URL(dashboard.link);
   stream = new WebSocket(`ws://${host}/cluster/events`, ['runnel', `token.${hash.slice('#token='.length)}`]);
   stream.on('message', (data) => messages.push(JSON.parse(String(data)) as ControlMessage));
-  await vi.waitFor(() => expect(messages.length).toBeGreaterThan(0));
+  await until(() => expect(messages.length).toBeGreaterThan(0));
 }, 240_000);
 
 afterAll(async () => {
