@@ -1,12 +1,15 @@
-/** Mines coins for the nodes' wallets. */
+/** Provides coins for the nodes' wallets. */
 import type { Sat } from '../../protocols/units.ts';
+import { COINBASE_MATURITY, payFromFaucet } from './chain/faucet.ts';
 import type { Cluster } from './cluster.ts';
+import { implementationsOf } from './foreign/mixed.ts';
+import { FIRST_USABLE_HEIGHT } from './foreign/shared-chain.ts';
 import type { NodeProcess } from './node-process.ts';
 import { range } from './topology.ts';
 import { patienceMs, waitUntil } from './wait.ts';
 
-/** By a rule of consensus, the coins of a new block can be spent only after this many blocks. */
-const COINBASE_MATURITY = 100;
+/** A coin from the faucet is as large as a reward at `FIRST_USABLE_HEIGHT`, and funds the largest channel. */
+const FAUCET_COIN_SAT = 1_250_000_000n;
 /** This amount is for the fees of a channel's transactions. */
 const FEES_SAT = 100_000n;
 
@@ -17,23 +20,19 @@ export interface Need {
 }
 
 /**
- * Mines for each node until its wallet can fund the channels that it will open. Each channel gets a coin of its own, so
+ * Gives each node the coins for the channels that it will open. Each channel gets a coin of its own, so
  * that no channel has to wait for the change of another. One more coin pays the fees when channels end. Resolves once
  * the wallets hold the coins.
  */
 export async function fundWallets({ chain, nodes }: Cluster, needs: readonly Need[]): Promise<void> {
-  let mined = 0;
+  const addresses: string[] = [];
   for (const node of nodes) {
     const own = needs.filter((need) => need.node === node);
     const { onchain } = await node.client.balance();
     if (onchain.confirmedSat > total(own)) continue;
-    for (const _ of range(0, own.length + 1)) {
-      const { address } = await node.client.newaddress();
-      await chain.mine(1, address);
-      mined++;
-    }
+    for (const _ of range(0, own.length + 1)) addresses.push((await node.client.newaddress()).address);
   }
-  if (mined > 0) await chain.mine(COINBASE_MATURITY);
+  await giveCoins(chain, addresses, implementationsOf(nodes).length > 0);
   await waitForChain({ chain, nodes });
   await waitUntil('every wallet holds its coins', patienceMs(nodes), async () => {
     for (const node of nodes) {
@@ -43,6 +42,27 @@ export async function fundWallets({ chain, nodes }: Cluster, needs: readonly Nee
     }
     return undefined;
   });
+}
+
+/**
+ * Gives each address a coin that can be spent at once. Other implementations need seconds for the blocks in which a
+ * reward matures. So in a mixed cluster the faucet pays, from the blocks that were mined before the nodes started.
+ */
+export async function giveCoins(
+  chain: Pick<Cluster['chain'], 'rpc' | 'mine'>,
+  addresses: readonly string[],
+  isMixed: boolean,
+): Promise<void> {
+  if (addresses.length === 0) return;
+  if (isMixed && addresses.length <= FIRST_USABLE_HEIGHT - COINBASE_MATURITY) {
+    await payFromFaucet(
+      chain.rpc,
+      addresses.map((address) => ({ address, amountSat: FAUCET_COIN_SAT })),
+    );
+    return chain.mine(1);
+  }
+  for (const address of addresses) await chain.mine(1, address);
+  await chain.mine(COINBASE_MATURITY);
 }
 
 /** Waits until every node has handled the chain's tip. */

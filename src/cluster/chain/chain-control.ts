@@ -89,7 +89,7 @@ export class ChainControl {
       // A cluster that began without channels has a chain so short that no reward can be spent yet.
       await chain.miner.mine(COINBASE_MATURITY - (await heightOf(chain.rpc)));
       const asked = Math.max(this.#fees.miners ?? 0, this.#fees.minimum ?? 0);
-      const txid = await payFromFaucet(chain.rpc, address, amountSat, asked === 0 ? undefined : asked);
+      const [txid = ''] = await payFromFaucet(chain.rpc, [{ address, amountSat }], asked === 0 ? undefined : asked);
       if (confirm) await chain.miner.mine(1);
       return txid;
     });

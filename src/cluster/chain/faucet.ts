@@ -24,32 +24,65 @@ const WEIGHT = 600n;
 /** The change is never less, so that it is no dust. */
 const LEAST_CHANGE_SAT = 1_000n;
 
-/** Sends a payment to the mempool, and returns its txid. Throws `ApiError` if the faucet has no coin for it. */
+export interface FaucetPayment {
+  readonly address: string;
+  readonly amountSat: Sat;
+}
+
+/**
+ * Sends a transaction for each payment to the mempool, and returns their txids. The chain is searched once for all of
+ * them. Throws `ApiError` if the faucet has no coin for one.
+ */
 export async function payFromFaucet(
   rpc: ChainRpc,
-  address: string,
-  amountSat: Sat,
+  payments: readonly FaucetPayment[],
   feeratePerKw = FLOOR_FEERATE_PER_KW,
-): Promise<string> {
-  const script = addressToScript(address, networks.regtest);
-  const spentSat = amountSat + (WEIGHT * BigInt(feeratePerKw)) / 1_000n;
+): Promise<string[]> {
+  const coins = coinsOf(rpc);
+  const txids: string[] = [];
+  for (const { address, amountSat } of payments) {
+    const script = addressToScript(address, networks.regtest);
+    const spentSat = amountSat + (WEIGHT * BigInt(feeratePerKw)) / 1_000n;
+    const coin = await nextUnspent(rpc, coins, spentSat + LEAST_CHANGE_SAT);
+    if (coin === undefined) {
+      throw new ApiError('refused', 'faucet_empty', `the faucet has no coin of ${amountSat} sat`, {
+        hint: `ask for less, or mine ${COINBASE_MATURITY + 1} blocks, whose rewards are the faucet's`,
+      });
+    }
+    const payment = new Transaction();
+    payment.version = 2;
+    payment.addInput(coin.source.getHash(), coin.index);
+    payment.addOutput(script, amountSat);
+    payment.addOutput(faucetOutput, coin.valueSat - spentSat);
+    payment.setWitness(0, [faucetScript]);
+    await rpc.call('sendrawtransaction', [payment.toHex(), 0]);
+    txids.push(payment.getId());
+  }
+  return txids;
+}
+
+interface Coin {
+  readonly source: Transaction;
+  readonly index: number;
+  readonly valueSat: Sat;
+}
+
+/** Takes coins until one is unspent and large enough. `for await` would close the generator, which is needed again. */
+async function nextUnspent(rpc: ChainRpc, coins: AsyncIterator<Coin>, leastSat: Sat): Promise<Coin | undefined> {
+  for (let next = await coins.next(); next.done !== true; next = await coins.next()) {
+    const { source, index, valueSat } = next.value;
+    if (valueSat >= leastSat && (await rpc.call('gettxout', [source.getId(), index, true])) !== null) return next.value;
+  }
+  return undefined;
+}
+
+/** Yields the outputs that pay to the faucet, spent or not. */
+async function* coinsOf(rpc: ChainRpc): AsyncGenerator<Coin> {
   for await (const source of spendable(rpc)) {
-    for (const [index, { script: owner, value }] of source.outs.entries()) {
-      if (!equals(owner, faucetOutput) || value < spentSat + LEAST_CHANGE_SAT) continue;
-      if ((await rpc.call('gettxout', [source.getId(), index, true])) === null) continue;
-      const payment = new Transaction();
-      payment.version = 2;
-      payment.addInput(source.getHash(), index);
-      payment.addOutput(script, amountSat);
-      payment.addOutput(faucetOutput, value - spentSat);
-      payment.setWitness(0, [faucetScript]);
-      await rpc.call('sendrawtransaction', [payment.toHex(), 0]);
-      return payment.getId();
+    for (const [index, { script, value }] of source.outs.entries()) {
+      if (equals(script, faucetOutput)) yield { source, index, valueSat: value };
     }
   }
-  throw new ApiError('refused', 'faucet_empty', `the faucet has no coin of ${amountSat} sat`, {
-    hint: `ask for less, or mine ${COINBASE_MATURITY + 1} blocks, whose rewards are the faucet's`,
-  });
 }
 
 /**
