@@ -6,7 +6,7 @@ import type { TopologyNode } from '../topology/topology.ts';
 import { ChainProcess } from './chain-process.ts';
 import { labelOf } from './choices.ts';
 import type { DaemonProcess } from './daemon-process.ts';
-import { QUICK_GOSSIP_FLAGS, chainFor, implementationsOf, notMixed } from './foreign/mixed.ts';
+import { QUICK_GOSSIP_FLAGS, chainFor, implementationsOf, inStartOrder, notMixed } from './foreign/mixed.ts';
 import { ownCommandPath } from './foreign/own-command.ts';
 import { FIRST_USABLE_HEIGHT } from './foreign/shared-chain.ts';
 import { layoutOf } from './layout.ts';
@@ -123,7 +123,8 @@ export async function startCluster({
     }
   };
   const nodes: NodeProcess[] = [];
-  await forEachLimited([...listed.entries()], STARTS_AT_ONCE, async ([index, node]) => {
+  // Other implementations also wait while they start, so more of them fit on the cores.
+  await forEachLimited(inStartOrder(listed), isMixed ? 2 * STARTS_AT_ONCE : STARTS_AT_ONCE, async ([index, node]) => {
     const port = settings.ports[index];
     if (port === undefined) throw new RangeError(`no port for ${node.name}`);
     const lightningPort = settings.ports[listed.length + index] ?? 0;

@@ -10,6 +10,17 @@ export const QUICK_GOSSIP_FLAGS = ['--lightning-gossip-flush-ms', '200'] as cons
 export const implementationsOf = (nodes: readonly { readonly implementation?: Implementation | undefined }[]) =>
   nodes.flatMap(({ implementation }) => implementation ?? []);
 
+/** The implementations that take longest to start come first. Runnel, which has no name here, is last. */
+const START_ORDER: readonly (Implementation | undefined)[] = ['eclair', 'lnd', 'cln', undefined];
+
+/** Returns the nodes with their indexes, the slowest first, so that no core idles while the last one starts. */
+export function inStartOrder<Node extends { readonly implementation?: Implementation | undefined }>(
+  nodes: readonly Node[],
+): [number, Node][] {
+  const rank = ({ implementation }: Node): number => START_ORDER.indexOf(implementation);
+  return [...nodes.entries()].sort(([, a], [, b]) => rank(a) - rank(b));
+}
+
 /**
  * Returns the chain for a cluster with nodes of these implementations, or the `chosen` one. Throws `RunnelError` if
  * that does not serve them, or if this machine lacks a program.
