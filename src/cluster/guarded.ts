@@ -12,9 +12,10 @@ export function runGuarded(program: string, args: readonly string[], env = proce
     process.exit(1);
   });
   child.once('exit', (status, signal) => {
+    // Java obeys SIGTERM with a status of failure, and Core Lightning has no handler for it.
+    if (child.killed && (signal === null || signal === 'SIGTERM')) process.exit(0);
     if (signal !== null) console.error(`${program} was ended by ${signal}`);
-    // Java and Core Lightning report a failure when they have obeyed SIGTERM.
-    process.exit(child.killed && signal === null ? 0 : (status ?? 1));
+    process.exit(status ?? 1);
   });
   process.once('exit', () => child.kill('SIGKILL'));
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
