@@ -20,6 +20,7 @@ import type { EclairCall } from './http.ts';
 /** eclair is asked at this interval whether a payment has ended. */
 const PAYMENT_POLL_MS = 100;
 const LOOKS_AT_FAILURE = 10;
+const SUCCESS = /^(ok|closed channel [0-9a-f]{64})$/;
 
 const { amount } = answers;
 type Form = Readonly<Record<string, string>>;
@@ -189,10 +190,10 @@ export class EclairDriver implements Driver {
     }
   }
 
-  /** A command to channels answers with `ok` or a failure for each. */
+  /** A command to channels answers for each with a failure, or else with `ok` or `closed channel <id>`. */
   async #command(method: string, form: Form): Promise<void> {
     const results = await this.#ask(method, form, z.record(z.string(), z.unknown()));
-    const failure = Object.values(results).find((result) => typeof result === 'string' && result !== 'ok');
+    const failure = Object.values(results).find((result) => typeof result === 'string' && !SUCCESS.test(result));
     if (typeof failure === 'string') throw new ForeignRefusal('eclair', failure);
   }
 

@@ -228,6 +228,18 @@ describe('the watcher', () => {
   });
 });
 
+it.each([
+  ['close', false, 'shuttingDown'],
+  ['forceclose', true, 'closing'],
+])("tells eclair's consent to %s from its refusal, which are both texts", async (method, force, state) => {
+  const { api, answers } = replay('eclair');
+  const { channelId } = await channelOf('eclair', DAVE_ERIN);
+  answers[method] = { [channelId]: `closed channel ${channelId}` };
+  expect(await api.close({ channel: channelId, force })).toMatchObject({ channelId, state });
+  answers[method] = { [channelId]: 'closing already in progress' };
+  await expect(api.close({ channel: channelId, force })).rejects.toThrow('eclair refused: closing already in progress');
+});
+
 it('says so if a node answers in another form', async () => {
   const { api, answers } = replay('lnd');
   delete answers['GET /v1/channels'].channels[0].capacity;
