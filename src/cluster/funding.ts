@@ -33,7 +33,8 @@ export async function fundWallets({ chain, nodes }: Cluster, needs: readonly Nee
     for (const _ of range(0, own.length + 1)) addresses.push((await node.client.newaddress()).address);
   }
   await giveCoins(chain, addresses, implementationsOf(nodes).length > 0);
-  await waitForChain({ chain, nodes });
+  // eclair takes note of a block only after two seconds. It need not be waited for, since its wallet is bitcoind's.
+  await waitForChain({ chain, nodes: nodes.filter(({ implementation }) => implementation !== 'eclair') });
   await waitUntil('every wallet holds its coins', patienceMs(nodes), async () => {
     for (const node of nodes) {
       const wanted = total(needs.filter((need) => need.node === node));
