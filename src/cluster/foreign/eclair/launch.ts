@@ -8,8 +8,14 @@ import type { Launch, Place } from '../driver.ts';
 import { EclairDriver } from './driver.ts';
 import { ECLAIR_PASSWORD, eclairHttp } from './http.ts';
 
-/** A node of a test runs for so short a time that thorough compiling would not pay. */
-export const eclairEnvironment = { JAVA_OPTS: '-Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1' };
+/**
+ * A node of a test runs for so short a time that thorough compiling would not pay. Java also leaves the classes
+ * unverified, which saves a tenth of its start.
+ */
+export const eclairEnvironment = {
+  JAVA_OPTS:
+    '-Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote',
+};
 
 /**
  * Prepares an eclair on regtest that speaks to this machine only, and gossips at once. `settings` are further lines of
@@ -46,6 +52,9 @@ const CLUSTER_SETTINGS = `
 // By default eclair waits for eight blocks, which is more than the cluster mines. It allows no fewer than six.
 eclair.channel.min-depth-blocks = 6
 eclair.router { sync.peer-limit = 100, channel-exclude-duration = 5 seconds }
+// eclair cannot read Core Lightning's failure for a channel that is too empty, and then gives up. On the best route it
+// meets fewer such channels than on one of the best three, which is its default.
+eclair.router.path-finding.experiments.control.randomize-route-selection = false
 // By default eclair lets HTLCs take 45 % of a channel, and so less than its peer's half.
 eclair.channel.max-htlc-value-in-flight-percent = 100
 `;
