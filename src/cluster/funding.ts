@@ -1,5 +1,6 @@
 /** Provides coins for the nodes' wallets. */
 import type { Sat } from '../../protocols/units.ts';
+import type { ChainRpc } from '../chain/chain.ts';
 import { COINBASE_MATURITY, payFromFaucet } from './chain/faucet.ts';
 import type { Cluster } from './cluster.ts';
 import { implementationsOf } from './foreign/mixed.ts';
@@ -50,7 +51,7 @@ export async function fundWallets({ chain, nodes }: Cluster, needs: readonly Nee
  * reward matures. So in a mixed cluster the faucet pays, from the blocks that were mined before the nodes started.
  */
 export async function giveCoins(
-  chain: Pick<Cluster['chain'], 'rpc' | 'mine'>,
+  chain: Pick<Cluster['chain'], 'mine'> & { readonly rpc: ChainRpc },
   addresses: readonly string[],
   isMixed: boolean,
 ): Promise<void> {
