@@ -1,5 +1,5 @@
-import { HARDENED_OFFSET, HDKey } from '@scure/bip32';
-import { childSecret } from './child-secrets.ts';
+import { hexOf } from '../../protocols/hex.ts';
+import { ExtendedKey } from './extended-key.ts';
 
 /**
  * Derives every key from the seed (BIP32). All steps are hardened except the last two of an address.
@@ -59,7 +59,7 @@ export interface KeyTree {
   /** Returns the secrets of a stream channel that pays somebody else. */
   streamSecrets(channelIndex: number): StreamSecrets;
   /** Account 0 of BIP84, from which addresses are derived by chain and index. */
-  readonly account: HDKey;
+  readonly account: ExtendedKey;
   /** Returns the secrets of a channel. `channelIndex` is from 0 to 2^31-1. */
   channelSecrets(channelIndex: number): ChannelSecrets;
 }
@@ -67,28 +67,27 @@ export interface KeyTree {
 /** Returns the branches of a BIP39 seed of 64 bytes. */
 export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
   const coin = isMainnet ? 0 : 1;
-  const master = HDKey.fromMasterSeed(seed);
-  const lightning = master.derive(`m/${LIGHTNING_PURPOSE}'/${coin}'`);
-  const channels = hardened(lightning, CHANNEL_BRANCH);
-  const streams = hardened(lightning, STREAM_BRANCH);
+  const master = ExtendedKey.fromSeed(seed);
+  const lightning = master.hardened(LIGHTNING_PURPOSE).hardened(coin);
+  const channels = lightning.hardened(CHANNEL_BRANCH);
+  const streams = lightning.hardened(STREAM_BRANCH);
   return {
-    nodeKey: hardenedSecret(lightning, NODE_BRANCH),
-    backupKey: hardenedSecret(lightning, BACKUP_BRANCH),
-    offerSecret: hardenedSecret(lightning, OFFER_BRANCH),
-    streamPayeeKey: hardenedSecret(streams, STREAM_KEYS.payee),
+    nodeKey: lightning.hardened(NODE_BRANCH).secretKey,
+    backupKey: lightning.hardened(BACKUP_BRANCH).secretKey,
+    offerSecret: lightning.hardened(OFFER_BRANCH).secretKey,
+    streamPayeeKey: streams.hardened(STREAM_KEYS.payee).secretKey,
     streamRefundPath(channelIndex) {
-      const fingerprint = master.fingerprint.toString(16).padStart(8, '0');
       const steps = [LIGHTNING_PURPOSE, coin, STREAM_BRANCH, STREAM_KEYS.refund, channelIndex];
-      return [fingerprint, ...steps.map((step) => `${step}h`)].join('/');
+      return [hexOf(master.fingerprint), ...steps.map((step) => `${step}h`)].join('/');
     },
     streamSecrets: (channelIndex) => ({
-      refund: hardenedSecret(hardened(streams, STREAM_KEYS.refund), channelIndex),
-      payer: hardenedSecret(hardened(streams, STREAM_KEYS.payer), channelIndex),
+      refund: streams.hardened(STREAM_KEYS.refund).hardened(channelIndex).secretKey,
+      payer: streams.hardened(STREAM_KEYS.payer).hardened(channelIndex).secretKey,
     }),
-    account: master.derive(`m/84'/${coin}'/0'`),
+    account: master.hardened(84).hardened(coin).hardened(0),
     channelSecrets(channelIndex) {
-      const channel = hardened(channels, channelIndex);
-      const secret = (name: keyof typeof CHANNEL_KEYS): Uint8Array => hardenedSecret(channel, CHANNEL_KEYS[name]);
+      const channel = channels.hardened(channelIndex);
+      const secret = (name: keyof typeof CHANNEL_KEYS): Uint8Array => channel.hardened(CHANNEL_KEYS[name]).secretKey;
       return {
         funding: secret('funding'),
         revocation: secret('revocation'),
@@ -99,15 +98,4 @@ export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
       };
     },
   };
-}
-
-const hardened = (parent: HDKey, index: number): HDKey => parent.deriveChild(hardenedIndex(index));
-
-const hardenedSecret = (parent: HDKey, index: number): Uint8Array => childSecret(parent, hardenedIndex(index));
-
-function hardenedIndex(index: number): number {
-  if (!Number.isInteger(index) || index < 0 || index >= HARDENED_OFFSET) {
-    throw new RangeError(`a hardened index is an integer from 0 to 2^31-1, not ${index}`);
-  }
-  return HARDENED_OFFSET + index;
 }

@@ -1,12 +1,11 @@
-import type { HDKey } from '@scure/bip32';
 import { fromString } from 'uint8arrays/from-string';
 import { derivePrivateKey } from '../../machines/commitment/keys.ts';
 import { hmacSha256 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { backupCipher } from './backup-cipher.ts';
 import { SeedChannelSigner } from './channel-signer.ts';
-import { childSecret } from './child-secrets.ts';
 import { keyTree, type KeyTree } from './derivation.ts';
+import type { ExtendedKey } from './extended-key.ts';
 import { offerSigner } from './offer-signer.ts';
 import { messageHash } from './signed-message.ts';
 import type { AddressPath, NodeSigner, OnchainSigner, Signer, StreamSigner } from './signer-api.ts';
@@ -54,9 +53,9 @@ function nodeSigner(nodeKey: Uint8Array): NodeSigner {
   };
 }
 
-function onchainSigner(account: HDKey): OnchainSigner {
-  const chains = [account.deriveChild(0), account.deriveChild(1)] as const;
-  const secretAt = ({ chain, index }: AddressPath): Uint8Array => childSecret(chains[chain], index);
+function onchainSigner(account: ExtendedKey): OnchainSigner {
+  const chains = [account.child(0), account.child(1)] as const;
+  const secretAt = ({ chain, index }: AddressPath): Uint8Array => chains[chain].child(index).secretKey;
   return {
     publicKey: (path) => secp256k1.publicKey(secretAt(path)),
     signInput(sighash, path) {

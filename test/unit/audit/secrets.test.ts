@@ -7,7 +7,6 @@ import { headerLine } from '../../../src/audit/header.ts';
 import { makeHeader, type SignedHeader } from '../../../src/audit/make-header.ts';
 import { mustLoad } from '../../../src/channels/channel-store.ts';
 import { entryText } from '../../../src/channels/journal.ts';
-import { secretOf } from '../../../src/keys/child-secrets.ts';
 import { keyTree } from '../../../src/keys/derivation.ts';
 import { verifyTexts } from '../../../src/testing/simulated/audit-lines.ts';
 import { seedOf, signerOf } from '../../../src/testing/simulated/signers.ts';
@@ -77,7 +76,7 @@ describe('an export', () => {
     const { localCommitmentNumber: latest } = bench.channelOf('alice').data;
     const unrevealed = Array.from({ length: 60 }, (_, index) => perCommitmentSecret(perCommitmentSeed, latest + index));
     const coins = [0, 1].flatMap((chain) =>
-      [0, 1, 2, 3].map((index) => secretOf(tree.account.deriveChild(chain).deriveChild(index))),
+      [0, 1, 2, 3].map((index) => tree.account.child(chain).child(index).secretKey),
     );
     const secrets = [
       seedOf('bob'),
