@@ -1,6 +1,8 @@
-import { address, payments, type Network } from 'bitcoinjs-lib';
+import type { Network } from 'bitcoinjs-lib';
+import { p2wpkh } from '../../machines/commitment/scripts.ts';
 import type { AddressPath, OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressStore } from './address-store.ts';
+import { segwitAddress } from './address.ts';
 
 /** An address of the wallet and its output script. */
 export interface WalletAddress {
@@ -72,7 +74,7 @@ export class AddressBook {
   }
 
   addressOf(script: Uint8Array): string {
-    return address.fromOutputScript(script, this.#network);
+    return segwitAddress(script, this.#network);
   }
 
   #at(path: AddressPath): WalletAddress {
@@ -81,8 +83,6 @@ export class AddressBook {
   }
 
   #derive(path: AddressPath): Uint8Array {
-    const { output } = payments.p2wpkh({ pubkey: this.#signer.publicKey(path) });
-    if (output === undefined) throw new TypeError('bitcoinjs-lib made no script of a public key');
-    return output;
+    return p2wpkh(this.#signer.publicKey(path));
   }
 }

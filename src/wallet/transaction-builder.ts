@@ -1,8 +1,8 @@
 import { opcodes, Transaction } from 'bitcoinjs-lib';
 import { compare } from 'uint8arrays/compare';
 import { equals } from 'uint8arrays/equals';
+import { p2wpkh } from '../../machines/commitment/scripts.ts';
 import { inputSighashes } from '../../machines/onchain/input-sighashes.ts';
-import { hash160 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
 import { txidOf } from '../../protocols/hex.ts';
@@ -67,13 +67,11 @@ export function signInputs(
     if (coin === undefined) continue;
     const sighash = sighashes(index, scriptCodeOf(coin.script), coin.amountSat);
     const { signature, publicKey } = signer.signInput(sighash, coin);
-    if (!equals(p2wpkhOf(publicKey), coin.script) || !secp256k1.verify(signature, sighash, publicKey))
+    if (!equals(p2wpkh(publicKey), coin.script) || !secp256k1.verify(signature, sighash, publicKey))
       throw new TypeError('the signer made a signature that is not valid');
     transaction.setWitness(index, [toWitnessSignature(signature, SIGHASH_ALL), publicKey]);
   }
 }
-
-const p2wpkhOf = (publicKey: Uint8Array): Uint8Array => Uint8Array.of(opcodes.OP_0, 20, ...hash160(publicKey));
 
 /** BIP 143: the script code of a P2WPKH output is that of P2PKH. */
 const scriptCodeOf = (p2wpkh: Uint8Array): Uint8Array =>
