@@ -60,6 +60,14 @@ export interface Database {
   close(): void;
 }
 
+/** A database in memory that returns to an earlier state without a copy. Nothing else differs. */
+export interface RewindableDatabase extends Database {
+  /** Remembers the present state. `PRAGMA foreign_keys` has no effect until `rewind`. */
+  mark(): void;
+  /** Takes back all that was written since `mark`, and forgets the mark. */
+  rewind(): void;
+}
+
 /**
  * Runs several writes that belong together, in the open transaction or, if there is none, in one of their own. If
  * `work` throws in an open transaction, its earlier writes stay part of that transaction. So let the error through, or
@@ -106,13 +114,20 @@ export function openDatabase(options: OpenOptions): Database {
   return new SqliteDatabase(native, path, readonly);
 }
 
-class SqliteDatabase implements Database {
+export const openRewindable = (): RewindableDatabase => new SqliteDatabase(openMemory(), ':memory:', false);
+
+/** These statements begin and end a transaction. A mark is an open transaction, within which only savepoints nest. */
+const UNMARKED = { write: 'BEGIN IMMEDIATE', read: 'BEGIN', commit: 'COMMIT', rollback: 'ROLLBACK' };
+const MARKED = { write: 'SAVEPOINT t', read: 'SAVEPOINT t', commit: 'RELEASE t', rollback: 'ROLLBACK TO t; RELEASE t' };
+
+class SqliteDatabase implements RewindableDatabase {
   readonly path: string;
   readonly #native: Libsql.Database;
   readonly #readonly: boolean;
   readonly #statements = new Map<string, CachedStatement>();
   #state: 'idle' | 'reading' | 'transaction' | 'failed' | 'closed' = 'idle';
   #sharesReads = false;
+  #bounds = UNMARKED;
 
   constructor(native: Libsql.Database, path: string, readonly: boolean) {
     this.#native = native;
@@ -153,7 +168,7 @@ class SqliteDatabase implements Database {
   transaction<T>(work: () => T): T {
     if (this.inTransaction) throw new StorageError('storage_misuse', 'transactions do not nest', { path: this.path });
     this.#endReading();
-    this.#guarded('writing', () => this.#native.exec('BEGIN IMMEDIATE'));
+    this.#guarded('writing', () => this.#native.exec(this.#bounds.write));
     this.#state = 'transaction';
     try {
       const result = work();
@@ -162,7 +177,7 @@ class SqliteDatabase implements Database {
           path: this.path,
         });
       }
-      this.#guarded('writing', () => this.#native.exec('COMMIT'));
+      this.#guarded('writing', () => this.#native.exec(this.#bounds.commit));
       this.#state = 'idle';
       return result;
     } catch (error) {
@@ -178,9 +193,19 @@ class SqliteDatabase implements Database {
     });
   }
 
+  mark(): void {
+    this.#guarded('writing', () => this.#native.exec(UNMARKED.write));
+    this.#bounds = MARKED;
+  }
+
+  rewind(): void {
+    this.#bounds = UNMARKED;
+    this.#rollback();
+  }
+
   close(): void {
     if (this.#state === 'closed') return;
-    this.#rollback();
+    this.rewind();
     this.#state = 'closed';
     this.#statements.clear();
     try {
@@ -195,7 +220,7 @@ class SqliteDatabase implements Database {
 
   #beginReading(): void {
     if (!this.#sharesReads || this.#state !== 'idle') return;
-    this.#guarded('reading', () => this.#native.exec('BEGIN'));
+    this.#guarded('reading', () => this.#native.exec(this.#bounds.read));
     this.#state = 'reading';
   }
 
@@ -207,7 +232,7 @@ class SqliteDatabase implements Database {
   #rollback(): void {
     if (this.#state === 'closed') return;
     this.#state = 'idle';
-    if (this.#native.inTransaction) this.#native.exec('ROLLBACK');
+    if (this.#native.inTransaction) this.#native.exec(this.#bounds.rollback);
   }
 
   /**

@@ -1,10 +1,16 @@
 import { BLANK_IMAGE, imageOf, restoreImage, type DatabaseImage } from '../../storage/database-image.ts';
-import { openDatabase, type Database, type Migration } from '../../storage/database.ts';
+import { openRewindable, type Database, type Migration, type RewindableDatabase } from '../../storage/database.ts';
 
 /** This many databases wait for the next mesh, which is enough for the largest topology. */
 const MAX_SPARE = 100;
 
-const spare: Database[] = [];
+interface Loan {
+  readonly database: RewindableDatabase;
+  /** The database has its mark where it held this image. */
+  marked?: DatabaseImage | undefined;
+}
+
+const spare: Loan[] = [];
 /** The migrations that nodes have asked for, by component, and the image of a database that has seen only these. */
 const asked = new Map<string, readonly Migration[]>();
 let migrated: DatabaseImage | undefined;
@@ -14,28 +20,40 @@ let migrated: DatabaseImage | undefined;
  * a connection until the garbage collector has met its last statement, and the collector does not see how large it is.
  */
 export class DatabaseLoans {
-  readonly #lent: Database[] = [];
+  readonly #lent: Loan[] = [];
 
   /** Returns a database that holds the image, or that of a new node. */
-  take(image?: DatabaseImage): Database {
-    const database = spare.pop() ?? openDatabase({ path: ':memory:' });
-    this.#lent.push(database);
-    const known = image ?? migrated;
-    restoreImage(database, known ?? BLANK_IMAGE);
-    if (known === undefined) {
-      for (const [component, migrations] of asked) database.migrate(component, migrations);
-      migrated = imageOf(database);
-    }
+  take(image = migrated): Database {
+    const { database, marked } = spareFor(image) ?? { database: openRewindable() };
+    const loan: Loan = { database };
+    this.#lent.push(loan);
+    database.rewind();
+    if (image !== undefined && image !== marked) restoreImage(database, image);
+    loan.marked = image ?? migrate(database);
+    database.mark();
     return database;
   }
 
   /** Takes all databases back. Nobody may use them afterwards. */
   giveBack(): void {
-    for (const database of this.#lent.splice(0).reverse()) {
-      if (spare.length < MAX_SPARE) spare.push(database);
-      else database.close();
+    for (const loan of this.#lent.splice(0)) {
+      if (spare.length < MAX_SPARE) spare.push(loan);
+      else loan.database.close();
     }
   }
+}
+
+/** Prefers a database that began with this image: to rewind it costs a fraction of loading the image. */
+function spareFor(image: DatabaseImage | undefined): Loan | undefined {
+  const place = spare.findIndex((loan) => loan.marked === image);
+  return spare.splice(Math.max(place, 0), 1)[0];
+}
+
+/** Makes the database that of a new node, and returns its image. */
+function migrate(database: Database): DatabaseImage {
+  restoreImage(database, BLANK_IMAGE);
+  for (const [component, migrations] of asked) database.migrate(component, migrations);
+  return (migrated = imageOf(database));
 }
 
 /** Has the databases of later nodes begin with these migrations done. They would cost a third of a mesh's start. */
