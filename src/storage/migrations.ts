@@ -27,8 +27,10 @@ export function applyMigrations(
          component TEXT NOT NULL, sequence INTEGER NOT NULL, name TEXT NOT NULL, PRIMARY KEY (component, sequence)
        ) STRICT`,
     );
+    // Another process may have migrated since the look outside of this transaction.
+    const applied = appliedNames(database, component).length;
     for (const [sequence, migration] of migrations.entries()) {
-      if (sequence < appliedNames(database, component).length) continue;
+      if (sequence < applied) continue;
       execute(migration.sql);
       database.run(
         'INSERT INTO migrations (component, sequence, name) VALUES (?, ?, ?)',
