@@ -25,6 +25,12 @@ export interface ChainMove {
   readonly connected: readonly BlockNode[];
 }
 
+/**
+ * These blocks have passed the checks of `accept`. A block names its parent, so it passes them in every chain, and
+ * simulations replay the same blocks at each start and revert.
+ */
+const accepted = new WeakSet<ChainBlock>();
+
 /** Called after each move. */
 export type OnMove = (move: ChainMove) => void;
 
@@ -107,14 +113,14 @@ export class ChainState {
       if (known.failure !== undefined) throw new RejectedError('consensus', 'duplicate-invalid', known.failure.reason);
       return known;
     }
-    checkBlock(block);
+    if (!accepted.has(block)) checkBlock(block);
     const previous = this.#nodes.get(block.previousHash);
     if (previous === undefined) throw new RejectedError('missing_inputs', 'prev-blk-not-found');
     if (previous.failure !== undefined) throw new RejectedError('consensus', 'bad-prevblk', previous.failure.reason);
     const context = { height: previous.height + 1, previousMedianTimeS: previous.medianTimeS };
     checkHeaderInContext(block, context, nowS);
     try {
-      checkBlockInContext(block, context);
+      if (!accepted.has(block)) checkBlockInContext(block, context);
     } catch (error) {
       // A block that can never be valid is remembered as failed, together with all blocks that may be built on it.
       if (error instanceof RejectedError && error.kind === 'consensus') {
@@ -124,6 +130,7 @@ export class ChainState {
       }
       throw error;
     }
+    accepted.add(block);
     return this.#insert(block, previous, trusted);
   }
 

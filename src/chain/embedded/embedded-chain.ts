@@ -27,7 +27,7 @@ export type ChainRecord =
   | { readonly type: 'invalidate' | 'reconsider'; readonly hash: string };
 
 /** Simulations replay the same records at each start and revert, and decoding is half of that work. */
-const replayedBlocks = new WeakMap<ChainRecord, ChainBlock>();
+const decodedBlocks = new WeakMap<ChainRecord, ChainBlock>();
 
 /** Stores the chain's records. `append` may delay its writes, but when `sync` returns, all records are on disk. */
 export interface ChainLog {
@@ -210,14 +210,16 @@ export class EmbeddedChain {
       if (node.previous?.failure !== undefined) return node;
       throw node.failure;
     }
-    this.#log?.append({ type: 'block', raw: block.raw, verified: this.state.isActive(node) });
+    const record = { type: 'block', raw: block.raw, verified: this.state.isActive(node) } as const;
+    decodedBlocks.set(record, block);
+    this.#log?.append(record);
     return node;
   }
 
   #replay(record: ChainRecord): void {
     if (record.type === 'block') {
-      const block = replayedBlocks.get(record) ?? decodeBlock(record.raw);
-      replayedBlocks.set(record, block);
+      const block = decodedBlocks.get(record) ?? decodeBlock(record.raw);
+      decodedBlocks.set(record, block);
       this.state.accept(block, Infinity, record.verified);
       this.state.activate(() => {});
       return;
