@@ -14,6 +14,7 @@ import { MeshLinks } from './links.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
 import type { MeshProgram } from './program.ts';
 import { blocksToSkip, isAtRest, waitsForBlocks, waitsForLowFees } from './rest.ts';
+import { sharedSignatures } from './signatures.ts';
 import { Story } from './story.ts';
 import { TowerHub } from './tower-hub.ts';
 
@@ -116,6 +117,7 @@ export class Mesh {
       chain: this.chain,
       towers: new TowerHub(this.clock),
       databases: new DatabaseLoans(),
+      signatures: sharedSignatures(),
       isStrict,
       hasBlockNotices,
       watchesConduct,

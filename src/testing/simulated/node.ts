@@ -12,7 +12,7 @@ import type { Recovery } from '../../node/channels/backups.ts';
 import type { NodeOptions } from '../../node/node-options.ts';
 import { createNode, type Node } from '../../node/node.ts';
 import type { ChosenPolicy } from '../../node/policies/forwarding-policies.ts';
-import { inlineSignatures } from '../../signatures/signature-checker.ts';
+import type { SignatureChecker } from '../../signatures/signature-checker.ts';
 import { imageOf } from '../../storage/database-image.ts';
 import type { Database, Migration } from '../../storage/database.ts';
 import type { StreamMargins } from '../../streams/margins.ts';
@@ -27,6 +27,7 @@ import { signerOf } from './signers.ts';
 export interface MeshWorld extends ProgramWorld {
   readonly hub: MemoryHub;
   readonly databases: DatabaseLoans;
+  readonly signatures: SignatureChecker;
   readonly policyOf: (name: string) => Partial<ChannelPolicy>;
   readonly streamMargins: Partial<StreamMargins>;
   /** If true, a breach of the rules of `Conduct` is a problem. A test in which a node plays an attacker breaks them. */
@@ -119,7 +120,7 @@ export class MeshNode extends MeshProgram<Node> {
   }
 
   #make(process: MeshProcess): Node {
-    const { hub, towers, problem } = this.#world;
+    const { hub, towers, signatures, problem } = this.#world;
     const { name } = this;
     const node: Node = createNode({
       ...this.surroundings(process),
@@ -131,7 +132,7 @@ export class MeshNode extends MeshProgram<Node> {
       network: process.network(this.#traced(hub.network(this.nodeId))),
       towerTransport: towers.transport(process),
       towerMinGainSat: this.towerMinGainSat,
-      signatures: inlineSignatures,
+      signatures,
       events: new EventHub((error) => problem(`${name}: a listener threw ${String(error)}`)),
       channelPolicy: { ...MESH_POLICY, ...this.#world.policyOf(name) },
       zeroConfPeers: this.zeroConfPeers,
