@@ -32,7 +32,7 @@ import { checkRebalancing, planRebalancing, type RebalanceRequest, type OwnNode 
 import type { InvoiceRecord, PaymentRecord, ProbeRecord } from './records.ts';
 import { Refunds, type RefundRequest } from './refunds.ts';
 
-export type PaymentHubOptions = Omit<PaymentActorsOptions, 'stores' | 'labels' | 'purchases'> &
+export type PaymentHubOptions = Omit<PaymentActorsOptions, 'stores' | 'labels' | 'purchases' | 'onSettled'> &
   Pick<Payer, 'nodeId' | 'chainHash'>;
 
 interface Label {
@@ -78,10 +78,8 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
       stores,
       labels,
       purchases: this.purchases,
-      publish: (notice) => {
-        if (notice.type === 'invoice') this.#refunds.invoiceChanged(notice.invoice.paymentHash);
-        options.publish(this.complete(notice));
-      },
+      publish: (notice) => options.publish(this.complete(notice)),
+      onSettled: (paymentHash) => this.#refunds.invoiceSettled(paymentHash),
     });
     this.desk = this.#actors.desk((request) => planInvoice(request, this.#payer, this.#actors.moment()));
   }

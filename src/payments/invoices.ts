@@ -47,6 +47,8 @@ export interface InvoicesOptions extends InvoiceMakerOptions {
   /** Deletes what is kept of an invoice elsewhere. It runs in the turn that deletes the invoice. */
   readonly onDeleted: (paymentHash: Uint8Array) => void;
   readonly onReceived: PaymentsListener['received'];
+  /** Called once it is on disk that the HTLCs which paid an invoice have ended. */
+  readonly onSettled: (paymentHash: Uint8Array) => void;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
@@ -306,7 +308,7 @@ export class Invoices {
   }
 
   #touch(invoice: LiveInvoice): void {
-    const { presentTurn, publish } = this.#options;
+    const { presentTurn, publish, onSettled } = this.#options;
     if (this.#touched.has(invoice)) return;
     this.#touched.add(invoice);
     const before = invoice.actor.isChanged ? undefined : invoice.actor.state;
@@ -325,7 +327,10 @@ export class Invoices {
           reason,
         });
       }
-      if (isRefused || state === before) return;
+      if (isRefused || (state === before && lostMsat <= 0n)) return;
+      if (before === 'settling' && state !== before) onSettled(paymentHash);
+      // Both states have the status `paid`, and a shop that hears it twice may deliver twice.
+      if (before === 'settling' && state === 'paid' && lostMsat === 0n) return;
       publish({ type: 'invoice', invoice: invoiceRecord(storedInvoice(invoice)) });
       if (state === 'open') this.#expiry.opened(data.expiresAtMs);
       if (state === 'cancelled') this.#expiry.watch();

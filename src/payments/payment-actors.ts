@@ -11,7 +11,7 @@ import { Circuits } from './circuits.ts';
 import type { PaymentsDesk, PaymentsListener } from './desk.ts';
 import { HtlcKeeper } from './htlc-keeper.ts';
 import type { InvoiceMakerOptions } from './invoice-maker.ts';
-import { Invoices } from './invoices.ts';
+import { Invoices, type InvoicesOptions } from './invoices.ts';
 import type { Labels } from './labels.ts';
 import type { LaneCounts, LanesOptions } from './lanes.ts';
 import { MaskedFailures } from './masked-failures.ts';
@@ -29,6 +29,7 @@ export interface PaymentActorsOptions
   extends
     Omit<InvoiceMakerOptions, 'signer'>,
     Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince'>,
+    Pick<InvoicesOptions, 'onSettled'>,
     Pick<LanesOptions, 'peerShares'> {
   readonly stores: PaymentStores;
   readonly labels: Labels;
@@ -89,6 +90,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.invoices = new Invoices({
       ...common,
       store: stores.invoices,
+      onSettled: options.onSettled,
       onReceived: (paymentHash, beforeMsat, nowMsat) => this.#listener?.received(paymentHash, beforeMsat, nowMsat),
       onDeleted: (paymentHash) => labels.set('invoice', paymentHash, undefined),
     });

@@ -58,8 +58,8 @@ export class Refunds {
   }
 
   /** Wakes the refunds that wait for this invoice. */
-  invoiceChanged(paymentHash: Uint8Array): void {
-    this.#settled.changed(paymentHash);
+  invoiceSettled(paymentHash: Uint8Array): void {
+    this.#settled.settled(paymentHash);
   }
 
   /**

@@ -13,7 +13,7 @@ export class SettledInvoices {
     this.#clock = clock;
   }
 
-  /** Resolves at the next change of the invoice, or after `timeoutMs`. */
+  /** Resolves once the invoice's HTLCs have ended, or after `timeoutMs`. */
   next(paymentHash: Uint8Array, timeoutMs: number): Promise<void> {
     const key = hashKey(paymentHash);
     const waiting = this.#waiting.get(key) ?? new Set();
@@ -30,7 +30,7 @@ export class SettledInvoices {
     });
   }
 
-  changed(paymentHash: Uint8Array): void {
+  settled(paymentHash: Uint8Array): void {
     for (const wake of this.#waiting.get(hashKey(paymentHash)) ?? []) wake();
   }
 }

@@ -96,7 +96,7 @@ describe('paying an invoice over a hop', () => {
       ['succeeded', 1],
     ]);
     expect(told('bob')).toEqual(['offered', 'settling', 'settled']);
-    expect(told('carol')).toEqual(['open', 'paid', 'paid']);
+    expect(told('carol')).toEqual(['open', 'paid']);
   });
 
   it('pays a peer without a fee', async () => {

@@ -417,7 +417,7 @@ describe('a spontaneous payment', () => {
       'failed',
     ]);
     expect(hub.listInvoices().total).toBe(1);
-    expect(net.node('bob').published.filter(({ type }) => type === 'invoice')).toHaveLength(2);
+    expect(net.node('bob').published.filter(({ type }) => type === 'invoice')).toHaveLength(1);
     expect(hub.liveActors.invoices).toBe(0);
   });
 });
