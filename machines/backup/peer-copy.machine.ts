@@ -1,5 +1,6 @@
-import { setup, type StateValueFrom } from 'xstate';
+import { createActor, setup, type StateValueFrom } from 'xstate';
 import { stepsOf, type ActorContext, type Unexpected } from '../payment/stepping.ts';
+import { cachedLogic } from '../stepping/cached-logic.ts';
 
 export type PeerCopyEvent =
   | { readonly type: 'connected' }
@@ -77,3 +78,7 @@ export const peerCopyMachine = setup({
 });
 
 export type PeerCopyState = StateValueFrom<typeof peerCopyMachine>;
+
+/** Starts the actor of a connection. It has no data, and nothing of it is stored. */
+export const createPeerCopyActor = (emit: Context['emit']) =>
+  createActor(cachedLogic(peerCopyMachine), { input: { data: undefined, emit } }).start();

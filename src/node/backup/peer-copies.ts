@@ -1,10 +1,10 @@
 import {
-  peerCopyMachine,
+  createPeerCopyActor,
   type PeerCopyEffect,
   type PeerCopyEvent,
   type PeerCopyState,
 } from '../../../machines/backup/peer-copy.machine.ts';
-import { stepOnce } from '../../../machines/payment/stepping.ts';
+import type { Unexpected } from '../../../machines/payment/stepping.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
@@ -13,6 +13,7 @@ import { NONCE_BYTES } from '../../backup/backup-codec.ts';
 import type { BackupContent } from '../../backup/backup-content.ts';
 import { copyFor, decodeCopy, digestOf, encodeCopy, numChannelsIn, withoutUnfunded } from '../../backup/copy-codec.ts';
 import type { CopyRecord, CopyStore } from '../../backup/copy-store.ts';
+import { LiveActor } from '../../payments/live-actor.ts';
 import { RateLimiter, type Rate } from '../../runtime/rate-limiter.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodeParts } from '../node-parts.ts';
@@ -36,7 +37,7 @@ export interface CopyStatus {
 }
 
 interface Link {
-  state: PeerCopyState;
+  readonly actor: LiveActor<PeerCopyEvent, PeerCopyEffect | Unexpected, PeerCopyState, undefined>;
   cancelTimer: () => void;
   /** A peer returns its copy once a connection. Others are not worth decrypting. */
   hasReturned: boolean;
@@ -69,7 +70,7 @@ export class PeerCopies {
     this.#links.delete(nodeId);
     if (!isUp || !this.#offersStorage(nodeId)) return;
     this.#source = undefined;
-    this.#links.set(nodeId, { state: 'away', cancelTimer: () => {}, hasReturned: false });
+    this.#links.set(nodeId, { actor: new LiveActor(createPeerCopyActor), cancelTimer: () => {}, hasReturned: false });
     this.#step(nodeId, { type: 'connected' });
   }
 
@@ -143,13 +144,13 @@ export class PeerCopies {
     const { clock, store, tried } = this.#options;
     const link = this.#links.get(nodeId);
     if (link === undefined) return;
-    const stepped = stepOnce<PeerCopyState, undefined, PeerCopyEffect>(peerCopyMachine, link.state, undefined, event);
-    link.state = stepped.state;
-    for (const effect of stepped.effects) {
+    for (const effect of link.actor.send(event)) {
       if (effect.type === 'wait') {
         link.cancelTimer();
         link.cancelTimer = clock.setTimer(effect.delayMs, () => this.#step(nodeId, { type: 'timer' }));
-      } else tried(() => (effect.type === 'forget' ? store.forget(nodeId) : this.#offer(nodeId, link)));
+      }
+      if (effect.type === 'forget') tried(() => store.forget(nodeId));
+      if (effect.type === 'offer') tried(() => this.#offer(nodeId, link));
     }
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, raise, type AnyStateMachine, type AnyStateNode } from 'xstate';
+import { peerCopyMachine } from '../../../../machines/backup/peer-copy.machine.ts';
 import { channelMachine } from '../../../../machines/channel/channel.machine.ts';
 import { forwardingMachine } from '../../../../machines/forwarding/forwarding.machine.ts';
 import { htlcMachine } from '../../../../machines/htlc/htlc.machine.ts';
@@ -74,19 +75,24 @@ function walk(chart: AnyStateMachine, logicOf: (machine: AnyStateMachine) => Any
   return trace;
 }
 
-describe.each([channelMachine, htlcMachine, paymentMachine, invoiceMachine, forwardingMachine, peerMachine])(
-  'the chart $id',
-  (chart) => {
-    it('asks the same guards, runs the same actions and reaches the same states as with XState alone', () => {
-      const plain = walk(chart, (machine) => machine);
-      const trace = walk(chart, cachedLogic);
-      const first = plain.findIndex((line, index) => line !== trace[index]);
-      const around = (lines: string[]) => (first === -1 ? [] : lines.slice(Math.max(0, first - 5), first + 1));
-      expect(around(trace)).toEqual(around(plain));
-      expect(trace.length).toBe(plain.length);
-    });
-  },
-);
+describe.each([
+  channelMachine,
+  htlcMachine,
+  paymentMachine,
+  invoiceMachine,
+  forwardingMachine,
+  peerMachine,
+  peerCopyMachine,
+])('the chart $id', (chart) => {
+  it('asks the same guards, runs the same actions and reaches the same states as with XState alone', () => {
+    const plain = walk(chart, (machine) => machine);
+    const trace = walk(chart, cachedLogic);
+    const first = plain.findIndex((line, index) => line !== trace[index]);
+    const around = (lines: string[]) => (first === -1 ? [] : lines.slice(Math.max(0, first - 5), first + 1));
+    expect(around(trace)).toEqual(around(plain));
+    expect(trace.length).toBe(plain.length);
+  });
+});
 
 it('leaves the actor in error if an action throws', () => {
   const fault = new Error('fault');
