@@ -60,12 +60,15 @@ export interface Database {
   close(): void;
 }
 
-/** A database in memory that returns to an earlier state without a copy. Nothing else differs. */
+/**
+ * A database in memory can return to an earlier state without a copy. Its mark is an open transaction, so SQLite's own
+ * rollback, as of a full database, takes back all since the mark. The failed transaction then throws `storage_io`.
+ */
 export interface RewindableDatabase extends Database {
   /** Remembers the present state. `PRAGMA foreign_keys` has no effect until `rewind`. */
   mark(): void;
-  /** Takes back all that was written since `mark`, and forgets the mark. */
-  rewind(): void;
+  /** Takes back all that was written since `mark`, and forgets the mark. Returns false if there was none any more. */
+  rewind(): boolean;
 }
 
 /**
@@ -114,11 +117,24 @@ export function openDatabase(options: OpenOptions): Database {
   return new SqliteDatabase(native, path, readonly);
 }
 
+/** Opens an empty database in memory. */
 export const openRewindable = (): RewindableDatabase => new SqliteDatabase(openMemory(), ':memory:', false);
 
 /** These statements begin and end a transaction. A mark is an open transaction, within which only savepoints nest. */
-const UNMARKED = { write: 'BEGIN IMMEDIATE', read: 'BEGIN', commit: 'COMMIT', rollback: 'ROLLBACK' };
-const MARKED = { write: 'SAVEPOINT t', read: 'SAVEPOINT t', commit: 'RELEASE t', rollback: 'ROLLBACK TO t; RELEASE t' };
+const UNMARKED = {
+  write: 'BEGIN IMMEDIATE',
+  commit: 'COMMIT',
+  rollback: 'ROLLBACK',
+  read: 'BEGIN',
+  endRead: 'ROLLBACK',
+};
+const MARKED = {
+  write: 'SAVEPOINT t',
+  commit: 'RELEASE t',
+  rollback: 'ROLLBACK TO t; RELEASE t',
+  read: 'SAVEPOINT t',
+  endRead: 'RELEASE t',
+};
 
 class SqliteDatabase implements RewindableDatabase {
   readonly path: string;
@@ -198,9 +214,11 @@ class SqliteDatabase implements RewindableDatabase {
     this.#bounds = MARKED;
   }
 
-  rewind(): void {
+  rewind(): boolean {
+    const isMarked = this.#bounds === MARKED && this.#native.inTransaction;
     this.#bounds = UNMARKED;
     this.#rollback();
+    return isMarked;
   }
 
   close(): void {
@@ -225,14 +243,18 @@ class SqliteDatabase implements RewindableDatabase {
   }
 
   #endReading(): void {
-    if (this.#state === 'reading') this.#rollback();
+    if (this.#state === 'reading') this.#rollback(this.#bounds.endRead);
   }
 
   /** Rolls back, unless SQLite has already done so by itself after a failed write. */
-  #rollback(): void {
+  #rollback(statement = this.#bounds.rollback): void {
     if (this.#state === 'closed') return;
     this.#state = 'idle';
-    if (this.#native.inTransaction) this.#native.exec(this.#bounds.rollback);
+    if (this.#native.inTransaction) this.#native.exec(statement);
+    else if (this.#bounds === MARKED) {
+      this.#bounds = UNMARKED;
+      throw new StorageError('storage_io', 'SQLite has taken back all that was written since the mark');
+    }
   }
 
   /**

@@ -27,8 +27,8 @@ export class DatabaseLoans {
     const { database, marked } = spareFor(image) ?? { database: openRewindable() };
     const loan: Loan = { database };
     this.#lent.push(loan);
-    database.rewind();
-    if (image !== undefined && image !== marked) restoreImage(database, image);
+    const isAtMark = database.rewind();
+    if (image !== undefined && (image !== marked || !isAtMark)) restoreImage(database, image);
     loan.marked = image ?? migrate(database);
     database.mark();
     return database;

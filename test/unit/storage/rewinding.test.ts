@@ -29,11 +29,21 @@ describe('a marked database', () => {
       database.run('DELETE FROM coins WHERE id = 1');
       database.migrate('later', [{ name: 'notes', sql: 'CREATE TABLE notes (text TEXT) STRICT' }]);
       expect(ids()).toEqual([id]);
-      database.rewind();
+      expect(database.rewind()).toBe(true);
       expect(ids()).toEqual([1]);
       expect(() => database.all('SELECT * FROM notes')).toThrow(/no such table/);
       database.mark();
     }
+  });
+
+  it('says so if SQLite has rolled back past the mark', () => {
+    const { database, add, ids } = setUp();
+    database.transaction(() => add(2));
+    database.get('PRAGMA max_page_count = 1');
+    const fill = () => Array.from({ length: 10_000 }, (_, index) => add(index + 3));
+    expect(() => database.transaction(fill)).toThrow('since the mark');
+    expect(ids()).toEqual([1]);
+    expect(database.rewind()).toBe(false);
   });
 
   it('keeps what is written between a rewind and the next mark', () => {
