@@ -329,7 +329,7 @@ export class Invoices {
       }
       if (isRefused || (state === before && lostMsat <= 0n)) return;
       if (before === 'settling' && state !== before) onSettled(paymentHash);
-      // Both states have the status `paid`, and a shop that hears it twice may deliver twice.
+      // The states `settling` and `paid` have one status, and a shop that gets its event twice may deliver twice.
       if (before === 'settling' && state === 'paid' && lostMsat === 0n) return;
       publish({ type: 'invoice', invoice: invoiceRecord(storedInvoice(invoice)) });
       if (state === 'open') this.#expiry.opened(data.expiresAtMs);

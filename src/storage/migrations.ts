@@ -27,7 +27,7 @@ export function applyMigrations(
          component TEXT NOT NULL, sequence INTEGER NOT NULL, name TEXT NOT NULL, PRIMARY KEY (component, sequence)
        ) STRICT`,
     );
-    // Another process may have migrated since the look outside of this transaction.
+    // Another process may have migrated since `isUpToDate` looked.
     const applied = appliedNames(database, component).length;
     for (const [sequence, migration] of migrations.entries()) {
       if (sequence < applied) continue;

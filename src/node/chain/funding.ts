@@ -49,7 +49,7 @@ export class Funding {
   readonly #options: FundingOptions;
   readonly #endings = new Map<string, Ending>();
   readonly #unconfirmed: UnconfirmedWatch;
-  /** The height that was last watched, until the next block comes. */
+  /** `watch` was called with this height, and no block has come since. */
   #watchedHeight: number | undefined;
 
   constructor(options: FundingOptions) {
@@ -153,7 +153,7 @@ export class Funding {
    * reachable.
    */
   blockConnected({ transactions }: Block): void {
-    // A transaction that was made since the last watch waits from here on, however many blocks now come in a row.
+    // A transaction that was made since `watch` has waited from that height on, also if many blocks now come in a row.
     if (this.#watchedHeight !== undefined) this.watch(this.#watchedHeight);
     this.#watchedHeight = undefined;
     const spent = new Set(transactions.flatMap(({ ins }) => ins.map(outpointOf)));

@@ -7,7 +7,7 @@ export const PATIENCE_BLOCKS = 36;
 
 /**
  * Raises an alarm for each transaction that no block takes, so that its owner learns of it while there is time to pay
- * more. The wait is counted from when this process first saw the transaction.
+ * more. The wait is counted from the first update that lists the transaction.
  */
 export class UnconfirmedWatch {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>;
