@@ -55,6 +55,8 @@ eclair.router { sync.peer-limit = 100, channel-exclude-duration = 5 seconds }
 // eclair cannot read Core Lightning's failure for a channel that is too empty, and then gives up. On the best route it
 // meets fewer such channels than on one of the best three, which is its default.
 eclair.router.path-finding.experiments.control.randomize-route-selection = false
+// On regtest eclair assumes 5 sat/vB or more. Core Lightning offers less for a mutual close, which then never ends.
+eclair.on-chain-fees.default-feerates { minimum = 1, slow = 1 }
 // By default eclair lets HTLCs take 45 % of a channel, and so less than its peer's half.
 eclair.channel.max-htlc-value-in-flight-percent = 100
 `;

@@ -45,6 +45,9 @@ export async function launchLnd(place: Place): Promise<Launch> {
     // By default lnd hears gossip of three peers only.
     '--numgraphsyncpeers=100',
     '--gossip.channel-update-interval=1s',
+    // lnd deletes and adds a channel when it announces it. An update that waits for its batch meanwhile fails, and lnd
+    // then ignores all updates of that channel from that peer (`recentRejects`).
+    '--db.batch-commit-interval=0',
     '--caches.rpc-graph-cache-duration=0',
     // By default lnd avoids a channel for an hour once it has failed, also if the fault was mended.
     '--routerrpc.apriori.penaltyhalflife=10s',
