@@ -32,8 +32,16 @@ export function clnArguments({ alias, dataDir, port, chain }: Place): string[] {
 
 export async function launchCln(place: Place): Promise<Launch> {
   return {
-    // The plugin for gRPC takes a fixed port, which a second node would find in use.
-    args: [...clnArguments(place), '--disable-plugin=cln-grpc', '--cltv-final=18', '--dev-fast-reconnect'],
+    args: [
+      ...clnArguments(place),
+      // The plugin for gRPC takes a fixed port, which a second node would find in use.
+      '--disable-plugin=cln-grpc',
+      '--cltv-final=18',
+      '--dev-fast-reconnect',
+      // With an offset, Core Lightning answers the `shutdown` of an unused channel with `update_fee`. It then refuses
+      // the peer's `commitment_signed`, and the close never ends.
+      '--commit-feerate-offset=0',
+    ],
     driver: new ClnDriver(clnSocket(place.dataDir)),
     commandLine: ['lightning-cli', `--lightning-dir=${place.dataDir}`, '--network=regtest'],
   };
