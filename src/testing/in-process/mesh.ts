@@ -9,7 +9,7 @@ import { MeshHost, type HostOptions } from './host.ts';
 import { inProcessLinks } from './links.ts';
 import { openChannels } from './open-channels.ts';
 import { snapshotCommands } from './snapshots.ts';
-import { spreadGossip } from './spread-gossip.ts';
+import { spreadGossip, waitForEnabling } from './spread-gossip.ts';
 import { topologyCommands } from './topology.ts';
 
 /** Starts a mesh in this process, from a topology or from an image. The host gives access to the simulation beneath. */
@@ -75,6 +75,7 @@ function inProcessMesh(host: MeshHost): TestMesh {
       await host.simulation.settle(chain.lowerFees);
       await chain.mend();
       await host.quiet();
+      await waitForEnabling(host);
     },
     faults: async () => faultsOf(host.simulation),
     story: () => host.story(),

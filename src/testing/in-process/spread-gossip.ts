@@ -1,3 +1,4 @@
+import { defaultAnnouncerTimes } from '../../gossip/announcer-times.ts';
 import type { Node } from '../../node/node.ts';
 import type { MeshHost } from './host.ts';
 
@@ -24,6 +25,27 @@ export async function spreadGossip(host: MeshHost): Promise<void> {
     // A link may break meanwhile, if the test has made it so.
     await simulation.outcome(Promise.allSettled(syncs));
   }
+}
+
+/**
+ * Resolves once channels that are back may be routed through again. A node that has announced a channel as disabled
+ * takes that back only after a delay.
+ */
+export async function waitForEnabling(host: MeshHost): Promise<void> {
+  const { simulation } = host;
+  if (!simulation.nodes.some((each) => each.isReady && hasDisabled(each.node))) return;
+  await simulation.runFor(defaultAnnouncerTimes.enableDelayMs);
+  await host.quiet();
+}
+
+/** Tells whether a channel that the node can use is disabled in its graph. */
+function hasDisabled({ channels, graph }: Node): boolean {
+  return [...channels.all()].some(
+    ({ isUsable, data: { shortChannelId } }) =>
+      isUsable &&
+      shortChannelId !== undefined &&
+      ([0, 1] as const).some((side) => graph.policy(shortChannelId, side)?.disabled),
+  );
 }
 
 /** Names each policy and each node's announcement that a node has heard. */

@@ -27,3 +27,21 @@ it('the links of a mesh are checked, outlast restarts, and go back with a snapsh
   await mesh.mend('bob', 'alice');
   expect(await pay()).toMatchObject({ status: 'succeeded' });
 }, 60_000);
+
+it('a settled mesh routes through a channel that was announced as disabled during a cut', async () => {
+  const mesh = await startMesh({
+    seed: 'a',
+    channels: [
+      ['alice', 'bob'],
+      ['bob', 'carol'],
+    ],
+  });
+  onTestFinished(() => mesh.stop());
+  const pay = () => mesh.alice.keysend({ nodeId: mesh.carol.nodeId, amountMsat: 5_000n });
+  await mesh.link('alice', 'bob', 'tor');
+  await mesh.cut('bob', 'carol');
+  await mesh.wait(120_000);
+  expect(await pay()).toMatchObject({ status: 'failed' });
+  await mesh.settle();
+  expect(await pay()).toMatchObject({ status: 'succeeded' });
+}, 60_000);
