@@ -27,9 +27,13 @@ export async function subscribe(
   types: readonly EventType[] | undefined,
 ): Promise<EventSubscription> {
   const { url } = options;
-  const query = types === undefined ? '' : `?${new URLSearchParams({ types: types.join(',') })}`;
+  const query = types === undefined ? '' : `?${typesQuery(types)}`;
   return openSocket(options, `/v1/events${query}`, (socket) => queueEvents(socket, url));
 }
+
+/** Returns the query that selects events. A caller without TypeScript may give one type instead of a list. */
+export const typesQuery = (types: readonly EventType[] | undefined): URLSearchParams =>
+  new URLSearchParams(types && { types: [types].flat().join(',') });
 
 function queueEvents(socket: WebSocket, url: string): EventQueue {
   const queue = new EventQueue(url, () => socket.terminate());

@@ -5,7 +5,7 @@ import type { MethodName } from '../../api/contract.ts';
 import { answerTo } from '../../api/error-answer.ts';
 import { ApiError, ConnectionError, errorOfAnswer, parseJson } from '../../api/errors.ts';
 import { parseTypes } from '../../api/event-stream.ts';
-import { EventQueue } from '../../api/event-subscription.ts';
+import { EventQueue, typesQuery } from '../../api/event-subscription.ts';
 import { eventSchemas, type EventType, type NodeEvent } from '../../api/events.ts';
 import { Hangup } from '../../api/hangup.ts';
 import { outputJson } from '../../api/output-json.ts';
@@ -48,7 +48,7 @@ function clientError(url: string, life: NodeLife, error: unknown): ApiError {
 }
 
 function subscribe(url: string, life: NodeLife, types: readonly EventType[] | undefined): EventQueue {
-  const wanted = parseTypes(new URLSearchParams(types && { types: types.join(',') }), undefined);
+  const wanted = parseTypes(typesQuery(types), undefined);
   const queue = new EventQueue(url, () => undo.forEach((end) => end()));
   const undo = [
     life.pace.beginWaiting(),

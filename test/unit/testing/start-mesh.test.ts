@@ -143,3 +143,13 @@ describe('the time of a mesh', () => {
     expect(await pay(mesh.alice, mesh.bob)).toBe('succeeded');
   });
 });
+
+it('a mesh takes one type of event without a list, and a warp by a year', async () => {
+  const mesh = await meshFor({ seed: 'typed', nodes: ['alice'] });
+  await mesh.warp('1 Year');
+  expect(await mesh.chain()).toMatchObject({ warpedSeconds: 365 * 86_400 });
+  const events = await mesh.alice.events('block' as never);
+  await mesh.mine(1);
+  expect((await events.next()).value).toMatchObject({ type: 'block' });
+  events.close();
+});
