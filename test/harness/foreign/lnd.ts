@@ -168,10 +168,11 @@ export class Lnd implements ForeignNode {
 
   async channels(): Promise<readonly ForeignChannel[]> {
     const { channels } = await this.#get('/v1/channels', z.object({ channels: z.array(channelSchema) }));
-    return channels.map((channel) => ({
+    const inGraph = await Promise.all(channels.map(({ channel_point }) => this.#hasEdge(channel_point)));
+    return channels.map((channel, index) => ({
       nodeId: channel.remote_pubkey,
       fundingOutpoint: channel.channel_point,
-      isUsable: channel.active,
+      isUsable: channel.active && inGraph[index]!,
       numHtlcs: channel.pending_htlcs.length,
       accepterSat: channel.initiator ? channel.remote_balance : channel.local_balance,
     }));
@@ -310,6 +311,15 @@ export class Lnd implements ForeignNode {
   async call(method: string, path: string, body?: object): Promise<unknown> {
     const response = await this.#fetch(method, path, body);
     return response.json();
+  }
+
+  /** lnd has a new channel in its graph up to a second after it is active, and cannot close it simply before that. */
+  async #hasEdge(fundingOutpoint: string): Promise<boolean> {
+    const path = `/v1/graph/edge/0?chan_point=${fundingOutpoint}`;
+    const edge = await this.#get(path, z.object({ node1_policy: z.unknown(), node2_policy: z.unknown() })).catch(
+      () => undefined,
+    );
+    return Boolean(edge?.node1_policy ?? edge?.node2_policy);
   }
 
   /** Of a call that goes on telling: resolves with what it tells first, and hears no more of it. */
