@@ -1,4 +1,5 @@
-import { createPublicKey, diffieHellman, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { createPrivateKey, createPublicKey, diffieHellman, generateKeyPairSync } from 'node:crypto';
+import type { JsonWebKey, KeyObject } from 'node:crypto';
 import type { ICryptoInterface } from '@chainsafe/libp2p-noise';
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto';
 import { fromString, toString } from 'uint8arrays';
@@ -7,17 +8,17 @@ import { fromString, toString } from 'uint8arrays';
 const privateKeys = new WeakMap<object, KeyObject>();
 
 /**
- * noise's default cryptography, with a faster way to give X25519 keys to OpenSSL. Our own keys stay as they were made,
- * and a peer's key becomes a JWK, which holds the raw bytes. The default reads keys in DER, which costs some fifteen
- * times as much as the multiplication itself, and a handshake has three of those.
+ * noise's default cryptography, with a faster way to give X25519 keys to OpenSSL. Each key goes there as a JWK, which
+ * holds the raw bytes. The default reads keys in DER, which costs some fifteen times as much as the multiplication
+ * itself, and a handshake has three of those.
  */
 export const noiseCrypto: ICryptoInterface = {
   ...defaultCrypto,
   generateX25519KeyPair: () => {
-    const { privateKey } = generateKeyPairSync('x25519');
-    const { d = '', x = '' } = privateKey.export({ format: 'jwk' });
+    const key = generateJwk();
+    const { d = '', x = '' } = key;
     const pair = { privateKey: fromString(d, 'base64url'), publicKey: fromString(x, 'base64url') };
-    privateKeys.set(pair.privateKey, privateKey);
+    privateKeys.set(pair.privateKey, createPrivateKey({ key, format: 'jwk' }));
     return pair;
   },
   generateX25519SharedKey: (privateKey, publicKey) => {
@@ -27,3 +28,15 @@ export const noiseCrypto: ICryptoInterface = {
     return diffieHellman({ privateKey: ours, publicKey: createPublicKey({ key: theirs, format: 'jwk' }) });
   },
 };
+
+/**
+ * Returns a new private key. The call that makes the key also encodes it, since a later `export` can freeze the process
+ * for good: Node.js 20 holds the key's lock while it builds a JWK, and if the garbage collector frees the job that made
+ * the key just then, that job waits for the same lock.
+ */
+function generateJwk(): JsonWebKey {
+  const jwk = { format: 'jwk' };
+  // The types of Node.js lack this encoding, which its documentation has.
+  const generate = generateKeyPairSync as (type: 'x25519', options: object) => { privateKey: object };
+  return generate('x25519', { privateKeyEncoding: jwk, publicKeyEncoding: jwk }).privateKey as JsonWebKey;
+}

@@ -1,5 +1,5 @@
 /** Makes zones of the DNS that are signed from a root of the test's own. It shares no code with the validator. */
-import { createHash, generateKeyPairSync, sign, type KeyObject } from 'node:crypto';
+import { createHash, createPublicKey, generateKeyPairSync, sign, type KeyObject } from 'node:crypto';
 
 const NUMBERS = { A: 1, CNAME: 5, TXT: 16, AAAA: 28, DNAME: 39, DS: 43, RRSIG: 46, NSEC: 47, DNSKEY: 48, NSEC3: 50 };
 export type RecordType = keyof typeof NUMBERS;
@@ -50,7 +50,9 @@ export class Zone {
     this.#algorithm = ALGORITHMS[algorithm];
     const { privateKey, publicKey } = this.#algorithm.make();
     this.#secret = privateKey;
-    const { e, n, x, y } = publicKey.export({ format: 'jwk' });
+    // The JWK is made from a copy, since that of a generated key can freeze the process: see `generateJwk`.
+    const copy = createPublicKey(publicKey.export({ type: 'spki', format: 'pem' }));
+    const { e, n, x, y } = copy.export({ format: 'jwk' });
     const parts = [e, n, x, y].map((part = '') => Buffer.from(part, 'base64url'));
     this.key = Buffer.concat([
       u16(flags),
