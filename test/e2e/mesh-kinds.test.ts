@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { findBitcoind } from '../../src/cluster/bitcoind.ts';
 import { startMesh, type MeshWith, type TestNode } from '../../src/testing/testing.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
@@ -77,6 +77,21 @@ for (const { kind, options, runs } of kinds) {
       await mesh.autoMine({ everySeconds: 1 });
       await eventually(async () => expect((await mesh.chain()).height).toBeGreaterThan(height + 7));
       await mesh.autoMine({});
+    });
+
+    it('settles until a channel that was disabled during a cut is routed through again', async () => {
+      const channels = [
+        ['alice', 'bob'],
+        ['bob', 'carol'],
+      ] as const;
+      const line = await startMesh({ channels, ...options });
+      onTestFinished(() => line.stop());
+      const payCarol = () => line.alice.keysend({ nodeId: line.carol.nodeId, amountMsat: 5_000n });
+      await line.cut('bob', 'carol');
+      await eventually(async () => expect((await line.bob.getinfo()).numActiveChannels).toBe(1));
+      expect(await payCarol()).toMatchObject({ status: 'failed' });
+      await line.settle();
+      expect(await payCarol()).toMatchObject({ status: 'succeeded' });
     });
 
     it('refuses wrong input with its cause', async () => {

@@ -4,6 +4,7 @@ import type { Output } from '../../api/client.ts';
 import { STARTS_AT_ONCE, type Cluster } from '../../cluster/cluster.ts';
 import { waitForChain } from '../../cluster/funding.ts';
 import { forEachLimited, patienceMs } from '../../cluster/wait.ts';
+import { defaultAnnouncerTimes } from '../../gossip/announcer-times.ts';
 import type { ProcessHost } from './host.ts';
 
 type Channel = Output<'channels'>['channels'][number];
@@ -13,6 +14,8 @@ const POLL_MS = 100;
 const MAX_BLOCKS = 1_000;
 /** So many blocks are mined at once while nothing but a closed channel waits. Its node sweeps between them. */
 const STRIDE = 12;
+/** A node enables a channel only after a delay, and the others hear of it later still. */
+const ENABLING_MS = defaultAnnouncerTimes.enableDelayMs + 10_000;
 const WAITS_FOR_BLOCKS: readonly Channel['state'][] = ['confirming', 'failed', 'fallenBehind', 'closing'];
 
 /** Gives up without an error if something stays under way: `faults` then names it. */
@@ -28,7 +31,7 @@ export async function settle(host: ProcessHost): Promise<void> {
   let deadline = performance.now() + patienceMs(cluster.nodes);
   for (let mined = 0; mined < MAX_BLOCKS && performance.now() < deadline; await sleep(POLL_MS)) {
     const { channels, unsettled } = await underWay(cluster);
-    if (unsettled.length === 0) return;
+    if (unsettled.length === 0) return waitForEnabling(cluster, channels);
     const hasMempool = (await cluster.chain.mempool()).length > 0;
     // Only what waits for blocks gets them: HTLCs in open channels must not expire.
     if (!hasMempool && !channels.some(({ state }) => WAITS_FOR_BLOCKS.includes(state))) continue;
@@ -40,6 +43,17 @@ export async function settle(host: ProcessHost): Promise<void> {
     await waitForChain(cluster);
     mined += blocks;
     deadline = performance.now() + patienceMs(cluster.nodes);
+  }
+}
+
+/** Waits until no node takes one of these channels for disabled. It gives up in time, since a policy may disable one. */
+async function waitForEnabling({ nodes }: Cluster, open: readonly Channel[]): Promise<void> {
+  const ids = new Set(open.map(({ shortChannelId }) => shortChannelId));
+  const hasDisabled = ({ channels }: Output<'graph'>): boolean =>
+    channels.some((each) => ids.has(each.shortChannelId) && (each.policy1?.disabled || each.policy2?.disabled));
+  for (const deadline = performance.now() + ENABLING_MS; performance.now() < deadline; await sleep(POLL_MS)) {
+    const graphs = await Promise.all(nodes.map(({ client }) => client.graph()));
+    if (!graphs.some(hasDisabled)) return;
   }
 }
 
