@@ -8,7 +8,7 @@ import type { ChainProcess } from './chain-process.ts';
 import type { Implementation } from './choices.ts';
 import { nodeLifeMachine, nodeStateOf, type NodeLifeEvent, type NodeState } from './node-life.ts';
 import type { ManagedProcess, ProcessGroup } from './process.ts';
-import { waitUntil } from './wait.ts';
+import { waitUntil, WaitTimeoutError } from './wait.ts';
 
 const START_TIMEOUT_MS = 60_000;
 /** Java starts slowly, and another implementation answers only once it has read the chain. */
@@ -139,6 +139,9 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
     await waitUntil(`${name} answers`, timeoutMs, () => {
       process.assertRunning();
       return existsSync(join(dataDir, API_FILE)) ? undefined : `${dataDir} has no ${API_FILE} yet`;
+    }).catch((error: unknown) => {
+      // Only the log shows how far the start has come.
+      throw error instanceof WaitTimeoutError ? process.failure() : error;
     });
     const api = findApi(dataDir);
     if (api === undefined) throw process.failure();
