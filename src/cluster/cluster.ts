@@ -6,7 +6,7 @@ import type { TopologyNode } from '../topology/topology.ts';
 import { ChainProcess } from './chain-process.ts';
 import { labelOf } from './choices.ts';
 import type { DaemonProcess } from './daemon-process.ts';
-import { QUICK_GOSSIP_FLAGS, chainFor, implementationsOf, inStartOrder, notMixed } from './foreign/mixed.ts';
+import { MIXED_FLAGS, chainFor, implementationsOf, inStartOrder, notMixed } from './foreign/mixed.ts';
 import { ownCommandPath } from './foreign/own-command.ts';
 import { FIRST_USABLE_HEIGHT } from './foreign/shared-chain.ts';
 import { layoutOf } from './layout.ts';
@@ -110,7 +110,7 @@ export async function startCluster({
     const [ownPort] = apiPort === 0 ? await freePorts(1) : [apiPort];
     const { name, implementation } = given;
     if (implementation !== undefined && !isMixed) throw notMixed(implementation);
-    const own = [...flags, ...(isMixed ? QUICK_GOSSIP_FLAGS : []), ...flagsOf(given)];
+    const own = [...flags, ...(isMixed ? MIXED_FLAGS : []), ...flagsOf(given)];
     const options = { ...optionsOf(name, ownPort), ...ports, implementation, flags: own };
     const node = await NodeProcess.start(group, options);
     try {

@@ -203,7 +203,7 @@ function describeIssue(issue: z.core.$ZodIssue, entries: ReadonlyMap<string, Ent
 
 function contradictions(config: z.output<typeof configSchema>): string[] {
   const problems: string[] = [];
-  const { chain, channel, policy, remote } = config;
+  const { chain, channel, lightning, policy, remote } = config;
   if (chain.rpcCookieFile !== undefined && (chain.rpcUser !== undefined || chain.rpcPassword !== undefined)) {
     problems.push('chain.rpc_cookie_file: expected either a cookie file or rpc_user and rpc_password, got both');
   }
@@ -212,6 +212,9 @@ function contradictions(config: z.output<typeof configSchema>): string[] {
   }
   if ((remote.certificateFile === undefined) !== (remote.keyFile === undefined)) {
     problems.push('remote.certificate_file and remote.key_file: expected both or neither, got one');
+  }
+  if (lightning.unlisted && lightning.announce.length > 0) {
+    problems.push('lightning.announce and lightning.unlisted: expected at most one of them, got both');
   }
   const { followMinPpm, followMaxPpm } = policy;
   if ((followMinPpm === undefined) !== (followMaxPpm === undefined)) {

@@ -114,6 +114,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
         alias: config.alias ?? hexOf(signer.node.nodeId).slice(0, 16),
         rgbColor: bytesOf(config.color.slice(1)),
         announce: lightning.announce,
+        isUnlisted: lightning.unlisted,
       },
       backupFile: backupFileIn(config.dataDir),
       recovery: {

@@ -63,7 +63,14 @@ export interface NodeOptions {
   readonly journalLimits?: JournalLimits;
   /** The router weighs fees, time and the risk of failure by these (default `DEFAULT_WEIGHTS`). */
   readonly weights?: Weights;
-  readonly profile: { readonly alias: string; readonly rgbColor: Uint8Array; readonly announce: readonly string[] };
+  readonly profile: {
+    readonly alias: string;
+    readonly rgbColor: Uint8Array;
+    /** The node's Lightning addresses, as host:port. Without any, they are those that it listens on. */
+    readonly announce: readonly string[];
+    /** If true, the `node_announcement` names no address. */
+    readonly isUnlisted?: boolean;
+  };
   readonly peerTiming?: Partial<PeerTiming>;
   readonly announcerTimes?: Partial<AnnouncerTimes>;
   /**

@@ -57,6 +57,17 @@ describe.skipIf(found.length === 0 || bitcoind === undefined)('a mixed mesh', { 
       events.close();
     });
 
+    it('stays cut off when it starts again behind a partition', async () => {
+      await mesh.partition([name]);
+      await mesh.restart(name);
+      for (let looks = 0; looks < 10; looks++) {
+        await mesh.wait(1_000);
+        expect((await mesh.node(name).getinfo()).numActiveChannels).toBe(0);
+      }
+      await mesh.heal();
+      await expect.poll(across, PATIENCE).toBe('succeeded');
+    });
+
     it('forwards again after a kill', async () => {
       await mesh.kill(name);
       await expect.poll(() => linkOf(before(name), name), PATIENCE).toBe('offline');

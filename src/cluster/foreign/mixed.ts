@@ -4,8 +4,13 @@ import { NoBitcoindError, findBitcoind } from '../bitcoind.ts';
 import { implementationTitles, type ChainKind, type Implementation } from '../choices.ts';
 import { assertPrograms, findBitcoinCli, findProgram } from './programs.ts';
 
-/** By default Runnel passes gossip on to Lightning peers once a minute, which each hop of a test would wait for. */
-export const QUICK_GOSSIP_FLAGS = ['--lightning-gossip-flush-ms', '200'] as const;
+/** The nodes of Runnel get these flags in a mixed cluster. */
+export const MIXED_FLAGS = [
+  // By default Runnel passes gossip on to Lightning peers once a minute, which each hop of a test would wait for.
+  '--lightning-gossip-flush-ms=200',
+  // lnd dials the address that a peer announces, and would so pass by the proxy that delays or cuts their link.
+  '--lightning-unlisted',
+] as const;
 
 export const implementationsOf = (nodes: readonly { readonly implementation?: Implementation | undefined }[]) =>
   nodes.flatMap(({ implementation }) => implementation ?? []);

@@ -33,7 +33,7 @@ export function createAnnouncer(options: AnnouncingOptions): Announcer {
     clock,
     sign: (hash) => signer.node.signGossip(hash),
     profile: () => {
-      const { alias, rgbColor, announce } = profile;
+      const { alias, rgbColor, announce, isUnlisted = false } = profile;
       // A `node_announcement` lists only addresses where the node speaks BOLT 8.
       const addresses = (announce.length > 0 ? announce : network.listenAddresses()).flatMap(
         (text) => fromHostPort(text) ?? [],
@@ -42,7 +42,7 @@ export function createAnnouncer(options: AnnouncingOptions): Announcer {
         alias,
         rgbColor,
         features: asChosen(nodeFeatures, options),
-        addresses: addresses.filter(({ host }) => !ANY_HOST.has(host)),
+        addresses: isUnlisted ? [] : addresses.filter(({ host }) => !ANY_HOST.has(host)),
       };
     },
     lastPolicy: (shortChannelId, direction) => graph.policy(shortChannelId, direction),

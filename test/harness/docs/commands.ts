@@ -114,8 +114,8 @@ function daemonSection(command: Command): string[] {
     '',
     'Each setting is a key of `runneld.toml` in the data folder, an environment variable and a flag: `chain.rpc_url` is',
     '`rpc_url` in the table `[chain]`, `RUNNEL_CHAIN_RPC_URL`, and `--chain-rpc-url`. A flag goes before a variable, and a',
-    'variable before the file. In flags and variables, commas separate the items of a list. The switches',
-    '`--tower` (`tower.enabled`, `RUNNEL_TOWER=true`) and `--tower-only` take no value.',
+    'variable before the file. In flags and variables, commas separate the items of a list. A switch',
+    'such as `--tower` (`tower.enabled`, `RUNNEL_TOWER=true`) takes no value.',
     '',
     ...table(
       ['key', 'default', ''],

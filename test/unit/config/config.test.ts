@@ -166,6 +166,7 @@ describe('the configuration', () => {
     ],
     ['[policy]\nfollow_min_ppm = 10', /follow_min_ppm and policy.follow_max_ppm: expected both or neither/],
     ['[policy]\nfollow_min_ppm = 10\nfollow_max_ppm = 9', /expected at most 9 \(follow_max_ppm\), got 10/],
+    ['[lightning]\nunlisted = true\nannounce = ["example.com:9735"]', /unlisted: expected at most one of them/],
     ['__proto__ = 1', /no such key/],
     ['bootstrap = ["x@1.2.3.4:1"]', /expected <node id>@/],
   ])('refuses %j', (text, expected) => {
