@@ -9,10 +9,10 @@ import {
 import type { CircuitState } from '../../machines/forwarding/forwarding.machine.ts';
 import type { HtlcDetails } from '../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
+import { LiveActor } from '../runtime/live-actor.ts';
 import { type StoredCircuit } from './circuit-store.ts';
 import { htlcKey } from './htlc-key.ts';
 import { type Lane, type LaneForward } from './lanes.ts';
-import { LiveActor } from './live-actor.ts';
 import type { NextHop, ReadOnion } from './onion-reader.ts';
 import { outgoingChannel } from './outgoing-channel.ts';
 

@@ -11,8 +11,8 @@ import {
 import { knowsSecret, MIN_BLOCKS_TO_TAKE } from '../../machines/invoice/rules.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import type { FinalPayload } from '../../protocols/onion/payload.ts';
+import { LiveActor } from '../runtime/live-actor.ts';
 import { hashKey, type StoredInvoice } from './invoice-store.ts';
-import { LiveActor } from './live-actor.ts';
 
 /** An invoice in memory: its actor, and the data that the chart does not need. */
 export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'preimage'> {

@@ -8,8 +8,8 @@ import {
   type PaymentPart,
 } from '../../machines/payment/payment.ts';
 import type { Finding } from '../routing/liquidity/findings.ts';
+import { LiveActor } from '../runtime/live-actor.ts';
 import { hashKey } from './invoice-store.ts';
-import { LiveActor } from './live-actor.ts';
 import type { PaymentPlan } from './payment-request.ts';
 import type { PartSecrets, PaymentSearch, SavedPayment, StoredPayment } from './payment-store.ts';
 

@@ -13,7 +13,7 @@ import { NONCE_BYTES } from '../../backup/backup-codec.ts';
 import type { BackupContent } from '../../backup/backup-content.ts';
 import { copyFor, decodeCopy, digestOf, encodeCopy, numChannelsIn, withoutUnfunded } from '../../backup/copy-codec.ts';
 import type { CopyRecord, CopyStore } from '../../backup/copy-store.ts';
-import { LiveActor } from '../../payments/live-actor.ts';
+import { LiveActor } from '../../runtime/live-actor.ts';
 import { RateLimiter, type Rate } from '../../runtime/rate-limiter.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodeParts } from '../node-parts.ts';
