@@ -75,6 +75,9 @@ const push = shortOrLong(
   amount('msat', 0n, toMsat(MAX_SAT)),
 );
 
+/** Returns the default push, which is half of the capacity. It is rounded down, since lnd pushes whole satoshis only. */
+export const defaultPushMsat = (capacitySat: Sat): Msat => toMsat(capacitySat / 2n);
+
 export const channelFields = fields('a channel', {
   from: nodeName,
   to: nodeName,
@@ -86,7 +89,10 @@ export const channelFields = fields('a channel', {
     .record(z.string(), sidePolicy.optional(), { error: 'expected a policy under the name of each side' })
     .default({}),
 }).transform(
-  ({ from, to, capacitySat, pushMsat: given = { ppm: 500_000n }, private: isPrivate, policies }, context) => {
+  (
+    { from, to, capacitySat, pushMsat: given = defaultPushMsat(capacitySat), private: isPrivate, policies },
+    context,
+  ) => {
     const refuse = (path: string[], message: string): void => context.addIssue({ code: 'custom', path, message });
     const pushMsat = typeof given === 'bigint' ? given : (toMsat(capacitySat) * given.ppm) / 1_000_000n;
     if (from === to) refuse(['to'], `expected two nodes, got ${to} twice`);

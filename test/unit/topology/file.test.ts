@@ -30,6 +30,11 @@ describe('a topology file', () => {
     ]);
   });
 
+  it('pushes whole satoshis by default, also of an odd capacity', async () => {
+    const { channels } = await read(channel('capacitySat: 100001'));
+    expect(channels[0]?.pushMsat).toBe(50_000_000n);
+  });
+
   it('is the same however an editor saved it', async () => {
     const expected = await readTopology(SHOP);
     const path = join(folder, 'shop.yaml');
