@@ -12,7 +12,7 @@ import { FIRST_USABLE_HEIGHT } from './foreign/shared-chain.ts';
 import { layoutOf } from './layout.ts';
 import { Links } from './links/links.ts';
 import { NodeProcess } from './node-process.ts';
-import { freePorts, isPortFree } from './ports.ts';
+import { freePorts, isPortFree, reservePorts } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
 import { programPath } from './programs.ts';
 import { writeScript } from './script.ts';
@@ -138,6 +138,7 @@ export async function startCluster({
  * are used again, except those that another program has taken.
  */
 export async function choosePorts(numNodes: number, earlier: readonly number[], numTowers = 0): Promise<number[]> {
+  await reservePorts(earlier);
   const fresh = await freePorts(2 * numNodes + numTowers);
   return Promise.all(
     fresh.map(async (other, index) => {

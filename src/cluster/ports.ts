@@ -1,6 +1,9 @@
 import { randomInt } from 'node:crypto';
+import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 import { RunnelError } from '../../protocols/errors.ts';
+import { range } from './topology.ts';
 
 /**
  * These ports are below those that the system gives to programs that ask for any port (from 32768 on Linux). So a free
@@ -9,21 +12,53 @@ import { RunnelError } from '../../protocols/errors.ts';
 const [LOWEST, HIGHEST] = [10_000, 32_000];
 const ATTEMPTS_PER_PORT = 100;
 
-/** The ports that were returned last. Their processes may not listen yet, or may be down for a while. */
-const promised: number[] = [];
-const MAX_PROMISED = 2_000;
+/**
+ * A process hands out ports only from blocks that it has claimed. Otherwise two clusters could choose the same port,
+ * since a node does not listen at once, and may be down for a while. The claim is a UDP socket on the block's first port:
+ * it is in no TCP server's way, and ends with its process.
+ */
+const BLOCK_PORTS = 50;
+/** Beyond this many claims, a process gives up its oldest. */
+const MAX_CLAIMS = 40;
+const claims: Socket[] = [];
+/** These ports of claimed blocks were not handed out yet. */
+const unused: number[] = [];
 
 /** Returns different ports of 127.0.0.1 that are free now. Throws `RunnelError` if there are too few. */
 export async function freePorts(count: number): Promise<number[]> {
-  const ports = new Set<number>();
-  for (let attempt = 0; attempt < count * ATTEMPTS_PER_PORT && ports.size < count; attempt++) {
-    const port = randomInt(LOWEST, HIGHEST + 1);
-    if (promised.includes(port)) continue;
-    if (promised.push(port) > MAX_PROMISED) promised.shift();
-    if (await isPortFree(port)) ports.add(port);
+  const ports: number[] = [];
+  for (let attempt = 0; attempt < count * ATTEMPTS_PER_PORT && ports.length < count; attempt++) {
+    const port = unused.shift();
+    if (port === undefined) await addBlock();
+    else if (await isPortFree(port)) ports.push(port);
   }
-  if (ports.size === count) return [...ports];
-  throw new RunnelError('no_ports', `expected ${count} free ports from ${LOWEST} to ${HIGHEST}, found ${ports.size}`);
+  if (ports.length === count) return ports;
+  throw new RunnelError('no_ports', `expected ${count} free ports from ${LOWEST} to ${HIGHEST}, found ${ports.length}`);
+}
+
+/** Keeps `freePorts` of all processes away from ports that were chosen earlier, unless their blocks are claimed already. */
+export async function reservePorts(ports: readonly number[]): Promise<void> {
+  for (const first of new Set(ports.map(blockOf))) await claim(first);
+}
+
+const blockOf = (port: number): number => port - (port % BLOCK_PORTS);
+
+async function addBlock(): Promise<void> {
+  const first = blockOf(randomInt(LOWEST, HIGHEST));
+  if (await claim(first)) unused.push(...range(first, first + BLOCK_PORTS));
+}
+
+/** Returns false if the block has been claimed before, also by this process. */
+async function claim(first: number): Promise<boolean> {
+  const socket = createSocket('udp4').unref();
+  try {
+    await once(socket.bind({ address: '127.0.0.1', port: first, exclusive: true }), 'listening');
+  } catch {
+    socket.close();
+    return false;
+  }
+  if (claims.push(socket) > MAX_CLAIMS) claims.shift()?.close();
+  return true;
 }
 
 export async function isPortFree(port: number): Promise<boolean> {
