@@ -1,5 +1,5 @@
 /** Converts between a topology, whose nodes have names, and the edges of a cluster, whose nodes are numbers. */
-import { defaultPushMsat, type Topology, type TopologyChannel } from '../topology/topology.ts';
+import { pushOf, type Topology, type TopologyChannel } from '../topology/topology.ts';
 import { nameOf } from './names.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { Settings } from './state.ts';
@@ -30,6 +30,6 @@ export function edgesOf({ nodes, channels }: Topology): Edge[] {
 
 /** Returns an edge between nodes of these names. By default, half of its capacity is on either side. */
 export function channelOf(edge: Edge, from: string, to: string): TopologyChannel {
-  const { capacitySat, pushMsat = defaultPushMsat(capacitySat), private: isPrivate = false, policies = {} } = edge;
+  const { capacitySat, pushMsat = pushOf(capacitySat), private: isPrivate = false, policies = {} } = edge;
   return { from, to, capacitySat, pushMsat, private: isPrivate, policies };
 }

@@ -2,14 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { readDataFile } from '../input/data-file.ts';
 import { InputError } from '../input/errors.ts';
-import {
-  TopologyError,
-  asJson,
-  defaultPushMsat,
-  topologySchema,
-  type Topology,
-  type TopologyChannel,
-} from './topology.ts';
+import { TopologyError, asJson, pushOf, topologySchema, type Topology, type TopologyChannel } from './topology.ts';
 
 export const fileFormats = ['yaml', 'json'] as const;
 export type FileFormat = (typeof fileFormats)[number];
@@ -53,7 +46,7 @@ export async function writeTopology(path: string, topology: Topology): Promise<v
 function withoutDefaults({ pushMsat, private: isPrivate, policies, ...rest }: TopologyChannel): object {
   return {
     ...rest,
-    ...(pushMsat !== defaultPushMsat(rest.capacitySat) && { pushMsat }),
+    ...(pushMsat !== pushOf(rest.capacitySat) && { pushMsat }),
     ...(isPrivate && { private: true }),
     ...(Object.keys(policies).length > 0 && { policies }),
   };

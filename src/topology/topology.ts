@@ -75,8 +75,10 @@ const push = shortOrLong(
   amount('msat', 0n, toMsat(MAX_SAT)),
 );
 
-/** Returns the default push, which is half of the capacity. It is rounded down, since lnd pushes whole satoshis only. */
-export const defaultPushMsat = (capacitySat: Sat): Msat => toMsat(capacitySat / 2n);
+const HALF = { ppm: 500_000n };
+
+/** Returns a share of the capacity, by default half. It is rounded down, since lnd pushes whole satoshis only. */
+export const pushOf = (capacitySat: Sat, { ppm } = HALF): Msat => toMsat((capacitySat * ppm) / 1_000_000n);
 
 export const channelFields = fields('a channel', {
   from: nodeName,
@@ -88,24 +90,19 @@ export const channelFields = fields('a channel', {
   policies: z
     .record(z.string(), sidePolicy.optional(), { error: 'expected a policy under the name of each side' })
     .default({}),
-}).transform(
-  (
-    { from, to, capacitySat, pushMsat: given = defaultPushMsat(capacitySat), private: isPrivate, policies },
-    context,
-  ) => {
-    const refuse = (path: string[], message: string): void => context.addIssue({ code: 'custom', path, message });
-    const pushMsat = typeof given === 'bigint' ? given : (toMsat(capacitySat) * given.ppm) / 1_000_000n;
-    if (from === to) refuse(['to'], `expected two nodes, got ${to} twice`);
-    if (pushMsat >= toMsat(capacitySat)) {
-      refuse(['pushMsat'], `expected less than the capacity: to have all on ${to}'s side, let ${to} open the channel`);
-    }
-    for (const side of Object.keys(policies)) {
-      if (side !== from && side !== to) refuse(['policies', side], `expected a side of the channel: ${from} or ${to}`);
-    }
-    const channel: TopologyChannel = { from, to, capacitySat, pushMsat, private: isPrivate, policies };
-    return channel;
-  },
-);
+}).transform(({ from, to, capacitySat, pushMsat: given, private: isPrivate, policies }, context) => {
+  const refuse = (path: string[], message: string): void => context.addIssue({ code: 'custom', path, message });
+  const pushMsat = typeof given === 'bigint' ? given : pushOf(capacitySat, given);
+  if (from === to) refuse(['to'], `expected two nodes, got ${to} twice`);
+  if (pushMsat >= toMsat(capacitySat)) {
+    refuse(['pushMsat'], `expected less than the capacity: to have all on ${to}'s side, let ${to} open the channel`);
+  }
+  for (const side of Object.keys(policies)) {
+    if (side !== from && side !== to) refuse(['policies', side], `expected a side of the channel: ${from} or ${to}`);
+  }
+  const channel: TopologyChannel = { from, to, capacitySat, pushMsat, private: isPrivate, policies };
+  return channel;
+});
 
 type ShortChannel = readonly [from: string, to: string, capacitySat?: AmountInput];
 const notShort = { error: 'expected two names and a capacity, such as [alice, bob, 1000000]' };

@@ -30,8 +30,8 @@ describe('a topology file', () => {
     ]);
   });
 
-  it('pushes whole satoshis by default, also of an odd capacity', async () => {
-    const { channels } = await read(channel('capacitySat: 100001'));
+  it.each(['', 'pushMsat: 50%'])('pushes whole satoshis of an odd capacity with %j', async (push) => {
+    const { channels } = await read(channel(`capacitySat: 100001\n    ${push}`));
     expect(channels[0]?.pushMsat).toBe(50_000_000n);
   });
 
