@@ -7,7 +7,7 @@ import { createClient, findApi, type Client } from '../api/client.ts';
 import type { ChainProcess } from './chain-process.ts';
 import type { Implementation } from './choices.ts';
 import { nodeLifeMachine, nodeStateOf, type NodeLifeEvent, type NodeState } from './node-life.ts';
-import type { ManagedProcess, ProcessGroup } from './process.ts';
+import { ProcessFailedError, type ManagedProcess, type ProcessGroup } from './process.ts';
 import { waitUntil, WaitTimeoutError } from './wait.ts';
 
 const START_TIMEOUT_MS = 60_000;
@@ -51,7 +51,12 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
           await this.#process.ended;
           return this.#process.failure();
         },
-        answer: () => this.#waitForApi(),
+        answer: () =>
+          this.#waitForApi().catch((error: unknown) => {
+            if (!(error instanceof WaitTimeoutError)) throw error;
+            // Only the log shows how far the start has come.
+            throw new ProcessFailedError(options.name, `did not come up: ${error.message}`, options.logPath);
+          }),
         terminate: () => void this.process.stop(),
         kill: () => this.process.killNow(),
       },
@@ -139,9 +144,6 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
     await waitUntil(`${name} answers`, timeoutMs, () => {
       process.assertRunning();
       return existsSync(join(dataDir, API_FILE)) ? undefined : `${dataDir} has no ${API_FILE} yet`;
-    }).catch((error: unknown) => {
-      // Only the log shows how far the start has come.
-      throw error instanceof WaitTimeoutError ? process.failure() : error;
     });
     const api = findApi(dataDir);
     if (api === undefined) throw process.failure();
