@@ -24,6 +24,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { createClient, findApi, type Client } from '../../src/api/client.ts';
 import { ChainRpcError } from '../../src/chain/errors.ts';
 import { HttpChainRpc } from '../../src/chain/rpc.ts';
+import { freePorts } from '../../src/cluster/ports.ts';
 import { programPath } from '../../src/cluster/programs.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
@@ -79,8 +80,11 @@ let chainPort: number;
 
 beforeAll(() => compilePrograms(), 120_000);
 
+/** Returns a port that stays free, also while the chain is away from it. */
+const closedPort = async (): Promise<number> => (await freePorts(1))[0]!;
+
 /** The embedded chain in a process of its own; the same port again after it was stopped. */
-async function startChain(port = 0): Promise<void> {
+async function startChain(port: number): Promise<void> {
   rmSync(join(chainFolder, 'rpcport'), { force: true });
   chain = new Program(process.execPath, [programPath('chain'), '--datadir', chainFolder, '--rpcport', String(port)]);
   await chain.until(() => existsSync(join(chainFolder, 'rpcport')));
@@ -98,7 +102,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runnel-faults-'));
   chainFolder = join(folder, 'chain');
   mkdirSync(chainFolder);
-  await startChain();
+  await startChain(await closedPort());
   await mine();
   sound = dataDir = mkdtempSync(join(folder, 'sound-'));
   const { daemon, client } = await startedDaemon();
@@ -211,14 +215,6 @@ describe('a chain that is not there at the start', () => {
     const daemon = startDaemon(...flags);
     await daemon.until(() => findApi(dataDir) !== undefined);
     return { daemon, client: createClient(findApi(dataDir)!) };
-  }
-
-  async function closedPort(): Promise<number> {
-    const nobody = createServer().listen(0, '127.0.0.1');
-    await once(nobody, 'listening');
-    const { port } = nobody.address() as AddressInfo;
-    nobody.close();
-    return port;
   }
 
   it.each<[string, RegExp, () => string[] | Promise<string[]>]>([

@@ -50,6 +50,9 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     if (logs !== undefined) rmSync(logs, { recursive: true });
   });
 
+  /** Waits for a transaction in the mempool, since a node answers before it has broadcast. */
+  const broadcast = () => expect.poll(() => cluster.chain.mempool()).not.toEqual([]);
+
   /** Chooses a node or a channel in the mesh's lists. */
   async function select(list: 'Nodes' | 'Channels', name: RegExp): Promise<void> {
     await visitor.goTo('#/mesh');
@@ -141,6 +144,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.fills('Capacity in sat', '500000');
     await visitor.clicks('button', /^Open$/);
     await visitor.sees('The channel with carol is being opened');
+    await broadcast();
     await mine(6);
     await vi.waitFor(async () => {
       const { channels } = await cluster.nodes[alice]!.client.channels({ state: 'normal' });
@@ -203,6 +207,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.sees('told to close');
     const { place } = visitor;
 
+    await broadcast();
     await mine(1);
     await visitor.goTo(place);
     await visitor.seesHeading('On chain');
@@ -210,6 +215,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.sees(/blocks until its delay ends/);
 
     await mine(150);
+    await broadcast();
     await mine(110);
     await visitor.goTo(place);
     await visitor.find('heading', /^Channel with bob/).waitFor();

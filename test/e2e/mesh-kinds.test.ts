@@ -90,6 +90,8 @@ for (const { kind, options, runs } of kinds) {
       await line.cut('bob', 'carol');
       await eventually(async () => expect((await line.bob.getinfo()).numActiveChannels).toBe(1));
       expect(await payCarol()).toMatchObject({ status: 'failed' });
+      const policies = (await line.bob.graph()).channels.flatMap(({ policy1, policy2 }) => [policy1, policy2]);
+      expect(policies).toContainEqual(expect.objectContaining({ disabled: true }));
       await line.settle();
       expect(await payCarol()).toMatchObject({ status: 'succeeded' });
     });

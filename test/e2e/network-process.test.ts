@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { build } from 'vite';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { freePorts } from '../../src/cluster/ports.ts';
 import { bytes, nodes, numberOf, numbered, stopAll, until } from './network-node.ts';
 import type { TestNode } from './network-node.ts';
 
@@ -53,7 +54,8 @@ afterAll(() => rm(outDir, { recursive: true, force: true }));
 describe('a node in another process', () => {
   it('that is killed is noticed, and comes back under the same name', async () => {
     const [node] = (await nodes(1)) as [TestNode];
-    const child = new Child(90);
+    const [port] = await freePorts(1);
+    const child = new Child(90, port);
     const { id, address } = await child.started();
     await node.network.connect(id, address);
     node.network.send(id, numbered(100, 1_000));
@@ -68,7 +70,7 @@ describe('a node in another process', () => {
     expect(node.messages.map(numberOf)).toEqual(numbered(count, 6).map(numberOf));
     node.network.send(id, [bytes(0, 1)]);
 
-    const again = new Child(90, Number(address.split('/').at(-1)));
+    const again = new Child(90, port);
     expect((await again.started()).id).toBe(id);
     await node.network.connect(id);
     node.network.send(id, numbered(1, 6, 7));
@@ -97,7 +99,7 @@ describe('a node in another process', () => {
     child.process.stdin.write(`${node.id} ${node.address}\n`);
     await until(() => expect(node.events).toEqual([`+${id} in`]));
     child.process.stdin.end();
-    const [exitCode] = await once(child.process, 'exit');
+    const [exitCode] = await once(child.process, 'close');
     expect(exitCode).toBe(0);
     expect(child.said.slice(1)).toEqual([
       { connected: node.id },
