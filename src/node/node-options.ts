@@ -66,7 +66,7 @@ export interface NodeOptions {
   readonly profile: {
     readonly alias: string;
     readonly rgbColor: Uint8Array;
-    /** The node's Lightning addresses, as host:port. Without any, they are those that it listens on. */
+    /** The node announces these Lightning addresses (host:port), or those that it listens on if there are none. */
     readonly announce: readonly string[];
     /** If true, the `node_announcement` names no address. */
     readonly isUnlisted?: boolean;

@@ -46,7 +46,10 @@ export async function settle(host: ProcessHost): Promise<void> {
   }
 }
 
-/** Waits until no node takes one of these channels for disabled. It gives up in time, since a policy may disable one. */
+/**
+ * Waits until no node takes one of these channels for disabled. It gives up after `ENABLING_MS`, since a policy may
+ * disable a channel for good.
+ */
 async function waitForEnabling({ nodes }: Cluster, open: readonly Channel[]): Promise<void> {
   const ids = new Set(open.map(({ shortChannelId }) => shortChannelId));
   const hasDisabled = ({ channels }: Output<'graph'>): boolean =>
