@@ -53,9 +53,10 @@ async function claim(first: number): Promise<boolean> {
   const socket = createSocket('udp4').unref();
   try {
     await once(socket.bind({ address: '127.0.0.1', port: first, exclusive: true }), 'listening');
-  } catch {
+  } catch (error) {
     socket.close();
-    return false;
+    // A machine that forbids UDP has no claims, and its clusters must still start.
+    return (error as NodeJS.ErrnoException).code !== 'EADDRINUSE';
   }
   if (claims.push(socket) > MAX_CLAIMS) claims.shift()?.close();
   return true;
