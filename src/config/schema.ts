@@ -77,7 +77,7 @@ export const configSchema = z.strictObject({
           'Lightning addresses to announce to other nodes, as host:port (default: the addresses listened on, if ' +
             'others can reach them)',
         ),
-      unlisted: toggle.describe('Announce no Lightning address: peers reach the node only at one that they were given'),
+      unlisted: toggle.describe('Announce no Lightning address; the mesh addresses are still announced'),
       gossipFlushMs: integer(10, 600_000)
         .default(defaultNetworkLimits.gossipFlushMs)
         .describe('Milliseconds between two batches of gossip to Lightning peers'),
