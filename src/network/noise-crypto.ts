@@ -8,9 +8,9 @@ import { fromString, toString } from 'uint8arrays';
 const privateKeys = new WeakMap<object, KeyObject>();
 
 /**
- * noise's default cryptography, with a faster way to give X25519 keys to OpenSSL. Each key goes there as a JWK, which
- * holds the raw bytes. The default reads keys in DER, which costs some fifteen times as much as the multiplication
- * itself, and a handshake has three of those.
+ * This cryptography is noise's default, but gives X25519 keys to OpenSSL as JWKs, which hold the raw bytes. The default
+ * reads keys in DER, which costs some fifteen times as much as the multiplication itself, and a handshake has three of
+ * those.
  */
 export const noiseCrypto: ICryptoInterface = {
   ...defaultCrypto,
