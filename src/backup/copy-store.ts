@@ -1,5 +1,18 @@
 import type { NodeId } from '../../protocols/units.ts';
-import type { Database } from '../storage/database.ts';
+import type { Database, Migration } from '../storage/database.ts';
+
+export const copyMigrations: readonly Migration[] = [
+  {
+    name: 'copies at peers, and those that were needed',
+    sql: `CREATE TABLE backup_copies (
+            node_id TEXT PRIMARY KEY, digest TEXT NOT NULL, num_channels INTEGER NOT NULL,
+            made_at INTEGER NOT NULL, returned_at INTEGER
+          ) STRICT, WITHOUT ROWID;
+          CREATE TABLE found_copies (
+            node_id TEXT PRIMARY KEY, num_channels INTEGER NOT NULL, found_at INTEGER NOT NULL, blob BLOB
+          ) STRICT;`,
+  },
+];
 
 /** A peer holds this copy of the backup, as far as this node knows. */
 export interface CopyRecord {
@@ -26,18 +39,7 @@ export class CopyStore {
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('backup copies', [
-      {
-        name: 'copies at peers, and those that were needed',
-        sql: `CREATE TABLE backup_copies (
-            node_id TEXT PRIMARY KEY, digest TEXT NOT NULL, num_channels INTEGER NOT NULL,
-            made_at INTEGER NOT NULL, returned_at INTEGER
-          ) STRICT, WITHOUT ROWID;
-          CREATE TABLE found_copies (
-            node_id TEXT PRIMARY KEY, num_channels INTEGER NOT NULL, found_at INTEGER NOT NULL, blob BLOB
-          ) STRICT;`,
-      },
-    ]);
+    database.migrate('backup copies', copyMigrations);
   }
 
   records(): CopyRecord[] {

@@ -2,7 +2,7 @@ import { towerAddressText, type TowerAddress } from '../../protocols/watchtower/
 import { readTowerAddress } from '../input/tower-address.ts';
 import { lastRowId, type Database, type Migration } from '../storage/database.ts';
 
-const migrations: readonly Migration[] = [
+export const towerMigrations: readonly Migration[] = [
   {
     name: 'create tables',
     sql: `
@@ -53,7 +53,7 @@ export class TowerStore {
   readonly #database: Database;
 
   constructor(database: Database) {
-    database.migrate('towers', migrations);
+    database.migrate('towers', towerMigrations);
     this.#database = database;
   }
 

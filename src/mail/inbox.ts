@@ -49,7 +49,7 @@ interface Row {
   readonly body: Uint8Array;
 }
 
-const migrations: readonly Migration[] = [
+export const mailMigrations: readonly Migration[] = [
   {
     name: 'inbox',
     sql: `
@@ -84,7 +84,7 @@ export class Inbox {
   constructor(database: Database, isInUse: (topic: string) => boolean) {
     this.#database = database;
     this.#isInUse = isInUse;
-    database.migrate('mail', migrations);
+    database.migrate('mail', mailMigrations);
   }
 
   /** Stores letters in one transaction. Returns the entries of those that are no repetitions. */

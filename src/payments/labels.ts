@@ -1,7 +1,22 @@
 import { equals } from 'uint8arrays';
 import { hexOf } from '../../protocols/hex.ts';
-import type { Database } from '../storage/database.ts';
+import type { Database, Migration } from '../storage/database.ts';
 import { PaymentError } from './errors.ts';
+
+export const labelMigrations: readonly Migration[] = [
+  {
+    name: 'labels of invoices and payments',
+    sql: `
+          CREATE TABLE labels (
+            kind TEXT NOT NULL,
+            payment_hash BLOB NOT NULL,
+            label TEXT NOT NULL,
+            PRIMARY KEY (kind, payment_hash)
+          ) STRICT, WITHOUT ROWID;
+          CREATE UNIQUE INDEX labels_of_invoices ON labels (label) WHERE kind = 'invoice';
+        `,
+  },
+];
 
 /** An invoice of this node and its payment by this node (a rebalancing) have the same hash, and a label each. */
 export type Labelled = 'invoice' | 'payment';
@@ -27,20 +42,7 @@ export class Labels {
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('labels', [
-      {
-        name: 'labels of invoices and payments',
-        sql: `
-          CREATE TABLE labels (
-            kind TEXT NOT NULL,
-            payment_hash BLOB NOT NULL,
-            label TEXT NOT NULL,
-            PRIMARY KEY (kind, payment_hash)
-          ) STRICT, WITHOUT ROWID;
-          CREATE UNIQUE INDEX labels_of_invoices ON labels (label) WHERE kind = 'invoice';
-        `,
-      },
-    ]);
+    database.migrate('labels', labelMigrations);
     this.#hasAny = database.get('SELECT kind FROM labels LIMIT 1') !== undefined;
   }
 

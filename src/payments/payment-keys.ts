@@ -1,7 +1,22 @@
 import { equals } from 'uint8arrays';
 import { hexOf } from '../../protocols/hex.ts';
-import type { Database } from '../storage/database.ts';
+import type { Database, Migration } from '../storage/database.ts';
 import { PaymentError } from './errors.ts';
+
+export const paymentKeyMigrations: readonly Migration[] = [
+  {
+    name: 'idempotency keys of payments',
+    sql: `
+          CREATE TABLE payment_keys (
+            token_id INTEGER NOT NULL,
+            key TEXT NOT NULL,
+            terms BLOB NOT NULL,
+            payment_hash BLOB NOT NULL,
+            PRIMARY KEY (token_id, key)
+          ) STRICT, WITHOUT ROWID;
+        `,
+  },
+];
 
 /** A payer's name for one intention to pay. Each token has its own names. */
 export interface PaymentKey {
@@ -30,20 +45,7 @@ export class PaymentKeys {
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('payment keys', [
-      {
-        name: 'idempotency keys of payments',
-        sql: `
-          CREATE TABLE payment_keys (
-            token_id INTEGER NOT NULL,
-            key TEXT NOT NULL,
-            terms BLOB NOT NULL,
-            payment_hash BLOB NOT NULL,
-            PRIMARY KEY (token_id, key)
-          ) STRICT, WITHOUT ROWID;
-        `,
-      },
-    ]);
+    database.migrate('payment keys', paymentKeyMigrations);
   }
 
   /** Returns the hash of the key's latest payment. Throws `PaymentError` if that had other terms. */

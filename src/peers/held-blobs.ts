@@ -1,7 +1,14 @@
 import type { NodeId } from '../../protocols/units.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { RateLimiter } from '../runtime/rate-limiter.ts';
-import type { Database } from '../storage/database.ts';
+import type { Database, Migration } from '../storage/database.ts';
+
+export const blobMigrations: readonly Migration[] = [
+  {
+    name: 'blobs',
+    sql: 'CREATE TABLE peer_blobs (node_id TEXT PRIMARY KEY, kept_until INTEGER NOT NULL, blob BLOB NOT NULL) STRICT;',
+  },
+];
 
 /** BOLT 1, "Peer storage": a blob stays at least so many blocks after the last channel with its sender has closed. */
 export const KEPT_BLOCKS = 2_016;
@@ -38,12 +45,7 @@ export class HeldBlobs {
     const { database, clock } = options;
     this.#options = options;
     this.#writes = new RateLimiter(clock, WRITES, MAX_RATED_PEERS);
-    database.migrate('peer storage', [
-      {
-        name: 'blobs',
-        sql: 'CREATE TABLE peer_blobs (node_id TEXT PRIMARY KEY, kept_until INTEGER NOT NULL, blob BLOB NOT NULL) STRICT;',
-      },
-    ]);
+    database.migrate('peer storage', blobMigrations);
     const rows = database.all<{ node_id: NodeId; kept_until: number }>('SELECT node_id, kept_until FROM peer_blobs');
     for (const row of rows) this.#keptUntil.set(row.node_id, row.kept_until);
   }

@@ -1,6 +1,17 @@
 import { bytesOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
-import type { Database } from '../storage/database.ts';
+import type { Database, Migration } from '../storage/database.ts';
+
+export const peerMigrations: readonly Migration[] = [
+  {
+    name: 'addresses',
+    sql: 'CREATE TABLE peers (node_id BLOB PRIMARY KEY, address TEXT NOT NULL) STRICT, WITHOUT ROWID;',
+  },
+  {
+    name: 'said addresses',
+    sql: 'CREATE TABLE peers_said (node_id BLOB PRIMARY KEY, address TEXT NOT NULL) STRICT, WITHOUT ROWID;',
+  },
+];
 
 type Table = 'peers' | 'peers_said';
 
@@ -13,16 +24,7 @@ export class PeerStore {
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('peers', [
-      {
-        name: 'addresses',
-        sql: 'CREATE TABLE peers (node_id BLOB PRIMARY KEY, address TEXT NOT NULL) STRICT, WITHOUT ROWID;',
-      },
-      {
-        name: 'said addresses',
-        sql: 'CREATE TABLE peers_said (node_id BLOB PRIMARY KEY, address TEXT NOT NULL) STRICT, WITHOUT ROWID;',
-      },
-    ]);
+    database.migrate('peers', peerMigrations);
   }
 
   /** Returns the address at which this node last reached the peer. */

@@ -2,26 +2,15 @@ import type { Outpoint } from '../../machines/onchain/claim.ts';
 import { hexOf, txidOf } from '../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
 import type { DisplayTxid, Msat } from '../../protocols/units.ts';
-import type { Database } from '../storage/database.ts';
+import type { Database, Migration } from '../storage/database.ts';
 import { outpointKey } from '../sweep/sweep.ts';
 import { chargeOf } from './money.ts';
 import { isEnded, type Stream } from './stream.ts';
 
-type Role = Stream['role'];
-
-/**
- * Keeps a row for each stream channel, which is overwritten: a payment adds nothing to the disk. A node that pays itself
- * has two rows for one outpoint.
- */
-export class StreamStore {
-  readonly #database: Database;
-
-  constructor(database: Database) {
-    this.#database = database;
-    database.migrate('streams', [
-      {
-        name: 'stream channels',
-        sql: `
+export const streamMigrations: readonly Migration[] = [
+  {
+    name: 'stream channels',
+    sql: `
           CREATE TABLE streams (
             channel_index INTEGER PRIMARY KEY,
             role TEXT NOT NULL,
@@ -38,8 +27,21 @@ export class StreamStore {
           CREATE INDEX streams_live ON streams (channel_index) WHERE ended = 0;
           CREATE INDEX streams_of_tokens ON streams (token, created_ms) WHERE token IS NOT NULL;
         `,
-      },
-    ]);
+  },
+];
+
+type Role = Stream['role'];
+
+/**
+ * Keeps a row for each stream channel, which is overwritten: a payment adds nothing to the disk. A node that pays itself
+ * has two rows for one outpoint.
+ */
+export class StreamStore {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+    database.migrate('streams', streamMigrations);
   }
 
   /** Returns the channels that have not ended, oldest first. */

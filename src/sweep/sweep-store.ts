@@ -3,7 +3,7 @@ import type { DisplayTxid, Sat } from '../../protocols/units.ts';
 import type { Database, Migration } from '../storage/database.ts';
 import type { Sweep } from './sweep.ts';
 
-const migrations: readonly Migration[] = [
+export const sweepMigrations: readonly Migration[] = [
   {
     name: 'create tables',
     sql: `
@@ -46,7 +46,7 @@ export class SweepStore {
   readonly #database: Database;
 
   constructor(database: Database) {
-    database.migrate('sweep', migrations);
+    database.migrate('sweep', sweepMigrations);
     this.#database = database;
   }
 

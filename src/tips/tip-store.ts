@@ -1,8 +1,33 @@
 import { LONGEST_WAIT_MINUTES, type TipState } from '../../machines/tip/tip.machine.ts';
 import type { TipData } from '../../machines/tip/tip.ts';
 import type { Msat, NodeId } from '../../protocols/units.ts';
-import type { Database } from '../storage/database.ts';
+import type { Database, Migration } from '../storage/database.ts';
 import type { TipSubject } from './podcast-record.ts';
+
+export const tipMigrations: readonly Migration[] = [
+  {
+    name: 'tips',
+    sql: `
+          CREATE TABLE tips (
+            tip INTEGER PRIMARY KEY,
+            payee TEXT NOT NULL,
+            subject TEXT NOT NULL,
+            ts INTEGER,
+            owed_msat INTEGER NOT NULL,
+            owed_total_msat INTEGER NOT NULL,
+            -- The payment in flight, and its part of the two sums.
+            sent_hash BLOB,
+            sent_msat INTEGER NOT NULL DEFAULT 0,
+            sent_total_msat INTEGER NOT NULL DEFAULT 0,
+            due_ms INTEGER NOT NULL,
+            tries INTEGER NOT NULL DEFAULT 0,
+            problem TEXT,
+            UNIQUE (payee, subject)
+          ) STRICT;
+          CREATE INDEX tips_due ON tips (due_ms);
+        `,
+  },
+];
 
 /** The amount that one payee is to get for one subject, and how far the node has come with it. */
 export interface Tip extends TipData {
@@ -39,30 +64,7 @@ export class TipStore {
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('tips', [
-      {
-        name: 'tips',
-        sql: `
-          CREATE TABLE tips (
-            tip INTEGER PRIMARY KEY,
-            payee TEXT NOT NULL,
-            subject TEXT NOT NULL,
-            ts INTEGER,
-            owed_msat INTEGER NOT NULL,
-            owed_total_msat INTEGER NOT NULL,
-            -- The payment in flight, and its part of the two sums.
-            sent_hash BLOB,
-            sent_msat INTEGER NOT NULL DEFAULT 0,
-            sent_total_msat INTEGER NOT NULL DEFAULT 0,
-            due_ms INTEGER NOT NULL,
-            tries INTEGER NOT NULL DEFAULT 0,
-            problem TEXT,
-            UNIQUE (payee, subject)
-          ) STRICT;
-          CREATE INDEX tips_due ON tips (due_ms);
-        `,
-      },
-    ]);
+    database.migrate('tips', tipMigrations);
   }
 
   all(): Tip[] {

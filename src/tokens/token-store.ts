@@ -39,7 +39,7 @@ interface TokenRow {
   readonly revoked_ms: number | null;
 }
 
-const migrations: readonly Migration[] = [
+export const tokenMigrations: readonly Migration[] = [
   {
     name: 'tokens',
     sql: `
@@ -81,7 +81,7 @@ export class TokenStore {
 
   constructor(options: TokenStoreOptions) {
     this.#options = options;
-    options.database.migrate('tokens', migrations);
+    options.database.migrate('tokens', tokenMigrations);
     this.#load();
   }
 

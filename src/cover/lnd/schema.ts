@@ -1,6 +1,6 @@
 import type { Migration } from '../../storage/database.ts';
 
-export const migrations: readonly Migration[] = [
+export const lndTowerMigrations: readonly Migration[] = [
   {
     name: 'create tables',
     sql: `

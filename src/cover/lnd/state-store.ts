@@ -1,7 +1,7 @@
 import type { RevokedState, StateAtStake } from '../../../machines/tower/revoked-state.ts';
 import type { Sat, Txid } from '../../../protocols/units.ts';
 import type { Database } from '../../storage/database.ts';
-import { migrations } from './schema.ts';
+import { lndTowerMigrations } from './schema.ts';
 
 /** No call changes more rows than this, so that no backlog stalls the node. */
 const MAX_ROWS = 256;
@@ -32,7 +32,7 @@ export class StateStore {
   readonly #database: Database;
 
   constructor(database: Database) {
-    database.migrate('lnd-towers', migrations);
+    database.migrate('lnd-towers', lndTowerMigrations);
     this.#database = database;
   }
 

@@ -6,10 +6,21 @@ import type { Block, BlockRef, ChainEvent } from '../../chain/chain.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Turn } from '../../runtime/turn.ts';
-import type { Database } from '../../storage/database.ts';
+import type { Database, Migration } from '../../storage/database.ts';
 import type { Streams } from '../../streams/streams.ts';
 import type { Wallet } from '../../wallet/wallet.ts';
 import { BlockWatch } from './block-watch.ts';
+
+export const chainMigrations: readonly Migration[] = [
+  {
+    name: 'tip',
+    sql: 'CREATE TABLE chain_tip (id INTEGER PRIMARY KEY CHECK (id = 0), height INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;',
+  },
+  {
+    name: 'what a frozen channel saw last',
+    sql: 'CREATE TABLE frozen_at (height INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;',
+  },
+];
 
 /**
  * Takes the chain's events into turns. What a block changes in channels, in the wallet and in the node's position in
@@ -41,16 +52,7 @@ export class ChainFeed {
     this.#wallet = options.wallet;
     this.#channels = options.channels;
     this.#streams = options.streams;
-    this.#database.migrate('chain', [
-      {
-        name: 'tip',
-        sql: 'CREATE TABLE chain_tip (id INTEGER PRIMARY KEY CHECK (id = 0), height INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;',
-      },
-      {
-        name: 'what a frozen channel saw last',
-        sql: 'CREATE TABLE frozen_at (height INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;',
-      },
-    ]);
+    this.#database.migrate('chain', chainMigrations);
     this.#savedTip = this.#database.get<{ height: number; hash: string }>('SELECT height, hash FROM chain_tip');
     this.#frozenAt = this.#database.get<{ height: number; hash: string }>('SELECT height, hash FROM frozen_at');
     this.#savedFrozenAt = this.#frozenAt;

@@ -15,7 +15,7 @@ import { WriteBehind } from '../../storage/write-behind.ts';
 
 const [TYPE_HIGH, TYPE_LOW] = [MESSAGE_TYPE_NUMBERS.channel_update >> 8, MESSAGE_TYPE_NUMBERS.channel_update & 0xff];
 
-const migrations: readonly Migration[] = [
+export const updateMigrations: readonly Migration[] = [
   {
     name: 'peers',
     sql: `
@@ -77,7 +77,7 @@ export class ChannelUpdates {
     this.#gossip = gossip;
     this.#sign = sign;
     this.#clock = clock;
-    database.migrate('channel_updates', migrations);
+    database.migrate('channel_updates', updateMigrations);
     this.#writes = new WriteBehind({
       database,
       clock,

@@ -25,7 +25,7 @@ type Earlier = {
   Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements'>;
 
 /** These migrations read tables of both channels and payments, so they run after those parts have made theirs. */
-const booksMigrations: readonly Migration[] = [
+export const booksMigrations: readonly Migration[] = [
   {
     name: 'channels of the invoices that were paid before',
     sql: `

@@ -1,7 +1,38 @@
 import { ppmOf, type BalanceStep, type PpmRange } from '../../../machines/forwarding/balance-fee.ts';
 import type { Fees, ForwardingPolicy } from '../../../machines/forwarding/rules.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import type { Database } from '../../storage/database.ts';
+import type { Database, Migration } from '../../storage/database.ts';
+
+export const policyMigrations: readonly Migration[] = [
+  {
+    name: 'policies',
+    sql: `CREATE TABLE forwarding_policies (
+          channel_index INTEGER PRIMARY KEY,
+          fee_base INTEGER NOT NULL,
+          fee_ppm INTEGER NOT NULL,
+          cltv_delta INTEGER NOT NULL
+        ) STRICT;`,
+  },
+  {
+    name: 'fees that follow the balance, and older fees',
+    sql: `
+          ALTER TABLE forwarding_policies ADD COLUMN follow_min_ppm INTEGER;
+          ALTER TABLE forwarding_policies ADD COLUMN follow_max_ppm INTEGER;
+          CREATE TABLE balance_steps (
+            channel_index INTEGER PRIMARY KEY,
+            step INTEGER NOT NULL,
+            rate_free_ms INTEGER NOT NULL
+          ) STRICT;
+          CREATE TABLE older_fees (
+            channel_index INTEGER NOT NULL,
+            fee_base INTEGER NOT NULL,
+            fee_ppm INTEGER NOT NULL,
+            until_ms INTEGER NOT NULL
+          ) STRICT;
+          CREATE INDEX older_fees_of ON older_fees (channel_index);
+        `,
+  },
+];
 
 /** The part of a forwarding policy that the operator chooses. */
 export interface ChosenPolicy extends Pick<
@@ -48,36 +79,7 @@ export class ForwardingPolicies {
     this.#database = database;
     this.#standard = standard;
     this.#clock = clock;
-    database.migrate('forwarding_policies', [
-      {
-        name: 'policies',
-        sql: `CREATE TABLE forwarding_policies (
-          channel_index INTEGER PRIMARY KEY,
-          fee_base INTEGER NOT NULL,
-          fee_ppm INTEGER NOT NULL,
-          cltv_delta INTEGER NOT NULL
-        ) STRICT;`,
-      },
-      {
-        name: 'fees that follow the balance, and older fees',
-        sql: `
-          ALTER TABLE forwarding_policies ADD COLUMN follow_min_ppm INTEGER;
-          ALTER TABLE forwarding_policies ADD COLUMN follow_max_ppm INTEGER;
-          CREATE TABLE balance_steps (
-            channel_index INTEGER PRIMARY KEY,
-            step INTEGER NOT NULL,
-            rate_free_ms INTEGER NOT NULL
-          ) STRICT;
-          CREATE TABLE older_fees (
-            channel_index INTEGER NOT NULL,
-            fee_base INTEGER NOT NULL,
-            fee_ppm INTEGER NOT NULL,
-            until_ms INTEGER NOT NULL
-          ) STRICT;
-          CREATE INDEX older_fees_of ON older_fees (channel_index);
-        `,
-      },
-    ]);
+    database.migrate('forwarding_policies', policyMigrations);
     this.#load();
   }
 

@@ -6,7 +6,7 @@ import type { ChannelDirection } from '../graph/channel.ts';
 import type { Failure, Liquidity, LiquidityBounds, LiquidityListener } from './liquidity.ts';
 
 /** Times are Unix milliseconds. A bound that is not known is NULL. */
-const migrations: readonly Migration[] = [
+export const liquidityMigrations: readonly Migration[] = [
   {
     name: 'liquidity',
     sql: `
@@ -61,7 +61,7 @@ export class LiquidityStore implements LiquidityListener {
 
   constructor({ database, clock, onStorageError }: LiquidityStoreOptions) {
     this.#database = database;
-    database.migrate('liquidity', migrations);
+    database.migrate('liquidity', liquidityMigrations);
     this.#writes = new WriteBehind({
       database,
       clock,

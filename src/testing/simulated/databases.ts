@@ -1,5 +1,6 @@
 import { BLANK_IMAGE, imageOf, restoreImage, type DatabaseImage } from '../../storage/database-image.ts';
-import { openRewindable, type Database, type Migration, type RewindableDatabase } from '../../storage/database.ts';
+import { openRewindable, type Database, type RewindableDatabase } from '../../storage/database.ts';
+import { NODE_MIGRATIONS } from './node-migrations.ts';
 
 /** This many databases wait for the next mesh, which is enough for the largest topology. */
 const MAX_SPARE = 100;
@@ -11,8 +12,7 @@ interface Loan {
 }
 
 const spare: Loan[] = [];
-/** The migrations that nodes have asked for, by component, and the image of a database that has seen only these. */
-const asked = new Map<string, readonly Migration[]>();
+/** The image of a new node's database. */
 let migrated: DatabaseImage | undefined;
 
 /**
@@ -52,12 +52,6 @@ function spareFor(image: DatabaseImage | undefined): Loan | undefined {
 /** Makes the database that of a new node, and returns its image. */
 function migrate(database: Database): DatabaseImage {
   restoreImage(database, BLANK_IMAGE);
-  for (const [component, migrations] of asked) database.migrate(component, migrations);
+  for (const [component, migrations] of Object.entries(NODE_MIGRATIONS)) database.migrate(component, migrations);
   return (migrated = imageOf(database));
-}
-
-/** Has the databases of later nodes begin with these migrations done. They would cost a third of a mesh's start. */
-export function learnMigrations(component: string, migrations: readonly Migration[]): void {
-  if (!asked.has(component)) migrated = undefined;
-  asked.set(component, migrations);
 }

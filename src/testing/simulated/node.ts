@@ -14,11 +14,11 @@ import { createNode, type Node } from '../../node/node.ts';
 import type { ChosenPolicy } from '../../node/policies/forwarding-policies.ts';
 import type { SignatureChecker } from '../../signatures/signature-checker.ts';
 import { imageOf } from '../../storage/database-image.ts';
-import type { Database, Migration } from '../../storage/database.ts';
+import type { Database } from '../../storage/database.ts';
 import type { StreamMargins } from '../../streams/margins.ts';
 import type { Seeded } from '../seeded.ts';
 import { Conduct } from './conduct.ts';
-import { learnMigrations, type DatabaseLoans } from './databases.ts';
+import type { DatabaseLoans } from './databases.ts';
 import type { MeshProcess } from './process.ts';
 import { MeshProgram, type Launched, type ProgramWorld } from './program.ts';
 import { signerOf } from './signers.ts';
@@ -113,10 +113,6 @@ export class MeshNode extends MeshProgram<Node> {
 
   protected override answered(transactions: readonly Transaction[], answer: string): void {
     this.#conduct?.broadcast(transactions, answer);
-  }
-
-  protected override migrated(component: string, migrations: readonly Migration[]): void {
-    learnMigrations(component, migrations);
   }
 
   #make(process: MeshProcess): Node {

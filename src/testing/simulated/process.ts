@@ -1,7 +1,7 @@
 import type { ChainRpc } from '../../chain/chain.ts';
 import type { Network, NetworkHandlers } from '../../network/network.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import { StorageError, type Database, type Migration, type StorageErrorCode } from '../../storage/database.ts';
+import { StorageError, type Database, type StorageErrorCode } from '../../storage/database.ts';
 
 /** Thrown into a process that has ended, where it would otherwise write on. */
 export class ProcessEnded extends Error {}
@@ -12,7 +12,6 @@ const never = new Promise<never>(() => {});
 export interface MeshProcessEvents {
   ended(): void;
   commitFailed(): void;
-  migrated?(component: string, migrations: readonly Migration[]): void;
 }
 
 /**
@@ -113,10 +112,7 @@ export class MeshProcess {
           throw new StorageError(this.#failure, 'this commit was chosen to fail');
         });
       },
-      migrate: (component, migrations) => {
-        database.migrate(component, migrations);
-        this.#events.migrated?.(component, migrations);
-      },
+      migrate: (component, migrations) => database.migrate(component, migrations),
       // The file outlives the process.
       close: () => {},
     };

@@ -4,7 +4,6 @@ import { ChainUnavailableError } from '../../chain/errors.ts';
 import type { BlockNotices } from '../../chain/follower.ts';
 import { RpcChain } from '../../chain/rpc-chain.ts';
 import type { Logger } from '../../logging.ts';
-import type { Migration } from '../../storage/database.ts';
 import type { Seeded } from '../seeded.ts';
 import type { MeshChain } from './chain.ts';
 import type { MeshClock } from './clock.ts';
@@ -104,7 +103,6 @@ export abstract class MeshProgram<Running> {
         this.endListeners.clear();
         for (const listener of listeners) listener();
       },
-      migrated: (component, migrations) => this.migrated(component, migrations),
       commitFailed: () => {
         this.#failedCommits += 1;
         trace(() => `a commit of ${this.name} fails`);
@@ -196,9 +194,6 @@ export abstract class MeshProgram<Running> {
 
   /** Called with the chain's answer to a broadcast, or with its refusal. */
   protected answered(_transactions: readonly Transaction[], _answer: string): void {}
-
-  /** Called when a process has migrated a part of its database. */
-  protected migrated(_component: string, _migrations: readonly Migration[]): void {}
 
   /** Returns the options that nodes and towers have in common, for the process that begins. */
   protected surroundings(process: MeshProcess) {
