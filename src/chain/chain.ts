@@ -29,7 +29,8 @@ export interface BlockRef {
  * down, and then connects the new ones upwards.
  */
 export type ChainEvent =
-  | { readonly type: 'blockConnected'; readonly block: Block }
+  /** `isBuried` says that the backend has later blocks, which follow at once. */
+  | { readonly type: 'blockConnected'; readonly block: Block; readonly isBuried?: boolean }
   /** `below` is the block under the disconnected one, from which the chain continues. */
   | { readonly type: 'blockDisconnected'; readonly block: BlockRef; readonly below: BlockRef };
 

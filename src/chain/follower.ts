@@ -154,20 +154,18 @@ class Follower {
       return;
     }
     if (best === this.#current.hash) return;
-    let next = await this.#rewind();
-    while (next !== undefined && !this.#stopped) {
-      const block = await this.#fetch(next, this.#current.height + 1);
-      await this.#tell({ type: 'blockConnected', block }, block);
+    let header = await this.#rewind();
+    while (header?.nextblockhash !== undefined && !this.#stopped) {
+      const block = await this.#fetch(header.nextblockhash, this.#current.height + 1);
+      // The block before the tip has two confirmations.
+      await this.#tell({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
       // A reorg may have happened while the block was handled.
-      next = await this.#rewind();
+      header = await this.#rewind();
     }
   }
 
-  /**
-   * Disconnects blocks until the last one that the handler was given is on the best chain. Returns the hash of the
-   * block after it there.
-   */
-  async #rewind(): Promise<string | undefined> {
+  /** Disconnects blocks until the last one that the handler was given is on the best chain. Returns its header. */
+  async #rewind() {
     if (this.#current === undefined || this.#stopped) return undefined;
     const left: BlockRef[] = [];
     let header = await this.#currentHeader(this.#current);
@@ -182,7 +180,7 @@ class Follower {
       const below = left[i + 1] ?? { height: header.height, hash: header.hash };
       await this.#tell({ type: 'blockDisconnected', block, below }, below);
     }
-    return header.nextblockhash;
+    return header;
   }
 
   /** Gives an event to the handler. `current` is the last block of the handler's chain after that. */

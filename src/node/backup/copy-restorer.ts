@@ -199,7 +199,7 @@ export class CopyRestorer {
     for (const stream of plan.streams) streams.put(fromBackup(stream, signer.streams));
     const restored = plan.restored.flatMap(({ channelIndex }) => channels.get(channelIndex) ?? []);
     for (const { height, transactions } of history.excerpts) {
-      step((within) => feed.tellChannels(restored, height, transactions, within));
+      step((within) => feed.tellChannels(restored, { height }, transactions, within));
       const own = plan.streams.flatMap(({ channelIndex }) => streams.get(channelIndex) ?? []);
       streams.blockConnected({ height, transactions: [...transactions.values()] }, own);
     }

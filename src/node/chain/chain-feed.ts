@@ -108,17 +108,18 @@ export class ChainFeed {
   handle(event: ChainEvent, turn: Turn): void {
     this.#pending.push(event);
     if (this.#channels.hasFrozen) this.#frozenAt ??= this.#savedTip;
-    if (event.type === 'blockConnected') this.#connected(event.block, turn);
+    if (event.type === 'blockConnected') this.#connected(event.block, event.isBuried === true, turn);
     else this.#disconnected(event.block, event.below, turn);
   }
 
   /**
    * Tells these channels what a block means for them. `placed` has its transactions by their places in it, at least
-   * those that concern the channels. Must be called within a turn.
+   * those that concern the channels. A buried block leaves it to the tip to tell how deep a funding is, which saves a
+   * write for each channel and block. Must be called within a turn.
    */
   tellChannels(
     channels: readonly LiveChannel[],
-    height: number,
+    { height, isBuried = false }: { readonly height: number; readonly isBuried?: boolean },
     placed: Iterable<[number, Transaction]>,
     turn: Turn,
   ): void {
@@ -134,7 +135,7 @@ export class ChainFeed {
       }
     }
     for (const channel of channels) {
-      if (!confirmed.has(channel)) this.#deepen(channel, height, turn);
+      if (!confirmed.has(channel) && !isBuried) this.#deepen(channel, height, turn);
       const transactions = watch.relevantTo(channel);
       if (transactions === undefined && !isConcerned(channel)) continue;
       const missed = this.isCatchingUp ? ({ wasMissed: true } as const) : {};
@@ -178,11 +179,12 @@ export class ChainFeed {
     );
   }
 
-  #connected(block: Block, turn: Turn): void {
-    this.#tip = { height: block.height, hash: block.hash };
-    this.tellChannels([...this.#channels.all()], block.height, block.transactions.entries(), turn);
+  #connected(block: Block, isBuried: boolean, turn: Turn): void {
+    const { height, hash } = block;
+    this.#tip = { height, hash };
+    this.tellChannels([...this.#channels.all()], { height, isBuried }, block.transactions.entries(), turn);
     this.#streams.blockConnected(block);
-    turn.dispatch({ to: 'payments', event: { type: 'blockHeight', height: block.height } });
+    turn.dispatch({ to: 'payments', event: { type: 'blockHeight', height } });
   }
 
   #fundingSpent(channel: LiveChannel, transaction: Transaction, blockHeight: number, turn: Turn): void {
@@ -208,7 +210,7 @@ export class ChainFeed {
     }
   }
 
-  /** Tells a channel that its funding is one block deeper, as long as the channel waits for depth. */
+  /** Tells a channel how deep its funding is now, as long as the channel waits for depth. */
   #deepen(channel: LiveChannel, height: number, turn: Turn): void {
     const { confirmation, minimumDepth } = channel.data;
     if (confirmation === undefined) {

@@ -95,6 +95,17 @@ describe('following the chain', () => {
     expect(follower.caughtUpAt).toEqual([300]);
   });
 
+  it('says of each block whether the backend has later ones, also if they come meanwhile', async () => {
+    const chain = new TestChain();
+    const follower = new Follower(chain, tip(chain));
+    follower.onEvent = async ({ block }) => void (block.height === 1 && chain.mine(1));
+    chain.mine(3);
+    await follower.wait();
+    chain.mine(1);
+    await follower.wait();
+    expect(follower.events).toMatchObject([true, true, true, false, false].map((isBuried) => ({ isBuried })));
+  });
+
   it('polls no more often than it was told to', async () => {
     const chain = new TestChain();
     const follower = new Follower(chain, undefined);
