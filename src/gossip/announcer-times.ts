@@ -16,6 +16,11 @@ export interface AnnouncerTimes {
    */
   readonly repeatFirstMs: number;
   /**
+   * New channels have the node announced again at most once in this time. A start announces all channels, and other
+   * nodes would have to check and pass on as many announcements of the node.
+   */
+  readonly nodeIntervalMs: number;
+  /**
    * Updates are repeated after this time. It is well below the two weeks after which other nodes consider a channel
    * abandoned.
    */
@@ -27,5 +32,6 @@ export const defaultAnnouncerTimes: AnnouncerTimes = {
   enableDelayMs: 5_000,
   disableNowIntervalMs: 2 * 60_000,
   repeatFirstMs: 10_000,
+  nodeIntervalMs: 60_000,
   refreshMs: 7 * 24 * 60 * 60_000,
 };

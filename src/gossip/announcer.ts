@@ -97,6 +97,7 @@ export class Announcer {
   readonly #times: AnnouncerTimes;
   readonly #channels = new Map<bigint, Entry>();
   #nodeTimestamp = 0;
+  #nodeAnnouncedAt = -Infinity;
   #cancelNodeTimer: () => void = () => {};
 
   constructor(options: AnnouncerOptions) {
@@ -118,7 +119,7 @@ export class Announcer {
     publish(assembleChannelAnnouncement(unsigned, bytesOf(self), ours, theirs).raw);
     const entry = this.#channels.get(unsigned.shortChannelId);
     if (entry !== undefined) this.setChannel({ ...entry.channel, announced: true });
-    this.announceNode();
+    this.#announceNodeSoon();
   }
 
   /**
@@ -175,6 +176,7 @@ export class Announcer {
     // far ahead of the clock it is.
     this.#nodeTimestamp = Math.max(this.#nowSeconds(), this.#nodeTimestamp + 1, (lastNodeTimestamp() ?? 0) + 1);
     publish(signNodeAnnouncement({ ...profile(), nodeId: bytesOf(self), timestamp: this.#nodeTimestamp }, sign).raw);
+    this.#nodeAnnouncedAt = clock.now();
     this.#cancelNodeTimer = clock.setTimer(this.#times.refreshMs, () => this.announceNode());
   }
 
@@ -182,6 +184,15 @@ export class Announcer {
     this.#cancelNodeTimer();
     for (const { cancelTimer } of this.#channels.values()) cancelTimer();
     this.#channels.clear();
+  }
+
+  #announceNodeSoon(): void {
+    const { clock } = this.#options;
+    // The absolute value counts, since the clock may have been set back meanwhile.
+    const waitMs = this.#times.nodeIntervalMs - Math.abs(clock.now() - this.#nodeAnnouncedAt);
+    if (waitMs <= 0) return this.announceNode();
+    this.#cancelNodeTimer();
+    this.#cancelNodeTimer = clock.setTimer(waitMs, () => this.announceNode());
   }
 
   #newEntry(channel: AnnouncedChannel): Entry {

@@ -76,6 +76,24 @@ describe('a channel that is announced', () => {
     expect(peer).toHaveLength(1);
   });
 
+  it('has the node announced at once, and only once more for all that follow within a minute', () => {
+    const { announcer, clock, world } = setUp();
+    const nodeTimes = () =>
+      world.flatMap((message) => (message.type === 'node_announcement' ? [message.timestamp - START] : []));
+    const announce = () => announcer.announceChannel(unsigned, sign(alice), sign(bob));
+    announcer.setChannel(channel({ announced: false }));
+    for (let second = 0; second < 30; second++) {
+      announce();
+      clock.advance(1_000);
+    }
+    expect(nodeTimes()).toEqual([0]);
+    clock.advance(90_000);
+    expect(nodeTimes()).toEqual([0, 60]);
+    announce();
+    clock.advance(7 * DAY);
+    expect(nodeTimes()).toEqual([0, 60, 120, 120 + (7 * DAY) / 1_000]);
+  });
+
   it('is told to the peer once more soon after, which may have been too busy for it', async () => {
     const { announcer, clock, peer } = setUp();
     announcer.setChannel(channel({ announced: false }));
