@@ -25,6 +25,8 @@ export interface BackupFile {
    * it.
    */
   setAside(): string;
+  /** If true, a new backup is not decoded before it is written. Only the mesh of an app's test saves this time. */
+  readonly isTrusted?: boolean;
 }
 
 /** Returns the backup file of a data folder. */

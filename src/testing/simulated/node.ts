@@ -116,7 +116,7 @@ export class MeshNode extends MeshProgram<Node> {
   }
 
   #make(process: MeshProcess): Node {
-    const { hub, towers, signatures, problem } = this.#world;
+    const { hub, towers, signatures, problem, isStrict } = this.#world;
     const { name } = this;
     const node: Node = createNode({
       ...this.surroundings(process),
@@ -144,6 +144,7 @@ export class MeshNode extends MeshProgram<Node> {
         read: () => this.backup,
         write: (text) => void (this.backup = text),
         setAside: () => 'aside',
+        isTrusted: !isStrict,
       },
       ...(this.recovery && { recovery: this.recovery }),
       ...this.options,

@@ -121,6 +121,20 @@ describe('the backup is written', () => {
     expect(content().scanFromHeight).toBe(0);
   });
 
+  it('only if it can be read again, unless the file is trusted', () => {
+    const outcomes = [false, true].map((isTrusted) => {
+      const { channels, turn, problems } = setUp(Object.assign(new FakeBackupFile(), { isTrusted }));
+      const broken = new FakeChannel(0);
+      broken.data.fundingSatoshis = -1n;
+      channels.push(broken);
+      return { writes: turn(broken), problems };
+    });
+    expect(outcomes).toMatchObject([
+      { writes: 0, problems: [{ code: 'backup_damaged' }] },
+      { writes: 1, problems: [] },
+    ]);
+  });
+
   it('again after a failure, with the next block or the next change, and not in every turn', () => {
     const { file, channels, turn, writer, problems, written } = setUp();
     writer.start(() => true);
