@@ -1,6 +1,6 @@
 import { hmac } from '@noble/hashes/hmac.js';
 import { ripemd160 as nobleRipemd160 } from '@noble/hashes/legacy.js';
-import { sha256 as nobleSha256 } from '@noble/hashes/sha2.js';
+import { sha256 as nobleSha256, sha512 as nobleSha512 } from '@noble/hashes/sha2.js';
 import { nodeCrypto } from '../platform.ts';
 
 /** Returns the SHA-256 hash, 32 bytes. */
@@ -27,6 +27,12 @@ export function hash160(data: Uint8Array): Uint8Array {
 export function hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array {
   if (nodeCrypto === undefined) return hmac(nobleSha256, key, message);
   return digestOf(nodeCrypto.createHmac('sha256', key).update(message).digest('binary'));
+}
+
+/** Returns HMAC-SHA-512, 64 bytes. BIP32 derives keys with it. */
+export function hmacSha512(key: Uint8Array, message: Uint8Array): Uint8Array {
+  if (nodeCrypto === undefined) return hmac(nobleSha512, key, message);
+  return digestOf(nodeCrypto.createHmac('sha512', key).update(message).digest('binary'));
 }
 
 /** Takes a digest as a text with one byte a character. Node.js needs longer to allocate a Buffer than to hash. */

@@ -1,7 +1,5 @@
-import { hmac } from '@noble/hashes/hmac.js';
-import { sha512 } from '@noble/hashes/sha2.js';
 import { fromString } from 'uint8arrays/from-string';
-import { hash160 } from '../../protocols/crypto/hash.ts';
+import { hash160, hmacSha512 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 
 const HARDENED = 2 ** 31;
@@ -25,7 +23,7 @@ export class ExtendedKey {
   /** BIP32, "Master key generation". */
   static fromSeed(seed: Uint8Array): ExtendedKey {
     if (seed.length < 16 || seed.length > 64) throw new RangeError(`a seed has 16 to 64 bytes, not ${seed.length}`);
-    const digest = hmac(sha512, fromString('Bitcoin seed'), seed);
+    const digest = hmacSha512(fromString('Bitcoin seed'), seed);
     return new ExtendedKey(digest.slice(0, 32), digest.slice(32));
   }
 
@@ -50,7 +48,7 @@ export class ExtendedKey {
 
   /** BIP32, "Private parent key → private child key". */
   #derive(key: Uint8Array, index: number): ExtendedKey {
-    const digest = hmac(sha512, this.#chainCode, Uint8Array.of(...key, index >>> 24, index >>> 16, index >>> 8, index));
+    const digest = hmacSha512(this.#chainCode, Uint8Array.of(...key, index >>> 24, index >>> 16, index >>> 8, index));
     return new ExtendedKey(secp256k1.addScalars(this.secretKey, digest.subarray(0, 32)), digest.slice(32));
   }
 }

@@ -1,9 +1,9 @@
 import { hmac } from '@noble/hashes/hmac.js';
-import { sha256 as nobleSha256 } from '@noble/hashes/sha2.js';
+import { sha256 as nobleSha256, sha512 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { hmacSha256, sha256 } from '../../../protocols/crypto/hash.ts';
+import { hmacSha256, hmacSha512, sha256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 
 it('hashes and writes hex in Node.js as a page does, also for a part of a buffer', () => {
@@ -12,6 +12,7 @@ it('hashes and writes hex in Node.js as a page does, also for a part of a buffer
     fc.property(bytes, bytes, (key, data) => {
       expect(sha256(data)).toStrictEqual(nobleSha256(data));
       expect(hmacSha256(key, data)).toStrictEqual(hmac(nobleSha256, key, data));
+      expect(hmacSha512(key, data)).toStrictEqual(hmac(sha512, key, data));
       expect(hexOf(data)).toBe(bytesToHex(data));
       expect(bytesOf(hexOf(data))).toStrictEqual(data);
     }),
