@@ -11,11 +11,13 @@ export interface ChannelIndexesOptions {
 export class ChannelIndexes {
   readonly #options: ChannelIndexesOptions;
   #next: number;
+  #savedNext: number;
   #spareKeys: ChannelKeys | undefined;
 
   constructor(options: ChannelIndexesOptions) {
     this.#options = options;
     this.#next = options.store.nextIndex();
+    this.#savedNext = this.#next;
   }
 
   /** Returns the first index that no channel has used. */
@@ -52,7 +54,11 @@ export class ChannelIndexes {
 
   /** Writes the next index. Called inside the turn's transaction. */
   persist(): void {
-    const { store } = this.#options;
-    if (this.#next !== store.nextIndex()) store.saveNextIndex(this.#next);
+    if (this.#next !== this.#savedNext) this.#options.store.saveNextIndex(this.#next);
+  }
+
+  /** Call this when the turn is on disk, before any index is taken back. */
+  committed(): void {
+    this.#savedNext = this.#next;
   }
 }

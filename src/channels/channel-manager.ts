@@ -196,6 +196,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   committed(): void {
+    this.#indexes.committed();
     const touched = [...this.#touched];
     this.#touched.clear();
     for (const [channel, before] of touched) {

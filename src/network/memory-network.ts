@@ -1,5 +1,5 @@
 import './polyfill.ts';
-import { toString as bytesToString } from 'uint8arrays/to-string';
+import { hexOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import { pairKey } from '../links/plan.ts';
 import type { Clock } from '../runtime/clock.ts';
@@ -326,7 +326,7 @@ class MemoryNetwork implements Network, LinkOwner {
       if (until > now) break;
       this.#seen.delete(key);
     }
-    const key = bytesToString(message, 'base64');
+    const key = hexOf(message);
     if (this.#seen.has(key)) return false;
     this.#seen.set(key, now + GOSSIP_SEEN_MS);
     return true;

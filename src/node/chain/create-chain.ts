@@ -92,7 +92,7 @@ export function createChain(
     alarms,
     chainAlarms: new ChainAlarms(alarms),
     wallet,
-    closingScript: new SpareScript(wallet, chainName),
+    closingScript: new SpareScript(wallet),
     feed,
     follower,
     funding: new Funding({ wallet, chain, alarms, logger, submit }),

@@ -1,4 +1,3 @@
-import { addressToScript, bitcoinNetwork } from '../../wallet/address.ts';
 import type { Wallet } from '../../wallet/wallet.ts';
 
 /**
@@ -7,16 +6,14 @@ import type { Wallet } from '../../wallet/wallet.ts';
  */
 export class SpareScript {
   readonly #wallet: Pick<Wallet, 'newAddress'>;
-  readonly #chainName: string;
   #script: Uint8Array | undefined;
 
-  constructor(wallet: Pick<Wallet, 'newAddress'>, chainName: string) {
+  constructor(wallet: Pick<Wallet, 'newAddress'>) {
     this.#wallet = wallet;
-    this.#chainName = chainName;
   }
 
   current(): Uint8Array {
-    this.#script ??= addressToScript(this.#wallet.newAddress().address, bitcoinNetwork(this.#chainName));
+    this.#script ??= this.#wallet.newAddress().script;
     return this.#script;
   }
 

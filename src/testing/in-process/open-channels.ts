@@ -1,7 +1,6 @@
 import type { Sat } from '../../../protocols/units.ts';
 import { openChannel, type Party } from '../../topology/open.ts';
 import type { TopologyChannel } from '../../topology/topology.ts';
-import { addressToScript, bitcoinNetwork } from '../../wallet/address.ts';
 import { MeshError } from '../mesh-error.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../simulated/mesh.ts';
 import type { MeshHost } from './host.ts';
@@ -36,8 +35,7 @@ export async function openChannels(
 
 /** Returns a payment to a new address of a node, for the chain's faucet. */
 export function coinFor(host: MeshHost, name: string, amountSat: Sat) {
-  const { address } = host.simulated(name).node.wallet.newAddress();
-  return { script: addressToScript(address, bitcoinNetwork('regtest')), amountSat };
+  return { script: host.simulated(name).node.wallet.newAddress().script, amountSat };
 }
 
 async function open(host: MeshHost, channel: TopologyChannel) {

@@ -4,7 +4,6 @@ import type { Signer } from '../../keys/signer-api.ts';
 import { createMemoryHub, type MemoryHub } from '../../network/memory-network.ts';
 import type { HoldTerms } from '../../payments/invoice-maker.ts';
 import type { StreamMargins } from '../../streams/margins.ts';
-import { addressToScript, bitcoinNetwork } from '../../wallet/address.ts';
 import { Seeded } from '../seeded.ts';
 import { MeshChain, START_MS, type ChainImage } from './chain.ts';
 import { MeshClock } from './clock.ts';
@@ -143,9 +142,7 @@ export class Mesh {
     }
     await mesh.runFor(100);
     const scripts = mesh.nodes.flatMap(({ node }) =>
-      Array.from({ length: COINS_PER_NODE }, () =>
-        addressToScript(node.wallet.newAddress().address, bitcoinNetwork('regtest')),
-      ),
+      Array.from({ length: COINS_PER_NODE }, () => node.wallet.newAddress().script),
     );
     mesh.chain.fund(scripts.map((script) => ({ script, amountSat: options.coinSat ?? COIN_SAT })));
     await mesh.everybodySees();
