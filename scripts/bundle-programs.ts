@@ -1,6 +1,6 @@
 /**
  * Bundles the compiled programs with their packages into `dist/programs`. Node.js needs three times as long to find and
- * load a daemon's modules one by one, and a cluster does that for each of its nodes.
+ * load a daemon's modules one by one. A cluster does that for each of its nodes, and a test runner for each file.
  */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
@@ -10,10 +10,18 @@ import { programSources } from '../src/cluster/programs.ts';
 const DIST = resolve('dist');
 const OUT = join(DIST, 'programs');
 
+/** These libraries start whole nodes, so they are bundled with the programs. `package.json` exports them from there. */
+const TEST_LIBRARIES = {
+  testing: 'src/testing/testing.js',
+  vitest: 'src/testing/fixtures/vitest.js',
+  playwright: 'src/testing/fixtures/playwright.js',
+  'node-test': 'src/testing/fixtures/node-test.js',
+};
+
 /** These packages load binaries from their own folders. */
 const WITH_BINARIES = ['libsql', 'secp256k1', 'tiny-secp256k1'];
-/** bitcore-lib throws if a process loads two copies of it, and a scenario may import one with `runnel/testing`. */
-const ONCE_A_PROCESS = ['bitcore-lib'];
+/** A process must share these with the app that it tests: bitcore-lib throws at a second copy, and vitest has state. */
+const ONCE_A_PROCESS = ['bitcore-lib', 'vitest'];
 /** In a bundle, `import()` of a package in CommonJS gives nothing but its default export. */
 const COMMON_JS_ON_DEMAND = ['yaml'];
 /** Only the build lays out charts, so an installed package has no ELK. */
@@ -32,10 +40,10 @@ const ownUrls: Plugin = {
 };
 
 /**
- * The programs load these modules from `dist`, as the libraries do. A scenario of `runnel simulate` may import a
- * library, and `instanceof` fails between two copies of a class of errors.
+ * The bundles load these modules from `dist`, as the other libraries do. A test or a scenario may use both, and
+ * `instanceof` fails between two copies of a class of errors.
  */
-const SHARED = ['protocols/errors.js', 'src/api/api-error.js', 'src/input/errors.js', 'src/testing/mesh-error.js'];
+const SHARED = ['protocols/errors.js', 'src/api/api-error.js', 'src/input/errors.js'];
 
 const sharedErrors: Plugin = {
   name: 'shared-errors',
@@ -61,7 +69,10 @@ function licences({ inputs }: Metafile): string {
 
 rmSync(OUT, { recursive: true, force: true });
 const { metafile } = await build({
-  entryPoints: Object.entries(programSources).map(([out, source]) => ({ out, in: join(DIST, source) })),
+  entryPoints: Object.entries({ ...programSources, ...TEST_LIBRARIES }).map(([out, source]) => ({
+    out,
+    in: join(DIST, source),
+  })),
   outdir: OUT,
   bundle: true,
   splitting: true,

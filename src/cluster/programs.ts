@@ -12,6 +12,7 @@ export const programSources = {
   adapter: 'src/cluster/foreign/main.js',
   guard: 'src/cluster/guard.js',
   janitor: 'src/cluster/janitor.js',
+  simulator: 'src/testing/scenarios/worker.js',
 } as const;
 export type Program = keyof typeof programSources;
 

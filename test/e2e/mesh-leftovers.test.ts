@@ -10,7 +10,7 @@ import { isAlive } from '../../src/storage/is-alive.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 
 const program = `
-  const { startMesh } = await import('${pathToFileURL(resolve('dist/src/testing/testing.js')).href}');
+  const { startMesh } = await import('${pathToFileURL(resolve('dist/programs/testing.js')).href}');
   const mesh = await startMesh({ nodes: ['alice'], processes: true });
   process.once('SIGUSR2', () => mesh.stop());
   console.log('ready');`;

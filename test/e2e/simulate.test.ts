@@ -1,4 +1,4 @@
-/** The bundled `runnel simulate` plays a scenario that imports the library, which is not bundled. */
+/** `runnel simulate` plays a scenario that imports the libraries, of which only `runnel/testing` is bundled. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,8 @@ import { programPath } from '../../src/cluster/programs.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
 const SCENARIO = `
-  import { ApiError, MeshError } from '${pathToFileURL(join(repo, 'dist/src/testing/testing.js')).href}';
+  import { ApiError } from '${pathToFileURL(join(repo, 'dist/src/api/client.js')).href}';
+  import { MeshError } from '${pathToFileURL(join(repo, 'dist/programs/testing.js')).href}';
   export default {
     topology: { nodes: ['alice'] },
     steps: ['refuse'],

@@ -1,5 +1,6 @@
 /** Plays seed after seed until one fails, and makes that one small. */
 import { fork } from 'node:child_process';
+import { programPath } from '../../cluster/programs.ts';
 import { planOf } from './plan.ts';
 import { play, type Outcome } from './play.ts';
 import type { Scenario } from './scenario.ts';
@@ -33,7 +34,7 @@ export interface Failure {
 
 /** Returns a player in a process of its own, which loads the scenario by its name. */
 export function forkedPlayer(name: string): Player {
-  const child = fork(new URL('./worker.js', import.meta.url), [name], { stdio: ['ignore', 2, 2, 'ipc'] });
+  const child = fork(programPath('simulator'), [name], { stdio: ['ignore', 2, 2, 'ipc'] });
   return {
     play: (seed) =>
       new Promise((resolve, reject) => {
