@@ -1,32 +1,21 @@
 /** Measures meshes in one process: start, snapshot, revert, and the memory after many lives. */
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { TestMesh } from '../../src/testing/testing.ts';
 import { countArgument } from './arguments.ts';
-import { percentile, table } from './figures.ts';
+import { table } from './figures.ts';
+import { channels, loadTesting } from './five-nodes.ts';
+import { timed, timingsTable, type Timing } from './timed.ts';
 
 const ROUNDS = 9;
-const channels = [
-  ['alice', 'bob'],
-  ['bob', 'carol'],
-  ['carol', 'dave'],
-  ['dave', 'erin'],
-  ['erin', 'alice'],
-  ['alice', 'carol'],
-  ['bob', 'dave'],
-] as const;
+/** A process has only one first start, so this many are started. */
+const PROCESSES = 60;
 
 const lives = countArgument(process.argv[2], 200, 'the number of lives');
-const times = new Map<string, { readonly wallMs: number; readonly cpuMs: number }[]>();
-
-async function timed<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
-  const [began, used] = [performance.now(), process.cpuUsage()];
-  const result = await work();
-  const { user, system } = process.cpuUsage(used);
-  times.set(what, [...(times.get(what) ?? []), { wallMs: performance.now() - began, cpuMs: (user + system) / 1_000 }]);
-  return result;
-}
+const timings: Timing[] = [];
 
 async function pay(mesh: TestMesh): Promise<void> {
   const { invoice } = await mesh.node('dave').invoice({ amountMsat: 250_000n });
@@ -36,15 +25,22 @@ async function pay(mesh: TestMesh): Promise<void> {
 
 const print = (text: string): void => void process.stdout.write(`${text}\n\n`);
 
-const { startMesh } = await timed('loading the modules', () => import('../../src/testing/testing.ts'));
-await (await timed('the first start', () => startMesh({ channels }))).stop();
-for (let round = 0; round < ROUNDS; round++) await (await timed('a later start', () => startMesh({ channels }))).stop();
+const program = fileURLToPath(new URL('mesh-first-starts.js', import.meta.url));
+for (let round = 1; round <= PROCESSES; round++) {
+  process.stderr.write(`process ${round} of ${PROCESSES}\r`);
+  timings.push(...(JSON.parse(execFileSync(process.execPath, [program], { encoding: 'utf8' })) as Timing[]));
+}
+
+const { startMesh } = await loadTesting();
+for (let round = 0; round < 2; round++) await (await startMesh({ channels })).stop();
+for (let round = 0; round < ROUNDS; round++)
+  await (await timed(timings, 'a later start', () => startMesh({ channels }))).stop();
 
 const mesh = await startMesh({ channels });
 for (let round = 0; round < ROUNDS; round++) {
-  const here = await timed('a snapshot', () => mesh.snapshot());
-  await timed('an invoice, paid over 2 channels', () => pay(mesh));
-  await timed('a revert', () => mesh.revert(here));
+  const here = await timed(timings, 'a snapshot', () => mesh.snapshot());
+  await timed(timings, 'an invoice, paid over 2 channels', () => pay(mesh));
+  await timed(timings, 'a revert', () => mesh.revert(here));
 }
 const folder = mkdtempSync(join(tmpdir(), 'runnel-bench-'));
 try {
@@ -52,19 +48,13 @@ try {
   await mesh.save(from);
   await mesh.stop();
   for (let round = 0; round < ROUNDS; round++)
-    await (await timed('a start from a file', () => startMesh({ from }))).stop();
+    await (await timed(timings, 'a start from a file', () => startMesh({ from }))).stop();
   print(`5 nodes with 7 channels, in a file of ${Math.round(statSync(from).size / 1_000)} kB`);
 } finally {
   rmSync(folder, { recursive: true });
 }
 
-const median = (values: readonly number[]): string => percentile(values, 50).toFixed(0);
-const rows = [...times].map(([what, all]) => [
-  what,
-  median(all.map(({ wallMs }) => wallMs)),
-  median(all.map(({ cpuMs }) => cpuMs)),
-]);
-print(table([['', 'ms', 'ms of CPU'], ...rows]));
+print(timingsTable(timings));
 
 // No collection is forced, since a test suite forces none.
 const memory = [['lives', 'MB resident']];
