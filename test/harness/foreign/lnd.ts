@@ -317,7 +317,10 @@ export class Lnd implements ForeignNode {
   async #hasEdge(fundingOutpoint: string): Promise<boolean> {
     const path = `/v1/graph/edge/0?chan_point=${fundingOutpoint}`;
     const edge = await this.#get(path, z.object({ node1_policy: z.unknown(), node2_policy: z.unknown() })).catch(
-      () => undefined,
+      (error: unknown) => {
+        if (!/edge not found|zombie/.test(String(error))) throw error;
+        return undefined;
+      },
     );
     return Boolean(edge?.node1_policy ?? edge?.node2_policy);
   }
