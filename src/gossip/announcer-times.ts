@@ -16,7 +16,7 @@ export interface AnnouncerTimes {
    */
   readonly repeatFirstMs: number;
   /**
-   * New channels have the node announced again at most once in this time. A start announces all channels, and other
+   * New channels have the node announced again at most once in this time. One block may bring many channels, and other
    * nodes would have to check and pass on as many announcements of the node.
    */
   readonly nodeIntervalMs: number;

@@ -1,3 +1,4 @@
+import { equals } from 'uint8arrays/equals';
 import type { ForwardingPolicy } from '../../machines/forwarding/rules.ts';
 import {
   assembleChannelAnnouncement,
@@ -47,10 +48,11 @@ export interface AnnouncerOptions {
   readonly sign: Sign;
   readonly profile: () => NodeProfile;
   /**
-   * These functions return what an earlier run published last, if that is known: our policy for a channel, and the time
-   * of our node's announcement.
+   * These functions return what an earlier run published last, if that is known: our policy for a channel, and our
+   * node's announcement with its time.
    */
   readonly lastPolicy: (shortChannelId: bigint, direction: Direction) => EdgePolicy | undefined;
+  readonly lastNodeAnnouncement: () => Uint8Array | undefined;
   readonly lastNodeTimestamp: () => number | undefined;
   /** Publishes a message to the network, in the order of the calls. */
   readonly publish: (message: Uint8Array) => void;
@@ -166,18 +168,32 @@ export class Announcer {
 
   /**
    * Publishes this node's name and addresses, and repeats them before they grow old. Other nodes ignore them until one
-   * of our channels is announced. Call this when the profile changes.
+   * of our channels is announced.
    */
   announceNode(): void {
-    const { self, clock, sign, profile, lastNodeTimestamp, publish } = this.#options;
+    const { clock, lastNodeTimestamp, publish } = this.#options;
     this.#cancelNodeTimer();
     if (![...this.#channels.values()].some(({ channel }) => channel.announced)) return;
     // BOLT 7: an announcement's time must be later than in every announcement before. Other nodes accept a time however
     // far ahead of the clock it is.
     this.#nodeTimestamp = Math.max(this.#nowSeconds(), this.#nodeTimestamp + 1, (lastNodeTimestamp() ?? 0) + 1);
-    publish(signNodeAnnouncement({ ...profile(), nodeId: bytesOf(self), timestamp: this.#nodeTimestamp }, sign).raw);
+    publish(this.#nodeAnnouncement(this.#nodeTimestamp));
     this.#nodeAnnouncedAt = clock.now();
-    this.#cancelNodeTimer = clock.setTimer(this.#times.refreshMs, () => this.announceNode());
+    this.#announceNodeIn(this.#times.refreshMs);
+  }
+
+  /**
+   * Goes on from the node's announcement of an earlier run. Call this at a start, once the channels are set and the
+   * profile has its addresses. A changed profile is published at once, and again when the peers are likely to be back.
+   */
+  resumeNode(): void {
+    const { lastNodeAnnouncement, lastNodeTimestamp } = this.#options;
+    const [last, timestamp = 0] = [lastNodeAnnouncement(), lastNodeTimestamp()];
+    // Signatures are deterministic, so the same profile gives the same bytes.
+    if (last !== undefined && equals(last, this.#nodeAnnouncement(timestamp)))
+      return this.#announceNodeIn(Math.min(this.#times.refreshMs, Math.max(0, this.#refreshInMs(timestamp))));
+    this.announceNode();
+    this.#announceNodeSoon();
   }
 
   stop(): void {
@@ -190,9 +206,18 @@ export class Announcer {
     const { clock } = this.#options;
     // The absolute value counts, since the clock may have been set back meanwhile.
     const waitMs = this.#times.nodeIntervalMs - Math.abs(clock.now() - this.#nodeAnnouncedAt);
-    if (waitMs <= 0) return this.announceNode();
+    if (waitMs > 0) this.#announceNodeIn(waitMs);
+    else this.announceNode();
+  }
+
+  #announceNodeIn(delayMs: number): void {
     this.#cancelNodeTimer();
-    this.#cancelNodeTimer = clock.setTimer(waitMs, () => this.announceNode());
+    this.#cancelNodeTimer = this.#options.clock.setTimer(delayMs, () => this.announceNode());
+  }
+
+  #nodeAnnouncement(timestamp: number): Uint8Array {
+    const { self, sign, profile } = this.#options;
+    return signNodeAnnouncement({ ...profile(), nodeId: bytesOf(self), timestamp }, sign).raw;
   }
 
   #newEntry(channel: AnnouncedChannel): Entry {

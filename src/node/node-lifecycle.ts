@@ -68,6 +68,8 @@ export class NodeLifecycle {
     for (const channel of channels.all()) peers.want(hexOf(channel.data.remoteNodeId));
     peerStreams.start();
     for (const channel of channels.all()) balanceFees.policyChanged(channel);
+    // The announcer knows the channels once the turn that restores them is on disk.
+    dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
     void backups.reachPeers();
     this.#cancelDeadlines = clock.setTimer(MEETING_MS, () => dispatcher.run((turn) => feed.checkDeadlines(turn)));
   }

@@ -46,6 +46,7 @@ export function createAnnouncer(options: AnnouncingOptions): Announcer {
       };
     },
     lastPolicy: (shortChannelId, direction) => graph.policy(shortChannelId, direction),
+    lastNodeAnnouncement: () => gossip.store.nodeAnnouncement(self),
     lastNodeTimestamp: () => gossip.store.nodeTimestamp(self),
     publish: (message) => {
       updates.noteOurs(message);

@@ -27,6 +27,7 @@ function setUp(options: Partial<AnnouncerOptions> = {}) {
     sign: alice.sign,
     profile: () => ({ alias: 'alice', rgbColor: Uint8Array.of(1, 2, 3), features: new Uint8Array(), addresses: [] }),
     lastPolicy: () => undefined,
+    lastNodeAnnouncement: () => undefined,
     lastNodeTimestamp: () => undefined,
     publish: (message) => world.push(decodeMessage(message)),
     sendToPeer: (nodeId, message) => peer.push([nodeId, decodeMessage(message)]),

@@ -43,6 +43,7 @@ async function setUp() {
       sign: alice.sign,
       profile: () => ({ alias: 'alice', rgbColor: new Uint8Array(3), features: new Uint8Array(), addresses: [] }),
       lastPolicy: (shortChannelId, direction) => node.graph.policy(shortChannelId, direction),
+      lastNodeAnnouncement: () => node.service.store.nodeAnnouncement(alice.nodeId),
       lastNodeTimestamp: () => node.service.store.nodeTimestamp(alice.nodeId),
       publish: (message) => node.service.publish(message),
       sendToPeer: () => expect.fail('the channel is announced'),
