@@ -25,7 +25,7 @@ export interface BackupFile {
    * it.
    */
   setAside(): string;
-  /** If true, a new backup is not decoded before it is written. Only the mesh of an app's test saves this time. */
+  /** If true, a new backup is not decoded before it is written. Only the mesh of an app's test sets this, to save time. */
   readonly isTrusted?: boolean;
 }
 

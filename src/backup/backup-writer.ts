@@ -120,7 +120,7 @@ export class BackupWriter {
     const { file, owner, randomBytes } = this.#options;
     const content = this.content();
     const text = encodeBackup(content, owner, randomBytes(NONCE_BYTES));
-    // The new text is read back at once. Otherwise a broken backup would be discovered only when somebody needs it.
+    // A broken backup must show now, and not when somebody needs it.
     if (file?.isTrusted !== true) decodeBackup(text, owner);
     return { text, numChannels: content.channels.length };
   }

@@ -29,7 +29,7 @@ export interface BlockRef {
  * down, and then connects the new ones upwards.
  */
 export type ChainEvent =
-  /** `isBuried` says that the backend has later blocks, which follow at once. */
+  /** `isBuried` says that the backend had later blocks when it was asked. */
   | { readonly type: 'blockConnected'; readonly block: Block; readonly isBuried?: boolean }
   /** `below` is the block under the disconnected one, from which the chain continues. */
   | { readonly type: 'blockDisconnected'; readonly block: BlockRef; readonly below: BlockRef };

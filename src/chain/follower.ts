@@ -157,7 +157,7 @@ class Follower {
     let header = await this.#rewind();
     while (header?.nextblockhash !== undefined && !this.#stopped) {
       const block = await this.#fetch(header.nextblockhash, this.#current.height + 1);
-      // The block before the tip has two confirmations.
+      // The header is that of the block's parent, which has two confirmations if the block is the tip.
       await this.#tell({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
       // A reorg may have happened while the block was handled.
       header = await this.#rewind();

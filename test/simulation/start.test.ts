@@ -1,5 +1,6 @@
-/** Tests what keeps the start of a mesh short. */
+/** Tests the work that nodes are spared: migrations at their start, and the depths of blocks that come together. */
 import { expect, it, onTestFinished } from 'vitest';
+import { FUNDING_TIMEOUT_BLOCKS } from '../../machines/channel/deadlines.ts';
 import { imageOf } from '../../src/storage/database-image.ts';
 import { Mesh } from '../../src/testing/simulated/mesh.ts';
 
@@ -16,6 +17,19 @@ it('a node finds all of its migrations done, since NODE_MIGRATIONS lists them', 
   expect(unused.all(applied)).toEqual(started.all(applied));
   expect(imageOf(unused).schema.toSorted()).toEqual(imageOf(started).schema.toSorted());
 });
+
+it('an accepter that was down keeps a channel whose funding confirmed after its time', async () => {
+  const mesh = await twoNodes();
+  const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
+  await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
+  await mesh.runFor(1_000);
+  for (const node of mesh.nodes) await mesh.outcome(node.stop());
+  for (let block = 0; block < FUNDING_TIMEOUT_BLOCKS; block++) mesh.chain.mineOnly([]);
+  mesh.chain.mine(3);
+  bob.start();
+  await mesh.until('bob has caught up', () => bob.isReady);
+  expect(bob.node.channels.get(0)).toMatchObject({ lifecycle: 'confirming', data: { confirmation: { depth: 3 } } });
+}, 60_000);
 
 it.each([
   { blocks: [1, 1, 1, 1, 1, 1, 1], depths: [1, 2, 3, 4, 5, 6] },

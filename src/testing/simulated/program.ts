@@ -19,7 +19,10 @@ export interface ProgramWorld {
   readonly trace: (line: () => string) => void;
   /** Reports what must not happen between honest nodes whose disks work. */
   readonly problem: (what: string) => void;
-  /** If true, an error that a program logs or sends to a peer is a problem. A user's test may well mean to cause one. */
+  /**
+   * If true, an error that a program logs or sends to a peer is a problem, and nodes read each new backup back. A user's
+   * test may well mean to cause an error.
+   */
   readonly isStrict: boolean;
   /** If true, the chain tells programs of each block, as bitcoind does by ZMQ. Otherwise they only poll. */
   readonly hasBlockNotices: boolean;
