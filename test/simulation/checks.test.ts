@@ -18,7 +18,7 @@ describe("a node's conduct", () => {
     const problems: string[] = [];
     const chain: Pick<MeshChain, 'tipHash' | 'rivalsOf'> = { tipHash: 'tip', rivalsOf: () => rivals };
     const node = { name: 'alice', tipHash, broadcasts: new Set(['own']) };
-    const conduct = new Conduct(node, { chain, problem: (what) => void problems.push(what) });
+    const conduct = new Conduct(node, { chain, problem: (what) => void problems.push(what), nameOf: () => 'bob' });
     const send = (type: string, channel = 1, feeratePerKw = 253): boolean => {
       const channelId = new Uint8Array(32).fill(channel);
       return conduct.admits(type, encodeMessage({ type: 'update_fee', channelId, feeratePerKw }), PEER);

@@ -25,17 +25,18 @@ const sent = (json: unknown): unknown => parseJson(JSON.stringify(json));
 
 async function call(url: string, life: NodeLife, name: MethodName, input: unknown, signal: AbortSignal | undefined) {
   signal?.throwIfAborted();
+  const json = sent(input);
   const hangup = new Hangup();
   const abort = (): void => hangup.announce();
   signal?.addEventListener('abort', abort);
   try {
     return await new Promise((resolve, reject) => {
       hangup.listeners.add(() => reject(signal?.reason));
-      life.answer({ name, json: sent(input), caller: undefined, hangup }).then(
-        (output) => resolve(sent(output)),
-        (error: unknown) => reject(clientError(url, life, error)),
-      );
+      life.answer({ name, json, caller: undefined, hangup }).then((output) => resolve(sent(output)), reject);
     });
+  } catch (error) {
+    // An error that is made here, after the `await`, has the caller's line in its stack.
+    throw signal?.aborted === true ? signal.reason : clientError(url, life, error);
   } finally {
     signal?.removeEventListener('abort', abort);
   }

@@ -68,6 +68,9 @@ export class NodeLife {
         );
         this.#answerer.answer(call).then(resolve, reject);
       });
+    } catch (error) {
+      this.#simulation.trace(() => `${name} fails ${call.name}: ${error instanceof Error ? error.message : error}`);
+      throw error;
     } finally {
       forget();
       await this.pace.quiet();

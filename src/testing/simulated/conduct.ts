@@ -23,19 +23,24 @@ interface Watched {
 
 type WatchedChain = Pick<MeshChain, 'tipHash' | 'rivalsOf'>;
 
+interface WatchedWorld {
+  readonly chain: WatchedChain;
+  readonly problem: (what: string) => void;
+  readonly nameOf: (nodeId: NodeId) => string;
+}
+
 /** Watches one process of a node, from its start. */
 export class Conduct {
   readonly #node: Watched;
   readonly #chain: WatchedChain;
   readonly #problem: (what: string) => void;
+  readonly #nameOf: WatchedWorld['nameOf'];
   readonly #tipAtStart: string;
   /** The last message of each channel on the present link with each peer. */
   readonly #links = new Map<NodeId, Map<string, { readonly message: Uint8Array; readonly count: number }>>();
 
-  constructor(
-    node: Watched,
-    { chain, problem }: { readonly chain: WatchedChain; readonly problem: (what: string) => void },
-  ) {
+  constructor(node: Watched, { chain, problem, nameOf }: WatchedWorld) {
+    this.#nameOf = nameOf;
     this.#node = node;
     this.#chain = chain;
     this.#problem = (what) => problem(`${node.name} ${what}`);
@@ -53,8 +58,8 @@ export class Conduct {
     link.set(channelId, { message, count });
     // BOLT 2, "Message Retransmission".
     if (type === 'channel_reestablish' && last !== undefined)
-      this.#problem(`sends ${type} to ${to.slice(0, 6)}, after another message of that channel on the same link`);
-    if (count === MAX_REPEATS) this.#problem(`repeats one ${type} to ${to.slice(0, 6)} without end`);
+      this.#problem(`sends ${type} to ${this.#nameOf(to)}, after another message of that channel on the same link`);
+    if (count === MAX_REPEATS) this.#problem(`repeats one ${type} to ${this.#nameOf(to)} without end`);
     return count < MAX_REPEATS;
   }
 
@@ -72,7 +77,7 @@ export class Conduct {
     this.#links.set(peer, new Map());
     // By its old height a node would take HTLCs that have expired, or use a channel that is closed.
     if (this.#chain.tipHash === this.#tipAtStart && this.#node.tipHash !== this.#tipAtStart)
-      this.#problem(`talks to ${peer.slice(0, 6)} before it knows the blocks that came while it was down`);
+      this.#problem(`talks to ${this.#nameOf(peer)} before it knows the blocks that came while it was down`);
   }
 }
 

@@ -120,6 +120,7 @@ export class Mesh {
       isStrict,
       hasBlockNotices,
       watchesConduct,
+      nameOf: (nodeId) => this.nodes.find((node) => node.nodeId === nodeId)?.name ?? nodeId.slice(0, 6),
       policyOf,
       streamMargins,
       trace: (line) => this.trace(line),

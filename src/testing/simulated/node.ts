@@ -28,6 +28,8 @@ export interface MeshWorld extends ProgramWorld {
   readonly hub: MemoryHub;
   readonly databases: DatabaseLoans;
   readonly signatures: SignatureChecker;
+  /** Returns a node's name, or the first digits of an id that no node of the mesh has. */
+  readonly nameOf: (nodeId: NodeId) => string;
   readonly policyOf: (name: string) => Partial<ChannelPolicy>;
   readonly streamMargins: Partial<StreamMargins>;
   /** If true, a breach of the rules of `Conduct` is a problem. A test in which a node plays an attacker breaks them. */
@@ -153,17 +155,17 @@ export class MeshNode extends MeshProgram<Node> {
   }
 
   #traced(network: Network): Network {
-    const { trace, problem, isStrict } = this.#world;
+    const { trace, problem, isStrict, nameOf } = this.#world;
     const send = (nodeId: NodeId, messages: readonly Uint8Array[]): void => {
       const leaving = messages
         .filter((message) => this.#conduct?.admits(typeOf(message), message, nodeId) ?? true)
         .filter((message) => !this.loses(typeOf(message), nodeId));
       for (const message of leaving) {
         const type = typeOf(message);
-        trace(() => `${this.name} sends ${type} to ${nodeId.slice(0, 6)}`);
+        trace(() => `${this.name} sends ${type} to ${nameOf(nodeId)}`);
         if (type !== 'error' && type !== 'warning') continue;
         const text = Buffer.from(message.subarray(36)).toString();
-        const line = `${this.name} sends ${type} to ${nodeId.slice(0, 6)}: ${text}`;
+        const line = `${this.name} sends ${type} to ${nameOf(nodeId)}: ${text}`;
         // Whoever was away while a channel came to its end asks for it in vain.
         if (isStrict && text !== 'unknown channel') problem(line);
         else trace(() => line);

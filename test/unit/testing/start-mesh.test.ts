@@ -16,6 +16,19 @@ describe('a mesh in this process', () => {
     expect((await mesh.carol.invoices({ paymentHash })).invoices).toMatchObject([{ status: 'paid' }]);
     await expect(mesh.alice.pay({ invoice: 'lnbcrt1nonsense' })).rejects.toMatchObject({ kind: 'invalid' });
     expect(mesh.story()).toContain('alice is called: pay');
+    expect(mesh.story()).toContain('alice sends update_add_htlc to bob');
+  });
+
+  it('shows where a test made a call that was refused, in the error and in the story', async () => {
+    const mesh = await meshFor({ nodes: ['alice'] });
+    async function labelTwice(): Promise<void> {
+      for (let time = 0; time < 2; time++) await mesh.alice.invoice({ label: 'x' });
+    }
+    await expect(labelTwice()).rejects.toMatchObject({
+      code: 'label_taken',
+      stack: expect.stringContaining('labelTwice'),
+    });
+    expect(mesh.story()).toContain('alice fails invoice: another invoice has the label "x"');
   });
 
   it('answers by HTTP at one URL with one token, through restart and revert', async () => {
