@@ -16,8 +16,8 @@ export interface AnnouncerTimes {
    */
   readonly repeatFirstMs: number;
   /**
-   * New channels have the node announced again at most once in this time. One block may bring many channels, and other
-   * nodes would have to check and pass on as many announcements of the node.
+   * The node is announced again this long after a new channel, since others drop an announcement that comes before they
+   * have checked the node's first channel. It is not announced more often, however many channels one block brings.
    */
   readonly nodeIntervalMs: number;
   /**
@@ -32,6 +32,6 @@ export const defaultAnnouncerTimes: AnnouncerTimes = {
   enableDelayMs: 5_000,
   disableNowIntervalMs: 2 * 60_000,
   repeatFirstMs: 10_000,
-  nodeIntervalMs: 60_000,
+  nodeIntervalMs: 10_000,
   refreshMs: 7 * 24 * 60 * 60_000,
 };

@@ -121,7 +121,7 @@ export class Announcer {
     publish(assembleChannelAnnouncement(unsigned, bytesOf(self), ours, theirs).raw);
     const entry = this.#channels.get(unsigned.shortChannelId);
     if (entry !== undefined) this.setChannel({ ...entry.channel, announced: true });
-    this.#announceNodeSoon();
+    this.#announceNodeAnew();
   }
 
   /**
@@ -192,8 +192,7 @@ export class Announcer {
     // Signatures are deterministic, so the same profile gives the same bytes.
     if (last !== undefined && equals(last, this.#nodeAnnouncement(timestamp)))
       return this.#announceNodeIn(Math.min(this.#times.refreshMs, Math.max(0, this.#refreshInMs(timestamp))));
-    this.announceNode();
-    this.#announceNodeSoon();
+    this.#announceNodeAnew();
   }
 
   stop(): void {
@@ -202,12 +201,12 @@ export class Announcer {
     this.#channels.clear();
   }
 
-  #announceNodeSoon(): void {
-    const { clock } = this.#options;
+  /** Announces the node now, unless that has just happened, and in any case after a while. */
+  #announceNodeAnew(): void {
+    const { nodeIntervalMs } = this.#times;
     // The absolute value counts, since the clock may have been set back meanwhile.
-    const waitMs = this.#times.nodeIntervalMs - Math.abs(clock.now() - this.#nodeAnnouncedAt);
-    if (waitMs > 0) this.#announceNodeIn(waitMs);
-    else this.announceNode();
+    if (Math.abs(this.#options.clock.now() - this.#nodeAnnouncedAt) >= nodeIntervalMs) this.announceNode();
+    this.#announceNodeIn(nodeIntervalMs);
   }
 
   #announceNodeIn(delayMs: number): void {

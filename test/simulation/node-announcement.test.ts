@@ -29,7 +29,7 @@ it('a node that starts with another alias makes it known', async () => {
   const { alice, heard, restart } = await setUp();
   expect(heard().alias).toBe('alice');
   alice.options = { profile: { alias: 'alicia', rgbColor: Uint8Array.of(1, 2, 3), announce: [] } };
-  await restart(MINUTE_MS + 1_000);
+  await restart(11_000);
   expect(heard().alias).toBe('alicia');
 });
 

@@ -77,22 +77,22 @@ describe('a channel that is announced', () => {
     expect(peer).toHaveLength(1);
   });
 
-  it('has the node announced at once, and only once more for all that follow within a minute', () => {
+  it('has the node announced at once, at most every ten seconds while more follow, and again after the last', () => {
     const { announcer, clock, world } = setUp();
     const nodeTimes = () =>
       world.flatMap((message) => (message.type === 'node_announcement' ? [message.timestamp - START] : []));
     const announce = () => announcer.announceChannel(unsigned, sign(alice), sign(bob));
     announcer.setChannel(channel({ announced: false }));
-    for (let second = 0; second < 30; second++) {
+    for (let second = 0; second < 15; second++) {
       announce();
       clock.advance(1_000);
     }
-    expect(nodeTimes()).toEqual([0]);
-    clock.advance(90_000);
-    expect(nodeTimes()).toEqual([0, 60]);
+    expect(nodeTimes()).toEqual([0, 10]);
+    clock.advance(105_000);
+    expect(nodeTimes()).toEqual([0, 10, 24]);
     announce();
-    clock.advance(7 * DAY);
-    expect(nodeTimes()).toEqual([0, 60, 120, 120 + (7 * DAY) / 1_000]);
+    clock.advance(8 * DAY);
+    expect(nodeTimes()).toEqual([0, 10, 24, 120, 130, 130 + (7 * DAY) / 1_000]);
   });
 
   it('is told to the peer once more soon after, which may have been too busy for it', async () => {
