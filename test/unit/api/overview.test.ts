@@ -24,7 +24,11 @@ beforeAll(async () => {
   await mesh.outcome(mesh.openChannel(alice!, bob!, 1_000_000n));
   await mesh.outcome(mesh.openChannel(bob!, carol!, 500_000n));
   await mesh.mine(8);
-  await mesh.until('alice knows both channels', () => alice!.node.graph.channelCount === 2);
+  const { graph } = alice!.node;
+  await mesh.until(
+    'alice knows both channels with their policies',
+    () => [...graph.shortChannelIds()].filter((id) => graph.policy(id, 0) && graph.policy(id, 1)).length === 2,
+  );
   for (const amountMsat of [10_000_000n, 20_000_000n]) {
     await mesh.outcome(mesh.pay(alice!, carol!, amountMsat));
     await mesh.until(
