@@ -16,8 +16,8 @@ export interface AnnouncerTimes {
    */
   readonly repeatFirstMs: number;
   /**
-   * The node is announced again this long after a new channel, since others drop an announcement that comes before they
-   * have checked the node's first channel. It is not announced more often, however many channels one block brings.
+   * The node is announced again this long after a new channel, and no more often. Others ignore a node until they know
+   * one of its channels (BOLT 7, "The node_announcement Message"), and may still be checking the first.
    */
   readonly nodeIntervalMs: number;
   /**

@@ -114,8 +114,8 @@ export class ChainFeed {
 
   /**
    * Tells these channels what a block means for them. `placed` has its transactions by their places in it, at least
-   * those that concern the channels. A buried block leaves it to the tip to tell how deep a funding is, or that it has
-   * timed out. That saves a write for each channel and block. Must be called within a turn.
+   * those that concern the channels. If later blocks wait (`isBuried`), only the last one tells how deep a funding is, or
+   * that the funding has timed out. That saves a write for each channel and block. Must be called within a turn.
    */
   tellChannels(
     channels: readonly LiveChannel[],
