@@ -1,6 +1,7 @@
 import { Block as RawBlock } from 'bitcoinjs-lib';
 import { z } from 'zod';
 import { bytesOf, displayHash } from '../../protocols/hex.ts';
+import { hasItsRoots } from './block-roots.ts';
 import type { Block, ChainRpc } from './chain.ts';
 import { BlockPrunedError, ChainAnswerError, ChainRpcError } from './errors.ts';
 
@@ -76,15 +77,15 @@ export async function ask<T>(
  * backend has deleted the block.
  */
 export async function fetchBlock(rpc: ChainRpc, hash: string, height: number): Promise<Block> {
-  const hex = await blockHex(rpc, hash, height);
+  const raw = bytesOf(await blockHex(rpc, hash, height));
   let block: RawBlock;
   try {
-    block = RawBlock.fromBuffer(bytesOf(hex));
+    block = RawBlock.fromBuffer(raw);
   } catch (cause) {
     throw new ChainAnswerError(`the chain backend's bytes of block ${hash} are no block`, { hash }, { cause });
   }
   const { transactions, prevHash } = block;
-  if (transactions === undefined || prevHash === undefined || block.getId() !== hash || !block.checkTxRoots()) {
+  if (transactions === undefined || prevHash === undefined || block.getId() !== hash || !hasItsRoots(block, raw)) {
     throw new ChainAnswerError(`the chain backend's bytes of block ${hash} are not that block`, { hash });
   }
   return { height, hash, previousHash: displayHash(prevHash), transactions };
