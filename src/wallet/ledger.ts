@@ -54,19 +54,21 @@ export class Ledger {
 
   #connect(block: Block): void {
     this.#expect(block.height, block.previousHash, 1);
+    // Most blocks find no transaction waiting, and then no input of theirs can be in conflict with one.
+    const hasUnconfirmed = this.#store.hasUnconfirmed();
     // The block is scanned again if an address came into use. More addresses are then watched, and this very block may
     // pay to one of them.
-    while (this.#scan(block));
-    this.#settleRivalries();
+    while (this.#scan(block, hasUnconfirmed));
+    if (hasUnconfirmed) this.#settleRivalries();
     this.#store.setTip(block.height, block.hash);
   }
 
   /** Returns whether more scripts are watched than before. */
-  #scan(block: Block): boolean {
+  #scan(block: Block, mayConflict: boolean): boolean {
     let grew = false;
     for (const [position, transaction] of block.transactions.entries()) {
       const isCoinbase = position === 0;
-      if (!isCoinbase) this.#markConflicts(transaction, block.height);
+      if (mayConflict && !isCoinbase) this.#markConflicts(transaction, block.height);
       grew = this.#put(transaction, block.height, isCoinbase) || grew;
     }
     return grew;

@@ -134,6 +134,11 @@ export class WalletStore {
     )?.conflict_height;
   }
 
+  /** Tells whether any transaction has no block, be it one that is in conflict. */
+  hasUnconfirmed(): boolean {
+    return this.#database.get('SELECT 1 FROM wallet_transactions WHERE block_height IS NULL LIMIT 1') !== undefined;
+  }
+
   /** Returns the txids of the transactions without a block that spend the output. */
   unconfirmedSpenders({ txid, outputIndex }: Outpoint): string[] {
     return this.#txids(
