@@ -17,16 +17,15 @@ export interface BackupFile {
    */
   read(): string | undefined;
   /**
-   * Writes the backup. It is on disk once this returns; a crash before that leaves the old one. Throws `StorageError`.
+   * Writes the backup that `encode` returns. It is on disk once this returns; a crash before that leaves the old one.
+   * Throws `StorageError`, and what `encode` throws.
    */
-  write(text: string): void;
+  write(encode: () => string): void;
   /**
    * Renames the present backup and returns its new name. It does not belong to this node, but somebody may still want
    * it.
    */
   setAside(): string;
-  /** If true, a new backup is not decoded before it is written. Only the mesh of an app's test sets this, to save time. */
-  readonly isTrusted?: boolean;
 }
 
 /** Returns the backup file of a data folder. */
@@ -34,7 +33,7 @@ export function backupFileIn(dataDir: string): BackupFile {
   const path = join(dataDir, BACKUP_FILE);
   return {
     read: () => (existsSync(path) ? readBackupFile(path) : undefined),
-    write: (text) => writeFileDurably(path, text),
+    write: (encode) => writeFileDurably(path, encode()),
     setAside: () => setAside(path),
   };
 }

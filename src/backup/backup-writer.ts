@@ -117,12 +117,8 @@ export class BackupWriter {
 
   /** Returns a backup of the channels as they are now. */
   current(): { readonly text: string; readonly numChannels: number } {
-    const { file, owner, randomBytes } = this.#options;
-    const content = this.content();
-    const text = encodeBackup(content, owner, randomBytes(NONCE_BYTES));
-    // A broken backup must show now, and not when somebody needs it.
-    if (file?.isTrusted !== true) decodeBackup(text, owner);
-    return { text, numChannels: content.channels.length };
+    const { encode, numChannels } = this.#draft();
+    return { text: encode(), numChannels };
   }
 
   /** Returns what a backup holds now. */
@@ -149,6 +145,19 @@ export class BackupWriter {
     };
   }
 
+  /** Fixes what a backup holds now, and returns the function that makes its text. */
+  #draft(): { readonly encode: () => string; readonly numChannels: number } {
+    const { owner, randomBytes } = this.#options;
+    const [content, nonce] = [this.content(), randomBytes(NONCE_BYTES)];
+    const encode = (): string => {
+      const text = encodeBackup(content, owner, nonce);
+      // A broken backup must show now, and not when somebody needs it.
+      decodeBackup(text, owner);
+      return text;
+    };
+    return { encode, numChannels: content.channels.length };
+  }
+
   #demand(): void {
     this.#options.onChanged?.();
     this.#isDue = true;
@@ -160,9 +169,9 @@ export class BackupWriter {
     if (file === undefined) return;
     let numChannels: number;
     try {
-      const current = this.current();
-      file.write(current.text);
-      numChannels = current.numChannels;
+      const draft = this.#draft();
+      file.write(draft.encode);
+      numChannels = draft.numChannels;
     } catch (error) {
       // The next turns do not try again, since the disk may stay as it is for long. `retry` does.
       this.#hasFailed = true;

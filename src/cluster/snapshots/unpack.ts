@@ -67,7 +67,7 @@ export async function unpack(
 function writeNode({ words, database: image, backup }: NodeImage, dataDir: string): void {
   mkdirSync(dataDir, { mode: 0o700 });
   writeSeedFile(dataDir, words, { randomBytes });
-  if (backup !== undefined) backupFileIn(dataDir).write(backup);
+  if (backup !== undefined) backupFileIn(dataDir).write(() => backup);
   const database = openDatabase({ path: join(dataDir, DATABASE_FILE) });
   try {
     restoreImage(database, image);

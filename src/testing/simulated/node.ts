@@ -48,8 +48,6 @@ export class MeshNode extends MeshProgram<Node> {
   readonly nodeId: NodeId;
   /** The next process has these options in place of the simulation's. */
   options: Partial<NodeOptions> = {};
-  /** This text stands for the channel backup in the data folder. */
-  backup: string | undefined;
   /** The next process restores this. */
   recovery: Recovery | undefined;
   /** The next process asks this for forwarding, in place of `MESH_FORWARDING`. */
@@ -65,6 +63,7 @@ export class MeshNode extends MeshProgram<Node> {
   readonly #world: MeshWorld;
   readonly #signer: Signer;
   #database: Database | undefined;
+  #backup: string | (() => string) | undefined;
   #conduct: Conduct | undefined;
 
   constructor(name: string, world: MeshWorld, random: Seeded, signer = signerOf(name)) {
@@ -81,6 +80,15 @@ export class MeshNode extends MeshProgram<Node> {
   /** The next process finds this database in its data folder. */
   set database(database: Database) {
     this.#database = database;
+  }
+
+  /** This text stands for the channel backup in the data folder. */
+  get backup(): string | undefined {
+    return typeof this.#backup === 'function' ? (this.#backup = this.#backup()) : this.#backup;
+  }
+
+  set backup(text: string | undefined) {
+    this.#backup = text;
   }
 
   /** Returns the node of the present process. Throws while the node is down. */
@@ -144,9 +152,9 @@ export class MeshNode extends MeshProgram<Node> {
       addressGap: 4,
       backupFile: {
         read: () => this.backup,
-        write: (text) => void (this.backup = text),
+        // An app's test reads few of the backups, so its mesh encodes only those.
+        write: (encode) => void (this.#backup = isStrict ? encode() : encode),
         setAside: () => 'aside',
-        isTrusted: !isStrict,
       },
       ...(this.recovery && { recovery: this.recovery }),
       ...this.options,

@@ -66,7 +66,8 @@ export class FakeBackupFile implements BackupFile {
     return this.text;
   }
 
-  write(text: string): void {
+  write(encode: () => string): void {
+    const text = encode();
     if (this.failure !== undefined) throw this.failure;
     this.writes += 1;
     this.text = text;

@@ -121,18 +121,13 @@ describe('the backup is written', () => {
     expect(content().scanFromHeight).toBe(0);
   });
 
-  it('only if it can be read again, unless the file is trusted', () => {
-    const outcomes = [false, true].map((isTrusted) => {
-      const { channels, turn, problems } = setUp(Object.assign(new FakeBackupFile(), { isTrusted }));
-      const broken = new FakeChannel(0);
-      broken.data.fundingSatoshis = -1n;
-      channels.push(broken);
-      return { writes: turn(broken), problems };
-    });
-    expect(outcomes).toMatchObject([
-      { writes: 0, problems: [{ code: 'backup_damaged' }] },
-      { writes: 1, problems: [] },
-    ]);
+  it('only if it can be read again', () => {
+    const { channels, turn, problems } = setUp();
+    const broken = new FakeChannel(0);
+    broken.data.fundingSatoshis = -1n;
+    channels.push(broken);
+    expect(turn(broken)).toBe(0);
+    expect(problems).toMatchObject([{ code: 'backup_damaged' }]);
   });
 
   it('again after a failure, with the next block or the next change, and not in every turn', () => {
@@ -188,8 +183,8 @@ describe('the file in the data folder', () => {
   it('is there whole, for its owner alone, in place of the one before', () => {
     const file = backupFileIn(folder);
     expect(file.read()).toBeUndefined();
-    file.write('one\n');
-    file.write('two\n');
+    file.write(() => 'one\n');
+    file.write(() => 'two\n');
     expect(file.read()).toBe('two\n');
     expect(readdirSync(folder)).toEqual([BACKUP_FILE]);
     expect(statSync(join(folder, BACKUP_FILE)).mode & 0o777).toBe(0o600);
@@ -198,7 +193,7 @@ describe('the file in the data folder', () => {
   it('is never lost when it is set aside', () => {
     const file = backupFileIn(folder);
     for (const text of ['one', 'two']) {
-      file.write(text);
+      file.write(() => text);
       file.setAside();
     }
     expect(readdirSync(folder).sort()).toEqual([`${BACKUP_FILE}.1`, `${BACKUP_FILE}.2`]);
