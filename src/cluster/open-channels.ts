@@ -1,10 +1,11 @@
 /** Opens the channels of the topology that are missing, and waits until they are usable and every node knows them. */
 import type { Output } from '../api/client.ts';
+import { listed } from '../listed.ts';
 import { openChannel } from '../topology/open.ts';
 import { isLasting, isUsable } from '../topology/site.ts';
 import { depthFor, type Topology, type TopologyChannel } from '../topology/topology.ts';
 import type { Cluster } from './cluster.ts';
-import { retelling } from './foreign/retell.ts';
+import { mendingGossip } from './foreign/lost-gossip.ts';
 import { fundWallets, waitForChain } from './funding.ts';
 import { channelOf, edgesOf } from './layout.ts';
 import type { NodeProcess } from './node-process.ts';
@@ -98,14 +99,14 @@ export async function waitForGossip({ nodes }: Cluster, all: readonly Edge[]): P
       const complete = graph.channels.filter(
         ({ policy1, policy2 }) => policy1 !== undefined && policy2 !== undefined,
       ).length;
-      const named = graph.nodes.filter(({ alias }) => alias !== undefined).length;
-      if (complete < edges.length || named < withChannel.size) {
-        return `${node.name} knows ${complete} of ${edges.length} channels and ${named} of ${withChannel.size} nodes`;
-      }
+      if (complete < edges.length) return `${node.name} knows ${complete} of ${edges.length} channels`;
+      const named = new Set(graph.nodes.filter(({ alias }) => alias !== undefined).map(({ nodeId }) => nodeId));
+      const unnamed = nodes.filter(({ id }, index) => withChannel.has(index) && !named.has(id));
+      if (unnamed.length > 0) return `${node.name} has no announcement of ${listed(unnamed.map(({ name }) => name))}`;
     }
     return undefined;
   };
-  await waitUntil('the gossip has reached every node', patienceMs(nodes), retelling(nodes, unheard));
+  await waitUntil('the gossip has reached every node', patienceMs(nodes), mendingGossip(nodes, unheard));
 }
 
 /** Returns the links that have no channel. Two nodes may have several, so each channel counts for one link only. */

@@ -7,7 +7,7 @@ import { assertRoomFor, oneAtATime, type Site } from '../../topology/site.ts';
 import { surveyTopology } from '../../topology/survey.ts';
 import type { Topology, TopologyChannel, TopologyNode } from '../../topology/topology.ts';
 import type { StartedCluster } from '../cluster.ts';
-import { retelling } from '../foreign/retell.ts';
+import { mendingGossip } from '../foreign/lost-gossip.ts';
 import { waitForChain } from '../funding.ts';
 import { layoutOf } from '../layout.ts';
 import type { NodeProcess } from '../node-process.ts';
@@ -153,7 +153,7 @@ export class TopologyControl {
         waitUntil(
           what,
           patienceMs(cluster.nodes),
-          retelling(cluster.nodes, async () => missing()),
+          mendingGossip(cluster.nodes, async () => missing()),
         ),
     };
   }

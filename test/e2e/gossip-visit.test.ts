@@ -1,0 +1,25 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { bringGossip, fetchGossip } from '../../src/cluster/foreign/gossip-visit.ts';
+import type { NodeProcess } from '../../src/cluster/node-process.ts';
+import { NetworkError } from '../../src/network/errors.ts';
+import { startTestCluster } from '../harness/cluster/programs.ts';
+
+const hostOf = ({ id, options }: NodeProcess) => ({ id, port: options.lightningPort! });
+
+it('visits bring a channel to a node without peers, and leave no peer behind', { timeout: 180_000 }, async () => {
+  const cluster = await startTestCluster(3, [{ opener: 0, accepter: 1, capacitySat: 1_000_000n }]);
+  onTestFinished(() => cluster.stop());
+  const [alice, bob, carol] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];
+  const { channels } = await alice.client.graph();
+  expect((await carol.client.graph()).channels).toEqual([]);
+
+  // Nobody has the first channel, and the ids do not ascend.
+  const gossip = await fetchGossip(hostOf(alice), ['9999x1x0', channels[0]!.shortChannelId]);
+  await bringGossip(hostOf(carol), gossip);
+  await expect.poll(async () => (await carol.client.graph()).channels, { timeout: 30_000 }).toEqual(channels);
+  const aliases = async () => (await carol.client.graph()).nodes.map(({ alias }) => alias ?? '').sort();
+  await expect.poll(aliases, { timeout: 30_000 }).toEqual(['alice', 'bob']);
+  await expect.poll(async () => (await carol.client.peers()).peers, { timeout: 30_000 }).toEqual([]);
+
+  await expect(fetchGossip({ ...hostOf(alice), id: bob.id }, [])).rejects.toBeInstanceOf(NetworkError);
+});
