@@ -232,14 +232,18 @@ export class LiveChannel {
     return this.#actor.getSnapshot().can({ type: 'placeNeeded' });
   }
 
-  /** The channel waits for its peer's `funding_signed`, and this one is valid. */
-  isFundedBy(message: MessageOf<'funding_signed'>): boolean {
+  /** The channel waits for its peer's `funding_signed`. */
+  get awaitsFundingSigned(): boolean {
     const { lifecycle } = this.value;
-    const isDue = typeof lifecycle === 'object' && 'opening' in lifecycle && lifecycle.opening === 'awaitingSignature';
+    return typeof lifecycle === 'object' && 'opening' in lifecycle && lifecycle.opening === 'awaitingSignature';
+  }
+
+  /** Tells whether the `funding_signed` that the channel waits for is valid. */
+  isFundedBy(message: MessageOf<'funding_signed'>): boolean {
     // The last entry of the journal holds `#points`. This question is no event, so the points that it asks for go into
     // a new object. The message is copied, since `violationOf` keeps its answer by message.
     this.#points = {};
-    return isDue && violationOf(this.#actor.getSnapshot().context, { ...message }) === undefined;
+    return violationOf(this.#actor.getSnapshot().context, { ...message }) === undefined;
   }
 
   /** Gives the event to the chart and adds an entry to the journal. Throws `ChannelFaultError` if the machine threw. */

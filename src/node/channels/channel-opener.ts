@@ -110,7 +110,8 @@ export class ChannelOpener {
   signed(channel: LiveChannel, message: MessageOf<'funding_signed'>, bytes: Uint8Array, turn: Turn): void {
     const { index: channelIndex } = channel;
     const batch = this.#batches.get(channelIndex);
-    if (batch === undefined || !channel.isFundedBy(message)) {
+    // A channel that is alone checks the signature itself, since no other could broadcast meanwhile.
+    if (!batch || !channel.awaitsFundingSigned || (batch.channels.length > 1 && !channel.isFundedBy(message))) {
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'message', message }, bytes });
       return;
     }
