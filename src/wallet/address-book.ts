@@ -30,8 +30,7 @@ export class AddressBook {
   /** Returns the chain's next address. Before that, it writes that the address was given out. */
   next(chain: 0 | 1): WalletAddress {
     const index = this.#store.nextIndex(chain);
-    this.#store.setNextIndex(chain, index + 1);
-    this.watchGap(chain);
+    this.#giveOut({ chain, index });
     return this.#at({ chain, index });
   }
 
@@ -50,14 +49,12 @@ export class AddressBook {
 
   /** Notes that the chain has a transaction for an address. Returns whether more addresses are watched than before. */
   markUsed({ chain, index }: AddressPath): boolean {
-    if (index < this.#store.nextIndex(chain)) return false;
-    this.#store.setNextIndex(chain, index + 1);
-    return this.watchGap(chain);
+    return index >= this.#store.nextIndex(chain) && this.#giveOut({ chain, index });
   }
 
   /** Watches the addresses that the gap limit asks for. Returns whether more are watched than before. */
-  watchGap(chain: 0 | 1): boolean {
-    const wanted = this.#store.nextIndex(chain) + this.#gapLimit;
+  watchGap(chain: 0 | 1, nextIndex = this.#store.nextIndex(chain)): boolean {
+    const wanted = nextIndex + this.#gapLimit;
     const watched = this.#store.watchedCount(chain);
     for (let index = watched; index < wanted; index++)
       this.#store.watch(this.#derive({ chain, index }), { chain, index });
@@ -75,6 +72,12 @@ export class AddressBook {
 
   addressOf(script: Uint8Array): string {
     return segwitAddress(script, this.#network);
+  }
+
+  /** Notes that the addresses up to this one are in use. Returns whether more are watched than before. */
+  #giveOut({ chain, index }: AddressPath): boolean {
+    this.#store.setNextIndex(chain, index + 1);
+    return this.watchGap(chain, index + 1);
   }
 
   #at(path: AddressPath): WalletAddress {
