@@ -1,5 +1,5 @@
 import { BLANK_IMAGE, imageOf, restoreImage, type DatabaseImage } from '../../storage/database-image.ts';
-import { openRewindable, type Database, type RewindableDatabase } from '../../storage/database.ts';
+import { openRewindable, type Database, type Migration, type RewindableDatabase } from '../../storage/database.ts';
 import { NODE_MIGRATIONS } from './node-migrations.ts';
 
 /** This many databases wait for the next mesh, which is enough for the largest topology. */
@@ -32,6 +32,12 @@ export class DatabaseLoans {
     loan.marked = image ?? migrate(database);
     database.mark();
     return database;
+  }
+
+  /** Tells whether a database began as that of a new node, and so has these migrations without a look at it. */
+  hasMigrated(database: Database, component: string, migrations: readonly Migration[]): boolean {
+    const isNew = this.#lent.some((loan) => loan.database === database && loan.marked === migrated);
+    return isNew && NODE_MIGRATIONS[component] === migrations;
   }
 
   /** Takes all databases back. Nobody may use them afterwards. */

@@ -130,7 +130,7 @@ export class MeshNode extends MeshProgram<Node> {
     const { name } = this;
     const node: Node = createNode({
       ...this.surroundings(process),
-      database: process.database(this.database),
+      database: this.#databaseIn(process),
       signer: this.#signer,
       chain: this.chainOf(process, (reason) => node.chainAlarms.away(reason?.message)),
       chainName: 'regtest',
@@ -160,6 +160,14 @@ export class MeshNode extends MeshProgram<Node> {
       ...this.options,
     });
     return node;
+  }
+
+  #databaseIn(process: MeshProcess): Database {
+    const { database } = this;
+    const migrate: Database['migrate'] = (component, migrations) => {
+      if (!this.#world.databases.hasMigrated(database, component, migrations)) database.migrate(component, migrations);
+    };
+    return Object.assign(process.database(database), { migrate });
   }
 
   #traced(network: Network): Network {
