@@ -5,36 +5,46 @@
 import { pbkdf2Sync } from 'node:crypto';
 import { percentile, table } from './figures.ts';
 
-/** A core counts as quiet while the reference takes at most so many times its least. */
-const QUIET_RATIO = 1.1;
+/** A core counts as quiet while the reference takes on average at most so many times its least. A busy one takes two. */
+const QUIET_RATIO = 1.4;
+/** A core can turn busy and quiet again within one timing, so the reference runs at this interval during the work. */
+const REFERENCE_EVERY_MS = 10;
 
 export interface Timing {
   readonly what: string;
+  /** The time of the references is left out. */
   readonly ms: number;
-  /** The longer one of the reference's times before and after the work. */
-  readonly referenceMs: number;
+  /** The reference took these times before, during and after the work. */
+  readonly referencesMs: readonly number[];
 }
 
 function reference(): number {
   const began = performance.now();
-  pbkdf2Sync('', '', 20_000, 64, 'sha512');
+  pbkdf2Sync('', '', 500, 64, 'sha512');
   return performance.now() - began;
 }
 
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
 /** Does the work, and adds its timing to the list. */
 export async function timed<Result>(timings: Timing[], what: string, work: () => Promise<Result>): Promise<Result> {
+  // The first call of a process loads the hash function.
+  reference();
   const before = reference();
+  const during: number[] = [];
+  const interval = setInterval(() => during.push(reference()), REFERENCE_EVERY_MS);
   const began = performance.now();
-  const result = await work();
-  const ms = performance.now() - began;
-  timings.push({ what, ms, referenceMs: Math.max(before, reference()) });
+  const result = await work().finally(() => clearInterval(interval));
+  const ms = performance.now() - began - sum(during);
+  timings.push({ what, ms, referencesMs: [before, ...during, reference()] });
   return result;
 }
 
 /** Returns a table with a row for each kind of work: its times on a quiet core, and all of them. */
 export function timingsTable(timings: readonly Timing[]): string {
-  const references = timings.map(({ referenceMs }) => referenceMs);
-  const isQuiet = ({ referenceMs }: Timing): boolean => referenceMs <= Math.min(...references) * QUIET_RATIO;
+  const references = timings.flatMap(({ referencesMs }) => referencesMs);
+  const quietMs = percentile(references, 0) * QUIET_RATIO;
+  const isQuiet = ({ referencesMs }: Timing): boolean => sum(referencesMs) / referencesMs.length <= quietMs;
   const columns = (some: readonly Timing[]): string[] => [String(some.length), spread(some.map(({ ms }) => ms))];
   const rows = [...new Set(timings.map(({ what }) => what))].map((what) => {
     const all = timings.filter((timing) => timing.what === what);
@@ -43,7 +53,7 @@ export function timingsTable(timings: readonly Timing[]): string {
   return table([
     ['ms: median (least to most)', 'runs', 'on a quiet core', 'runs', 'all'],
     ...rows,
-    ['the reference', '', '', String(references.length), spread(references)],
+    ['the reference, in µs', '', '', String(references.length), spread(references.map((ms) => ms * 1_000))],
   ]);
 }
 
