@@ -5,6 +5,7 @@
 import type { Block, Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { hash256 } from '../../protocols/crypto/hash.ts';
+import { witnessCommitmentOf } from './witness-commitment.ts';
 
 /** BIP 144 puts a marker and a flag after a transaction's version, and the witnesses before its lock time. */
 const [VERSION_BYTES, MARKER_BYTES, LOCK_TIME_BYTES] = [4, 2, 4];
@@ -13,12 +14,15 @@ const COINBASE_WTXID = new Uint8Array(32);
 
 /** Tells whether the header commits to the block's transactions and witnesses. `block` must be parsed from `raw`. */
 export function hasItsRoots(block: Block, raw: Uint8Array): boolean {
-  const { transactions = [], merkleRoot, witnessCommit } = block;
-  // Numbers with needless bytes would shift the transactions from where they are looked for.
-  if (raw.length !== block.byteLength()) return false;
+  const { transactions = [], merkleRoot } = block;
+  const [coinbase] = transactions;
+  let offset = transactions.reduce((start, each) => start - each.byteLength(), raw.length);
+  // Numbers with needless bytes would make the library read other bytes than are hashed here. The hashes show that
+  // everywhere but in the count of transactions and in the coinbase's witness.
+  if (coinbase === undefined || raw.length !== block.byteLength()) return false;
+  if (!equals(coinbase.toBuffer(), raw.subarray(offset, offset + coinbase.byteLength()))) return false;
   const txids: Uint8Array[] = [];
   const wtxids: Uint8Array[] = [];
-  let offset = transactions.reduce((start, each) => start - each.byteLength(), raw.length);
   for (const transaction of transactions) {
     const bytes = raw.subarray(offset, (offset += transaction.byteLength()));
     const txid = hash256(withoutWitnesses(transaction, bytes));
@@ -27,9 +31,11 @@ export function hasItsRoots(block: Block, raw: Uint8Array): boolean {
   }
   const root = rootOf(txids);
   if (root === undefined || merkleRoot === undefined || !equals(root, merkleRoot)) return false;
-  if (witnessCommit === undefined) return !block.hasWitness();
-  const [witnessRoot, reserved] = [rootOf(wtxids), transactions[0]?.ins[0]?.witness[0]];
-  return witnessRoot !== undefined && reserved !== undefined && equals(hashPair(witnessRoot, reserved), witnessCommit);
+  const [commitment, reserved] = [witnessCommitmentOf(coinbase), coinbase.ins[0]?.witness[0]];
+  // Some blocks from before segwit have a commitment, and no witnesses.
+  if (commitment === undefined || reserved === undefined) return !block.hasWitness();
+  const witnessRoot = rootOf(wtxids);
+  return witnessRoot !== undefined && equals(hashPair(witnessRoot, reserved), commitment);
 }
 
 function withoutWitnesses(transaction: Transaction, bytes: Uint8Array): Uint8Array {

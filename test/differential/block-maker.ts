@@ -1,8 +1,9 @@
 import { Block, Transaction } from 'bitcoinjs-lib';
 import { concat, fromString } from 'uint8arrays';
 import type { BlockNode } from '../../src/chain/embedded/block-node.ts';
-import { WITNESS_COMMITMENT_PREFIX, encodeCoinbaseHeight } from '../../src/chain/embedded/consensus/block.ts';
+import { encodeCoinbaseHeight } from '../../src/chain/embedded/consensus/block.ts';
 import { REGTEST_BITS, blockSubsidySat } from '../../src/chain/embedded/consensus/params.ts';
+import { WITNESS_COMMITMENT_PREFIX } from '../../src/chain/witness-commitment.ts';
 import type { Seeded } from '../../src/testing/seeded.ts';
 import { someScript } from './mutations.ts';
 

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { fetchBlock } from '../../../src/chain/answers.ts';
 import { hasItsRoots } from '../../../src/chain/block-roots.ts';
-import { WITNESS_COMMITMENT_PREFIX } from '../../../src/chain/embedded/consensus/block.ts';
 import { ChainAnswerError } from '../../../src/chain/errors.ts';
+import { WITNESS_COMMITMENT_PREFIX } from '../../../src/chain/witness-commitment.ts';
 
 const SEED = 23;
 const HEADER_BYTES = 80;
@@ -78,6 +78,22 @@ describe('the roots of a block', () => {
     transactions.push(transactionOf(1, item));
     expect(Block.calculateMerkleRoot(transactions)).toEqual(merkleRoot);
     expect(passes(block.toBuffer())).toBe(false);
+  });
+
+  it('are right if an output that is too short for a commitment follows the true one', () => {
+    const block = blockOf([item]);
+    const { transactions = [] } = block;
+    transactions[0]?.addOutput(WITNESS_COMMITMENT_PREFIX, 0n);
+    block.merkleRoot = Block.calculateMerkleRoot(transactions);
+    expect(passes(block.toBuffer())).toBe(true);
+  });
+
+  it('are wrong if a padded length in the witness of the coinbase shifts its lock time', () => {
+    const zeros = '00'.repeat(32);
+    const hex = hexOf(blockOf([item]).toBuffer());
+    const raw = bytesOf(hex.replace(`0120${zeros}00000000`, `01fd2000${zeros}0000`));
+    expect(Block.fromBuffer(raw).transactions?.[0]?.locktime).not.toBe(0);
+    expect(passes(raw)).toBe(false);
   });
 
   it('are wrong for a header alone, and with bytes after the last transaction', () => {

@@ -1,7 +1,8 @@
-import { Block, type TxOutput } from 'bitcoinjs-lib';
+import { Block } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { RunnelError } from '../../../../protocols/errors.ts';
-import { bytesOf, displayHash } from '../../../../protocols/hex.ts';
+import { displayHash } from '../../../../protocols/hex.ts';
+import { witnessCommitmentOf } from '../../witness-commitment.ts';
 import { RejectedError } from '../rejection.ts';
 import { type LockContext, isFinal } from './locks.ts';
 import {
@@ -32,12 +33,6 @@ export class BlockDecodeError extends RunnelError {
     super('block_decode', `expected a serialized Bitcoin block: ${reason}`, {}, options);
   }
 }
-
-/**
- * The script of a witness commitment begins with this prefix (BIP 141): OP_RETURN, a push of 36 bytes, and four magic
- * bytes.
- */
-export const WITNESS_COMMITMENT_PREFIX = bytesOf('6a24aa21a9ed');
 
 /**
  * Parses a block. Throws `BlockDecodeError` for anything that Bitcoin would not serialize in the same bytes. Bytes
@@ -135,7 +130,7 @@ export function checkBlockInContext(block: ChainBlock, context: LockContext): vo
  */
 export function withCoinbaseWitness(block: ChainBlock): ChainBlock {
   const [coinbase] = block.header.transactions ?? [];
-  const isWanted = coinbase?.outs.some(isWitnessCommitment) === true && !coinbase.hasWitnesses();
+  const isWanted = coinbase !== undefined && witnessCommitmentOf(coinbase) !== undefined && !coinbase.hasWitnesses();
   if (!isWanted || coinbase.ins.length === 0) return block;
   coinbase.setWitness(0, [new Uint8Array(32)]);
   return describeBlock(block.header);
@@ -165,7 +160,7 @@ function checkOwn(transaction: ChainTransaction): void {
 
 function checkWitnessCommitment({ header, transactions }: ChainBlock): void {
   const coinbase = transactions[0]?.transaction;
-  const commitment = coinbase?.outs.findLast(isWitnessCommitment);
+  const commitment = witnessCommitmentOf(coinbase);
   if (commitment === undefined) {
     if (transactions.some(({ transaction }) => transaction.hasWitnesses())) {
       throw new RejectedError('mutated', 'unexpected-witness', 'unexpected witness data found');
@@ -178,13 +173,9 @@ function checkWitnessCommitment({ header, transactions }: ChainBlock): void {
     throw new RejectedError('mutated', 'bad-witness-nonce-size', 'invalid witness reserved value size');
   }
   const root = Block.calculateMerkleRoot(header.transactions ?? [], true);
-  if (!equals(root, commitment.script.subarray(6, 38))) {
+  if (!equals(root, commitment)) {
     throw new RejectedError('mutated', 'bad-witness-merkle-match', 'witness merkle commitment mismatch');
   }
-}
-
-function isWitnessCommitment({ script }: TxOutput): boolean {
-  return script.length >= 38 && equals(script.subarray(0, 6), WITNESS_COMMITMENT_PREFIX);
 }
 
 /** Tells whether the hash meets the target in the header, and whether that target is no easier than regtest's. */
