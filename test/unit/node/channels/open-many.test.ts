@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
 import { faultsOf, journalFaults } from '../../../../src/testing/simulated/invariants.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../../src/testing/simulated/mesh.ts';
@@ -107,6 +107,24 @@ describe('channels that are opened together', () => {
       expectNone(party);
       expect(others(faultsOf(mesh))).toEqual([]);
     });
+  });
+
+  it.each([[['carol']], [PEERS]])("come to nothing with %j if carol's signature is wrong", async (names) => {
+    const { mesh, alice } = await gather('wrong signature');
+    const party = { mesh, alice, peers: names.map((name) => mesh.named(name)) };
+    const { opener } = alice.node;
+    const signed = opener.signed.bind(opener);
+    vi.spyOn(opener, 'signed').mockImplementation((channel, message, ...rest) => {
+      const flip = Number(channel.nodeId === mesh.named('carol').nodeId);
+      const signature = message.signature.map((byte, at) => (at === 63 ? byte ^ flip : byte));
+      signed(channel, { ...message, signature }, ...rest);
+    });
+    await expect(mesh.outcome(open(party))).rejects.toMatchObject({
+      code: 'open_failed',
+      message: expect.stringMatching(/commitment 0: .*signature/),
+    });
+    await mesh.runFor(1_000);
+    expectNone(party);
   });
 
   it('blame the peer that falls silent, and no other', async () => {
