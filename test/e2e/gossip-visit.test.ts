@@ -1,7 +1,11 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
+import { hexOf } from '../../protocols/hex.ts';
 import { bringGossip, fetchGossip } from '../../src/cluster/foreign/gossip-visit.ts';
 import type { NodeProcess } from '../../src/cluster/node-process.ts';
 import { NetworkError } from '../../src/network/errors.ts';
+import { signerOf } from '../../src/testing/simulated/signers.ts';
 import { startTestCluster } from '../harness/cluster/programs.ts';
 
 const hostOf = ({ id, options }: NodeProcess) => ({ id, port: options.lightningPort! });
@@ -22,4 +26,13 @@ it('visits bring a channel to a node without peers, and leave no peer behind', {
   await expect.poll(async () => (await carol.client.peers()).peers, { timeout: 30_000 }).toEqual([]);
 
   await expect(fetchGossip({ ...hostOf(alice), id: bob.id }, [])).rejects.toBeInstanceOf(NetworkError);
+});
+
+it('a visit gives up on a host that says nothing, and hangs up', { timeout: 60_000 }, async () => {
+  const server = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const host = { id: hexOf(signerOf('alice').node.nodeId), port: (server.address() as AddressInfo).port };
+  await expect(fetchGossip(host, [])).rejects.toBeInstanceOf(NetworkError);
+  // A server closes only when its connections have ended.
+  await once(server.close(), 'close');
 });

@@ -38,13 +38,16 @@ export function gapsIn(views: readonly View[]): Map<string, ChannelEnd[]> {
   );
 }
 
-/** Returns the ends of announced channels whose policy no node has. eclair can lose even its own. */
+/** Returns the ends of announced channels whose policy neither end has. eclair can lose even its own. */
 export function unheardPolicies(views: readonly View[]): ChannelEnd[] {
   const heard = new Set<string>();
-  for (const { shortChannelId, node1, node2, policy1, policy2 } of views.flatMap(({ graph }) => graph.channels)) {
-    heard.add(shortChannelId);
-    if (policy1 !== undefined) heard.add(`${shortChannelId} ${node1}`);
-    if (policy2 !== undefined) heard.add(`${shortChannelId} ${node2}`);
+  for (const { id, graph } of views) {
+    for (const { shortChannelId, node1, node2, policy1, policy2 } of graph.channels) {
+      if (id !== node1 && id !== node2) continue;
+      heard.add(shortChannelId);
+      if (policy1 !== undefined) heard.add(`${shortChannelId} ${node1}`);
+      if (policy2 !== undefined) heard.add(`${shortChannelId} ${node2}`);
+    }
   }
   return publicEnds(views).filter(({ channel, owner }) => heard.has(channel) && !heard.has(`${channel} ${owner}`));
 }

@@ -24,11 +24,12 @@ export function mendingGossip(nodes: readonly Node[], probe: Probe): Probe {
   if (nodes.every(({ implementation }) => implementation === undefined)) return probe;
   let dueAt = performance.now() + PATIENCE_MS;
   return async () => {
-    if (performance.now() > dueAt) {
+    const missing = await probe();
+    if (missing !== undefined && performance.now() > dueAt) {
       await bringLost(nodes.filter(({ state }) => state === 'up'));
       dueAt = performance.now() + PATIENCE_MS;
     }
-    return probe();
+    return missing;
   };
 }
 
@@ -57,7 +58,7 @@ async function bringLost(nodes: readonly Node[]): Promise<void> {
 
 /** Has a node announce a policy again. Nodes ignore one that stays the same, so it is changed and changed back. */
 async function repeatPolicy(client: Node['client'], channel: string): Promise<void> {
-  // Without a new value, `setpolicy` only tells the policy.
+  // Without a new value, `setpolicy` changes nothing, and tells the policy.
   const [now] = (await client.setpolicy({ channel })).channels;
   if (now === undefined) return;
   const { feeBaseMsat } = now.policy;

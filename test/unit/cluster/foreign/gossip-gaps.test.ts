@@ -63,9 +63,9 @@ describe('the gaps in the gossip of a cluster', () => {
 });
 
 describe('a policy must be announced again', () => {
-  const unheard = (lacks: NonNullable<Line['lacks']>) => unheardPolicies(viewsOf({ channels: ['ab'], lacks }));
+  const unheard = (lacks: NonNullable<Line['lacks']>) => unheardPolicies(viewsOf({ channels, lacks }));
 
-  it('if no node has it', () => {
+  it('if neither end has it, since only the ends are asked', () => {
     expect(unheard({ a: ['ab/b'], b: ['ab/b'] })).toEqual([{ channel: 'ab', owner: 'b' }]);
     expect(unheard({ a: ['ab'], b: ['ab/a'] })).toEqual([{ channel: 'ab', owner: 'a' }]);
   });
