@@ -151,7 +151,7 @@ export class BackupWriter {
     const [content, nonce] = [this.content(), randomBytes(NONCE_BYTES)];
     const encode = (): string => {
       const text = encodeBackup(content, owner, nonce);
-      // A broken backup must show now, and not when somebody needs it.
+      // A broken backup must show before it replaces a good one.
       decodeBackup(text, owner);
       return text;
     };
