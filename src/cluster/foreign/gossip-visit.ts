@@ -14,7 +14,7 @@ import { defaultNetworkLimits } from '../../network/limits.ts';
 import { PeerLink } from '../../network/peer-link.ts';
 
 const VISIT_TIMEOUT_MS = 3_000;
-/** lnd drops the gossip of a peer that leaves before it is checked. */
+/** A node may answer the ping before it has checked the gossip, so the visitor stays this much longer. */
 const LINGER_MS = 300;
 
 export interface Host {
