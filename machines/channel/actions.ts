@@ -4,6 +4,7 @@ import { negotiated } from './context.ts';
 import { receiveCommitment, receiveRevocation, signCommitment } from './dance.ts';
 import * as ending from './ending.ts';
 import { deadlineIn, failureOf, offline, placeOf, unexpected, violationIn } from './event-readings.ts';
+import { nextEstimate, withEstimate } from './fee-exposure.ts';
 import * as negotiating from './negotiating.ts';
 import { ownOpeningViolation } from './opening-rules.ts';
 import * as opening from './opening.ts';
@@ -141,6 +142,9 @@ export const channelActions = {
   ),
   removeHtlc: removal(true),
   rememberRemoval: removal(false),
+  noteEstimate: step('feeEstimate', ({ data }, { feeratePerKw }) => ({
+    data: { feeEstimatePerKw: undefined, ...withEstimate(nextEstimate(data, feeratePerKw)) },
+  })),
   proposeFeerate: step('setFeerate', (context, { feeratePerKw }) => updates.proposeFeerate(context, feeratePerKw)),
   receiveFeerate: step('update_fee', updates.receiveFeerate),
   signCommitment: always(signCommitment),

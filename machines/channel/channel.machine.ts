@@ -31,6 +31,7 @@ export const channelMachine = channelSetup.createMachine({
       { actions: 'failOnPeerError' },
     ],
     warning: {},
+    feeEstimate: { actions: 'noteEstimate' },
     addHtlc: { actions: 'refuseHtlcNotNormal' },
     removeHtlc: [{ guard: online, actions: 'removeHtlc' }, { actions: 'rememberRemoval' }],
     '*': { guard: 'isPeerMessage', actions: ['warnOfUnexpected', 'dropConnection'] },

@@ -94,7 +94,10 @@ export type ChannelPublicKeys = Pick<
   'fundingPubkey' | 'revocationBasepoint' | 'paymentBasepoint' | 'delayedPaymentBasepoint' | 'htlcBasepoint'
 >;
 
-export interface NewChannel extends Pick<ChannelData, 'channelType' | 'isZeroConf' | 'localAlias'> {
+export interface NewChannel extends Pick<
+  ChannelData,
+  'channelType' | 'isZeroConf' | 'localAlias' | 'feeEstimatePerKw'
+> {
   readonly channelIndex: number;
   readonly isOpener: boolean;
   readonly openedAtHeight: number;

@@ -150,6 +150,8 @@ export interface ChannelData {
   readonly toRemoteMsat: Msat;
   readonly feeratePerKw: number;
   readonly feeUpdates: readonly FeeUpdate[];
+  /** This node's own estimate bounds the commitments' fees. Absent while it is too low to matter. */
+  readonly feeEstimatePerKw?: number | undefined;
   /** The peer refused our latest update_fee, which had proposed this feerate. */
   readonly refusedFeeratePerKw?: number;
   /**

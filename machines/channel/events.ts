@@ -58,6 +58,8 @@ export type ExternalChannelEvent =
   | AddHtlcCommand
   | { readonly type: 'removeHtlc'; readonly id: bigint; readonly removal: HtlcRemoval }
   | { readonly type: 'setFeerate'; readonly feeratePerKw: number }
+  /** This is the node's own estimate, by which it bounds the fees of commitments. */
+  | { readonly type: 'feeEstimate'; readonly feeratePerKw: number }
   /** The user wants the channel quiescent (BOLT 2, "Channel Quiescence"). */
   | { readonly type: 'quiesce' }
   /** The channel has been paused for a minute. */

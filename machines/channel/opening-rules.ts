@@ -9,6 +9,7 @@ import { FORMAT } from './balances.ts';
 import { channelTypeOf, hasVariation, variations } from './channel-type.ts';
 import type { ChannelData } from './data.ts';
 import { hasNegotiated, type ChannelFeature } from './features.ts';
+import { feeShareViolation, highestFeerate } from './fee-exposure.ts';
 import { LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from './policy.ts';
 import { ChannelViolation, firstViolation, must, type Verdict } from './violation.ts';
 
@@ -47,7 +48,7 @@ export function openChannelViolation(data: ChannelData, policy: ChannelPolicy, m
         message.fundingSatoshis,
         'error',
       ),
-    () => feerateViolation(policy, message.feeratePerKw),
+    () => feerateViolation(policy, highestFeerate(data, policy), message.feeratePerKw),
     () => sideViolation(policy, message, message.fundingSatoshis),
     () => reserveViolation(data, message, 'open_reserve_below_our_dust'),
     () => beginningViolation(message),
@@ -61,8 +62,12 @@ export function ownOpeningViolation(data: ChannelData, policy: ChannelPolicy, pu
   return firstViolation(
     () => fundsViolation(policy, terms, 'this node'),
     () => featureViolation(data),
-    () => feerateViolation(policy, feeratePerKw),
+    () => feerateViolation(policy, highestFeerate(data, policy), feeratePerKw),
     () => beginningViolation(terms),
+    () => {
+      const costMsat = toMsat(openerCost(FORMAT, feeratePerKw, 0));
+      return feeShareViolation(policy, feeratePerKw, costMsat, toMsat(fundingSatoshis) - pushMsat);
+    },
   );
 }
 
@@ -191,13 +196,14 @@ function channelTypeViolation(data: ChannelData, channelType: Uint8Array | undef
  */
 export function feerateViolation(
   policy: ChannelPolicy,
+  highestPerKw: number,
   feeratePerKw: number,
   answer: 'warning' | 'error' = 'error',
 ): Verdict {
   return must(
-    feeratePerKw >= policy.minFeeratePerKw && feeratePerKw <= policy.maxFeeratePerKw,
+    feeratePerKw >= policy.minFeeratePerKw && feeratePerKw <= highestPerKw,
     'feerate_out_of_bounds',
-    `feerate_per_kw of ${policy.minFeeratePerKw} to ${policy.maxFeeratePerKw}`,
+    `feerate_per_kw of ${policy.minFeeratePerKw} to ${highestPerKw}`,
     feeratePerKw,
     answer,
   );

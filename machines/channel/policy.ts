@@ -30,12 +30,13 @@ export interface ChannelPolicy extends Depths {
   readonly minFundingSatoshis: Sat;
   readonly maxFundingSatoshis: Sat;
   readonly minFeeratePerKw: number;
+  /** No estimate lifts the feerate of a commitment above this (see fee-exposure.ts). */
   readonly maxFeeratePerKw: number;
   readonly maxDustHtlcExposureMsat: Msat;
 }
 
 /** Channels live under this edition of the rules, and new journal entries are written under it. */
-const CURRENT_EDITION = 2;
+const CURRENT_EDITION = 3;
 
 /**
  * A channel of this size or more is large, and needs option_support_large_channel (BOLT 2, "The open_channel Message").
@@ -64,6 +65,10 @@ export const defaultPolicy: ChannelPolicy = {
   reasonableDepth: 6,
   irrevocableDepth: 100,
 };
+
+/** Tells whether a replay must decide by rules that are older than this edition. */
+export const isBeforeEdition = (later: number, { edition = 1 }: Pick<ChannelPolicy, 'edition'>): boolean =>
+  edition < later;
 
 /** Tells whether a replay must decide by the first edition of the rules. */
 export const isFirstEdition = ({ edition = 1 }: Pick<ChannelPolicy, 'edition'>): boolean => edition === 1;

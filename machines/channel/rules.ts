@@ -33,7 +33,8 @@ const rules: Rules = {
   funding_created: fundingCreatedViolation,
   funding_signed: fundingSignedViolation,
   channel_ready: () => undefined,
-  update_add_htlc: ({ data, htlcs }, message) => addViolation(negotiated(data), htlcs, message),
+  update_add_htlc: ({ data, htlcs, environment }, message) =>
+    addViolation(negotiated(data), environment.policy, htlcs, message),
   update_fulfill_htlc: ({ htlcs }, message) => removalViolation(htlcs, message),
   update_fail_htlc: ({ htlcs }, message) => removalViolation(htlcs, message),
   update_fail_malformed_htlc: ({ htlcs }, message) => removalViolation(htlcs, message),

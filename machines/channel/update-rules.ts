@@ -3,12 +3,13 @@ import { sha256 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { maxOf, minOf, toMsat } from '../../protocols/units.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
-import { stageOf } from '../htlc/htlc-states.ts';
+import { stageOf, type Side } from '../htlc/htlc-states.ts';
 import type { HtlcTable } from '../htlc/htlc-table.ts';
 import type { StateSums } from '../htlc/htlc-tally.ts';
 import { affordability, feerateOf } from './balances.ts';
 import type { NegotiatedChannel } from './data.ts';
 import type { AddHtlcCommand } from './events.ts';
+import { exposureViolation, feeShareViolation, highestFeerate, standingFeerate } from './fee-exposure.ts';
 import { feerateViolation } from './opening-rules.ts';
 import type { ChannelPolicy } from './policy.ts';
 import { ChannelViolation, firstViolation, must, type Verdict } from './violation.ts';
@@ -102,6 +103,7 @@ export function offerViolation(
         `at most ${policy.maxDustHtlcExposureMsat} msat in HTLCs too small for an output`,
         maxOf(theirs.dustMsat, ours.dustMsat),
       ),
+    () => exposureViolation(channel, policy, htlcs, 'local', { amountMsat: add.amountMsat }),
   );
 }
 
@@ -130,6 +132,7 @@ export function repeatsAdd(htlcs: HtlcTable, { id }: MessageOf<'update_add_htlc'
  */
 export function addViolation(
   channel: NegotiatedChannel,
+  policy: ChannelPolicy,
   htlcs: HtlcTable,
   message: MessageOf<'update_add_htlc'>,
 ): Verdict {
@@ -167,6 +170,8 @@ export function addViolation(
         `the sender to keep at least ${keepMsat} msat`,
         ours.remoteMsat,
       ),
+    // To fail the HTLC back would be too late: the peer would have our signature for a commitment with it.
+    () => exposureViolation(channel, policy, htlcs, 'remote', { amountMsat: message.amountMsat }),
   );
 }
 
@@ -223,7 +228,7 @@ export function feeUpdateViolation(
   const keepMsat = toMsat(channel.local.channelReserveSatoshis) + ours.openerCostMsat;
   return firstViolation(
     () => must(!channel.isOpener, 'fee_not_opener', 'update_fee from the opener only', 'one from the accepter'),
-    () => feerateViolation(policy, message.feeratePerKw, 'warning'),
+    () => newFeerateViolation(channel, policy, htlcs, 'remote', feeratePerKw),
     () =>
       must(
         ours.remoteMsat >= keepMsat,
@@ -231,6 +236,25 @@ export function feeUpdateViolation(
         `the opener to keep at least ${keepMsat} msat`,
         ours.remoteMsat,
       ),
+  );
+}
+
+/**
+ * Checks a new feerate against our bounds. One that is no higher than the present one adds no risk, however far our
+ * estimate is below it.
+ */
+function newFeerateViolation(
+  channel: NegotiatedChannel,
+  policy: ChannelPolicy,
+  htlcs: HtlcTable,
+  by: Side,
+  feeratePerKw: number,
+): Verdict {
+  if (feeratePerKw <= standingFeerate(channel))
+    return feerateViolation(policy, policy.maxFeeratePerKw, feeratePerKw, 'warning');
+  return (
+    feerateViolation(policy, highestFeerate(channel, policy), feeratePerKw, 'warning') ??
+    exposureViolation(channel, policy, htlcs, by, { feeratePerKw })
   );
 }
 
@@ -244,14 +268,17 @@ export function mayProposeFeerate(
   htlcs: HtlcTable,
   feeratePerKw: number,
 ): boolean {
-  if (feerateViolation(policy, feeratePerKw) !== undefined) return false;
+  if (newFeerateViolation(channel, policy, htlcs, 'local', feeratePerKw) !== undefined) return false;
   const reserveMsat = toMsat(channel.remote.channelReserveSatoshis);
   return (['local', 'remote'] as const).every((side) => {
     const { localMsat, openerCostMsat } = affordability(channel, htlcs, side, 'all', 'local', 0n, {
       feeratePerKw,
       spareHtlcs: 1,
     });
-    return localMsat >= reserveMsat + openerCostMsat;
+    const isTooDear =
+      feeratePerKw > channel.feeratePerKw &&
+      feeShareViolation(policy, feeratePerKw, openerCostMsat, channel.toLocalMsat) !== undefined;
+    return !isTooDear && localMsat >= reserveMsat + openerCostMsat;
   });
 }
 

@@ -267,6 +267,7 @@ export const channelData = object<ChannelData>({
   feeUpdates: z
     .array(object<FeeUpdate>({ feeratePerKw: count, state: htlcState, isRefused: z.literal(true).optional() }))
     .max(MAX_FEE_UPDATES),
+  feeEstimatePerKw: count.optional(),
   refusedFeeratePerKw: count.optional(),
   // The peer has at most two commitments that are not revoked.
   replacedCommitments: z

@@ -82,6 +82,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
     pathKey: bytes(33).optional(),
   }),
   removeHtlc: event('removeHtlc', { id: amount, removal: htlcRemoval }),
+  feeEstimate: event('feeEstimate', { feeratePerKw: count }),
   setFeerate: event('setFeerate', { feeratePerKw: count }),
   close: event('close', { scriptpubkey: script.optional(), feeratePerKw: count, isChosen: z.boolean().optional() }),
   closingFeerate: event('closingFeerate', { feeratePerKw: count }),

@@ -41,6 +41,8 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     disconnect(nodeId, reason) {
       options.logger.warn({ peer: nodeId }, `closing the connection: ${reason}`);
       void peers.disconnect(nodeId, reason);
+      // If a channel refused the peer's feerate by an old estimate, it takes it on the next connection.
+      parts.feeEstimate.refresh();
     },
     broadcastFunding: (transaction) => funding.broadcastFunding(transaction),
     broadcastEnding: (transaction) => funding.broadcastEnding(transaction),
@@ -69,6 +71,7 @@ function channelChanged(
   const nodeId = hexOf(channel.data.remoteNodeId);
   opener.changed(channel);
   accepter.changed(channel);
+  if (channel.data.failure?.code === 'feerate_out_of_bounds' && channel.isEnded) parts.feeEstimate.refresh();
   endings.changed(channel);
   parts.trustedFundings.changed(channel);
   backups.changed(channel);
@@ -180,7 +183,8 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
         .update(feed.height)
         .catch((error: unknown) =>
           logger.debug({ err: error }, 'the chain gave no feerate: those of the channels stay as they are'),
-        );
+        )
+        .finally(() => parts.feeEstimate.refresh());
     },
     onEnd: onFatal,
   };

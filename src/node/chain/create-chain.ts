@@ -11,6 +11,7 @@ import { Sweeper } from '../../sweep/sweeper.ts';
 import { Wallet } from '../../wallet/wallet.ts';
 import { alarmEvent } from '../channels/channel-events.ts';
 import { SpareScript } from '../channels/spare-script.ts';
+import { FeeEstimate } from '../fees/fee-estimate.ts';
 import { reserveFor } from '../fees/fee-reserve.ts';
 import { FeeUpdater } from '../fees/fee-updater.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -39,6 +40,7 @@ export interface ChainParts {
   readonly sweeper: Sweeper;
   readonly endings: Endings;
   readonly fees: FeeUpdater;
+  readonly feeEstimate: FeeEstimate;
 }
 
 /** Makes the parts that work with the chain. When `stopping` is aborted, no call waits for the chain any longer. */
@@ -110,5 +112,6 @@ export function createChain(
       schedule,
     }),
     fees: new FeeUpdater({ chain, channels, dispatcher, alarms }),
+    feeEstimate: new FeeEstimate({ chain, channels, submit, logger }),
   };
 }

@@ -1,6 +1,7 @@
 import { equals, fromString } from 'uint8arrays';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { OPENING_TIMEOUT_MS } from '../../../machines/channel/deadlines.ts';
+import { withEstimate } from '../../../machines/channel/fee-exposure.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
@@ -26,6 +27,8 @@ export interface ChannelAccepterOptions {
   /** The owner lets these peers use their channels before the funding confirms. */
   readonly zeroConfPeers: readonly NodeId[];
   readonly blockHeight: () => number;
+  /** Returns the estimate that bounds the fees of commitments, in sat per 1,000 weight. */
+  readonly feeEstimate: () => number;
 }
 
 /**
@@ -74,6 +77,7 @@ export class ChannelAccepter {
       ...acceptedTerms(this.#options.featuresWith(nodeId), message, isTrusted),
       localAlias: this.#options.newAlias(),
       announce: false,
+      ...withEstimate(this.#options.feeEstimate()),
       feeratePerKw: message.feeratePerKw,
       openingFeeratePerKw: message.feeratePerKw,
       shutdownScript: newScript(),

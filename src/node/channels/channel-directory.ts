@@ -1,6 +1,7 @@
 import { affordableMsat, isFull, spendableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { exceedsDustExposure } from '../../../machines/channel/dust.ts';
+import { isNearExposureLimit } from '../../../machines/channel/fee-exposure.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/short-ids.ts';
 import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
@@ -106,6 +107,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       if (isChainOld()) return true;
       const channel = channels.get(channelIndex);
       if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;
+      if (isNearExposureLimit(negotiated(channel.data), channelPolicy, channel.htlcs)) return true;
       return exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat);
     },
     offeredHtlcs: (channelIndex) =>

@@ -3,6 +3,7 @@ import { batchMachine } from '../../../machines/batch/batch.machine.ts';
 import type { BatchEffect, BatchEvent, FundRequest } from '../../../machines/batch/batch.ts';
 import type { ChannelData, ChannelFailure } from '../../../machines/channel/data.ts';
 import { OPENING_TIMEOUT_MS } from '../../../machines/channel/deadlines.ts';
+import { highestProposal, withEstimate } from '../../../machines/channel/fee-exposure.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { Msat, NodeId, Sat } from '../../../protocols/units.ts';
@@ -49,6 +50,8 @@ export interface ChannelOpenerOptions {
   readonly newScript: () => Uint8Array;
   readonly newAlias: () => bigint;
   readonly blockHeight: () => number;
+  /** Returns the estimate that bounds the fees of commitments, in sat per 1,000 weight. */
+  readonly feeEstimate: () => number;
   readonly logger: Pick<Logger, 'error'>;
 }
 
@@ -147,6 +150,7 @@ export class ChannelOpener {
   #create(request: OpenRequest): LiveChannel {
     const { nodeId, amountSat, announce, closeTo, feeratePerKw, fundingFeeratePerKw } = request;
     const { channels, randomBytes, chainHash, newScript, blockHeight } = this.#options;
+    const estimated = withEstimate(this.#options.feeEstimate());
     return channels.create({
       isOpener: true,
       openedAtHeight: blockHeight(),
@@ -157,7 +161,9 @@ export class ChannelOpener {
       ...offeredTerms(this.#options.featuresWith(nodeId), request),
       localAlias: this.#options.newAlias(),
       announce,
-      feeratePerKw,
+      ...estimated,
+      // The peer may not have seen a spike that began after the last block. The feerate follows with the next ones.
+      feeratePerKw: Math.min(feeratePerKw, highestProposal(estimated)),
       openingFeeratePerKw: fundingFeeratePerKw,
       shutdownScript: closeTo ?? newScript(),
       isScriptPromised: closeTo !== undefined,

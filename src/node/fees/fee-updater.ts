@@ -1,3 +1,4 @@
+import { highestProposal } from '../../../machines/channel/fee-exposure.ts';
 import { namesClosingFee } from '../../../machines/channel/negotiating.ts';
 import type { Alarms } from '../../alarms/alarms.ts';
 import { RoundAlarms } from '../../alarms/round-alarms.ts';
@@ -16,7 +17,13 @@ import { closingFeerate, commitmentFeerate, isNear } from './feerates.ts';
 const PATIENCE_BLOCKS = 36;
 
 /** The states of a channel that a mutual close can still end. */
-const OPEN: ReadonlySet<string> = new Set(['confirming', 'normal', 'shuttingDown', 'negotiatingClose', 'signingClose']);
+export const OPEN: ReadonlySet<string> = new Set([
+  'confirming',
+  'normal',
+  'shuttingDown',
+  'negotiatingClose',
+  'signingClose',
+]);
 
 export interface FeeUpdaterOptions {
   readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
@@ -56,7 +63,9 @@ export class FeeUpdater {
     this.#alarms.settle();
   }
 
-  #updateCommitment(channel: LiveChannel, wanted: number, height: number): void {
+  #updateCommitment(channel: LiveChannel, todays: number, height: number): void {
+    // The channel still has the estimate of the block before, and so may the peer.
+    const wanted = Math.min(todays, Math.max(highestProposal(channel.data), channel.data.feeratePerKw));
     const {
       index,
       data: { feeratePerKw, refusedFeeratePerKw },

@@ -1,12 +1,19 @@
+import { USUAL_FEERATE_PER_KW } from '../../../machines/channel/fee-exposure.ts';
 import type { Chain } from '../../chain/chain.ts';
+import { FeeEstimateUnavailableError } from '../../chain/errors.ts';
+
+export type FeeChain = Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
 
 /**
  * A commitment with anchors only has to reach the mempool in time, since its child pays for the block: BOLT 2,
  * "Updating Fees: update_fee".
  */
 const COMMITMENT_TARGET_BLOCKS = 12;
-/** 10 sat per virtual byte, the same limit as in lnd and eclair. */
-const MAX_COMMITMENT_FEERATE_PER_KW = 2_500;
+/**
+ * Core Lightning's commitments follow its estimate for so many blocks. The other implementations choose less, unless
+ * their mempool's floor is higher.
+ */
+const BOUND_TARGET_BLOCKS = 100;
 /**
  * A proposed feerate stays until the estimate has moved by more than `isNear` allows. The mempool's floor may rise by
  * as much in the meantime.
@@ -22,6 +29,23 @@ const THRESHOLD_PERCENT = 20;
 export const isNear = (feeratePerKw: number, other: number): boolean =>
   Math.abs(feeratePerKw - other) * 100 < THRESHOLD_PERCENT * other;
 
+/** Returns the chain's estimate, or undefined if it has none. */
+async function estimateFor(chain: FeeChain, targetBlocks: number): Promise<number | undefined> {
+  try {
+    return await chain.feeratePerKw(targetBlocks);
+  } catch (error) {
+    if (error instanceof FeeEstimateUnavailableError) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * The estimate by which channels bound the fees of their commitments. A node without one cannot tell a calm day from a
+ * busy one, so it assumes the usual feerate.
+ */
+export const boundingEstimate = async (chain: FeeChain): Promise<number> =>
+  (await estimateFor(chain, BOUND_TARGET_BLOCKS)) ?? Math.max(USUAL_FEERATE_PER_KW, await chain.floorFeeratePerKw());
+
 /**
  * The feerate for commitments of channels that this node opens. It only has to get a commitment into the mempool: if
  * one is broadcast, the child that spends its anchor pays for the block. A higher feerate would lock more of the
@@ -30,7 +54,7 @@ export const isNear = (feeratePerKw: number, other: number): boolean =>
 export async function commitmentFeerate(chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>): Promise<number> {
   const estimate = await chain.feeratePerKw(COMMITMENT_TARGET_BLOCKS);
   const floor = await chain.floorFeeratePerKw();
-  return Math.max(Math.min(estimate, MAX_COMMITMENT_FEERATE_PER_KW), Math.ceil(floor * FLOOR_MARGIN));
+  return Math.max(Math.min(estimate, USUAL_FEERATE_PER_KW), Math.ceil(floor * FLOOR_MARGIN));
 }
 
 /** The feerate for a mutual close whose owner names none. */

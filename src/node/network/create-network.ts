@@ -45,7 +45,7 @@ export interface NetworkParts {
 
 type Earlier = { readonly nodeId: NodeId; readonly dispatcher: Dispatcher } & StreamRows &
   Pick<ChannelParts, 'channels' | 'policies'> &
-  Pick<ChainParts, 'startChain' | 'wallet' | 'closingScript' | 'feed' | 'alarms' | 'funding'>;
+  Pick<ChainParts, 'startChain' | 'wallet' | 'closingScript' | 'feed' | 'alarms' | 'funding' | 'feeEstimate'>;
 
 export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkParts {
   const { database, clock, chainHash, network, logger, randomBytes, peerTiming, feeUpdateRate, weights } = options;
@@ -94,6 +94,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   });
   const announcements = new OwnAnnouncements(policies, announcer);
   const opening = {
+    feeEstimate: () => earlier.feeEstimate.feeratePerKw,
     channels,
     dispatcher,
     clock,

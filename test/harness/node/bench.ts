@@ -112,6 +112,7 @@ export class Bench {
       chainHash: REGTEST_CHAIN_HASH,
       newScript: () => Uint8Array.from([0, 20, ...digest(`address ${this.#addresses++}`).subarray(0, 20)]),
       blockHeight: () => this.blockHeight,
+      feeEstimate: () => 1_000,
       featuresWith: () => undefined,
       newAlias: () => newAlias(this.channels, (size) => new Uint8Array(size)),
     };

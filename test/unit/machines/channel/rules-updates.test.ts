@@ -100,7 +100,12 @@ describe('update_fee (BOLT 2, "Updating Fees: update_fee")', () => {
     ['too high', 'feerate_out_of_bounds', 'warning', { feeratePerKw: 250_001 }],
   ]);
   // Alice keeps 10,000 sat of reserve, and has 690,000 - 500,000 sat besides two HTLCs of 10,000.
-  cases(() => paidOut(500_000_000n), 'update_fee', [
+  const inSpike = () => {
+    const made = paidOut(500_000_000n);
+    made.pair.bob.send({ type: 'feeEstimate', feeratePerKw: 100_000 });
+    return made;
+  };
+  cases(inSpike, 'update_fee', [
     ['more than the opener has', 'fee_unaffordable', 'warning', { feeratePerKw: 122_000 }],
   ]);
 });

@@ -163,6 +163,7 @@ describe('a feerate', () => {
     [250_001, false],
   ])('of %i: proposed if it is within bounds and the opener has it (%s)', (feeratePerKw, proposed) => {
     const pair = paying(700_000_000n);
+    for (const party of [pair.alice, pair.bob]) party.send({ type: 'feeEstimate', feeratePerKw: 100_000 });
     pair.alice.send({ type: 'setFeerate', feeratePerKw });
     expect(pair.alice.outbox).toHaveLength(proposed ? 1 : 0);
     crossSign(pair);

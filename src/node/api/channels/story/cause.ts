@@ -79,6 +79,8 @@ export function causeOf(scene: Scene): string | undefined {
     }
     case 'setFeerate':
       return unlessSent(`this node considered a feerate of ${perVbyte(event.feeratePerKw)}, and did not propose it`);
+    case 'feeEstimate':
+      return `the estimated feerate that bounds the fees of commitments became ${perVbyte(event.feeratePerKw)}`;
     case 'closingFeerate':
       return `the estimated feerate for a close became ${perVbyte(event.feeratePerKw)}`;
     case 'quiesce':
