@@ -11,17 +11,21 @@ const MISC_ERROR = -1;
 const hashSchema = z.string().regex(/^[0-9a-f]{64}$/);
 const heightSchema = z.number().int().min(0).max(0x7fffffff);
 
+/** A pattern with a repeated group would overflow the stack of the regular expression on a block of 4.2 MB. */
+const hexSchema = z.string().refine((text) => text.length % 2 === 0 && !/[^0-9a-f]/.test(text), 'expected hex');
+
 const txOut = z.object({
   confirmations: z.number().int().min(0),
   value: z.number(),
-  scriptPubKey: z.object({ hex: z.string().regex(/^([0-9a-f]{2})*$/) }),
+  coinbase: z.boolean().optional(),
+  scriptPubKey: z.object({ hex: hexSchema }),
 });
 export type TxOut = z.output<typeof txOut>;
 
 /** Describes the fields of bitcoind's answers that this node reads. Other fields are not checked. */
 export const answers = {
   hash: hashSchema,
-  hex: z.string().regex(/^([0-9a-f]{2})*$/),
+  hex: hexSchema,
   blockchainInfo: z.object({ chain: z.string(), blocks: heightSchema, bestblockhash: hashSchema }),
   /** `getblockchaininfo`, read to learn how far the backend has come. */
   progress: z.object({

@@ -39,6 +39,8 @@ export interface UnspentOutput {
   readonly amountSat: Sat;
   readonly script: Uint8Array;
   readonly confirmations: number;
+  /** Only `unspentOutput` tells this. */
+  readonly isCoinbase?: true;
 }
 
 /** Answers what the node asks of the chain, typed and checked, over any `ChainRpc`. */

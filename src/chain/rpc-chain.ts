@@ -44,7 +44,8 @@ export interface RpcChainOptions {
   /** The interval at which `follow` looks for a new block. */
   readonly pollIntervalMs?: number;
   /**
-   * The feerate if the backend has no estimate. The default is 1,000 sat/kw on regtest; other networks have no default.
+   * The feerate if the backend has no estimate. The default is 1,000 sat/kw on regtest, and the mempool's floor on the
+   * other test networks. Mainnet has no default.
    */
   readonly fallbackFeeratePerKw?: number;
   /** Estimates above this feerate are lowered to it. */
@@ -153,7 +154,9 @@ export class RpcChain implements Chain {
     outputIndex: number,
   ): Promise<(UnspentOutput & { tipHash: string }) | undefined> {
     const output = await ask(this.#options.rpc, answers.anyTxOut, 'gettxout', [txid, outputIndex, true]);
-    return output === null ? undefined : { tipHash: output.bestblock, ...outputOf(`${txid}:${outputIndex}`, output) };
+    if (output === null) return undefined;
+    const found = { tipHash: output.bestblock, ...outputOf(`${txid}:${outputIndex}`, output) };
+    return output.coinbase === true ? { ...found, isCoinbase: true } : found;
   }
 
   async feeratePerKw(targetBlocks: number): Promise<number> {
@@ -179,7 +182,10 @@ export class RpcChain implements Chain {
   async #fallback(targetBlocks: number): Promise<number> {
     const { fallbackFeeratePerKw } = this.#options;
     if (fallbackFeeratePerKw !== undefined) return fallbackFeeratePerKw;
-    if ((await this.network()) === 'regtest') return REGTEST_FALLBACK_FEERATE_PER_KW;
+    const network = await this.network();
+    if (network === 'regtest') return REGTEST_FALLBACK_FEERATE_PER_KW;
+    // A test network may stay too quiet for estimates. On mainnet the floor says nothing about what blocks take.
+    if (network !== 'main') return this.floorFeeratePerKw();
     throw new FeeEstimateUnavailableError(targetBlocks);
   }
 

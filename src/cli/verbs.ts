@@ -243,7 +243,7 @@ function priceFromText(field: Field, flags: string, text: string): unknown {
 }
 
 /** Returns the feerate in sat per 1,000 weight units. Throws if it is malformed or out of bounds. */
-function feerateFromText(text: string): number {
+export function feerateFromText(text: string): number {
   const feeratePerKw = parseFeerate(text);
   if (feeratePerKw === undefined)
     throw new InvalidArgumentError('Expected a feerate such as 10sat/vB, 2500sat/kw or 2500, which is in sat/kw.');

@@ -1,5 +1,5 @@
 /** `runnel stream open` and `runnel stream close`: a stream channel is opened and closed together with the payee. */
-import { Argument } from 'commander';
+import { Argument, Option } from 'commander';
 import { z } from 'zod';
 import { toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../amounts.ts';
@@ -9,7 +9,7 @@ import { exitStatus, NotDoneError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
 import { renderStreams } from '../render/streams.ts';
 import { json } from '../text.ts';
-import { UsageError } from '../verbs.ts';
+import { feerateFromText, UsageError } from '../verbs.ts';
 import { urlOf } from './fetch-request.ts';
 import { noAnswer } from './fetch.ts';
 import type { LocalVerb } from './local-verbs.ts';
@@ -36,12 +36,18 @@ export const streamOpenVerb: LocalVerb = {
     new Argument('<url or node>', 'An address there that costs money; or a node id, or the alias of a connected node'),
     new Argument('<sat>', 'What can be spent there at most (in sat)'),
   ],
-  options: [],
-  async run({ args: [place = '', amount = ''], json: asJson, findNode, surroundings }) {
+  options: [
+    new Option(
+      '--feerate <feerate>',
+      'Feerate of the funding transaction, in sat per 1,000 weight units (default: an estimate for 6 blocks). Other units: 10sat/vB',
+    ).argParser(feerateFromText),
+  ],
+  async run({ args: [place = '', amount = ''], options, json: asJson, findNode, surroundings }) {
+    const feeratePerKw = options['feerate'] as number | undefined;
     const capacitySat = toSatFloor(readAmountMsat(amount, { unit: 'sat', isWholeSat: true }));
     if (isNodeName(place)) {
       const { createClient } = await import('../../api/client.ts');
-      const stream = await createClient(await findNode()).openstream({ nodeId: place, capacitySat });
+      const stream = await createClient(await findNode()).openstream({ nodeId: place, capacitySat, feeratePerKw });
       return print(stream, asJson, surroundings.out);
     }
     const url = urlOf(place);
@@ -59,8 +65,9 @@ export const streamOpenVerb: LocalVerb = {
       const message = `${url.host} is paid on ${terms.network}, and this node is on ${network}`;
       throw new NotDoneError(exitStatus.failed, 'wrong_network', message, 'choose another node with --host');
     }
+    const funding = fundingFor(url.origin + url.pathname, terms, capacitySat);
     // The purse is a secret, which `runnel stream purse` shows to those who want it.
-    const { purse: _, ...stream } = await client.fundstream(fundingFor(url.origin + url.pathname, terms, capacitySat));
+    const { purse: _, ...stream } = await client.fundstream({ ...funding, feeratePerKw });
     await print(stream, asJson, surroundings.out);
   },
 };

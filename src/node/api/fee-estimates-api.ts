@@ -90,7 +90,7 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const amountSat = toSatFloor(data.toLocalMsat);
     const own = force === true ? ownCommitment(channel) : undefined;
     if (own !== undefined) return { feeSat: forcedCost(channel, own).feeSat, amountSat };
-    const feerate = feeratePerKw ?? (await closingFeerate(chain));
+    const feerate = feeratePerKw ?? (await closingFeerate(chain, data));
     if (hasNegotiated(data, 'option_simple_close'))
       return { feeSat: termsAt(data, 'local', feerate)?.feeSatoshis ?? 0n, amountSat };
     // The opener alone pays for the mutual close: BOLT 2, "Legacy Closing Negotiation: closing_signed".

@@ -8,7 +8,14 @@ import type { LiveChannel } from '../../channels/live-channel.ts';
 import { perVbyte } from '../../feerates.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import { nameOf } from '../chain/endings.ts';
-import { closingFeerate, commitmentFeerate, isNear } from './feerates.ts';
+import {
+  CLOSING_TARGET_BLOCKS,
+  COMMITMENT_TARGET_BLOCKS,
+  commitmentFeerateAt,
+  estimateFor,
+  highestClosingFeerate,
+  isNear,
+} from './feerates.ts';
 
 /**
  * Six hours, after which a feerate that the peer refused is proposed again. Some peers answer each proposal by closing
@@ -48,16 +55,19 @@ export class FeeUpdater {
     this.#alarms = new RoundAlarms(options.alarms);
   }
 
-  /** Must be called with each block. Rejects if the chain has no estimate. */
+  /** Must be called with each block. Without an estimate the feerates stay, unless the mempool's floor passes them. */
   async update(height: number): Promise<void> {
     const { chain, channels } = this.#options;
     const paid = [...channels.all()].filter(({ data, lifecycle }) => namesClosingFee(data) && OPEN.has(lifecycle));
     if (paid.length > 0) {
-      const commitment = await commitmentFeerate(chain);
-      const closing = await closingFeerate(chain);
+      const commitment = await estimateFor(chain, COMMITMENT_TARGET_BLOCKS);
+      const closing = await estimateFor(chain, CLOSING_TARGET_BLOCKS);
+      const floor = await chain.floorFeeratePerKw();
       for (const channel of paid) {
-        if (channel.data.isOpener) this.#updateCommitment(channel, commitment, height);
-        this.#updateClosing(channel, closing, height);
+        const { data } = channel;
+        if (data.isOpener)
+          this.#updateCommitment(channel, commitmentFeerateAt(commitment ?? data.feeratePerKw, floor), height);
+        this.#updateClosing(channel, closing ?? Math.max(data.closing.feeratePerKw, floor), height);
       }
     }
     this.#alarms.settle();
@@ -80,13 +90,16 @@ export class FeeUpdater {
     if (isWanted && !isPutOff && channel.isUsable) this.#submit(channel, 'setFeerate', wanted);
   }
 
-  #updateClosing(channel: LiveChannel, wanted: number, height: number): void {
+  #updateClosing(channel: LiveChannel, todays: number, height: number): void {
     const {
       index,
       data: {
         closing: { feeratePerKw, refusedFeeratePerKw },
       },
     } = channel;
+    // A close that has begun keeps its feerate, to which the owner may have agreed.
+    const isBegun = channel.lifecycle !== 'confirming' && channel.lifecycle !== 'normal';
+    const wanted = Math.min(todays, Math.max(highestClosingFeerate(channel.data), isBegun ? feeratePerKw : 0));
     const isRefused = feeratePerKw === refusedFeeratePerKw;
     if (isRefused) {
       this.#alarms.raise(

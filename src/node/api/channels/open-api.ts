@@ -38,7 +38,7 @@ export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> 
     const promise = closeTo === undefined ? {} : { closeTo: promisedScript(node, closeTo, peers) };
     const feerates = {
       fundingFeeratePerKw: feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS)),
-      feeratePerKw: await commitmentFeerate(chain),
+      feeratePerKw: await commitmentFeerate(chain, feeratePerKw),
     };
     const opened = await opener.open(
       wanted.map(({ nodeId, amountSat, pushMsat = common.pushMsat, private: isPrivate = common.private }) => ({

@@ -98,7 +98,7 @@ async function closeTogether(
   if (isBegun && feeratePerKw !== undefined && address === undefined) return changeFee(node, channel, feeratePerKw);
   if (lifecycle !== 'normal' && lifecycle !== 'confirming') throw refusal(node, channel, false);
   const scriptpubkey = address === undefined ? undefined : addressToScript(address, bitcoinNetwork(chainName));
-  const feerate = feeratePerKw ?? (await closingFeerate(chain));
+  const feerate = feeratePerKw ?? (await closingFeerate(chain, channel.data));
   await askToClose(node, channel, { scriptpubkey, feeratePerKw: feerate, isChosen: feeratePerKw !== undefined });
   const own = channel.value.connection === 'offline' ? ownCommitment(channel) : undefined;
   return { ...summaryOf(node, shownLive(node, channel)), ...(own && { ifForced: forcedCost(channel, own) }) };

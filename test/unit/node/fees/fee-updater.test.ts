@@ -60,6 +60,18 @@ describe.each(['legacy', 'simple'])('what the chain asks for today, before a %s 
     expect(feeratePerKw).toBeLessThan(20_200);
   });
 
+  it('takes no more than half of a small balance when the peer asks for a close in a spike', async () => {
+    await mesh.outcome(mesh.pay(alice!, bob!, 960_000_000n));
+    await mesh.runFor(1_000);
+    await mesh.chain.setFees({ estimate: 200_000 });
+    await mesh.mine(1);
+    await mesh.runFor(1_000);
+    const before = alice!.node.wallet.balance().confirmedSat;
+    await mesh.outcome(close(bob!, { feeratePerKw: 1_000 }));
+    await closedAt();
+    expect(alice!.node.wallet.balance().confirmedSat - before).toBeGreaterThanOrEqual(20_000n);
+  });
+
   it('gives way to what the opener names, also once the close has begun', async () => {
     mesh.cut(alice!, bob!);
     await mesh.until('the link is down', () =>
@@ -91,6 +103,8 @@ describe('a feerate that the peer refused', () => {
       data: {
         isOpener: true,
         shortChannelId: 1n,
+        toLocalMsat: 1_000_000_000n,
+        localShutdownScript: new Uint8Array(22),
         feeratePerKw: 1_000,
         closing: { feeratePerKw: estimate, ...closing },
         ...data,
