@@ -22,9 +22,10 @@ import {
 } from './event-readings.ts';
 import type { ChannelEvent } from './events.ts';
 import { hasNegotiated } from './features.ts';
+import { isImmature } from './maturity.ts';
 import * as negotiating from './negotiating.ts';
 import { ownOpeningViolation } from './opening-rules.ts';
-import { isFirstEdition } from './policy.ts';
+import { isBeforeEdition, isFirstEdition } from './policy.ts';
 import * as quiescence from './quiescence.ts';
 import { hasFallenBehind, isAwaitingRevocation } from './reestablish.ts';
 import { refusesFeerate } from './refused-feerate.ts';
@@ -94,6 +95,7 @@ export const channelSetup = setup({
     isDeepEnough: ({ context, event }) =>
       event.type === 'fundingDepth' &&
       event.depth >= Math.max(1, context.data.minimumDepth) &&
+      (!isImmature(event) || isBeforeEdition(3, context.environment.policy)) &&
       paysFunding(context, event),
     paysSomethingElse: ({ context, event }) =>
       event.type === 'fundingDepth' && event.depth > 0 && !paysFunding(context, event),

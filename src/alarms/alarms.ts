@@ -63,6 +63,8 @@ export type AlarmCode =
 export interface AlarmDetails {
   /** Says what is wrong and what helps, for people. */
   readonly message: string;
+  /** Replaces the advice for the code, where that does not fit the cause. */
+  readonly advice?: string | undefined;
   readonly channelIndex?: number;
 }
 

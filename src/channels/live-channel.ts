@@ -11,6 +11,7 @@ import { negotiated, type ChannelEnvironment } from '../../machines/channel/cont
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
+import { isImmature } from '../../machines/channel/maturity.ts';
 import type { ChannelPolicy } from '../../machines/channel/policy.ts';
 import { localCommitment } from '../../machines/channel/requests.ts';
 import { violationOf } from '../../machines/channel/rules.ts';
@@ -83,6 +84,13 @@ export type Lifecycle =
 /** Returns the top state of the lifecycle, such as `opening` or `normal`. */
 export const lifecycleOf = ({ lifecycle }: ChannelStateValue): Lifecycle =>
   (typeof lifecycle === 'string' ? lifecycle : Object.keys(lifecycle)[0]) as Lifecycle;
+
+/**
+ * Tells whether this node counts on the funding: a block holds it and a commitment can spend it, or the channel is
+ * zero-conf and nothing speaks against it.
+ */
+export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
+  confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
 
 type UnionToIntersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void
   ? I
@@ -164,9 +172,8 @@ export class LiveChannel {
     return this.data.confirmation !== undefined;
   }
 
-  /** This node counts on the funding: a block holds it, or the channel is zero-conf and nothing speaks against it. */
   get isFunded(): boolean {
-    return this.isConfirmed || this.value.announcement === 'trusted';
+    return isFunded(this);
   }
 
   /** The channel accepts HTLCs: it is connected, reestablished, in its normal state and not paused. */

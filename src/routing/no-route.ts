@@ -105,7 +105,7 @@ export class ConstraintTally {
 
 /** The message has one of these after the number of channels that the constraint rules out. */
 const EXPLANATIONS: Readonly<Record<Constraint, string>> = {
-  local_offline: 'of our own offline',
+  local_offline: 'of our own offline or paused',
   local_balance: 'of our own with too little that can be sent',
   local_htlc_limits: 'of our own with limits that rule this amount out',
   excluded: 'excluded for this amount, by the request or because it failed there earlier in this payment',

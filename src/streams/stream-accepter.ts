@@ -1,4 +1,5 @@
 import { equals } from 'uint8arrays/equals';
+import { COINBASE_MATURITY } from '../../machines/channel/maturity.ts';
 import { derivePublicKey } from '../../machines/commitment/keys.ts';
 import { scriptHashOutput, streamScript } from '../../machines/stream/script.ts';
 import type { StreamTerms, Voucher } from '../../machines/stream/terms.ts';
@@ -68,6 +69,11 @@ export class StreamAccepter {
     for (let attempt = 1; attempt <= TRIES; attempt++) {
       const output = await chain.unspentOutput(displayTxid(txid), outputIndex);
       checkOutput(terms, output);
+      // No closing transaction could spend it, and any reorg of its block would undo it for good.
+      if (output.isCoinbase === true && output.confirmations < COINBASE_MATURITY) {
+        const problem = `a coinbase funds the stream channel: offer it once that has ${COINBASE_MATURITY} confirmations`;
+        throw new StreamError('stream_unfunded', problem);
+      }
       const accepted = await dispatcher.inTurn(() =>
         tip()?.hash === output.tipHash
           ? this.#add({ terms, payeeSalt, voucher, shop }, output.confirmations)

@@ -1,9 +1,8 @@
+import { COINBASE_MATURITY } from '../../machines/channel/maturity.ts';
 import type { Coin } from './records.ts';
 import type { WalletStore } from './store.ts';
 import type { WalletBalance } from './types.ts';
 
-/** Consensus: an output of a coinbase can be spent from the 100th block after its own. */
-const COINBASE_MATURITY = 100;
 /** Bitcoin Core's limit on the length of a chain of unconfirmed transactions, with the new one. */
 const MAX_UNCONFIRMED_CHAIN = 25;
 

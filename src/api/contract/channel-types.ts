@@ -101,7 +101,17 @@ export const channelSummary = z
     paused: z
       .boolean()
       .optional()
-      .meta({ description: 'True while the channel is quiescent or becomes so, for a minute at most; else absent' }),
+      .meta({
+        description:
+          'True while the channel waits for its funding, or for a minute at most while it is quiescent; else absent',
+      }),
+    waitsForFunding: z
+      .boolean()
+      .optional()
+      .meta({
+        description:
+          'True while an open channel takes no payments because no commitment could spend its funding, as after a reorg; else absent',
+      }),
     opener: z.enum(['local', 'remote']),
     announced: z.boolean().meta({ description: 'Whether the network learns of the channel; false for a private one' }),
     capacitySat: sat,

@@ -27,7 +27,7 @@ export function renderChannels({ channels }: Output<'channels'>): string {
       channel.shortChannelId ?? (channel.zeroConf && channel.localScidAlias) ?? channel.channelId.slice(0, 16),
       channel.alias ?? channel.nodeId.slice(0, 12),
       stateOf(channel),
-      channel.paused === true ? 'paused' : channel.connection,
+      linkOf(channel),
       channel.capacitySat,
       formatMsat(channel.localMsat),
       formatMsat(channel.remoteMsat),
@@ -39,13 +39,17 @@ export function renderChannels({ channels }: Output<'channels'>): string {
   );
 }
 
+const linkOf = ({ paused, connection }: Output<'channels'>['channels'][number], why = ''): string =>
+  paused === true && connection === 'online' ? `paused${why}` : connection;
+
 /**
  * Returns the state of a channel. If the channel is closing, the text also says how, and how far this has come. `(!)`
  * marks a channel that failed or is frozen.
  */
-function stateOf({ state, closing, error, zeroConf }: Output<'channels'>['channels'][number]): string {
+function stateOf({ state, closing, error, zeroConf, waitsForFunding }: Output<'channels'>['channels'][number]): string {
   if (state === 'normal' && error === undefined && zeroConf !== undefined && zeroConf !== 'confirmed')
     return `${state} (funding ${zeroConf})`;
+  if (waitsForFunding === true && error === undefined) return `${state} (funding unconfirmed)`;
   if (closing === undefined) return error === undefined ? state : `${state} (!)`;
   const { kind, confirmations, confirmationsNeeded } = closing;
   if (confirmations >= confirmationsNeeded) return `${state} (${kind})`;
@@ -88,7 +92,7 @@ export function renderChannel(channel: Channel): string {
       'zero-conf': channel.zeroConf && `funding ${channel.zeroConf}`,
       state: channel.state,
       statechart: renderState(channel.stateValue),
-      link: channel.paused === true ? 'paused for quiescence' : channel.connection,
+      link: linkOf(channel, channel.waitsForFunding === true ? ' until its funding confirms' : ' for quiescence'),
       error: channel.error,
       'opened by': channel.opener === 'local' ? 'us' : 'the peer',
       announced: channel.announced,

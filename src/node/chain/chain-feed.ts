@@ -1,6 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcing.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/deadlines.ts';
+import { depthNeeded } from '../../../machines/channel/maturity.ts';
 import { revokedNumberOf } from '../../../machines/channel/spending.ts';
 import type { Block, BlockRef, ChainEvent } from '../../chain/chain.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
@@ -212,12 +213,13 @@ export class ChainFeed {
 
   /** Tells a channel how deep its funding is now, as long as the channel waits for depth. */
   #deepen(channel: LiveChannel, height: number, turn: Turn): void {
-    const { confirmation, minimumDepth } = channel.data;
+    const { confirmation } = channel.data;
     if (confirmation === undefined) {
       this.#timeOut(channel, height, turn);
       return;
     }
-    if (confirmation.blockHeight >= height || confirmation.depth >= Math.max(minimumDepth, ANNOUNCEMENT_DEPTH)) return;
+    const needed = Math.max(depthNeeded(channel.data), ANNOUNCEMENT_DEPTH);
+    if (confirmation.blockHeight >= height || confirmation.depth >= needed) return;
     tell(channel, { ...confirmation, type: 'fundingDepth', depth: height - confirmation.blockHeight + 1 }, turn);
   }
 

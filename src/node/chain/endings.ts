@@ -4,7 +4,7 @@ import { isStuck } from '../../../machines/channel/simple-closes.ts';
 import type { Claim } from '../../../machines/onchain/claim.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { AlarmCode, Alarms } from '../../alarms/alarms.ts';
+import type { AlarmCode, AlarmDetails, Alarms } from '../../alarms/alarms.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Logger } from '../../logging.ts';
@@ -34,7 +34,7 @@ export interface EndingsOptions {
 }
 
 /** The alarm for each way in which a channel must not end. */
-const alarming: Readonly<Record<string, { readonly code: AlarmCode; readonly message: string }>> = {
+const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDetails>> = {
   revoked: {
     code: 'peer_cheated',
     message: 'the peer broadcast a commitment that it had revoked: the node is taking all of the money',
@@ -51,7 +51,9 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode; readonly mes
   orphaned: {
     code: 'funding_lost',
     message:
-      'a reorg has removed the funding from the chain, and it has not come back: money received over the channel may be lost',
+      'a reorg has removed the funding from the chain, and it has not come back: the channel takes no payments, and money received over it may be lost',
+    advice:
+      'wait: the channel goes on once its funding is in a block again; only if the coins of the funding were spent otherwise is the channel lost',
   },
   stuck: {
     code: 'close_stuck',
@@ -63,11 +65,11 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode; readonly mes
   },
 };
 
-const frozen = {
+const frozen: (typeof alarming)[string] = {
   code: 'channel_frozen',
   message:
     'a fault in this node has frozen the channel: it ignores blocks and messages until the node is restarted; report the fault',
-} as const;
+};
 
 /**
  * Gives the sweeper what ending channels may claim, and the commitments that wait for a block. This happens after each
@@ -159,7 +161,11 @@ export class Endings {
     const key = `channel-${index}`;
     for (const { code } of [frozen, ...Object.values(alarming)]) if (code !== due?.code) alarms.clear(code, key);
     if (due !== undefined)
-      alarms.raise(due.code, key, { message: `channel ${nameOf(channel)}: ${due.message}`, channelIndex: index });
+      alarms.raise(due.code, key, {
+        message: `channel ${nameOf(channel)}: ${due.message}`,
+        advice: due.advice,
+        channelIndex: index,
+      });
   }
 
   /** Whether no signed simple close can confirm soon. A peer whose chain is ahead may lock one for a few blocks. */

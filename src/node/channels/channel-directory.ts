@@ -58,7 +58,8 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         isDisabled: lifecycle !== 'normal',
         isUsable: channel.isUsable && !channels.isFrozen(channel.index),
         isAnnounced: channel.value.announcement === 'announced',
-        receivableMsat: lifecycle === 'normal' ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n,
+        receivableMsat:
+          lifecycle === 'normal' && channel.isFunded ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n,
         inbound:
           shortChannelId === undefined
             ? undefined

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import { derivePublicKey } from '../../../machines/commitment/keys.ts';
+import { scriptHashOutput, streamScript } from '../../../machines/stream/script.ts';
+import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { RpcChain } from '../../../src/chain/rpc-chain.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 import { StreamAccepter, type StreamAccepterOptions } from '../../../src/streams/stream-accepter.ts';
 import type { PayeeStream } from '../../../src/streams/stream.ts';
@@ -30,4 +34,36 @@ it('returns a known channel only for its own keys, whoever names it', async () =
   expect(await accepter.accept(offer)).toBe(known);
   const forged = { ...offer, terms: { ...offered, payerKey: keyOf(4) } };
   await expect(accepter.accept(forged)).rejects.toMatchObject({ code: 'stream_signature' });
+});
+
+it('refuses a channel that a coinbase funds until a transaction can spend that', async () => {
+  const terms = { ...offered, payeeKey: derivePublicKey(payeePoint, payeeSalt) };
+  const signature = secp256k1.sign(new VoucherHashes(terms).of(1_000n), new Uint8Array(32).fill(2));
+  const offerAt = (confirmations: number): Promise<PayeeStream> => {
+    const answer = {
+      bestblock: '0'.repeat(64),
+      confirmations,
+      value: 0.0002,
+      scriptPubKey: { hex: hexOf(scriptHashOutput(streamScript(terms))) },
+      coinbase: true,
+    };
+    const clock = new VirtualClock();
+    const margins = { minCapacitySat: 20_000n, leastBlocks: 60, mostBlocks: 2_100, confirmations: 3 };
+    return new StreamAccepter({
+      streams: { payeeOf: () => undefined, all: () => [], put: () => {}, steps: { margins } },
+      channels: { takeIndex: () => 0 },
+      signer: { payeePoint },
+      chain: new RpcChain({ rpc: { call: async () => answer }, clock }),
+      dispatcher: { inTurn: async (work: () => unknown) => work() },
+      clock,
+      tip: () => ({ height: 1_000, hash: answer.bestblock }),
+    } as unknown as StreamAccepterOptions).accept({
+      terms: offered,
+      payeeSalt,
+      voucher: { totalMsat: 1_000n, signature },
+      shop: 'radio',
+    });
+  };
+  await expect(offerAt(99)).rejects.toThrow('a coinbase funds the stream channel');
+  expect((await offerAt(100)).state).toBe('open');
 });

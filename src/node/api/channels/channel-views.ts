@@ -3,6 +3,7 @@ import { spendableMsat } from '../../../../machines/channel/balances.ts';
 import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
+import { depthNeeded } from '../../../../machines/channel/maturity.ts';
 import { STEPS } from '../../../../machines/forwarding/balance-fee.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
@@ -10,7 +11,7 @@ import { toMsat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { ChannelManager } from '../../../channels/channel-manager.ts';
 import { failureWords } from '../../../channels/entry-words.ts';
-import { lifecycleOf } from '../../../channels/live-channel.ts';
+import { isFunded, lifecycleOf } from '../../../channels/live-channel.ts';
 import { settlementOf } from '../../../channels/settlement.ts';
 import type { Towers } from '../../../cover/towers.ts';
 import type { ChannelUpdates } from '../../network/channel-updates.ts';
@@ -63,7 +64,8 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   const { data, value } = snapshot;
   const pending = ENDING.has(lifecycleOf(value)) ? pendingOf(node, shown, here).view : undefined;
   const nodeId = hexOf(data.remoteNodeId);
-  const isNegotiated = data.remote !== undefined;
+  const isNormal = data.remote !== undefined && lifecycleOf(value) === 'normal';
+  const lacksFunding = isNormal && !isFunded(snapshot);
   const { localMsat, remoteMsat, pending: unsettled } = settlementOf(snapshot, committed);
   const alias = aliasOf(node, nodeId);
   const reason = data.failure === undefined ? error : failureWords(data.failure);
@@ -77,16 +79,15 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
     state: lifecycleOf(value),
     stateValue: wholeValue(value),
     connection: value.connection,
-    ...(quiescenceOf(value) !== undefined && { paused: true }),
+    ...((quiescenceOf(value) !== undefined || lacksFunding) && { paused: true }),
+    ...(lacksFunding && { waitsForFunding: true }),
     opener: data.isOpener ? 'local' : 'remote',
     announced: data.announce,
     capacitySat: data.fundingSatoshis,
     localMsat,
     remoteMsat,
-    spendableMsat:
-      isNegotiated && lifecycleOf(value) === 'normal' ? spendableMsat(negotiated(data), htlcs, 'local') : 0n,
-    receivableMsat:
-      isNegotiated && lifecycleOf(value) === 'normal' ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n,
+    spendableMsat: isNormal && !lacksFunding ? spendableMsat(negotiated(data), htlcs, 'local') : 0n,
+    receivableMsat: isNormal && !lacksFunding ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n,
     numHtlcs: unsettled.length,
     ...(reason !== undefined && { error: reason }),
     ...(pending && { ...(pending.closing && { closing: pending.closing }), limboSat: pending.totals.limboSat }),
@@ -111,7 +112,7 @@ export function detailOf(
     ...summaryOf(node, shown, here),
     feeratePerKw: data.feeratePerKw,
     fundingConfirmations: confirmationsOf(data, node.height),
-    minimumDepth: data.minimumDepth,
+    minimumDepth: depthNeeded(data),
     ...termsView(data, node.options.chainName),
     ...(commitments && { commitments }),
     limits: { local: limitsOf(data.local), ...(data.remote && { remote: limitsOf(data.remote) }) },

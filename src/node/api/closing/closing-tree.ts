@@ -1,4 +1,5 @@
 import { equals } from 'uint8arrays';
+import { depthNeeded } from '../../../../machines/channel/maturity.ts';
 import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
@@ -45,7 +46,7 @@ export function closingTree(
     txid: displayTxid(data.funding.txid),
     amountSat: data.fundingSatoshis,
     confirmations: depth,
-    confirmationsNeeded: data.minimumDepth,
+    confirmationsNeeded: depthNeeded(data),
     ...(data.confirmation && { blockHeight: data.confirmation.blockHeight }),
     isOurs: data.isOpener,
     text: depth === 0 ? 'in no block' : `paid for by ${data.isOpener ? 'us' : 'the peer'}`,

@@ -1,4 +1,3 @@
-/** Words what a channel waits for after an entry, and until when. Each phrase follows "now". */
 import { matchesState, type StateValue } from 'xstate';
 import { awaitedAnswers } from '../../../../../machines/channel/awaited-answers.ts';
 import { quiescenceOf } from '../../../../../machines/channel/channel.ts';
@@ -7,6 +6,8 @@ import {
   FUNDING_TIMEOUT_BLOCKS,
   OPENING_TIMEOUT_MS,
 } from '../../../../../machines/channel/deadlines.ts';
+/** Words what a channel waits for after an entry, and until when. Each phrase follows "now". */
+import { depthNeeded } from '../../../../../machines/channel/maturity.ts';
 import { lifecycleOf } from '../../../../channels/live-channel.ts';
 import { listed } from '../../../../listed.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
@@ -59,9 +60,9 @@ function openingNext(scene: Scene): string {
 
 function confirmingNext(scene: Scene): string {
   const { after, peer } = scene;
-  const { isOpener, minimumDepth, confirmation, shortChannelId, openedAtHeight } = after.data;
+  const { isOpener, confirmation, shortChannelId, openedAtHeight } = after.data;
   const isShallow = isIn(scene, { confirming: { depth: 'shallow' } });
-  const needed = Math.max(1, minimumDepth);
+  const needed = Math.max(1, depthNeeded(after.data));
   const mayBeForgotten = isShallow && !isOpener && confirmation === undefined && shortChannelId === undefined;
   const duties = listed([
     connectionNext(scene),
