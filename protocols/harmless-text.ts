@@ -49,3 +49,10 @@ const HARMFUL = new RegExp(`(${SHAPING})|[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}\\p{Cs}]`,
  * cannot be seen.
  */
 export const harmless = (text: string): string => text.replace(HARMFUL, (_, shaping?: string) => shaping ?? '\ufffd');
+
+/** Cuts a text to `most` characters. It drops the middle, since a reason often follows the request that it quotes. */
+export function shortened(text: string, most: number): string {
+  if (text.length <= most) return text.toWellFormed();
+  const head = Math.floor(most / 3);
+  return `${text.slice(0, head)}…${text.slice(text.length - (most - head - 1))}`.toWellFormed();
+}

@@ -53,7 +53,12 @@ export const channelActions = {
   }),
   warnOfUnexpected: always((context, event) => ending.warn(context, unexpected(event))),
   dropConnection: tell(() => ({ type: 'dropConnection' })),
-  hangUp: always((_context, event) => ({ effects: [{ type: 'disconnect', reason: failureOf(event).reason }] })),
+  hangUp: always((_context, event) => {
+    const { reason } = failureOf(event);
+    return {
+      effects: [{ type: 'disconnect', reason: event.type === 'error' ? `the peer says: “${reason}”` : reason }],
+    };
+  }),
   failOnPeerError: tell(({ event }) => ({ type: 'fail', failure: failureOf(event) })),
   failOnUnexpected: tell(({ event }) => {
     const { code, message: reason } = unexpected(event);

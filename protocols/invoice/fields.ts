@@ -17,6 +17,9 @@ const MAX_FIELD_WORDS = 1023;
 /** `c` is compared with block heights, which have 32 bits everywhere in the BOLTs. */
 const MAX_CLTV = 0xffffffff;
 
+/** An invoice for AMP requires this feature, which only lnd has. */
+const AMP_BIT = 30;
+
 /** Our invoices may require these features, and we can pay invoices that do. */
 const KNOWN_FEATURES = encodeFeatures({
   var_onion_optin: 'optional',
@@ -204,7 +207,8 @@ function requireFeatures(bits: Uint8Array): void {
   const [unknown] = missingRequired(bits, KNOWN_FEATURES);
   if (unknown !== undefined) {
     const expected = 'no compulsory feature that Runnel does not have';
-    throw new InvoiceError('invoice_unknown_feature', { place: 'features', expected, actual: unknown });
+    const actual = unknown === `bit ${AMP_BIT}` ? `AMP, lnd's atomic multi-path payments (${unknown})` : unknown;
+    throw new InvoiceError('invoice_unknown_feature', { place: 'features', expected, actual });
   }
   const [missing] = missingDependencies(bits);
   if (missing !== undefined) {

@@ -65,7 +65,12 @@ export function parseJson(text: string): unknown {
  * Adds kinds and hints to the errors of the node's parts, which know neither HTTP nor the CLI. The kind of an error
  * without an entry is `refused`.
  */
-const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readonly hint?: string }[] = [
+const known: readonly {
+  readonly code: RegExp;
+  readonly message?: RegExp;
+  readonly kind?: ErrorKind;
+  readonly hint?: string;
+}[] = [
   { code: /^storage_full$/, kind: 'unavailable', hint: 'free some space on the disk of the data folder' },
   { code: /^storage_/, kind: 'unavailable' },
   {
@@ -119,6 +124,13 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
   },
   { code: /^transaction_too_large$/, hint: 'send less, or merge coins with `runnel consolidate` and wait for a block' },
   { code: /^nothing_to_merge$/, hint: '`runnel utxos` shows the coins' },
+  {
+    code: /^invoice_bad_field$/,
+    message: /^description: expected at most/,
+    kind: 'invalid',
+    hint: 'shorten the description: a character beyond ASCII takes 2 to 4 bytes',
+  },
+  { code: /^invoice_unknown_feature$/, hint: 'ask the payee for an ordinary invoice, without this feature' },
   {
     code: /^invoice_(not_bech32|unknown_prefix|bad_amount|truncated|bad_field|missing_field|conflicting_fields|bad_signature)$/,
     kind: 'invalid',
@@ -238,17 +250,20 @@ const known: readonly { readonly code: RegExp; readonly kind?: ErrorKind; readon
   { code: /^invalid_/, kind: 'invalid' },
 ];
 
+const entryOf = (error: RunnelError): (typeof known)[number] | undefined =>
+  known.find(({ code, message }) => code.test(error.code) && message?.test(error.message) !== false);
+
 /**
  * Returns the kind of a typed error. An error without an entry above is a decision of the node: it understood the
  * request and refused it.
  */
 export function kindOf(error: RunnelError): ErrorKind {
   if (error instanceof ApiError) return error.kind;
-  return known.find(({ code }) => code.test(error.code))?.kind ?? 'refused';
+  return entryOf(error)?.kind ?? 'refused';
 }
 
 /** Returns the hint for a typed error, if there is one. */
 export function hintOf(error: RunnelError): string | undefined {
   if (error instanceof ApiError && error.hint !== undefined) return error.hint;
-  return known.find(({ code }) => code.test(error.code))?.hint;
+  return entryOf(error)?.hint;
 }

@@ -1,5 +1,6 @@
-/** Says in words what an entry of a journal is about, and why a channel failed. */
 import type { ChannelFailure } from '../../machines/channel/data.ts';
+/** Says in words what an entry of a journal is about, and why a channel failed. */
+import { shortened } from '../../protocols/harmless-text.ts';
 import { formatMsat } from '../amounts.ts';
 import { decodeEntry, decodeWire, type DecodedField } from './decoded.ts';
 import type { JournalEntry } from './journal.ts';
@@ -27,6 +28,7 @@ function fieldWords({ name, type, value, unit }: DecodedField): string[] {
   if (type === 'amount')
     return [`${name.replace(/(?:Msat|Sat|Satoshis)$/, '')} ${unit === 'sat' ? value : formatMsat(BigInt(value))} sat`];
   if (type === 'hex') return name === 'paymentHash' ? [`${name} ${value.slice(0, 16)}…`] : [];
+  if (type === 'text' && name === 'data') return [`${name} “${shortened(value, MAX_TEXT)}”`];
   return type === 'list' || name === 'reference' ? [] : [`${name} ${value.slice(0, MAX_TEXT)}`];
 }
 
@@ -37,4 +39,8 @@ export function peersWords(text: string): string {
 }
 
 export const failureWords = ({ code, reason }: ChannelFailure): string =>
-  code === 'peer_error' ? `the peer says: ${peersWords(reason)}` : reason;
+  code !== 'peer_error'
+    ? reason
+    : reason === ''
+      ? 'the peer sent an error without a text'
+      : `the peer says: ${peersWords(reason)}`;

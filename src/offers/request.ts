@@ -1,6 +1,6 @@
 import type { RequestState } from '../../machines/offer/request.machine.ts';
 import { stepRequest, type RequestData, type RequestEvent } from '../../machines/offer/request.ts';
-import { harmless } from '../../protocols/harmless-text.ts';
+import { harmless, shortened } from '../../protocols/harmless-text.ts';
 import { OfferError } from '../../protocols/offer/errors.ts';
 import { decodeInvoiceError } from '../../protocols/offer/invoice-error.ts';
 import { CONTENT_TYPES } from '../../protocols/onion/message-payload.ts';
@@ -93,7 +93,7 @@ export class Request<Answer> {
     const { readInvoice } = this.#options;
     try {
       if (type === CONTENT_TYPES.invoiceError) {
-        const problem = harmless(decodeInvoiceError(value).error.slice(0, MAX_ERROR_LENGTH).toWellFormed());
+        const problem = harmless(shortened(decodeInvoiceError(value).error, MAX_ERROR_LENGTH));
         this.#step({ type: 'invoiceError', problem });
       } else if (type === CONTENT_TYPES.invoice && readInvoice !== undefined) this.answered(readInvoice(value, from));
     } catch (error) {

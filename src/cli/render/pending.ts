@@ -1,5 +1,5 @@
 /** Renders pending channels, outputs and alarms for people. */
-import { sumOf } from '../../../protocols/units.ts';
+import { maxOf, sumOf } from '../../../protocols/units.ts';
 import { formatMsat } from '../../amounts.ts';
 import type { Output } from '../../api/client.ts';
 import { perVbyte } from '../../feerates.ts';
@@ -145,7 +145,7 @@ function renderDeadlines(deadlines: Pending['deadlines']): string {
 }
 
 function renderTotals(
-  { limboSat, recoveredSat, lostSat, feesSat }: Pending['totals'],
+  { limboSat, recoveredSat, lostSat, feesSat, sweepFeesSat = 0n }: Pending['totals'],
   channels: readonly PendingChannel[],
 ): string {
   const contestedSat = sumOf(channels.map((channel) => channel.contestedSat ?? 0n));
@@ -153,7 +153,7 @@ function renderTotals(
   return list({
     'ours, not yet in the wallet (sat)': limboSat - contestedSat,
     'in HTLCs that the peer may still take (sat)': contestedSat === 0n ? undefined : contestedSat,
-    'back in the wallet (sat)': recoveredSat - paidOutSat,
+    'back in the wallet (sat)': maxOf(0n, recoveredSat - paidOutSat - sweepFeesSat),
     'paid to another wallet (sat)': paidOutSat === 0n ? undefined : paidOutSat,
     'lost (sat)': lostSat,
     'fees paid on chain (sat)': feesSat,

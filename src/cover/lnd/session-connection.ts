@@ -75,7 +75,9 @@ export class SessionConnection {
     const refuse = (problem: string): void => this.#fail({ type: 'refused', problem });
     if (isOwnMessage(bytes)) {
       const own = decodeOwnMessage(bytes);
-      return refuse(own.type === 'refused' ? printableText(own.reason) : "it does not speak lnd's protocol");
+      return refuse(
+        own.type === 'refused' ? `it says “${printableText(own.reason)}”` : "it does not speak lnd's protocol",
+      );
     }
     const message = decodeLndMessage(bytes);
     const waiting = this.#beforeInit;

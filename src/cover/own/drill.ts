@@ -36,7 +36,7 @@ export async function drillFailure(
   { height, penalty: bytes, problem }: OwnMessageOf<'drilled'>,
   { wallet, blockHeight }: DrillOptions,
 ): Promise<string | undefined> {
-  if (bytes.length === 0) return printableText(problem);
+  if (bytes.length === 0) return `it says “${printableText(problem)}”`;
   if (height < blockHeight() - LAG_BLOCKS)
     return `its bitcoind is at block ${height}, and this node at ${blockHeight()}`;
   const penalty = readTransaction(bytes);

@@ -184,7 +184,8 @@ export class OwnLink implements TowerLink {
   #take(attempt: Attempt, bytes: Uint8Array): void {
     if (!isOwnMessage(bytes)) return this.#send({ type: 'refused', problem: NOT_OWN });
     const message = decodeOwnMessage(bytes);
-    if (message.type === 'refused') this.#send({ type: 'refused', problem: printableText(message.reason) });
+    if (message.type === 'refused')
+      this.#send({ type: 'refused', problem: `it says “${printableText(message.reason)}”` });
     else if (message.type === 'standing' && this.#is({ connection: 'comparing' })) this.#compare(attempt, message);
     else if (message.type === 'covered' && this.#is({ connection: { covering: 'sending' } }))
       this.#confirm(attempt, message);

@@ -7,6 +7,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import type { Alarms } from '../../alarms/alarms.ts';
 import type { Chain } from '../../chain/chain.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
+import { failureWords } from '../../channels/entry-words.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Wallet } from '../../wallet/wallet.ts';
 import { nameOf } from './endings.ts';
@@ -61,7 +62,7 @@ export class TrustedFundings {
       alarms.raise('funding_missing', key, { message, channelIndex: index });
     }
     if (lifecycle === 'abandoned' && data.localReady && !data.isOpener && data.toLocalMsat > 0n) {
-      const message = `channel ${nameOf(channel)}: ${data.failure?.reason}; our balance of ${data.toLocalMsat} msat is lost`;
+      const message = `channel ${nameOf(channel)}: ${data.failure && failureWords(data.failure)}; our balance of ${data.toLocalMsat} msat is lost`;
       alarms.raise('funding_lost', key, { message });
     }
   }

@@ -6,6 +6,7 @@ import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Alarm } from '../../alarms/alarms.ts';
 import type { NodeEvent } from '../../api/events.ts';
+import { failureWords } from '../../channels/entry-words.ts';
 import { changedRegions } from '../../channels/journal.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import { settlementOf, type Settlement } from '../../channels/settlement.ts';
@@ -98,7 +99,7 @@ function channelEvent(
     connection: value.connection,
     localMsat,
     remoteMsat,
-    ...(data.failure && { error: data.failure.reason }),
+    ...(data.failure && { error: failureWords(data.failure) }),
   };
 }
 

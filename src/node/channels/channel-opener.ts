@@ -9,6 +9,7 @@ import { bytesOf } from '../../../protocols/hex.ts';
 import type { Msat, NodeId, Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
+import { failureWords } from '../../channels/entry-words.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Logger } from '../../logging.ts';
 import type { Clock, RandomBytes } from '../../runtime/clock.ts';
@@ -240,7 +241,10 @@ function offlineError(nodeIds: readonly NodeId[]): OpenError {
 
 /** Says for each channel why it was not opened. The message names only those that are the cause. */
 function failedError(channels: readonly LiveChannel[], failures: ReadonlyMap<number, ChannelFailure>): OpenError {
-  const outcomes = channels.map(({ index, nodeId }) => ({ peer: nodeId, reason: failures.get(index)?.reason ?? '' }));
+  const outcomes = channels.map(({ index, nodeId }) => {
+    const failure = failures.get(index);
+    return { peer: nodeId, reason: failure === undefined ? '' : failureWords(failure) };
+  });
   const causes = outcomes.filter(({ reason }) => reason !== GIVEN_UP);
   const [first] = causes;
   if (channels.length === 1) return new OpenError('open_failed', first?.reason ?? '', { peer: first?.peer });

@@ -4,6 +4,7 @@ import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { STREAM_STATUS } from '../../../protocols/wire/streams.ts';
 import { printableText } from '../../../protocols/wire/text.ts';
 import { formatMsat } from '../../amounts.ts';
+import { peersWords } from '../../channels/entry-words.ts';
 import type { StreamSigner } from '../../keys/signer-api.ts';
 import type { Logger } from '../../logging.ts';
 import { PeerError } from '../../peers/errors.ts';
@@ -134,7 +135,7 @@ export class PeerPayer {
   }
 
   takeRefusal(nodeId: NodeId, { outpoint, data }: MessageOf<'stream_refused'>): void {
-    const reason = printableText(data);
+    const reason = peersWords(printableText(data));
     if (outpointKey(outpoint) === outpointKey(NO_CHANNEL))
       this.#questions.get(nodeId)?.refuse(new StreamError('stream_refused', `${nodeId} refuses: ${reason}`));
     else this.#channelWith(nodeId, outpoint)?.refused(reason);

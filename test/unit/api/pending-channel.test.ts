@@ -271,6 +271,7 @@ describe('a channel that closes by our commitment', () => {
     expect(totalsOf([swept.view, swept.view], 7n)).toEqual({
       limboSat: 0n,
       recoveredSat: 2n * toLocal,
+      sweepFeesSat: 1_000n,
       lostSat: 200n,
       feesSat: 7n,
     });

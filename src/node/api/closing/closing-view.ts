@@ -39,6 +39,8 @@ export interface Here extends Omit<Outlook, 'cheatersDelay'> {
   readonly gainOf: (txid: DisplayTxid) => Sat | undefined;
   /** The fee that our confirmed transaction with this txid paid for taking outputs of channels. */
   readonly feeOf: (txid: DisplayTxid) => Sat | undefined;
+  /** The part of that fee that falls on these outpoints. By default all of it does. */
+  readonly shareOf?: (txid: DisplayTxid, feeSat: Sat, outpoints: ReadonlySet<string | undefined>) => Sat;
   /** The wallet's transaction that pays for a mutual close. The close is in the block at that height, or in none. */
   readonly childOf: (txid: DisplayTxid, blockHeight: number | undefined) => PayingChild | undefined;
   readonly isWalletScript: (script: Uint8Array) => boolean;

@@ -19,7 +19,7 @@ import type { Here, PendingSubject } from './closing-view.ts';
 import { pendingView, totalsOf, type PendingView } from './pending-channel-view.ts';
 import { blocks, blocksUntil, nameOf } from './pending-view.ts';
 import { punisherOf } from './punisher.ts';
-import { sweepFees } from './sweep-fees.ts';
+import { feeShares, sweepFees } from './sweep-fees.ts';
 import { ALL_TRANSACTIONS, waitingOfWallet } from './wallet-transactions.ts';
 
 type Pending = Output<'pending'>;
@@ -97,14 +97,14 @@ export const isClosing = ({ lifecycle }: LiveChannel): boolean => CLOSING.has(li
 
 /** The alarms that are raised now, each with advice. */
 export function alarmsOf(node: RaisedAlarms): AlarmView[] {
-  return node.alarms.list().map(({ code, message, channelIndex, sinceMs }) => {
+  return node.alarms.list().map(({ code, message, channelIndex, sinceMs, advice = alarmAdvice[code] }) => {
     const channel = channelIndex === undefined ? undefined : node.channels.get(channelIndex);
     return {
       code,
       message,
       ...(channel && { channelId: hexOf(channelIdOf(channel.data)) }),
       sinceMs,
-      advice: alarmAdvice[code],
+      advice,
     };
   });
 }
@@ -118,7 +118,9 @@ export const pendingOf = (node: EndingParts, shown: ShownChannel, here: Here = h
  */
 export function hereOf(node: EndingParts): Here {
   const nets = once(() => walletNets(node));
-  const fees = once(() => sweepFees(allOutputs(node), nets()));
+  const rows = once(() => allOutputs(node));
+  const fees = once(() => sweepFees(rows(), nets()));
+  const shares = once(() => feeShares(rows()));
   return {
     height: node.height,
     depths: node.options.channelPolicy,
@@ -127,6 +129,7 @@ export function hereOf(node: EndingParts): Here {
     punisherOf: (row) => punisherOf(row, node.wallet.history),
     gainOf: (txid) => nets().get(txid),
     feeOf: (txid) => fees().get(txid),
+    shareOf: (txid, feeSat, outpoints) => shares()(txid, feeSat, outpoints),
     childOf: (txid, blockHeight) => node.wallet.payingChild(txid, blockHeight),
     isWalletScript: (script) => node.wallet.owns(script),
   };

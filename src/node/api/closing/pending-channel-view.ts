@@ -2,6 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import { balancesBeside } from '../../../../machines/channel/balances.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
+import { depthNeeded } from '../../../../machines/channel/maturity.ts';
 import { outputsOfCommitment } from '../../../../machines/onchain/ending-outputs.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
@@ -51,12 +52,16 @@ export function pendingView(subject: PendingSubject, from: Here): PendingView {
     text: subject.error ?? textOf(snapshot, numHtlcs, closing, outputs, from.height),
     ...(opening && {
       confirmations: confirmation === undefined ? 0 : Math.max(0, from.height - confirmation.blockHeight + 1),
-      confirmationsNeeded: data.minimumDepth,
+      confirmationsNeeded: depthNeeded(data),
     }),
     numHtlcs,
     ...(closing && { closing }),
     outputs,
-    totals: { ...amountsOf(subject, closing, outputs), feesSat: sumOf([...fees.values()]) },
+    totals: {
+      ...amountsOf(subject, closing, outputs),
+      ...withSweepFees(sweepFeesOf(fees, closing, outputs, from)),
+      feesSat: sumOf([...fees.values()]),
+    },
     ...(contestedSat > 0n && { contestedSat }),
     ...(failure && { reason: { by: failure.by, code: failure.code, text: reasonText(failure) } }),
   };
@@ -67,9 +72,12 @@ export const noTotals: Totals = { limboSat: 0n, recoveredSat: 0n, lostSat: 0n, f
 
 /** The sums over all channels. The fees are passed in, since one transaction may serve several channels. */
 export function totalsOf(channels: readonly PendingChannel[], feesSat: Sat): Totals {
-  const of = (key: keyof Totals): Sat => sumOf(channels.map(({ totals }) => totals[key]));
-  return { limboSat: of('limboSat'), recoveredSat: of('recoveredSat'), lostSat: of('lostSat'), feesSat };
+  const of = (key: keyof Totals): Sat => sumOf(channels.map(({ totals }) => totals[key] ?? 0n));
+  const sweepFees = withSweepFees(of('sweepFeesSat'));
+  return { limboSat: of('limboSat'), recoveredSat: of('recoveredSat'), lostSat: of('lostSat'), ...sweepFees, feesSat };
 }
+
+const withSweepFees = (sweepFeesSat: Sat): Pick<Totals, 'sweepFeesSat'> => (sweepFeesSat > 0n ? { sweepFeesSat } : {});
 
 function textOf(
   { data, value }: PendingSubject['snapshot'],
@@ -84,8 +92,8 @@ function textOf(
     case 'opening':
       return 'being opened: the funding transaction is not made yet';
     case 'confirming':
-      return depth < data.minimumDepth
-        ? `opening: ${depth} of ${data.minimumDepth} confirmations`
+      return depth < depthNeeded(data)
+        ? `opening: ${depth} of ${depthNeeded(data)} confirmations`
         : `opening: deep enough, waiting for the peer to say so too${away}`;
     case 'shuttingDown':
       return `shutting down: ${numHtlcs} ${numHtlcs === 1 ? 'HTLC' : 'HTLCs'} left${away}`;
@@ -193,6 +201,25 @@ function feesOf(
     if (spendingTxid !== undefined && feeSat !== undefined) fees.set(spendingTxid, feeSat);
   }
   return fees;
+}
+
+/**
+ * Returns the fees by which the wallet got less than the channel's outputs were worth. The closing transaction's fee was
+ * never in them. Channels that share a transaction share its fee by their amounts.
+ */
+function sweepFeesOf(
+  fees: PendingView['fees'],
+  closing: Closing | undefined,
+  outputs: readonly PendingOutput[],
+  { shareOf }: Here,
+): Sat {
+  const shares = [...fees]
+    .filter(([txid]) => txid !== closing?.txid)
+    .map(([txid, feeSat]) => {
+      const own = outputs.filter(({ spendingTxid }) => spendingTxid === txid).map(({ outpoint }) => outpoint);
+      return shareOf?.(txid, feeSat, new Set(own)) ?? feeSat;
+    });
+  return sumOf(shares);
 }
 
 const outlookOf = (data: ChannelData, from: Here): Outlook => ({

@@ -1,8 +1,9 @@
+import type { FundingSpent } from '../../../../../machines/channel/events.ts';
 /**
  * Words the event of an entry. A channel may refuse or ignore any event, so each phrase that claims a result looks at
  * the channel's data for it.
  */
-import type { FundingSpent } from '../../../../../machines/channel/events.ts';
+import { shortened } from '../../../../../protocols/harmless-text.ts';
 import { decodeMessage, type Message } from '../../../../../protocols/wire/messages.ts';
 import { printableText } from '../../../../../protocols/wire/text.ts';
 import { formatMsat } from '../../../../amounts.ts';
@@ -154,7 +155,7 @@ function messageWords(scene: Scene, message: Message): string {
     case 'warning':
     case 'error': {
       const text = printableText(message.data);
-      const quoted = peersWords(text.length > MOST_QUOTED ? `${text.slice(0, MOST_QUOTED)}…` : text);
+      const quoted = peersWords(shortened(text, MOST_QUOTED));
       return `sent the ${message.type} ${quoted}`;
     }
     default:
