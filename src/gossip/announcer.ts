@@ -24,6 +24,8 @@ export interface AnnouncedChannel {
    * Until then only the peer gets our updates.
    */
   readonly announced: boolean;
+  /** True if the channel was opened to be announced. */
+  readonly isPublic: boolean;
   /** True while the peer is connected and takes HTLCs. */
   readonly online: boolean;
   readonly capacityMsat: Msat;
@@ -314,8 +316,13 @@ export class Announcer {
   /**
    * Returns the policy to publish. BOLT 7: its maximum is at most the capacity and what the peer allows in flight, and
    * at least the minimum.
+   *
+   * Until a public channel is announced, its maximum is 1 msat less. lnd drops an update that differs from the last one
+   * only in its time and in `dont_forward` (`IsKeepAliveUpdate`). It would keep the update that was for itself alone, and
+   * pass that on, which other nodes refuse.
    */
-  #policy({ online, capacityMsat, maxHtlcValueInFlightMsat, policy }: AnnouncedChannel): Omit<EdgePolicy, 'timestamp'> {
+  #policy(channel: AnnouncedChannel): Omit<EdgePolicy, 'timestamp'> {
+    const { online, announced, isPublic, capacityMsat, maxHtlcValueInFlightMsat, policy } = channel;
     const {
       cltvExpiryDelta,
       feeBaseMsat,
@@ -332,7 +339,7 @@ export class Announcer {
       feeBaseMsat,
       feeProportionalMillionths,
       htlcMinimumMsat: upper < htlcMinimumMsat ? upper : htlcMinimumMsat,
-      htlcMaximumMsat: upper,
+      htlcMaximumMsat: isPublic && !announced && upper > htlcMinimumMsat ? upper - 1n : upper,
     };
   }
 

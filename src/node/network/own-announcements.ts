@@ -64,6 +64,7 @@ export class OwnAnnouncements {
       shortChannelId,
       peer: hexOf(data.remoteNodeId),
       announced: channel.value.announcement === 'announced',
+      isPublic: data.announce,
       // A pause is over before the network would have heard of it.
       online: channel.isUsable || channel.isPaused,
       capacityMsat: toMsat(data.fundingSatoshis),

@@ -44,6 +44,7 @@ function channel(changes: Partial<AnnouncedChannel> = {}): AnnouncedChannel {
     shortChannelId: CHANNEL,
     peer: bob.nodeId,
     announced: true,
+    isPublic: true,
     online: true,
     capacityMsat: 1_000_000n,
     maxHtlcValueInFlightMsat: 900_000n,
@@ -75,6 +76,20 @@ describe('a channel that is announced', () => {
       timestamp: START + 1,
     });
     expect(peer).toHaveLength(1);
+  });
+
+  it('has a first public update that lnd cannot take for a repetition of the one before', () => {
+    const { announcer, peer, updates } = setUp();
+    announcer.setChannel(channel({ announced: false }));
+    announcer.announceChannel(unsigned, sign(alice), sign(bob));
+    expect(peer).toMatchObject([[bob.nodeId, { htlcMaximumMsat: 899_999n }]]);
+    expect(updates()).toMatchObject([{ htlcMaximumMsat: 900_000n }]);
+  });
+
+  it('has its whole maximum from the beginning if it is to stay private', () => {
+    const { announcer, peer } = setUp();
+    announcer.setChannel(channel({ announced: false, isPublic: false }));
+    expect(peer).toMatchObject([[bob.nodeId, { htlcMaximumMsat: 900_000n }]]);
   });
 
   it('has the node announced at once, at most every ten seconds while more follow, and again after the last', () => {

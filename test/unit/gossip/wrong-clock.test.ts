@@ -70,6 +70,7 @@ const channel = (feeBaseMsat: number): AnnouncedChannel => ({
   shortChannelId: CHANNEL,
   peer: bob.nodeId,
   announced: true,
+  isPublic: true,
   online: true,
   capacityMsat: 1_000_000n,
   maxHtlcValueInFlightMsat: 1_000_000n,
