@@ -18,7 +18,10 @@ export interface HtlcLocation {
 export interface OutgoingHtlc extends HtlcTerms {
   /** The onion names the channel by this id. It is 0 where a blinded path names a node to which no channel leads. */
   readonly shortChannelId: bigint;
-  /** Undefined where the onion names a channel that is not ours. */
+  /**
+   * The HTLC leaves over this channel: the named one, or another one to the same peer. Undefined where the onion names
+   * a channel that is not ours.
+   */
   readonly channelIndex: number | undefined;
   /**
    * Undefined until the channel has offered the HTLC, and again after it withdrew it, since the next HTLC then gets the
@@ -48,7 +51,10 @@ export interface CircuitData {
 }
 
 export type CircuitEvent =
-  /** The incoming HTLC is irrevocably committed, and its onion names the next channel. It comes again after a wait. */
+  /**
+   * The incoming HTLC is irrevocably committed, and its onion names the next channel. The event comes again after a
+   * wait, and right after `channelRefused`.
+   */
   | {
       readonly type: 'forward';
       /** The onion is already peeled: this is the packet for the next node. */
@@ -63,6 +69,8 @@ export type CircuitEvent =
   /** After a restart the incoming channel repeats that it holds the HTLC and that nothing was decided about it. */
   | { readonly type: 'htlcReceived' }
   | { readonly type: 'htlcOffered'; readonly id: bigint }
+  /** The outgoing channel refused the HTLC, but another one to the same peer may take it. */
+  | { readonly type: 'channelRefused' }
   /** The outgoing channel refused the HTLC, or lost the request. No HTLC was sent. */
   | { readonly type: 'htlcRefused'; readonly channelUpdate: Uint8Array }
   | {

@@ -64,6 +64,11 @@ export const forwardingMachine = setup({
       const failure = refusal(data, event);
       return failure === undefined ? {} : fail(failure);
     }),
+    noteChannel: step('forward', ({ outgoing }, { channel }) =>
+      channel === undefined || channel.channelIndex === outgoing.channelIndex
+        ? {}
+        : { data: { outgoing: { ...outgoing, channelIndex: channel.channelIndex } } },
+    ),
     offer: step('forward', ({ outgoing: { amountMsat, cltvExpiry } }, { channel, onionRoutingPacket, pathKey }) =>
       channel === undefined
         ? {}
@@ -118,9 +123,9 @@ export const forwardingMachine = setup({
         '(BOLT 2, "Forwarding HTLCs")',
       on: {
         forward: [
-          { guard: 'breaksRule', target: 'failing', actions: 'refuse' },
-          { guard: 'mustWait', target: 'waiting' },
-          { target: 'offering', actions: 'offer' },
+          { guard: 'breaksRule', target: 'failing', actions: ['noteChannel', 'refuse'] },
+          { guard: 'mustWait', target: 'waiting', actions: 'noteChannel' },
+          { target: 'offering', actions: ['noteChannel', 'offer'] },
         ],
       },
     },
@@ -130,9 +135,9 @@ export const forwardingMachine = setup({
         'one of them to end, for half a minute at most. (BOLT 2, "Forwarding HTLCs")',
       on: {
         forward: [
-          { guard: 'breaksRule', target: 'failing', actions: 'refuse' },
-          { guard: 'mustWait' },
-          { target: 'offering', actions: 'offer' },
+          { guard: 'breaksRule', target: 'failing', actions: ['noteChannel', 'refuse'] },
+          { guard: 'mustWait', actions: 'noteChannel' },
+          { target: 'offering', actions: ['noteChannel', 'offer'] },
         ],
         htlcReceived: {},
         htlcRefused: { target: 'failing', actions: 'failTemporarily' },
@@ -141,11 +146,12 @@ export const forwardingMachine = setup({
     },
     offering: {
       description:
-        'This node asks the outgoing channel for an HTLC. It answers at once. ' +
-        '(BOLT 2, "Adding an HTLC: update_add_htlc")',
+        'This node asks the outgoing channel for an HTLC. It answers at once. If it refuses, another channel to the ' +
+        'same peer is asked. (BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         htlcReceived: {},
         htlcOffered: { target: 'offered', actions: 'noteOffered' },
+        channelRefused: 'received',
         htlcRefused: { target: 'failing', actions: 'failTemporarily' },
       },
     },

@@ -15,7 +15,7 @@ export interface ForwardingPolicy {
 
 export type Fees = Pick<ForwardingPolicy, 'feeBaseMsat' | 'feeProportionalMillionths'>;
 
-/** This describes the channel that an onion names, as it is now. */
+/** This describes the channel over which an HTLC is to leave, as it is now. */
 export interface OutgoingChannel {
   readonly channelIndex: number;
   readonly policy: ForwardingPolicy;
@@ -29,7 +29,8 @@ export interface OutgoingChannel {
   /** The peer is connected, and the channel is in normal operation. */
   readonly isUsable: boolean;
   /**
-   * This is our `channel_update` with the short channel id that the onion used. It is empty where none may be shown.
+   * This is our `channel_update` of the channel that the onion names, under the id that the onion used. It is empty
+   * where none may be shown.
    */
   readonly channelUpdate: Uint8Array;
 }

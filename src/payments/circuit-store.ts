@@ -98,17 +98,22 @@ export class CircuitStore {
       incoming.channelIndex,
       u64(incoming.id),
     ];
+    // The outgoing channel rarely changes. Setting it each time would write a page of its index each time.
     const { changes } = this.#database.run(
       `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?
-         WHERE incoming_channel = ? AND incoming_htlc_u64 = ?`,
+         WHERE incoming_channel = ? AND incoming_htlc_u64 = ? AND outgoing_channel IS ?`,
       ...progressAndKey,
+      outgoing.channelIndex,
     );
     if (changes > 0) return;
     this.#database.run(
       `INSERT OR FAIL INTO circuits (state, outgoing_htlc_u64, preimage, failure, finished_ms, incoming_channel,
          incoming_htlc_u64, payment_hash, incoming_msat, incoming_expiry, outgoing_scid_u64, outgoing_channel,
          outgoing_msat, outgoing_expiry, shared_secret, onion_hash, introduced_onion_hash, created_ms)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+       ON CONFLICT DO UPDATE SET state = excluded.state, outgoing_htlc_u64 = excluded.outgoing_htlc_u64,
+         preimage = excluded.preimage, failure = excluded.failure, finished_ms = excluded.finished_ms,
+         outgoing_channel = excluded.outgoing_channel`,
       ...progressAndKey,
       paymentHash,
       incoming.amountMsat,

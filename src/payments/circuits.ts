@@ -1,5 +1,6 @@
 import { equals } from 'uint8arrays';
 import type { ReturnCode } from '../../machines/channel/effects.ts';
+import { chooseChannel } from '../../machines/forwarding/channel-choice.ts';
 import {
   type CircuitData,
   type CircuitEffect,
@@ -59,7 +60,7 @@ export class Circuits {
     return this.#queue.lanes.counts;
   }
 
-  /** Pairs a received HTLC with an outgoing one, and asks the channel that its onion names for it. */
+  /** Pairs a received HTLC with an outgoing one, and asks a channel to the next node for it. */
   forward(request: ForwardRequest): void {
     const { directory, clock } = this.#options;
     const outgoing = outgoingChannel(directory, request.next);
@@ -83,10 +84,12 @@ export class Circuits {
 
   refused(reference: string): boolean {
     const circuit = this.#byReference(reference);
-    return (
-      circuit !== undefined &&
-      this.#tell(circuit, { type: 'htlcRefused', channelUpdate: this.#channelUpdate(circuit.actor.data) })
-    );
+    if (circuit === undefined) return false;
+    const { request, actor, refusedBy } = circuit;
+    refusedBy.push(actor.data.outgoing.channelIndex ?? -1);
+    if (request === undefined || actor.state !== 'offering') this.#refuse(circuit);
+    else this.#admit(circuit, request.next, this.#named(actor.data));
+    return true;
   }
 
   fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array, attribution?: Uint8Array): boolean {
@@ -141,7 +144,7 @@ export class Circuits {
       const { data } = circuit.actor;
       const offered = this.#options.directory.offeredHtlcs(data.outgoing.channelIndex ?? -1);
       const found = offered.find(({ onionRoutingPacket }) => equals(sha256(onionRoutingPacket), circuit.onionHash));
-      if (found === undefined) this.#send(circuit, { type: 'htlcRefused', channelUpdate: this.#channelUpdate(data) });
+      if (found === undefined) this.#refuse(circuit);
       else this.#send(circuit, { type: 'htlcOffered', id: found.id });
     }
   }
@@ -190,15 +193,39 @@ export class Circuits {
     }
   }
 
-  #admit(circuit: LiveCircuit, next: NextHop, channel: OwnChannel | undefined): void {
+  /** Gives the circuit the best channel to the next node. If none will do, it fails as the named one does. */
+  #admit(circuit: LiveCircuit, { to, onion, pathKey }: NextHop, named: OwnChannel | undefined): void {
+    const { directory } = this.#options;
+    const { actor, refusedBy } = circuit;
+    const { incoming, outgoing } = actor.data;
+    const blockHeight = directory.blockHeight();
+    const choice =
+      named &&
+      chooseChannel({
+        incoming,
+        outgoing,
+        blockHeight,
+        isBlinded: pathKey !== undefined,
+        named: typeof to === 'bigint' ? named : undefined,
+        toPeer: () => directory.toPeer(named.peer),
+        refusedBy,
+        admissionTo: (channelIndex) => this.#queue.admission(circuit, channelIndex),
+      });
+    if (choice === undefined && refusedBy.length > 0) return this.#refuse(circuit);
+    if (actor.state === 'offering') this.#send(circuit, { type: 'channelRefused' });
+    const { channel, admission } = choice ?? { channel: named, admission: 'pass' };
     this.#send(circuit, {
       type: 'forward',
-      onionRoutingPacket: next.onion,
-      pathKey: next.pathKey,
-      channel: channel && { channelUpdate: this.#channelUpdate(circuit.actor.data), ...channel },
-      blockHeight: this.#options.directory.blockHeight(),
-      admission: circuit.lane === undefined ? 'pass' : this.#queue.lanes.admission(circuit.lane, circuit),
+      onionRoutingPacket: onion,
+      pathKey,
+      channel: channel && { channelUpdate: this.#channelUpdate(actor.data, named), ...channel },
+      blockHeight,
+      admission,
     });
+  }
+
+  #refuse(circuit: LiveCircuit): void {
+    this.#send(circuit, { type: 'htlcRefused', channelUpdate: this.#channelUpdate(circuit.actor.data) });
   }
 
   /** Ends the wait of a circuit. Both channels may have changed meanwhile, so all is checked again. */
@@ -207,9 +234,8 @@ export class Circuits {
     if (circuit?.actor.state !== 'waiting') return;
     const { directory } = this.#options;
     const { request, actor } = circuit;
-    if (request === undefined || directory.isUnwelcome(request.channelIndex, request.htlc))
-      this.#send(circuit, { type: 'htlcRefused', channelUpdate: this.#channelUpdate(actor.data) });
-    else this.#admit(circuit, request.next, directory.byShortChannelId(actor.data.outgoing.shortChannelId));
+    if (request === undefined || directory.isUnwelcome(request.channelIndex, request.htlc)) this.#refuse(circuit);
+    else this.#admit(circuit, request.next, this.#named(actor.data));
   }
 
   /** Finds the failed circuit of an HTLC that the chain seemed to have given back for good. */
@@ -324,10 +350,15 @@ export class Circuits {
     else upstream.passFailure(incoming, sharedSecret, failure.reason, attribution);
   }
 
-  #channelUpdate({ outgoing: { channelIndex, shortChannelId } }: CircuitData): Uint8Array {
-    return channelIndex === undefined
+  #named({ outgoing }: CircuitData): OwnChannel | undefined {
+    return this.#options.directory.byShortChannelId(outgoing.shortChannelId);
+  }
+
+  /** A failure tells only of the channel that the onion names, whichever channel was asked for the HTLC. */
+  #channelUpdate(data: CircuitData, named: OwnChannel | undefined = this.#named(data)): Uint8Array {
+    return named === undefined
       ? new Uint8Array()
-      : this.#options.directory.channelUpdate(channelIndex, shortChannelId);
+      : this.#options.directory.channelUpdate(named.channelIndex, data.outgoing.shortChannelId);
   }
 
   #byReference(reference: string): LiveCircuit | undefined {

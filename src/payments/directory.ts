@@ -51,6 +51,8 @@ export interface ChannelDirectory {
   byShortChannelId(shortChannelId: bigint): OwnChannel | undefined;
   /** Finds the channel to a peer that can send most now, and the short channel id by which this node knows it. */
   byPeer(peer: NodeId): { readonly shortChannelId: bigint; readonly channel: OwnChannel } | undefined;
+  /** Returns the usable channels to a peer. Those that can send most come first. */
+  toPeer(peer: NodeId): OwnChannel[];
   /** Tells whether a node has `option_route_blinding`: by its `init` if it is a peer, and otherwise by gossip. */
   hasRouteBlinding(nodeId: NodeId): boolean;
   /** Returns the announced channels over which payments can come to a node now. */

@@ -1,5 +1,5 @@
 import type { CircuitState } from '../../machines/forwarding/forwarding.machine.ts';
-import { MAX_WAIT_MS } from '../../machines/forwarding/peer-share.ts';
+import { MAX_WAIT_MS, type Admission } from '../../machines/forwarding/peer-share.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { Lanes, type Lane, type LanesOptions, type Place } from './lanes.ts';
 import type { LiveCircuit } from './live-circuit.ts';
@@ -38,14 +38,24 @@ export class ForwardQueue {
     return peer === undefined || outgoingIndex === undefined ? undefined : this.lanes.of(peer, outgoingIndex);
   }
 
-  /** Tells the circuit's lane of its new state. The room that it leaves goes to those that wait. */
+  /** Returns what the incoming peer's share of a channel allows the circuit. */
+  admission(circuit: LiveCircuit, channelIndex: number): Admission {
+    const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
+    return lane === undefined ? 'pass' : this.lanes.admission(lane, circuit);
+  }
+
+  /** Tells the lanes of a circuit's new state and channel. The room that it leaves goes to those that wait. */
   moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
     const { lane, key, actor, createdAtMs } = circuit;
     const [from, to] = [before && PLACES[before], PLACES[actor.state]];
     if (to === 'waiting') this.#timers.set(key, createdAtMs + MAX_WAIT_MS, () => this.#resume(key));
-    if (lane === undefined || from === to) return;
-    this.lanes.move(lane, circuit, from, to);
-    if (from === 'waiting') this.#timers.cancel(key);
+    if (lane === undefined) return;
+    const { channelIndex = lane.channelIndex } = actor.data.outgoing;
+    if (from === to && channelIndex === lane.channelIndex) return;
+    if (channelIndex !== lane.channelIndex) circuit.lane = this.lanes.of(lane.peer, channelIndex);
+    this.lanes.move(lane, circuit, from, undefined);
+    this.lanes.move(circuit.lane ?? lane, circuit, undefined, to);
+    if (from === 'waiting' && to !== 'waiting') this.#timers.cancel(key);
     if (from !== 'passing') return;
     for (const next of lane.waiting) {
       if (this.lanes.admission(lane, next) === 'wait') break;

@@ -19,10 +19,12 @@ import { outgoingChannel } from './outgoing-channel.ts';
 export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, LaneForward {
   readonly key: string;
   readonly actor: LiveActor<CircuitEvent, CircuitEffect, CircuitState, CircuitData>;
-  /** Undefined if one of the two channels is unknown. */
-  readonly lane: Lane<LiveCircuit> | undefined;
+  /** The lane follows the outgoing channel. Undefined if one of the two channels is unknown. */
+  lane: Lane<LiveCircuit> | undefined;
   /** A circuit that waits is forwarded with this. It is not stored, so a restart refuses those that wait. */
   readonly request: ForwardRequest | undefined;
+  /** The indexes of the channels that have refused the HTLC. Like the request, they are not stored. */
+  readonly refusedBy: number[];
   finishedAtMs: number | undefined;
 }
 
@@ -59,6 +61,7 @@ export function newCircuit(
     actor: new LiveActor((emit) => createCircuit(data, emit)),
     lane,
     request,
+    refusedBy: [],
     amountMsat: next.amountMsat,
     sharedSecret,
     onionHash: sha256(next.onion),
@@ -72,7 +75,8 @@ export function newCircuit(
 export function restoredCircuit({ state, data, ...rest }: StoredCircuit, lane: LiveCircuit['lane']): LiveCircuit {
   const actor = new LiveActor((emit: (effect: CircuitEffect) => void) => restoreCircuit(state, data, emit));
   const { amountMsat } = data.outgoing;
-  return { ...rest, lane, amountMsat, request: undefined, key: htlcKey(data.incoming), actor: actor.markSaved() };
+  const key = htlcKey(data.incoming);
+  return { ...rest, lane, amountMsat, request: undefined, refusedBy: [], key, actor: actor.markSaved() };
 }
 
 export function storedCircuit(circuit: LiveCircuit): StoredCircuit {

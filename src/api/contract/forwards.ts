@@ -23,7 +23,13 @@ const forward = z
     state: z.string().meta({ description: 'State of the forward in its statechart' }),
     paymentHash,
     incoming: z.object({ ...end, htlcId: u64 }),
-    outgoing: z.object({ ...end, htlcId: u64.optional().meta({ description: 'Absent if no HTLC was sent on' }) }),
+    outgoing: z.object({
+      ...end,
+      htlcId: u64.optional().meta({ description: 'Absent if no HTLC was sent on' }),
+      requestedShortChannelId: shortChannelId.optional().meta({
+        description: 'The channel that the payer named, if this node took another one to the same peer',
+      }),
+    }),
     feeMsat: msat.meta({ description: 'Fee earned; 0 unless the forward is settled' }),
     lostMsat: msat.optional().meta({ description: 'Amount that this node paid and did not get back' }),
     failureCode: z

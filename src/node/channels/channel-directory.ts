@@ -73,17 +73,21 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       },
     ];
   };
+  const usableTo = (peer: NodeId): LiveChannel[] =>
+    channels
+      .ofPeer(peer)
+      .filter(({ isUsable }) => isUsable)
+      .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
   return {
     blockHeight,
     isChainOld,
     byShortChannelId: (scid) => [...channels.all()].filter(({ data }) => answersTo(data, scid)).flatMap(view)[0],
     byPeer(peer) {
-      const [best] = [...channels.all()]
-        .filter(({ nodeId, isUsable }) => nodeId === peer && isUsable)
-        .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
+      const [best] = usableTo(peer);
       const [channel] = best === undefined ? [] : view(best);
       return channel && { shortChannelId: (best && ownIdOf(best.data)) ?? 0n, channel };
     },
+    toPeer: (peer) => usableTo(peer).flatMap(view),
     hasRouteBlinding: (nodeId) => hasFeature(options.featuresOf(nodeId), 'option_route_blinding'),
     channelsInto: (nodeId) => channelsInto(options.graph, nodeId),
     channels: () => [...channels.all()].flatMap(view),

@@ -228,6 +228,7 @@ export class FakeNode {
         const end = [...this.channels.ends.values()].find((each) => this.net.node(each.peer).nodeId === peer);
         return end && { shortChannelId: end.scid, channel: ownChannel(end) };
       },
+      toPeer: (peer) => [...this.channels.ends.values()].map(ownChannel).filter((each) => each.peer === peer),
       hasRouteBlinding: () => true,
       peerOf: (index) => {
         const end = this.channels.ends.get(index);

@@ -1,5 +1,6 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { uniqueIdsOf } from '../../../../machines/channel/short-ids.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
@@ -10,6 +11,7 @@ import { pageOf } from './list-query.ts';
 
 type ForwardView = Output<'forwards'>['forwards'][number];
 type ChannelNames = Pick<ForwardView['incoming'], 'channelId' | 'shortChannelId'>;
+type ChannelReader = (channelIndex: number | undefined) => ChannelData | undefined;
 
 /** The API's list of forwarded payments. */
 export function forwardsApi(
@@ -21,8 +23,8 @@ export function forwardsApi(
       const page = pageOf(node, query, caller);
       const { total, forwards, next } = node.payments.listForwards({ ...page, ...(status && { status }) });
       const { earnedMsat: feeMsat, lostMsat } = node.payments.forwardTotals();
-      const names = channelNames(node);
-      const views = forwards.map((forward) => forwardView(forward, names));
+      const channelAt = channelReader(node);
+      const views = forwards.map((forward) => forwardView(forward, channelAt));
       const { sinceMs, untilMs, channelIndex, cursor } = page;
       const isLimited = (sinceMs ?? untilMs ?? channelIndex) !== undefined && cursor === undefined;
       const mayHaveEarned = status === undefined || status === 'settled';
@@ -38,35 +40,49 @@ export function forwardsApi(
   };
 }
 
-/** Finds the names of channels by their indexes, and reads each channel only once. */
-function channelNames(node: OwnChannels): (channelIndex: number | undefined) => ChannelNames {
-  const known = new Map<number, ChannelNames>();
+/** Finds channels by their indexes, and reads each only once. */
+function channelReader(node: OwnChannels): ChannelReader {
+  const known = new Map<number, ChannelData | undefined>();
   return (channelIndex) => {
-    if (channelIndex === undefined) return {};
-    const found = known.get(channelIndex);
-    if (found !== undefined) return found;
-    const data = node.channels.get(channelIndex)?.data ?? node.channelStore.load(channelIndex)?.data;
-    const names = data === undefined ? {} : namesOf(data);
-    known.set(channelIndex, names);
-    return names;
+    if (channelIndex === undefined) return undefined;
+    if (!known.has(channelIndex))
+      known.set(channelIndex, node.channels.get(channelIndex)?.data ?? node.channelStore.load(channelIndex)?.data);
+    return known.get(channelIndex);
   };
 }
 
-const namesOf = (data: ChannelData): ChannelNames => ({
-  channelId: hexOf(channelIdOf(data)),
-  ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
-});
+function namesOf(data: ChannelData | undefined): ChannelNames {
+  if (data === undefined) return {};
+  return {
+    channelId: hexOf(channelIdOf(data)),
+    ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+  };
+}
 
-function forwardView(forward: ForwardRecord, names: (channelIndex: number | undefined) => ChannelNames): ForwardView {
+/** The outgoing channel is shown by the id that the onion used, unless that id is another channel's. */
+function outgoingNames(data: ChannelData | undefined, named: bigint): Omit<ForwardView['outgoing'], 'amountMsat'> {
+  const ids = data === undefined ? [] : uniqueIdsOf(data);
+  const [used = named] = ids.includes(named) ? [] : ids;
+  return {
+    ...namesOf(data),
+    shortChannelId: formatScid(used),
+    ...(used !== named && { requestedShortChannelId: formatScid(named) }),
+  };
+}
+
+function forwardView(forward: ForwardRecord, channelAt: ChannelReader): ForwardView {
   const { status, state, paymentHash, incomingMsat, outgoingMsat, outgoingHtlcId, feeMsat, failureCode } = forward;
   return {
     status,
     state,
     paymentHash: hexOf(paymentHash),
-    incoming: { ...names(forward.incomingChannelIndex), htlcId: forward.incomingHtlcId, amountMsat: incomingMsat },
+    incoming: {
+      ...namesOf(channelAt(forward.incomingChannelIndex)),
+      htlcId: forward.incomingHtlcId,
+      amountMsat: incomingMsat,
+    },
     outgoing: {
-      ...names(forward.outgoingChannelIndex),
-      shortChannelId: formatScid(forward.outgoingShortChannelId),
+      ...outgoingNames(channelAt(forward.outgoingChannelIndex), forward.outgoingShortChannelId),
       ...(outgoingHtlcId !== undefined && { htlcId: outgoingHtlcId }),
       amountMsat: outgoingMsat,
     },

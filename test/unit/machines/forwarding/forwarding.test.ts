@@ -330,6 +330,21 @@ describe('the chart of a forwarding circuit', () => {
     ]);
   });
 
+  it('asks another channel only after the first has refused, and keeps which one it asked', () => {
+    const { actor, emitted } = begun();
+    const other = { ...events.forward, channel: { ...channel, channelIndex: 8 } };
+    const asked = () => emitted.flatMap((effect) => (effect.type === 'offerHtlc' ? [effect.channelIndex] : []));
+    actor.send(other);
+    expect(asked()).toEqual([7]);
+    for (const event of [{ type: 'channelRefused' }, other, events.htlcOffered] as const) actor.send(event);
+    for (const event of [{ type: 'channelRefused' }, events.forward] as const) actor.send(event);
+    expect(asked()).toEqual([7, 8]);
+    expect(actor.getSnapshot()).toMatchObject({
+      value: 'offered',
+      context: { data: { outgoing: { shortChannelId: 5n, channelIndex: 8, id: 4n } } },
+    });
+  });
+
   it('settles its incoming HTLC one way only, in whatever order, unless the chain changes its mind', () => {
     const anyEvent = fc.constantFrom<CircuitEvent>(...Object.values(events));
     fc.assert(

@@ -1,0 +1,51 @@
+/**
+ * BOLT 4, "Non-strict Forwarding": an HTLC may leave over any channel to the peer of the one that its onion names. lnd
+ * counts on that: after one failure it avoids all channels between the two nodes.
+ */
+import type { Admission } from './peer-share.ts';
+import { forwardingFailure, type HtlcTerms, type OutgoingChannel } from './rules.ts';
+
+export type Candidate = Omit<OutgoingChannel, 'channelUpdate'>;
+
+export interface Choice {
+  readonly channel: Candidate;
+  readonly admission: Admission;
+}
+
+export interface ChoiceFacts {
+  readonly incoming: HtlcTerms;
+  readonly outgoing: HtlcTerms;
+  readonly blockHeight: number;
+  readonly isBlinded: boolean;
+  /** The channel that the onion names. Undefined if a blinded path names only the next node. */
+  readonly named: Candidate | undefined;
+  /** Returns all channels to the next node, the best first. It is not called while the named one will do. */
+  readonly toPeer: () => readonly Candidate[];
+  /** The indexes of the channels that have refused this HTLC. */
+  readonly refusedBy: readonly number[];
+  /** Returns what the incoming peer's share of a channel allows. */
+  readonly admissionTo: (channelIndex: number) => Admission;
+}
+
+const NO_UPDATE = new Uint8Array();
+
+/**
+ * Chooses the channel to ask next, or none. The HTLC must meet that channel's policy, so no liquidity is sold below its
+ * price. It must also meet the named channel's, so a payer cannot find a private channel by trying other terms.
+ */
+export function chooseChannel(facts: ChoiceFacts): Choice | undefined {
+  const { incoming, outgoing, blockHeight, isBlinded, named, toPeer, refusedBy, admissionTo } = facts;
+  const takes = (channel: Candidate): boolean =>
+    forwardingFailure(incoming, outgoing, { channelUpdate: NO_UPDATE, ...channel }, blockHeight, isBlinded) ===
+    undefined;
+  const choicesOf = (channels: readonly Candidate[]): Choice[] =>
+    channels
+      .filter((channel) => !refusedBy.includes(channel.channelIndex) && takes(channel))
+      .map((channel) => ({ channel, admission: admissionTo(channel.channelIndex) }));
+  const asNamed = choicesOf(named === undefined ? [] : [named]);
+  if (asNamed[0]?.admission === 'pass') return asNamed[0];
+  if (named !== undefined && !takes({ ...named, isDisabled: false, isUsable: true })) return undefined;
+  const choices = [...asNamed, ...choicesOf(toPeer().filter((each) => each.channelIndex !== named?.channelIndex))];
+  const first = (wanted: Admission): Choice | undefined => choices.find(({ admission }) => admission === wanted);
+  return first('pass') ?? first('wait') ?? choices[0];
+}
