@@ -43,7 +43,10 @@ export function causeOf(
   if (isAny('local_offline'))
     return "the peers of this node's channels that lead to the payee are offline, or the channels are paused";
   if (isAny('local_htlc_limits')) return "the limits of this node's channels rule this amount out";
-  if (isOnly('disabled', 'no_update')) return 'the payee is offline, or all nodes that lead to it are';
+  if (isOnly('disabled')) return 'the payee is offline, or all nodes that lead to it are';
+  if (isOnly('no_update')) return 'gossip has not brought the fees of the channels that lead to the payee';
+  if (isOnly('disabled', 'no_update'))
+    return 'of the channels that lead to the payee, some are offline, and gossip has not brought the fees of the others';
   if (isOnly('capacity', 'htlc_maximum')) return 'the channels that lead to the payee are too small for this amount';
   if (isOnly('htlc_minimum')) return 'the channels that lead to the payee take only larger amounts';
   return CAUSES.constrained;

@@ -14,7 +14,8 @@ const OF_CHANNEL: Readonly<Record<string, ChannelText>> = {
   required_channel_feature_missing: () => 'their channel demands a feature that this payment lacks',
   unknown_next_peer: (_, to) => `${to} is offline, or their channel is closed`,
   amount_below_minimum: () => 'their channel takes only larger amounts',
-  fee_insufficient: (from) => `${from} asks for a higher fee than it announced`,
+  fee_insufficient: (from) =>
+    `${from} wants a higher fee (it has raised its fee, or charges an inbound fee, which Runnel does not pay)`,
   incorrect_cltv_expiry: (from) => `${from} asks for a longer time lock than it announced`,
   expiry_too_soon: () => 'the payment would expire too soon',
   channel_disabled: (_, to) => `${to} is offline`,

@@ -389,7 +389,9 @@ describe('no route', () => {
         'Our channels can send 1000000 sat in total, fees included, but nothing to this payee. ' +
         'Of 2 channel directions looked at: 1 without a policy, 1 disabled.',
     );
-    expect(result.cause).toBe('the payee is offline, or all nodes that lead to it are');
+    expect(result.cause).toBe(
+      'of the channels that lead to the payee, some are offline, and gossip has not brought the fees of the others',
+    );
     const limited = refusal(ask(graph, local, 'erin'));
     expect(limited.cause).toBe('every route costs more than the fee limit, 50 sat');
     expect(limited.message).toContain('fees of at least 60 sat (the limit is 50)');

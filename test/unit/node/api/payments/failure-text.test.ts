@@ -22,6 +22,10 @@ describe('the reason of a failed payment', () => {
       said('temporary_channel_failure', 'bob'),
       "bob could not pass it on to carol: their channel has too little balance on bob's side, or carol is offline",
     ],
+    [
+      said('fee_insufficient', 'bob'),
+      'bob could not pass it on to carol: bob wants a higher fee (it has raised its fee, or charges an inbound fee, which Runnel does not pay)',
+    ],
     [said('temporary_node_failure', 'bob'), 'bob cannot forward payments now'],
     [said('unknown_failure_0x1234', 'bob'), 'bob could not pass it on to carol (unknown_failure_0x1234)'],
     [
