@@ -45,11 +45,11 @@ export interface HtlcTerms {
 export const MAX_HTLC_CLTV = 2016;
 
 /**
- * An HTLC that we offer needs this many blocks to its expiry: if it times out before the peer can settle it, that costs
- * a channel. The peer has one block of grace, and a transaction may take twelve to confirm (BOLT 2,
- * "`cltv_expiry_delta` Selection").
+ * An HTLC that we offer needs this many blocks to its expiry: if the peer goes away with it and is not back by then,
+ * that costs a channel, though not the amount (BOLT 2, "`cltv_expiry_delta` Selection"). The next node decides how many
+ * blocks it needs itself. Invoices may ask for as few as 9, and this node may be 3 blocks ahead of the payer.
  */
-export const MIN_OUTGOING_BLOCKS = 13;
+export const MIN_OUTGOING_BLOCKS = 6;
 
 /**
  * This is `3R+2G+2S` of BOLT 2, "`cltv_expiry_delta` Selection". With fewer blocks between the two HTLCs of a forward,

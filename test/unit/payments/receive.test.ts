@@ -176,7 +176,7 @@ describe('an onion that is wrong', () => {
       [{ amtToForwardMsat: 0n }, 3_000n, 100, 'amount_below_minimum'],
       [{}, 1_999n, 100, 'fee_insufficient'],
       [{}, 2_000n, 79, 'incorrect_cltv_expiry'],
-      [{ outgoingCltvValue: net.height + 12 }, 2_000n, 100, 'expiry_too_soon'],
+      [{ outgoingCltvValue: net.height + 5 }, 2_000n, 100, 'expiry_too_soon'],
       [{}, 2_000n, 2_017, 'expiry_too_far'],
       [{ amtToForwardMsat: 50_000_001n }, 60_000_000n, 100, 'temporary_channel_failure'],
     ];

@@ -81,6 +81,11 @@ describe('what is checked before an HTLC is forwarded', () => {
     expect(failure({ incoming: { amountMsat: 1_010n }, outgoing: { amountMsat: 10n } })).toBeUndefined();
   });
 
+  it('forwards to a payee that asks for 10 blocks, as Core Lightning does on regtest, from a payer that is behind', () => {
+    const cltvExpiry = HEIGHT - 3 + 10;
+    expect(failure({ incoming: { cltvExpiry: cltvExpiry + 40 }, outgoing: { cltvExpiry } })).toBeUndefined();
+  });
+
   it('names what is wrong, with the data that the failure asks for', () => {
     expect(forwardingFailure(incoming, outgoing, undefined, HEIGHT)).toEqual({ type: 'unknown_next_peer' });
     expect(failure({ outgoing: { amountMsat: 9n } })).toEqual({
