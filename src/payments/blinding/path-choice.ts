@@ -48,6 +48,10 @@ export function chooseApproaches(directory: Directory, wish: PathWish): Approach
   if (hiding === 'required') return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
   // No payer could find an unannounced channel on its way to this node, so those get paths as they would get hints.
   const unannounced = all.filter(({ own }) => !own.isAnnounced).slice(0, USUAL_PATHS - 1);
+  // lnd would keep only the path that begins at this node, which no stranger can reach without an announced channel.
+  const isUnreachable = ![...directory.channels()].some(({ isAnnounced, isDisabled }) => isAnnounced && !isDisabled);
+  if (hiding === 'wanted' && isUnreachable && all.length > 0)
+    return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
   return [{ channels: [], receivableMsat: undefined }, ...approachesOver(directory, unannounced, wish)];
 }
 

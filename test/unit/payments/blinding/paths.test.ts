@@ -119,6 +119,10 @@ describe('the paths of an invoice', () => {
     },
   );
 
+  it('of a node without an announced channel begin only at its peers, since lnd would drop those beside an own path', () => {
+    expect(make({ own: { b: { isAnnounced: false } } })).toMatchObject({ begins: ['b'], isHidden: true });
+  });
+
   it('begin at this node if no peer leads anywhere else, unless that is forbidden', () => {
     const own = { a: {}, b: { isAnnounced: false } };
     expect(make({ own, graph: { 'self>a': {} } })).toMatchObject({ begins: ['self', 'b'], isHidden: false });
