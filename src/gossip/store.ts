@@ -1,12 +1,13 @@
 import { RunnelError } from '../../protocols/errors.ts';
 import { updateDirection } from '../../protocols/gossip/channel-update.ts';
 import { decodeGossip, isGossip, type GossipOf } from '../../protocols/gossip/gossip-message.ts';
+import { scidToParts } from '../../protocols/gossip/short-channel-id.ts';
 import { updateChecksum } from '../../protocols/gossip/update-checksum.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import { toMsat, type DisplayTxid, type NodeId } from '../../protocols/units.ts';
 import { missingRequired } from '../../protocols/wire/features.ts';
 import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
-import { policyOf, type Direction } from '../routing/graph/channel.ts';
+import { policyOf, type Direction, type Usability } from '../routing/graph/channel.ts';
 import type { GraphChange } from '../routing/graph/graph-change.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { StorageError, type Database } from '../storage/database.ts';
@@ -34,6 +35,12 @@ const CHANGED_SHARE = 8;
 interface AnnouncedNode {
   readonly timestamp: number;
   readonly alias: Uint8Array;
+}
+
+/** A channel whose funding a reorg has removed counts as spent in its own block or before. No splice does that. */
+function usabilityOf(scid: bigint, featuresKnown: boolean, spentHeight: number | undefined): Usability {
+  if (spentHeight === undefined) return { usable: featuresKnown };
+  return { usable: false, maybeSpliced: featuresKnown && spentHeight > scidToParts(scid).blockHeight };
 }
 
 /**
@@ -157,8 +164,11 @@ export class GossipStore {
     const known = this.#channels.get(scid);
     if (known === undefined) return;
     known.spentHeight = spentHeight;
-    const usable = known.featuresKnown && spentHeight === undefined;
-    this.#options.apply({ type: 'channel_usable', shortChannelId: scid, usable });
+    this.#options.apply({
+      type: 'channel_usable',
+      shortChannelId: scid,
+      ...usabilityOf(scid, known.featuresKnown, spentHeight),
+    });
     this.#rows.setSpent(scid, spentHeight);
   }
 
@@ -258,8 +268,8 @@ export class GossipStore {
     // BOLT 7: a channel with an unknown even feature is announced like any other, but not routed over.
     const featuresKnown = missingRequired(message.features, this.#options.knownFeatures).length === 0;
     const [nodeId1, nodeId2] = [hexOf(message.nodeId1), hexOf(message.nodeId2)];
-    const usable = featuresKnown && facts.spentHeight === undefined;
-    const channel = { shortChannelId, nodeId1, nodeId2, capacityMsat: toMsat(facts.capacitySat), usable };
+    const usability = usabilityOf(shortChannelId, featuresKnown, facts.spentHeight);
+    const channel = { shortChannelId, nodeId1, nodeId2, capacityMsat: toMsat(facts.capacitySat), ...usability };
     this.#options.apply({ type: 'channel_added', channel });
     this.#channels.add(shortChannelId, facts, featuresKnown);
   }

@@ -1,5 +1,5 @@
 import type { ExtraEdge } from './graph/extra-edges.ts';
-import { POLICY_CONTRADICTORY, POLICY_DISABLED, POLICY_KNOWN } from './graph/graph-arrays.ts';
+import { MAYBE_SPLICED, POLICY_CONTRADICTORY, POLICY_DISABLED, POLICY_KNOWN } from './graph/graph-arrays.ts';
 import { EDGE_REPLACED, NODE_EXCLUDED, type SearchGraph } from './graph/search-graph.ts';
 import { msatOf } from './msat.ts';
 import {
@@ -79,6 +79,7 @@ function whatRulesOut(
   const flags = policyFlags[edge] as number;
   if (graph.isExcluded(edge) || isExcluded(graph, from)) return 'excluded';
   if (channelUsable[edge >> 1] === 0 || lacksFeatures(graph, from)) return 'features';
+  if (channelUsable[edge >> 1] === MAYBE_SPLICED && flags !== POLICY_KNOWN) return 'features';
   if ((flags & POLICY_KNOWN) === 0) return 'no_update';
   if ((flags & POLICY_DISABLED) !== 0) return 'disabled';
   if ((flags & POLICY_CONTRADICTORY) !== 0) return 'contradictory_update';

@@ -3,7 +3,7 @@ import type { Msat, NodeId } from '../../protocols/units.ts';
 import type { AdjacencyIndex } from './graph/adjacency-index.ts';
 import { directionOf } from './graph/channel.ts';
 import { htlcsOf } from './hop-payloads.ts';
-import { probabilityOf } from './liquidity/liquidity.ts';
+import { penalized, probabilityOf } from './liquidity/liquidity.ts';
 import { clampMsat, MAX_AMOUNT_MSAT, msatOf } from './msat.ts';
 import { Prices, type Weights } from './weights.ts';
 
@@ -40,13 +40,13 @@ export function explainRoute(adjacency: AdjacencyIndex, weights: Weights, self: 
   let chance = 1;
   const hops = route.hops.slice(1).map(({ shortChannelId, nodeId }, index): HopReason => {
     const from = route.hops[index]?.nodeId ?? self;
-    const capacity = graph.channel(shortChannelId)?.capacityMsat;
+    const { capacityMsat: capacity, maybeSpliced } = graph.channel(shortChannelId) ?? {};
     const incoming = htlcs[index];
     const sent = clampMsat(htlcs[index + 1]?.amountMsat ?? 0n);
     const blocks = (incoming?.cltvExpiry ?? 0) - (htlcs[index + 1]?.cltvExpiry ?? 0);
     const bounds = liquidity.boundsOf({ shortChannelId, direction: directionOf(from, nodeId) });
     const estimate = liquidity.estimate(bounds, capacity === undefined ? MAX_AMOUNT_MSAT : clampMsat(capacity));
-    const works = estimate.works * liquidity.nodeProbability(from);
+    const works = penalized(estimate, maybeSpliced).works * liquidity.nodeProbability(from);
     const hopChance = probabilityOf({ ...estimate, works }, sent);
     chance *= hopChance;
     return {

@@ -29,6 +29,10 @@ const graphChannel = z
     node1: nodeId,
     node2: nodeId,
     capacitySat: sat.optional(),
+    spent: z.literal(true).optional().meta({
+      description:
+        'Present if the funding output is spent. Routes take the channel at a penalty, since it may be spliced',
+    }),
     policy1: announcedPolicy.optional().meta({ description: 'Terms of node1 for forwarding over the channel' }),
     policy2: announcedPolicy.optional().meta({ description: 'Terms of node2 for forwarding over the channel' }),
   })

@@ -213,7 +213,7 @@ const renderers: Renderers = {
         table(
           ['CHANNEL', 'NODE 1', 'NODE 2', 'SAT', 'FEE 1', 'FEE 2'],
           channels.map((channel) => [
-            channel.shortChannelId,
+            channel.spent ? `${channel.shortChannelId} (spent)` : channel.shortChannelId,
             channel.node1.slice(0, 12),
             channel.node2.slice(0, 12),
             channel.capacitySat,

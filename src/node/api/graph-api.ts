@@ -49,6 +49,7 @@ function channelView({ graph }: GraphApiParts, scid: bigint): GraphChannel[] {
       node1: channel.nodeId1,
       node2: channel.nodeId2,
       capacitySat: toSatFloor(channel.capacityMsat),
+      ...(channel.maybeSpliced === true && { spent: true as const }),
       ...(policy1 && { policy1 }),
       ...(policy2 && { policy2 }),
     },

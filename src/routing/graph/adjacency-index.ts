@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../protocols/units.ts';
-import type { Liquidity, LiquidityBounds, LiquidityListener } from '../liquidity/liquidity.ts';
+import { noBounds, type Liquidity, type LiquidityBounds, type LiquidityListener } from '../liquidity/liquidity.ts';
 import { SearchWorkspace } from '../search/search-workspace.ts';
 import { AdjacencyLists, CAPACITY, CLTV, EDGE, FEE_BASE, FEE_PPM, LEAST, MOST, OTHER } from './adjacency-lists.ts';
 import type { ChannelGraph } from './channel-graph.ts';
 import type { ChannelDirection } from './channel.ts';
-import { POLICY_KNOWN, type GraphListener } from './graph-arrays.ts';
+import { MAYBE_SPLICED, POLICY_KNOWN, type GraphListener } from './graph-arrays.ts';
 import { grown } from './typed-arrays.ts';
 
 /**
@@ -70,7 +70,10 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
     else this.failedNodes.set(node, nodeId);
   }
 
-  #setBounds(edge: number, bounds: LiquidityBounds | undefined): void {
+  #setBounds(edge: number, learned: LiquidityBounds | undefined): void {
+    // Searches take a short cut for edges without bounds, which would miss the penalty of a spent channel.
+    const isSpent = this.graph.arrays().channelUsable[edge >> 1] === MAYBE_SPLICED;
+    const bounds = learned ?? (isSpent ? noBounds() : undefined);
     const place = this.knownAt[edge] as number;
     if (bounds === undefined) {
       if (place === 0) return;
@@ -116,7 +119,7 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
     const { policyFlags, channelUsable, htlcMaximum, htlcMinimum, capacity, ends, feeBase, feePpm, cltvExpiryDelta } =
       this.graph.arrays();
     const mostOf = (edge: number): number => Math.min(htlcMaximum[edge] as number, capacity[edge >> 1] as number);
-    const usable = all.filter((edge) => policyFlags[edge] === POLICY_KNOWN && channelUsable[edge >> 1] === 1);
+    const usable = all.filter((edge) => policyFlags[edge] === POLICY_KNOWN && channelUsable[edge >> 1] !== 0);
     if (usable.length > 1) usable.sort((a, b) => mostOf(b) - mostOf(a) || a - b);
     lists.clear(node, usable.length);
     for (const edge of usable) {

@@ -1,8 +1,16 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import { RoutingError } from '../errors.ts';
 import { clampMsat, msatOf } from '../msat.ts';
-import { checkChannel, checkPolicy, type Direction, type EdgePolicy, type GraphChannel } from './channel.ts';
 import {
+  checkChannel,
+  checkPolicy,
+  type Direction,
+  type EdgePolicy,
+  type GraphChannel,
+  type Usability,
+} from './channel.ts';
+import {
+  MAYBE_SPLICED,
   NO_CHANNEL,
   POLICY_CONTRADICTORY,
   POLICY_DISABLED,
@@ -117,6 +125,7 @@ export class ChannelGraph {
       nodeId2: this.nodeId(at(this.#arrays.ends, 2 * c + 1)),
       capacityMsat: msatOf(at(this.#arrays.capacity, c)),
       usable: at(this.#arrays.channelUsable, c) === 1,
+      ...(at(this.#arrays.channelUsable, c) === MAYBE_SPLICED && { maybeSpliced: true }),
     };
   }
 
@@ -174,7 +183,7 @@ export class ChannelGraph {
    * values that no announcement can carry.
    */
   addChannel(channel: GraphChannel): boolean {
-    const { shortChannelId, nodeId1, nodeId2, capacityMsat, usable } = channel;
+    const { shortChannelId, nodeId1, nodeId2, capacityMsat } = channel;
     checkChannel(channel, (nodeId) => this.#nodes.has(nodeId));
     if (this.#channels.has(shortChannelId)) return false;
 
@@ -184,7 +193,7 @@ export class ChannelGraph {
     this.#channels.set(shortChannelId, c);
     this.#arrays.shortChannelId[c] = shortChannelId;
     this.#arrays.capacity[c] = clampMsat(capacityMsat);
-    this.#arrays.channelUsable[c] = usable ? 1 : 0;
+    this.#arrays.channelUsable[c] = usabilityCode(channel);
     this.#arrays.ends[2 * c] = node1;
     this.#arrays.ends[2 * c + 1] = node2;
     for (const e of [2 * c, 2 * c + 1]) {
@@ -238,11 +247,11 @@ export class ChannelGraph {
     return true;
   }
 
-  /** Sets `GraphChannel.usable`. Returns false if the channel is not there. */
-  setChannelUsable(shortChannelId: bigint, usable: boolean): boolean {
+  /** Sets `usable` and `maybeSpliced` of a `GraphChannel`. Returns false if the channel is not there. */
+  setChannelUsable(shortChannelId: bigint, usable: boolean, maybeSpliced = false): boolean {
     const c = this.#channels.get(shortChannelId);
     if (c === undefined) return false;
-    this.#arrays.channelUsable[c] = usable ? 1 : 0;
+    this.#arrays.channelUsable[c] = usabilityCode({ usable, maybeSpliced });
     this.#notify(2 * c);
     return true;
   }
@@ -286,6 +295,8 @@ export class ChannelGraph {
     this.#freeNodes.push(node);
   }
 }
+
+const usabilityCode = ({ usable, maybeSpliced }: Usability): number => (usable ? 1 : maybeSpliced ? MAYBE_SPLICED : 0);
 
 /** Reads an element that exists: every index here comes from the graph itself. */
 function at(array: { readonly [index: number]: number }, index: number): number {

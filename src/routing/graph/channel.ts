@@ -38,9 +38,16 @@ export interface GraphChannel {
   readonly nodeId1: NodeId;
   readonly nodeId2: NodeId;
   readonly capacityMsat: Msat;
-  /** False keeps the channel out of routes: it has an unknown even feature bit, or its funding output is spent. */
+  /** False if the channel has an unknown even feature bit, or its funding output is spent or gone. */
   readonly usable: boolean;
+  /**
+   * The channel would be usable, but its funding output is spent. If a splice spent it, it still forwards under this
+   * id. So it stays in routes at a penalty, while other channels that are not usable are left out.
+   */
+  readonly maybeSpliced?: boolean;
 }
+
+export type Usability = Pick<GraphChannel, 'usable' | 'maybeSpliced'>;
 
 const NODE_ID = /^0[23][0-9a-f]{64}$/;
 const MAX_U64 = 2n ** 64n - 1n;

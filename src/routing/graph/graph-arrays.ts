@@ -7,6 +7,8 @@ export const POLICY_DISABLED = 2;
 export const POLICY_CONTRADICTORY = 4;
 /** `GraphArrays.channelUsable` has this value if no channel uses the index now. */
 export const NO_CHANNEL = 2;
+/** `GraphArrays.channelUsable` has this value for a channel that is `maybeSpliced`. */
+export const MAYBE_SPLICED = 3;
 
 /**
  * Searches read the graph from these arrays. The channel with index `c` has two directed edges: `2c` (direction 0) and
@@ -19,7 +21,7 @@ export interface GraphArrays {
   /** Edge `e` starts at node `ends[e]` and leads into node `ends[e ^ 1]`. */
   readonly ends: Uint32Array;
   readonly capacity: Float64Array;
-  /** Holds `GraphChannel.usable` as 1 or 0, or `NO_CHANNEL`. */
+  /** Holds `GraphChannel.usable` as 1 or 0, or `NO_CHANNEL`, or `MAYBE_SPLICED`. */
   readonly channelUsable: Uint8Array;
   readonly policyFlags: Uint8Array;
   readonly timestamp: Uint32Array;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import type { ChannelGraph } from './channel-graph.ts';
-import type { Direction, EdgePolicy, GraphChannel } from './channel.ts';
+import type { Direction, EdgePolicy, GraphChannel, Usability } from './channel.ts';
 import type { GraphColumns } from './graph-arrays.ts';
 
 /** Accepted gossip and the chain make these changes to the graph. */
@@ -14,7 +14,7 @@ export type GraphChange =
       readonly direction: Direction;
       readonly policy: EdgePolicy;
     }
-  | { readonly type: 'channel_usable'; readonly shortChannelId: bigint; readonly usable: boolean }
+  | ({ readonly type: 'channel_usable'; readonly shortChannelId: bigint } & Usability)
   | { readonly type: 'channel_removed'; readonly shortChannelId: bigint }
   | { readonly type: 'node_usable'; readonly nodeId: NodeId; readonly usable: boolean };
 
@@ -31,7 +31,7 @@ export function applyGraphChange(graph: ChannelGraph, change: GraphChange): void
       graph.applyUpdate(change.shortChannelId, change.direction, change.policy);
       return;
     case 'channel_usable':
-      graph.setChannelUsable(change.shortChannelId, change.usable);
+      graph.setChannelUsable(change.shortChannelId, change.usable, change.maybeSpliced);
       return;
     case 'channel_removed':
       graph.removeChannel(change.shortChannelId);

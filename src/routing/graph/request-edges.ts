@@ -60,7 +60,8 @@ export function* requestEdges(
     const channel = graph.channel(shortChannelId);
     const c = graph.channelIndex(shortChannelId);
     const edge = { shortChannelId, direction };
-    if (channel === undefined || c === undefined || !channel.usable || excluded.has(edge)) continue;
+    if (channel === undefined || c === undefined || excluded.has(edge)) continue;
+    if (!channel.usable && channel.maybeSpliced !== true) continue;
     const [from, to] = direction === 0 ? [channel.nodeId1, channel.nodeId2] : [channel.nodeId2, channel.nodeId1];
     yield { ...edge, from, to, policy, capacity: clampMsat(channel.capacityMsat), replaces: 2 * c + direction };
   }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import { HIDDEN_PAYEE } from '../blinded/blinded-tail.ts';
-import type { Estimate, Liquidity } from '../liquidity/liquidity.ts';
+import { penalized, type Estimate, type Liquidity } from '../liquidity/liquidity.ts';
 import { clampMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
 import type { LocalChannel, RouteRequest } from '../route-request.ts';
 import type { SearchWorkspace } from '../search/search-workspace.ts';
@@ -9,7 +9,7 @@ import type { ChannelGraph } from './channel-graph.ts';
 import { directionOf, type ChannelDirection } from './channel.ts';
 import { ExcludedChannels } from './excluded-channels.ts';
 import { ExtraEdges, type ExtraEdge } from './extra-edges.ts';
-import type { GraphArrays } from './graph-arrays.ts';
+import { MAYBE_SPLICED, type GraphArrays } from './graph-arrays.ts';
 import { mostExtraNodes, requestEdges, type RequestEdge } from './request-edges.ts';
 
 /** `SearchGraph.edgeMask` has one of these marks for an edge. */
@@ -174,7 +174,8 @@ export class SearchGraph {
 
   /** Returns the bounds between which the balance of a graph edge is believed to lie. */
   estimateOf(edge: number): Estimate {
-    return this.#liquidity.estimate(this.adjacency.boundsOf(edge), this.arrays.capacity[edge >> 1] as number);
+    const estimate = this.#liquidity.estimate(this.adjacency.boundsOf(edge), this.arrays.capacity[edge >> 1] as number);
+    return penalized(estimate, this.arrays.channelUsable[edge >> 1] === MAYBE_SPLICED);
   }
 
   nodeId(node: number): NodeId {
@@ -240,6 +241,7 @@ export class SearchGraph {
 
   #addEdge({ shortChannelId, direction, from, to, policy, capacity, estimate }: RequestEdge): void {
     const edge = { shortChannelId, direction };
+    const { maybeSpliced } = this.graph.channel(shortChannelId) ?? {};
     const cap = this.#excluded.capOf(edge);
     this.#push({
       id: this.#extras.nextId,
@@ -257,7 +259,7 @@ export class SearchGraph {
       cltvExpiryDelta: policy.cltvExpiryDelta,
       disabled: policy.disabled,
       excluded: this.#excluded.has(edge),
-      estimate: estimate ?? this.#liquidity.estimate(this.#liquidity.boundsOf(edge), capacity),
+      estimate: estimate ?? penalized(this.#liquidity.estimate(this.#liquidity.boundsOf(edge), capacity), maybeSpliced),
     });
   }
 

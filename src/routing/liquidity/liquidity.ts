@@ -222,13 +222,7 @@ export class Liquidity {
   #change(edge: ChannelDirection, change: (bounds: LiquidityBounds) => void): void {
     const key = directionKeyOf(edge);
     const { maxEntries } = this.#options;
-    const bounds = this.#bounds.get(key) ?? {
-      lower: 0,
-      lowerAt: 0,
-      upper: Infinity,
-      upperAt: 0,
-      failure: undefined,
-    };
+    const bounds = this.#bounds.get(key) ?? noBounds();
     change(bounds);
     this.#bounds.delete(key);
     this.#bounds.set(key, bounds);
@@ -264,6 +258,21 @@ export class Liquidity {
     return { at: Math.round(this.#clock.now() + halfLifeMs * Math.log2(certainty)), halfLifeMs };
   }
 }
+
+export const noBounds = (): LiquidityBounds => ({
+  lower: 0,
+  lowerAt: 0,
+  upper: Infinity,
+  upperAt: 0,
+  failure: undefined,
+});
+
+/** A channel whose funding output is spent works with this probability: most are closed, and some are spliced. */
+const SPLICED_SHARE = 0.1;
+
+/** Returns the estimate with the penalty for a channel that is `maybeSpliced`. */
+export const penalized = (estimate: Estimate, maybeSpliced: boolean | undefined): Estimate =>
+  maybeSpliced === true ? { ...estimate, works: estimate.works * SPLICED_SHARE } : estimate;
 
 /** Returns how likely a direction is to carry the amount, from 0 to 1. */
 export function probabilityOf({ lower, upper, works }: Estimate, amount: number): number {

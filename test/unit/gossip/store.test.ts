@@ -291,10 +291,10 @@ describe('the image of all there is', () => {
 });
 
 describe('a channel whose output is spent', () => {
-  it('is not routed over from then on, and forgotten 72 blocks later with the nodes that have no other', async () => {
+  it('may be a spliced one from then on, and is forgotten 72 blocks later with the nodes that have no other', async () => {
     const node = await network();
     await node.service.blockConnected(block(150, [CHANNEL]));
-    expect(node.graph.channel(CHANNEL)?.usable).toBe(false);
+    expect(node.graph.channel(CHANNEL)).toMatchObject({ usable: false, maybeSpliced: true });
     await node.service.blockConnected(block(221));
     expect(node.graph.channelCount).toBe(2);
     await node.service.blockConnected(block(222));
@@ -330,7 +330,7 @@ describe('a channel whose funding is reorganised away', () => {
   funding.addInput(new Uint8Array(32).fill(3), 0);
   const coinbase = new Transaction();
 
-  it('is treated like a spent one, unless the transaction comes back to its place', async () => {
+  it('is left out of routes, unless the transaction comes back to its place', async () => {
     const node = await network();
     node.service.store.removeChannel(CHANNEL);
     const facts = { capacitySat: 1n, fundingTxid: funding.getId(), addedAt: START, spentHeight: undefined };
@@ -341,6 +341,7 @@ describe('a channel whose funding is reorganised away', () => {
     node.service.blockDisconnected({ height: 101, hash: '' });
     node.service.blockDisconnected({ height: 100, hash: '' });
     expect(node.graph.channel(CHANNEL)?.usable).toBe(false);
+    expect(node.graph.channel(CHANNEL)?.maybeSpliced).toBeUndefined();
     await node.service.blockConnected(block(100, [], [coinbase, funding]));
     expect(node.graph.channel(CHANNEL)?.usable).toBe(true);
     expect(node.graph.channel(OTHER)?.usable).toBe(false);
