@@ -30,7 +30,7 @@ export function channelFlows(program: ForeignProgram): void {
     const channels: RunnelChannel[] = [];
 
     beforeAll(async () => {
-      world = await ForeignWorld.start(program);
+      world = await ForeignWorld.start(program, program.keysendArgs);
       await world.openBeyond('runnel', 'foreign');
     }, TIMEOUT_MS);
     afterAll(() => world?.stop(), TIMEOUT_MS);

@@ -21,6 +21,13 @@ const FEERATES_TIMEOUT_MS = 20_000;
 /** bitcoind tells satoshis for 1,000 bytes. */
 const ROUNDING_SAT = 10;
 const DEFAULT_MAX_FEE_MSAT = 100_000n;
+/** These are its defaults on mainnet. On regtest it takes any feerate, makes up its own, and has delays of six blocks. */
+const AS_ON_MAINNET = [
+  '--ignore-fee-limits=false',
+  '--dev-no-fake-fees=true',
+  '--cltv-delta=34',
+  '--watchtime-blocks=144',
+];
 
 const msat = z.int().transform(BigInt);
 const channelSchema = z.object({
@@ -56,7 +63,7 @@ export class CoreLightning implements ForeignNode {
   #nodeId = '';
   #numInvoices = 0;
 
-  private constructor({ process, chain }: ForeignStart, port: number) {
+  private constructor({ process, chain }: ForeignStart, port: number, flags: readonly string[]) {
     this.process = process;
     this.address = `127.0.0.1:${port}`;
     this.#socket = join(process.dataDir, 'regtest', 'lightning-rpc');
@@ -71,12 +78,8 @@ export class CoreLightning implements ForeignNode {
       `--bitcoin-rpcport=${chain.rpcPort}`,
       `--bind-addr=${this.address}`,
       '--disable-dns',
-      '--ignore-fee-limits=false',
       '--announce-addr-discovered=false',
       '--autoconnect-seeker-peers=0',
-      // As on mainnet: on regtest it has six blocks for each, in which no test can hold it to anything.
-      '--cltv-delta=34',
-      '--watchtime-blocks=144',
       // This plugin asks exchanges for their rates.
       '--disable-plugin=cln-currencyrate',
       // Deprecated commands, of which keysend is one, are off for developers.
@@ -84,13 +87,13 @@ export class CoreLightning implements ForeignNode {
       '--allow-deprecated-apis=true',
       '--dev-bitcoind-poll=1',
       '--dev-fast-gossip',
-      '--dev-no-fake-fees=true',
+      ...flags,
     ];
   }
 
-  static async start(options: ForeignStart): Promise<CoreLightning> {
+  static async start(options: ForeignStart, flags: readonly string[] = AS_ON_MAINNET): Promise<CoreLightning> {
     const [port = 0] = await freePorts(1);
-    const node = new CoreLightning(options, port);
+    const node = new CoreLightning(options, port, flags);
     await node.start();
     return node;
   }

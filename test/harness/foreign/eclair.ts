@@ -271,7 +271,6 @@ eclair.bitcoind {
   host = 127.0.0.1, rpcport = ${rpcPort}, auth = safecookie, cookie = "${cookieFile}", wallet = ${WALLET}
   zmqblock = "${zmqBlock}", zmqtx = "${zmqTransaction}", startup-locked-utxos-behavior = unlock
 }
-eclair.features.keysend = optional
 eclair.on-chain-fees.default-feerates { minimum = 1, slow = ${satPerByte}, medium = ${satPerByte}, fast = ${satPerByte}, fastest = ${satPerByte} }
 eclair.router { broadcast-interval = 1 second, sync.whitelist = ${JSON.stringify(this.#gossipPartners)} }
 eclair.channel { max-block-processing-delay = 0 seconds, max-tx-publish-retry-delay = 1 second, max-restart-watch-delay = 0 seconds }

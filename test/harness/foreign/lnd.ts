@@ -92,7 +92,6 @@ export class Lnd implements ForeignNode {
       '--nobootstrap',
       `--wallet-unlock-password-file=${passwordFile}`,
       '--wallet-unlock-allow-create',
-      '--accept-keysend',
       '--trickledelay=100',
       '--gossip.sub-batch-delay=100ms',
       '--maxbackoff=2s',

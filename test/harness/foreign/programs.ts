@@ -13,12 +13,15 @@ export interface ForeignProgram {
   readonly name: string;
   /** Undefined where this machine has none. */
   readonly path: string | undefined;
+  /** With these arguments it takes keysend payments. */
+  readonly keysendArgs?: readonly string[];
   readonly start: (options: ForeignStart) => Promise<ForeignNode>;
 }
 
 export const lnd: ForeignProgram = {
   name: 'lnd',
   path: findProgram('RUNNEL_LND', 'lnd'),
+  keysendArgs: ['--accept-keysend'],
   start: (options) => Lnd.start(options),
 };
 export const coreLightning: ForeignProgram = {
@@ -29,6 +32,7 @@ export const coreLightning: ForeignProgram = {
 export const eclair: ForeignProgram = {
   name: 'eclair',
   path: findProgram('RUNNEL_ECLAIR', 'eclair-node.sh'),
+  keysendArgs: ['-Declair.features.keysend=optional'],
   start: (options) => Eclair.start(options),
 };
 

@@ -36,18 +36,13 @@ export async function launchLnd(place: Place): Promise<Launch> {
     ...lndArguments(place, rpcPort, restPort),
     // lnd then makes and unlocks its wallet by itself.
     '--noseedbackup',
+    // A topology may have large channels, and several between two nodes.
     '--protocol.wumbo-channels',
-    // Without aliases, lnd keeps a peer's first channel_update, which has dont_forward, and drops the public one as a
-    // repetition (`IsKeepAliveUpdate`). Nobody behind lnd then learns the peer's policy.
-    '--protocol.option-scid-alias',
     '--maxpendingchannels=100',
     '--bitcoin.defaultchanconfs=3',
     // By default lnd hears gossip of three peers only.
     '--numgraphsyncpeers=100',
     '--gossip.channel-update-interval=1s',
-    // lnd deletes and adds a channel when it announces it. An update that waits for its batch meanwhile fails, and lnd
-    // then ignores all updates of that channel from that peer (`recentRejects`).
-    '--db.batch-commit-interval=0',
     '--caches.rpc-graph-cache-duration=0',
     // By default lnd avoids a channel for an hour once it has failed, also if the fault was mended.
     '--routerrpc.apriori.penaltyhalflife=10s',
