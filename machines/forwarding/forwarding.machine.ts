@@ -129,6 +129,17 @@ export const forwardingMachine = setup({
         ],
       },
     },
+    offering: {
+      description:
+        'This node asks the outgoing channel for an HTLC. It answers at once. If it refuses, another channel to the ' +
+        'same peer is asked. (BOLT 2, "Adding an HTLC: update_add_htlc")',
+      on: {
+        htlcReceived: {},
+        htlcOffered: { target: 'offered', actions: 'noteOffered' },
+        channelRefused: 'received',
+        htlcRefused: { target: 'failing', actions: 'failTemporarily' },
+      },
+    },
     waiting: {
       description:
         'Other forwards of the incoming peer take its share of the outgoing channel. This one waits for ' +
@@ -142,17 +153,6 @@ export const forwardingMachine = setup({
         htlcReceived: {},
         htlcRefused: { target: 'failing', actions: 'failTemporarily' },
         htlcEnded: 'failed',
-      },
-    },
-    offering: {
-      description:
-        'This node asks the outgoing channel for an HTLC. It answers at once. If it refuses, another channel to the ' +
-        'same peer is asked. (BOLT 2, "Adding an HTLC: update_add_htlc")',
-      on: {
-        htlcReceived: {},
-        htlcOffered: { target: 'offered', actions: 'noteOffered' },
-        channelRefused: 'received',
-        htlcRefused: { target: 'failing', actions: 'failTemporarily' },
       },
     },
     offered: {
