@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { Argument, Option } from 'commander';
 import { shellWord } from '../../input/shell.ts';
+import type { Outcome } from '../../testing/scenarios/play.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { createProgress } from '../follow.ts';
 import type { Surroundings } from '../main.ts';
@@ -32,6 +33,7 @@ export const simulateVerb: LocalVerb = {
     new Option('--seed <number>', 'Seed to begin with. Without --seeds, plays only this one and tells its story'),
     new Option('--steps <numbers>', 'With --seed: do only these of its steps, such as 1,4,9, or none'),
     new Option('--jobs <count>', 'Number of cores to use (default: 1)'),
+    new Option('--keep-going', 'Play all seeds even if some fail, and name each of those at once'),
     new Option('--processes', 'Play on real processes in real time; names the faults that these cannot have'),
     new Option('--jamming <node>', 'Play one seed with and without its holders, and show what they cost this node'),
     new Option('--max-accepted-htlcs <n>', 'With --jamming: also show the node with this lower setting'),
@@ -51,6 +53,8 @@ export const simulateVerb: LocalVerb = {
     const searching = await import('../../testing/scenarios/search.ts');
     const report = await import('../../testing/scenarios/report.ts');
     const scenario = await loadScenario(name);
+    if (processes && scenario.world !== undefined)
+      throw new UsageError(`${name} plays only in one process: leave out --processes`, example);
     const numPlanned = planOf(scenario, first).steps.length;
     if (only?.some((number) => number > numPlanned))
       throw new UsageError(`--steps: seed ${first} has ${numPlanned} steps; has the scenario changed?`, example);
@@ -66,9 +70,19 @@ export const simulateVerb: LocalVerb = {
     const players = jobs === 1 ? [here] : Array.from({ length: jobs }, () => searching.forkedPlayer(name));
     const progress = progressOf(surroundings);
     const startMs = performance.now();
-    const { totals, failed } = await searching.search(players, [first, first + count - 1], ({ numPassed }) =>
-      progress.show(`${numPassed} of ${count} seeds passed`),
+    const failedSeeds: number[] = [];
+    const noteFailure = ({ seed, faults }: Outcome): void => {
+      failedSeeds.push(seed);
+      progress.clear();
+      surroundings.err(`seed ${seed} fails: ${faults[0]}\n`);
+    };
+    const { totals, failed } = await searching.search(
+      players,
+      [first, first + count - 1],
+      ({ numPassed }) => progress.show(`${numPassed} of ${count} seeds passed`),
+      options['keepGoing'] === true ? noteFailure : undefined,
     );
+    failedSeeds.sort((a, b) => a - b);
     const elapsedMs = Math.round(performance.now() - startMs);
     // Only a run that repeats itself can be shrunk.
     const failure =
@@ -82,8 +96,19 @@ export const simulateVerb: LocalVerb = {
     const chosen = failure && (processes ? '--processes' : `--steps ${report.stepsOption(failure)}`);
     const replay = `runnel simulate ${shellWord(name)} --seed ${failure?.seed} ${chosen}`;
     const simulatedSecondsPerSecond = Math.round((10 * totals.simulatedMs) / elapsedMs) / 10;
-    const summary = { ...totals, elapsedMs, simulatedSecondsPerSecond, story };
-    const parts = [story, report.totalsText(totals, elapsedMs), failure && report.failureText(failure, replay)];
+    const summary = {
+      ...totals,
+      elapsedMs,
+      simulatedSecondsPerSecond,
+      story,
+      ...(failedSeeds.length > 0 && { failedSeeds }),
+    };
+    const parts = [
+      story,
+      report.totalsText(totals, elapsedMs),
+      failedSeeds.length > 0 && `These seeds failed: ${failedSeeds.join(', ')}`,
+      failure && report.failureText(failure, replay),
+    ];
     const text = asJson
       ? json({ scenario: name, ...summary, failure: failure && { ...failure, replay } })
       : parts.filter(Boolean).join('\n\n');

@@ -31,6 +31,7 @@ export function kindOf({ stepKinds: own }: Pick<Scenario, 'stepKinds'>, name: st
 export function planOf(scenario: Scenario, seed: number): Plan {
   const random = new Seeded(`scenario ${seed}`);
   const topology = topologyFor(scenario, random);
+  if (scenario.world !== undefined) return { seed, topology, maxDelayMs: 0, steps: scenario.world.stepsOf(seed) };
   const steps: Step[] = [];
   const dice = { ...diceOf(topology, random), earlier: steps };
   const add = (kind: string, given: Fields): void => {

@@ -36,6 +36,8 @@ export interface Outcome {
   readonly journals: readonly string[];
   /** The kinds of the steps that were left out because processes cannot do them. */
   readonly skipped: readonly string[];
+  /** The documented bounds within which a node has lost money. */
+  readonly tolerated?: readonly string[];
   readonly story: string;
 }
 
@@ -46,6 +48,7 @@ const SETTLE_PERCENT = 70;
 const MISTAKES: ReadonlySet<string> = new Set(['node_unknown', 'needs_one_process', 'invalid_duration']);
 
 export async function play(scenario: Scenario, plan: Plan, options: PlayOptions = {}): Promise<Outcome> {
+  if (scenario.world !== undefined) return scenario.world.play(plan.seed, options);
   const stage = await (options.processes === true ? stageOnProcesses(plan) : stageInProcess(scenario, plan));
   try {
     options.prepare?.(stage);

@@ -32,12 +32,16 @@ export function failureText(failure: Failure, replay: string): string {
   ].join('\n');
 }
 
+const counted = (counts: Readonly<Record<string, number>>): string[] =>
+  Object.entries(counts).map(([name, count]) => `${name} (${count})`);
+
 export function totalsText(totals: Totals, elapsedMs: number): string {
   const { numPassed, numSteps, numPayments, numPaid, simulatedMs } = totals;
-  const skipped = Object.entries(totals.skipped).map(([kind, count]) => `${kind} (${count})`);
+  const [skipped, tolerated] = [counted(totals.skipped), counted(totals.tolerated)];
   return [
     `${numPassed} ${numPassed === 1 ? 'seed' : 'seeds'} passed: ${numSteps} steps, ${numPaid} of ${numPayments} payments succeeded`,
     `${Math.round(simulatedMs / 1_000)} s simulated in ${(elapsedMs / 1_000).toFixed(1)} s: ${(simulatedMs / elapsedMs).toFixed(1)} a second`,
+    ...(tolerated.length > 0 ? [`Seeds with a loss within a documented bound: ${tolerated.join(', ')}`] : []),
     ...(skipped.length > 0 ? [`Left out, since only a mesh in one process can do them: ${skipped.join(', ')}`] : []),
   ].join('\n');
 }

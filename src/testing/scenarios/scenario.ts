@@ -5,13 +5,20 @@ import { fields, shortOrLong } from '../../topology/fields.ts';
 import { topologySchema, type TopologyInput } from '../../topology/topology.ts';
 import type { Seeded } from '../seeded.ts';
 import type { TestMesh } from '../test-mesh.ts';
-import type { Dice, Fields, StepKind } from './step.ts';
+import type { Outcome, PlayOptions } from './play.ts';
+import type { Dice, Fields, Step, StepKind } from './step.ts';
 
 const MAX_STEPS = 10_000;
 const MAX_PAUSE_MS = 3_600_000;
 
 /** A check looks at the settled mesh. It throws, or returns a line for each thing that is wrong. */
 export type Check = (mesh: TestMesh) => Promise<readonly string[] | void> | readonly string[] | void;
+
+/** A scenario with a world of its own draws, plays and judges its seeds by itself, without a test mesh. */
+export interface World {
+  stepsOf(seed: number): readonly Step[];
+  play(seed: number, options: PlayOptions): Promise<Outcome>;
+}
 
 const isFunction = (input: unknown): boolean => typeof input === 'function';
 const code = <Type>() => z.custom<Type>(isFunction, { error: 'expected a function, which only a module can give' });
@@ -87,6 +94,11 @@ export const scenarioFields = fields('a scenario', {
       }),
     )
     .default({}),
+  world: z
+    .custom<World>((world) => isFunction((world as Partial<World> | null)?.play), {
+      error: 'expected an object with the function play, which only a module can give',
+    })
+    .optional(),
   checks: z.record(z.string(), code<Check>()).default({}),
 });
 

@@ -21,6 +21,8 @@ export interface Totals {
   simulatedMs: number;
   /** So many steps of each kind were left out, since processes cannot do them. */
   readonly skipped: Record<string, number>;
+  /** In so many seeds a node lost money within each documented bound. */
+  readonly tolerated: Record<string, number>;
 }
 
 export interface Failure {
@@ -49,22 +51,30 @@ export function forkedPlayer(name: string): Player {
   };
 }
 
-/** Returns the sums, and the lowest seed that failed. That is the same for any number of players. */
+/**
+ * Returns the sums, and the lowest seed that failed. That is the same for any number of players. With `onFailure`, the
+ * search goes on after a seed has failed.
+ */
 export async function search(
   players: readonly Player[],
   [first, last]: readonly [number, number],
   onProgress: (totals: Totals) => void,
+  onFailure?: (outcome: Outcome) => void,
 ): Promise<{ readonly totals: Totals; readonly failed: Outcome | undefined }> {
-  const totals: Totals = { numPassed: 0, numSteps: 0, numPayments: 0, numPaid: 0, simulatedMs: 0, skipped: {} };
+  const sums = { numPassed: 0, numSteps: 0, numPayments: 0, numPaid: 0, simulatedMs: 0 };
+  const totals: Totals = { ...sums, skipped: {}, tolerated: {} };
   const failures: Outcome[] = [];
   let next = first;
+  const isOver = (): boolean => failures.length > 0 && onFailure === undefined;
   const work = async (player: Player): Promise<void> => {
-    while (next <= last && failures.length === 0) {
+    while (next <= last && !isOver()) {
       const outcome = await player.play(next++);
       if (outcome.faults.length > 0) failures.push(outcome);
       else totals.numPassed += 1;
+      if (outcome.faults.length > 0) onFailure?.(outcome);
       for (const key of ['numSteps', 'numPayments', 'numPaid', 'simulatedMs'] as const) totals[key] += outcome[key];
       for (const kind of outcome.skipped) totals.skipped[kind] = (totals.skipped[kind] ?? 0) + 1;
+      for (const bound of outcome.tolerated ?? []) totals.tolerated[bound] = (totals.tolerated[bound] ?? 0) + 1;
       onProgress(totals);
     }
   };

@@ -1,4 +1,5 @@
 /** These scenarios come with the package, and run by their names. */
+import { hostileScenario } from '../hostile/scenario.ts';
 import { jammingScenarios } from '../jamming/scenarios.ts';
 import type { ScenarioInput } from './scenario.ts';
 
@@ -130,5 +131,6 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
     length: [15, 35],
     finalityBlocks: 6,
   },
+  hostile: hostileScenario,
   ...jammingScenarios,
 };

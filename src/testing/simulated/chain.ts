@@ -3,7 +3,7 @@ import { equals } from 'uint8arrays';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { displayHash } from '../../../protocols/hex.ts';
 import type { ChainRpc } from '../../chain/chain.ts';
-import { decodeTransaction } from '../../chain/embedded/consensus/transaction.ts';
+import { decodeTransaction, type ChainTransaction } from '../../chain/embedded/consensus/transaction.ts';
 import { EmbeddedChain, type ChainRecord } from '../../chain/embedded/embedded-chain.ts';
 import { embeddedRpc } from '../../chain/embedded/in-process.ts';
 import { selectTransactions } from '../../chain/embedded/miner.ts';
@@ -48,6 +48,11 @@ export class MeshChain {
   readonly rpc: ChainRpc;
   /** These are called when the chain has another tip. */
   readonly tipListeners = new Set<() => void>();
+  /**
+   * Answers `estimatesmartfee` for each target, in sat per 1,000 weight units. The chain then passes for a signet, since
+   * on regtest a node makes up an estimate that is missing.
+   */
+  estimator: ((targetBlocks: number) => number | undefined) | undefined;
   readonly #chain: EmbeddedChain;
   readonly #records: ChainRecord[];
   /** Where the faucet paid. */
@@ -60,7 +65,8 @@ export class MeshChain {
       sync: () => this.tipListeners.forEach((listener) => listener()),
     };
     this.#chain = new EmbeddedChain({ clock, log }, this.#records);
-    this.rpc = embeddedRpc(this.#chain);
+    const rpc = embeddedRpc(this.#chain);
+    this.rpc = { call: (method, params) => this.#estimating(rpc, method, params) };
     if (image === undefined) return;
     this.#fundedHeight = image.fundedHeight;
     this.#chain.loadMempool(image.mempool);
@@ -77,6 +83,10 @@ export class MeshChain {
       estimateSatPerKvb: chain.feeEstimateSatPerKvb,
       fundedHeight: this.#fundedHeight,
     };
+  }
+
+  get embedded(): EmbeddedChain {
+    return this.#chain;
   }
 
   get height(): number {
@@ -162,13 +172,19 @@ export class MeshChain {
     this.#chain.generate(count, minerOutput);
   }
 
-  /** A block by a miner who takes only what pays this much by weight, alone or with what it builds on. */
-  mineAbove(feeratePerKw: number): void {
-    this.mineOnly(
-      selectTransactions(this.#chain.mempool, 4n * BigInt(feeratePerKw)).transactions.map(
-        ({ transaction }) => transaction,
-      ),
+  /**
+   * A block by a miner who takes only what pays this much by weight, alone or with what it builds on. The `favoured`
+   * transactions get in whatever they pay, and in place of their rivals.
+   */
+  mineAbove(feeratePerKw: number, favoured: readonly ChainTransaction[] = []): void {
+    const { mempool } = this.#chain;
+    const rivals = favoured.flatMap(({ txid, spends }) =>
+      spends.flatMap((key) => mempool.spender(key) ?? []).filter(({ transaction }) => transaction.txid !== txid),
     );
+    mempool.removeWithDescendants(rivals);
+    const { transactions } = selectTransactions(mempool, 4n * BigInt(feeratePerKw));
+    const others = transactions.filter(({ txid }) => favoured.every((each) => each.txid !== txid));
+    this.#chain.generateOf([...favoured, ...others], minerOutput);
   }
 
   /** What a newcomer to the mempool has to pay by weight, and what the chain says that a block takes; 0 for none. */
@@ -198,6 +214,16 @@ export class MeshChain {
     for (let left = depth + 1; left > 0; left--) {
       this.mineOnly(left > depth ? transactions : []);
     }
+  }
+
+  #estimating(rpc: ChainRpc, method: string, params: readonly unknown[] | undefined): Promise<unknown> {
+    if (this.estimator !== undefined && method === 'estimatesmartfee') {
+      const feeratePerKw = this.estimator(Number(params?.[0]));
+      this.#chain.feeEstimateSatPerKvb = feeratePerKw === undefined ? undefined : 4n * BigInt(feeratePerKw);
+    }
+    const answer = rpc.call(method, params);
+    if (this.estimator === undefined || method !== 'getblockchaininfo') return answer;
+    return answer.then((info) => ({ ...(info as object), chain: 'signet' }));
   }
 
   /** Follows the faucet's coin from the first coinbase through each payment's change. */

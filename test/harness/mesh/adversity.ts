@@ -8,6 +8,7 @@ import type { ForeignInput } from '../../../src/sweep/sweep-wallet.ts';
 import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
 import { COIN_SAT, COINS_PER_NODE, type Mesh } from '../../../src/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import { DRAIN_FEE_SAT, drainingTransaction } from '../../../src/testing/simulated/wallets.ts';
 import { addressToScript, bitcoinNetwork } from '../../../src/wallet/address.ts';
 import { unsignedTransaction } from '../../../src/wallet/transaction-builder.ts';
 import { endOf, noteTransactions } from '../crashes/flow.ts';
@@ -169,20 +170,11 @@ const sum = (values: readonly bigint[]): bigint => values.reduce((total, value) 
 
 /** All coins of a node's are gone, in part for a fee that empties its reserve, to somebody else. */
 export async function drain(mesh: Mesh, node: MeshNode, to: MeshNode): Promise<void> {
-  const { wallet, funding } = node.node;
   const script = addressToScript(to.node.wallet.newAddress().address, bitcoinNetwork('regtest'));
-  const inputs = wallet
-    .listUnspent()
-    .map(({ txid, outputIndex, amountSat }) => ({ txid, outputIndex, amountSat, sequence: 0xfffffffd, weight: 272 }));
-  const amountSat = sum(inputs.map((input) => input.amountSat)) - DRAIN_FEE_SAT;
-  const transaction = unsignedTransaction(inputs, [{ script, amountSat }], 0);
-  wallet.signInputs(transaction);
-  funding.broadcastFunding(transaction.toBuffer());
+  node.node.funding.broadcastFunding(drainingTransaction(node, script).toBuffer());
   await quiet(mesh);
   await mineAbove(mesh);
 }
-
-const DRAIN_FEE_SAT = 10_000n;
 
 /** A payment on chain, in the next block that takes it. */
 export async function payTo(mesh: Mesh, from: MeshNode, to: MeshNode, amountSat: bigint): Promise<void> {

@@ -1,0 +1,55 @@
+import { describe, expect, it } from 'vitest';
+import { playLife } from '../../src/testing/hostile/life.ts';
+import { FeeMarket } from '../../src/testing/hostile/market.ts';
+import { Seeded } from '../../src/testing/seeded.ts';
+import { effort } from '../harness/effort.ts';
+
+const LIVES = effort('RUNNEL_HOSTILE_LIVES', { quick: 12, thorough: 500 });
+const TIMEOUT_MS = 120_000;
+
+const calmMarket = (): FeeMarket => new FeeMarket({ usualPerKw: 1_000, floorPercent: 50 }, new Seeded('market'));
+
+describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
+  it.each(Array.from({ length: LIVES }, (_, index) => index + 1))(
+    'takes nothing from the node in life %d',
+    async (seed) => {
+      const { faults, story } = await playLife(seed, {});
+      expect(faults, story).toEqual([]);
+    },
+  );
+
+  it('tells the same story for the same seed', async () => {
+    const [first, again] = [await playLife(3, { tellsStory: true }), await playLife(3, { tellsStory: true })];
+    expect(first.story).toMatch(/step 1: [^]*bob is due/);
+    expect(again).toEqual(first);
+  });
+});
+
+describe('the fee market', () => {
+  it('has estimates that do not know of a spike before its blocks', () => {
+    const market = calmMarket();
+    const before = market.estimatePerKw(2);
+    market.spike({ times: 20, riseBlocks: 1, blocks: 100 });
+    expect(market.estimatePerKw(2)).toBe(before);
+    for (let block = 0; block < 6; block++) market.next();
+    expect(market.estimatePerKw(2)).toBeGreaterThan(15_000);
+    expect(market.estimatePerKw(144)).toBeLessThan(1_500);
+  });
+
+  it('raises the floor in a spike, and lowers it afterwards', () => {
+    const market = calmMarket();
+    market.spike({ times: 20, riseBlocks: 1, blocks: 30 });
+    for (let block = 0; block < 30; block++) market.next();
+    expect(market.floorPerKw).toBeGreaterThan(7_000);
+    for (let block = 0; block < 30; block++) market.next();
+    expect(market.floorPerKw).toBeLessThan(1_000);
+  });
+
+  it('gives estimates again after it has lost them', () => {
+    const market = calmMarket();
+    market.loseEstimates(1);
+    expect(market.estimatePerKw(6)).toBeUndefined();
+    market.next();
+    expect(market.estimatePerKw(6)).toBeGreaterThan(0);
+  });
+});
