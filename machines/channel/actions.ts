@@ -227,5 +227,6 @@ export const channelActions = {
   tellPreimage: step('removeHtlc', (context, { id, removal: end }) =>
     end.kind === 'fulfilled' ? resolving.tellPreimage(context, id, end.paymentPreimage) : {},
   ),
+  learnPreimage: step('preimageSeen', (context, event) => resolving.learnPreimage(context, event.paymentPreimage)),
   repeatOutcomes: always(resolving.repeatOutcomes),
 };

@@ -59,6 +59,7 @@ export const closing = channelSetup.createStateConfig({
     ],
     fallBehind: {},
     removeHtlc: { actions: ['rememberRemoval', 'tellPreimage'] },
+    preimageSeen: { actions: 'learnPreimage' },
     restored: { actions: ['rebroadcastFunding', 'repeatOutcomes'] },
   },
   states: {

@@ -55,6 +55,8 @@ export type ExternalChannelEvent =
   | FundingSpent
   | BlockConnected
   | { readonly type: 'blockDisconnected'; readonly height: number }
+  /** A transaction in the mempool takes an HTLC that we offered, and shows this preimage. */
+  | { readonly type: 'preimageSeen'; readonly paymentPreimage: Uint8Array }
   | AddHtlcCommand
   | { readonly type: 'removeHtlc'; readonly id: bigint; readonly removal: HtlcRemoval }
   | { readonly type: 'setFeerate'; readonly feeratePerKw: number }

@@ -7,7 +7,7 @@ import type { HtlcRemoval } from '../htlc/htlc.machine.ts';
 import { secondStage } from '../onchain/ending-outputs.ts';
 import type { OutputEffect, OutputEvent, OutputRow } from '../onchain/output.ts';
 import { resolve } from '../onchain/resolver.ts';
-import { inputSpending, preimageIn, spenderOf } from '../onchain/spend.ts';
+import { inputSpending, isOpenOffer, preimageIn, spenderOf } from '../onchain/spend.ts';
 import { FORMAT, stageIn } from './balances.ts';
 import { negotiated, type ChannelContext, type Step } from './context.ts';
 import type { ChannelData, EndingCommitment } from './data.ts';
@@ -60,6 +60,18 @@ export function tellPreimage(context: ChannelContext, id: bigint, paymentPreimag
     kind === 'htlc' && htlc?.direction === 'received' && htlc.id === id;
   return takeAll(context, context.data.outputs, (row) =>
     isIt(row) ? { type: 'preimageKnown', paymentPreimage } : undefined,
+  );
+}
+
+/**
+ * Takes a preimage from a transaction that no block holds yet. A peer can keep its claim out of blocks until the HTLC
+ * upstream has expired (BOLT 5, "HTLC Output Handling").
+ */
+export function learnPreimage(context: ChannelContext, paymentPreimage: Uint8Array): Step {
+  const isIt = (row: OutputRow): boolean =>
+    isOpenOffer(row) && row.paymentPreimage === undefined && preimageIn(row, [paymentPreimage]) !== undefined;
+  return takeAll(context, context.data.outputs, (row) =>
+    isIt(row) ? { type: 'preimageSeen', paymentPreimage } : undefined,
   );
 }
 

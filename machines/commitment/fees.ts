@@ -14,7 +14,7 @@ const WEIGHTS = {
 } as const satisfies Record<CommitmentFormat, Record<'commitment' | 'htlcTimeout' | 'htlcSuccess', number>>;
 
 /** Returns the expected weight of a commitment transaction with that many HTLC outputs. */
-function commitmentWeight(format: CommitmentFormat, untrimmedHtlcs: number): number {
+export function commitmentWeight(format: CommitmentFormat, untrimmedHtlcs: number): number {
   return WEIGHTS[format].commitment + HTLC_OUTPUT_WEIGHT * untrimmedHtlcs;
 }
 

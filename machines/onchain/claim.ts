@@ -1,5 +1,5 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import type { Sat, Txid } from '../../protocols/units.ts';
+import type { DisplayTxid, Sat, Txid } from '../../protocols/units.ts';
 
 /** This sequence allows to replace the transaction by one that pays more (BIP 125). */
 export const REPLACEABLE = 0xfffffffd;
@@ -95,10 +95,13 @@ export interface Claim {
 /** Returns what a claim leaves for fees and for us, beside the output that must go with it. */
 export const remainderSat = ({ amountSat, pairedOutput }: Claim): Sat => amountSat - (pairedOutput?.amountSat ?? 0n);
 
-/** Our own commitment waits for a block, and its anchor lets us raise its fee (BOLT 5, "Failing a Channel"). */
+/** A commitment of either side waits for a block, and our anchor lets us raise its fee (BOLT 5, "Failing a Channel"). */
 export interface CommitmentBump {
   /** The transaction has all its signatures. */
   readonly commitment: Transaction;
+  readonly isInMempool: boolean;
+  /** The txid of our own commitment, by which the owner knows the close. It differs while we pay for the peer's. */
+  readonly ownTxid: DisplayTxid;
   readonly feeSat: Sat;
   /** Undefined where the commitment has no anchor of ours. Then it pays us nothing. */
   readonly anchor: Claim | undefined;

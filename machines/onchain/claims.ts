@@ -1,61 +1,83 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
+import { equals } from 'uint8arrays';
+import { minOf, toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
 import { negotiated, type ChannelContext } from '../channel/context.ts';
 import type { EndingCommitment } from '../channel/data.ts';
-import { GRACE_BLOCKS } from '../channel/deadlines.ts';
 import { localCommitment } from '../channel/requests.ts';
 import { buildCommitment, type BuiltCommitment } from '../commitment/commitment-transaction.ts';
+import { ANCHOR_SAT } from '../commitment/fees.ts';
 import { deriveRevocationPublicKey } from '../commitment/keys.ts';
+import { anchorScript, p2wsh } from '../commitment/scripts.ts';
+import type { HtlcDetails } from '../htlc/htlc.machine.ts';
+import { commitmentDeadline, outputDeadline, type UpstreamExpiryOf } from './claim-deadlines.ts';
 import { REPLACEABLE, type Claim, type ClaimWitness, type CommitmentBump } from './claim.ts';
 import type { OutputRow } from './output.ts';
 
-/**
- * A transaction may take this many blocks to confirm (BOLT 2, "`cltv_expiry_delta` Selection"). An HTLC that we offered
- * should be ours so soon after its expiry, before the one upstream expires.
- */
-const BLOCKS_TO_CONFIRM = 12;
-
 /** Returns the outputs of an ended channel that this node may take now. Their charts are in `claimable`. */
-export function claimsOf(context: ChannelContext): Claim[] {
+export function claimsOf(context: ChannelContext, upstreamExpiryOf: UpstreamExpiryOf): Claim[] {
   const { ending, outputs } = context.data;
   if (ending === undefined) return [];
   const own = once(() => ownCommitment(context));
-  return outputs.flatMap((row) => (row.state === 'claimable' ? (claimOf(context, ending, row, own) ?? []) : []));
+  return outputs.flatMap((row) => {
+    const claim = row.state === 'claimable' ? claimOf(context, ending, row, own) : undefined;
+    return claim === undefined ? [] : [{ ...claim, deadline: outputDeadline(context, row, upstreamExpiryOf) }];
+  });
 }
 
 /**
- * Describes our latest commitment while it waits for a block, so that its fee can be raised through the anchor.
- * `commitment` is the signed transaction.
+ * Describes the commitment that waits for a block, so that its fee can be raised through our anchor (BOLT 5, "Failing a
+ * Channel"). `own` is our signed commitment, and `inMempool` is what spends the funding output in the mempool.
+ *
+ * A commitment of the peer's in the mempool takes the place of ours. Two descendants make it irreplaceable, whatever we
+ * pay, and it is the better one for us anyway: its HTLCs can be claimed without coins.
  */
-export function bumpOf(context: ChannelContext, commitment: Transaction): CommitmentBump {
+export function bumpOf(
+  context: ChannelContext,
+  own: Transaction,
+  inMempool: Transaction | undefined,
+  upstreamExpiryOf: UpstreamExpiryOf,
+): CommitmentBump {
   const built = ownCommitment(context);
-  const htlcs = built.htlcs.map(({ htlc }) => htlc);
+  const witnessScript = anchorScript(context.data.local.fundingPubkey);
+  const theirAnchor = inMempool && anchorIn(inMempool, witnessScript);
+  const commitment = inMempool && theirAnchor ? inMempool : own;
   const toLocal = built.outputs.find(({ kind }) => kind === 'to_local');
-  const anchor = built.outputs.find(({ kind }) => kind === 'local_anchor');
-  // A received HTLC without a known preimage loses nothing by waiting.
-  const pressing = htlcs.filter(
-    ({ direction, id }) => direction === 'offered' || context.htlcs.get(direction, id)?.removal?.kind === 'fulfilled',
-  );
-  const deadlines = pressing.map(
-    ({ direction, cltvExpiry }) => cltvExpiry + (direction === 'offered' ? GRACE_BLOCKS + BLOCKS_TO_CONFIRM : 0),
-  );
+  // The peer's commitment may hold an HTLC that ours does not have yet, or has no longer.
+  const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
+  const deadlines = htlcs.map((htlc) => commitmentDeadline(context, htlc, upstreamExpiryOf));
+  const known = deadlines.filter((deadline) => deadline !== undefined);
   return {
     commitment,
-    feeSat: built.feeSatoshis,
-    anchor: anchor?.witnessScript && {
-      outpoint: { txid: built.txid, outputIndex: anchor.index },
-      amountSat: anchor.amountSat,
-      witnessScript: anchor.witnessScript,
-      sequence: REPLACEABLE,
-      lockTime: 0,
-      witness: { kind: 'anchor' },
-      pairedOutput: undefined,
-      isContested: false,
-      deadline: undefined,
-    },
+    isInMempool: commitment.getId() === inMempool?.getId(),
+    ownTxid: own.getId(),
+    feeSat: commitment.outs.reduce((left, { value }) => left - value, context.data.fundingSatoshis),
+    anchor: theirAnchor ?? anchorIn(own, witnessScript),
     ownSat: sumOf(htlcs) + (toLocal?.amountSat ?? 0n),
-    valueAtStakeSat: sumOf(pressing),
-    deadline: deadlines.length === 0 ? undefined : Math.min(...deadlines),
+    valueAtStakeSat: sumOf(htlcs.filter((_, index) => deadlines[index] !== undefined)),
+    deadline: known.length === 0 ? undefined : Math.min(...known),
+  };
+}
+
+/** Tells whether the HTLC is large enough for an output in the commitment of either side. */
+function hasOutput({ data }: ChannelContext, { amountMsat }: HtlcDetails): boolean {
+  const { local, remote } = negotiated(data);
+  return toSatFloor(amountMsat) >= minOf(local.dustLimitSatoshis, remote.dustLimitSatoshis);
+}
+
+function anchorIn(commitment: Transaction, witnessScript: Uint8Array): Claim | undefined {
+  const script = p2wsh(witnessScript);
+  const outputIndex = commitment.outs.findIndex((output) => equals(output.script, script));
+  if (outputIndex < 0) return undefined;
+  return {
+    outpoint: { txid: commitment.getHash(), outputIndex },
+    amountSat: ANCHOR_SAT,
+    witnessScript,
+    sequence: REPLACEABLE,
+    lockTime: 0,
+    witness: { kind: 'anchor' },
+    pairedOutput: undefined,
+    isContested: false,
+    deadline: undefined,
   };
 }
 
@@ -69,7 +91,7 @@ function claimOf(
   ending: EndingCommitment,
   row: OutputRow,
   own: OwnCommitment,
-): Claim | undefined {
+): Omit<Claim, 'deadline'> | undefined {
   const { outpoint, amountSat, witnessScript, csvDelay } = row;
   const witness = witnessFor(context, ending, row, own);
   if (outpoint === undefined || witness === undefined) return undefined;
@@ -85,7 +107,6 @@ function claimOf(
     // The peer can still take an expired HTLC with the preimage, and the HTLCs of its revoked commitment with HTLC
     // transactions.
     isContested: isTimeout || row.kind === 'revoked_htlc',
-    deadline: deadlineOf(context, row),
   };
 }
 
@@ -160,14 +181,6 @@ function pairedOutputOf({ outpoint }: OutputRow, built: BuiltCommitment): Claim[
   const output = built.htlcs.find(({ index }) => index === outpoint?.outputIndex);
   const paired = output?.transaction.outs[0];
   return paired && { script: paired.script, amountSat: paired.value };
-}
-
-/** Returns the height from which the peer can take the output, or at which it is too late for the channel upstream. */
-function deadlineOf({ data }: ChannelContext, { kind, htlc, blockHeight }: OutputRow): number | undefined {
-  if (kind.startsWith('revoked')) return blockHeight + data.local.toSelfDelay;
-  if (kind !== 'htlc' || htlc === undefined) return undefined;
-  // The time counts from when the HTLC could be claimed, since the commitment may have been confirmed after the expiry.
-  return htlc.direction === 'received' ? htlc.cltvExpiry : Math.max(htlc.cltvExpiry, blockHeight) + BLOCKS_TO_CONFIRM;
 }
 
 function ownCommitment({ data, htlcs, environment }: ChannelContext): BuiltCommitment {

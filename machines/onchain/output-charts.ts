@@ -50,10 +50,12 @@ const outputSetup = setup({
     ),
     forgetSpend: assign(({ context: { row } }) => ({ row: { ...row, spend: undefined } })),
     notePreimage: assign(({ context: { row }, event }) =>
-      event.type === 'preimageKnown' ? { row: { ...row, paymentPreimage: event.paymentPreimage } } : {},
+      event.type === 'preimageKnown' || event.type === 'preimageSeen'
+        ? { row: { ...row, paymentPreimage: event.paymentPreimage } }
+        : {},
     ),
     tellFulfilled: ({ context, event }) => {
-      if (event.type !== 'spent' || event.paymentPreimage === undefined) return;
+      if (!('paymentPreimage' in event) || event.paymentPreimage === undefined) return;
       context.emit({ type: 'fulfilled', paymentPreimage: event.paymentPreimage });
     },
     tellOurs: ({ context }) => context.emit({ type: 'ended', to: 'us' }),
@@ -142,7 +144,7 @@ export const htlcChart = outputSetup.createMachine({
     'received one with its preimage.',
   context: ({ input }) => input,
   initial: 'waiting',
-  on: { preimageKnown: { actions: 'notePreimage' } },
+  on: { preimageKnown: { actions: 'notePreimage' }, preimageSeen: { actions: ['notePreimage', 'tellFulfilled'] } },
   states: {
     unconfirmed,
     waiting: {

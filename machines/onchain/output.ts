@@ -90,7 +90,9 @@ export type OutputEvent =
       readonly paymentPreimage: Uint8Array | undefined;
     }
   /** The preimage of a received HTLC became known, so it can be claimed. */
-  | { readonly type: 'preimageKnown'; readonly paymentPreimage: Uint8Array };
+  | { readonly type: 'preimageKnown'; readonly paymentPreimage: Uint8Array }
+  /** The peer's claim of an offered HTLC waits in the mempool, and shows the preimage. */
+  | { readonly type: 'preimageSeen'; readonly paymentPreimage: Uint8Array };
 
 /** An output's chart reports these facts about its HTLC. */
 export type OutputEffect =

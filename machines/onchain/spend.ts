@@ -44,6 +44,10 @@ export function preimageIn({ htlc }: OutputRow, witness: Witness): Uint8Array | 
   return witness.find((item) => item.length === 32 && equals(sha256(item), htlc.paymentHash));
 }
 
+/** Tells whether the output is an HTLC that we offered, and which no block has given to either side yet. */
+export const isOpenOffer = ({ kind, state, htlc }: OutputRow): boolean =>
+  kind === 'htlc' && htlc?.direction === 'offered' && (state === 'waiting' || state === 'claimable');
+
 /** Returns the index of the input that spends the output, or undefined. */
 export function inputSpending({ outpoint }: OutputRow, { ins }: Transaction): number | undefined {
   if (outpoint === undefined) return undefined;

@@ -31,7 +31,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     "make room on the data folder's disk and check its permissions: the node then writes the backup by itself",
   restore_failed:
     'use a bitcoind that has all blocks since the channels opened, and restart the node: it has kept the copy, and tries again',
-  money_lost: 'see `runnel forwards` and the log, and report it: no fault of a peer should cause this',
+  money_lost:
+    'a claim came too late: see in the log whether it lacked coins (no_fee_coins: deposit some), cost more than it was worth (fee_budget_exceeded), or the node was down; docs/security.md lists what can be lost, and any other cause should be reported',
   stream_late:
     'keep the node and bitcoind running: the node raises the fee; `runnel streams` shows the channel, and `runnel bumpfee <txid>` pays more at once',
   stream_lost:

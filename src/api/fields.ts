@@ -271,3 +271,8 @@ export const stateValue: z.ZodType<StateValue> = z
     id: 'StateValue',
     description: 'Present state of a statechart: a name, or an object with the state of each region',
   });
+
+/** The methods that can leave the wallet without coins for the fees of its channels answer with this field. */
+export const reserveWarning = z.string().optional().meta({
+  description: 'Present if the wallet has too few confirmed coins for the fees of channels; it names what is at risk',
+});

@@ -50,6 +50,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   fundingDoubleSpent: event('fundingDoubleSpent', {}),
   giveAlias: event('giveAlias', { alias: amount }),
   placeNeeded: event('placeNeeded', {}),
+  preimageSeen: event('preimageSeen', { paymentPreimage: bytes(32) }),
   open: event('open', { pushMsat: amount }),
   recover: event('recover', {}),
   fundingReady: event('fundingReady', { transaction, txid: bytes(32), outputIndex: count }),

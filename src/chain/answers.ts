@@ -52,6 +52,7 @@ export const answers = {
   anyTxOut: txOut.extend({ bestblock: hashSchema }).nullable(),
   smartFee: z.object({ feerate: z.number().optional() }),
   mempoolInfo: z.object({ mempoolminfee: z.number() }),
+  spenders: z.array(z.object({ spendingtxid: hashSchema.optional() })),
   package: z.object({
     package_msg: z.string(),
     'tx-results': z.record(hashSchema, z.object({ txid: hashSchema, error: z.string().optional() })),

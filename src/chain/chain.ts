@@ -99,6 +99,10 @@ export interface Chain {
     txid: DisplayTxid,
     outputIndex: number,
   ): Promise<(UnspentOutput & { readonly tipHash: string }) | undefined>;
+  /** Returns the transactions in the backend's mempool that spend any of these outputs, each one once. */
+  mempoolSpends(
+    outputs: readonly { readonly txid: DisplayTxid; readonly outputIndex: number }[],
+  ): Promise<Transaction[]>;
   /**
    * Returns the feerate for a confirmation within `targetBlocks`, in sat per 1,000 weight units. It is never below
    * `FLOOR_FEERATE_PER_KW`.

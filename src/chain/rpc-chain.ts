@@ -1,4 +1,4 @@
-import type { Transaction } from 'bitcoinjs-lib';
+import { Transaction } from 'bitcoinjs-lib';
 import { FLOOR_FEERATE_PER_KW } from '../../protocols/feerate.ts';
 import { bytesOf } from '../../protocols/hex.ts';
 import type { DisplayTxid } from '../../protocols/units.ts';
@@ -157,6 +157,20 @@ export class RpcChain implements Chain {
     if (output === null) return undefined;
     const found = { tipHash: output.bestblock, ...outputOf(`${txid}:${outputIndex}`, output) };
     return output.coinbase === true ? { ...found, isCoinbase: true } : found;
+  }
+
+  async mempoolSpends(outputs: readonly { txid: DisplayTxid; outputIndex: number }[]): Promise<Transaction[]> {
+    if (outputs.length === 0) return [];
+    const { rpc } = this.#options;
+    const named = outputs.map(({ txid, outputIndex }) => ({ txid, vout: outputIndex }));
+    const spenders = await ask(rpc, answers.spenders, 'gettxspendingprevout', [named]);
+    const transactions: Transaction[] = [];
+    for (const txid of new Set(spenders.flatMap(({ spendingtxid }) => spendingtxid ?? []))) {
+      // The transaction may have left the mempool since the first answer.
+      const hex = await missingAs(NOT_FOUND, ask(rpc, answers.hex, 'getrawtransaction', [txid]));
+      if (hex !== undefined) transactions.push(Transaction.fromHex(hex));
+    }
+    return transactions;
   }
 
   async feeratePerKw(targetBlocks: number): Promise<number> {

@@ -1,3 +1,4 @@
+import type { Transaction } from 'bitcoinjs-lib';
 import {
   createChannel,
   quiescenceOf,
@@ -17,6 +18,7 @@ import { localCommitment } from '../../machines/channel/requests.ts';
 import { violationOf } from '../../machines/channel/rules.ts';
 import { secretStoreOf } from '../../machines/commitment/secrets.ts';
 import type { HtlcTable } from '../../machines/htlc/htlc-table.ts';
+import type { UpstreamExpiryOf } from '../../machines/onchain/claim-deadlines.ts';
 import type { Claim, CommitmentBump } from '../../machines/onchain/claim.ts';
 import { bumpOf, claimsOf } from '../../machines/onchain/claims.ts';
 import { RunnelError } from '../../protocols/errors.ts';
@@ -191,29 +193,44 @@ export class LiveChannel {
     return this.value.remoteCommitment === 'readyToSign' && this.value.connection === 'online';
   }
 
-  /** Returns the outputs of this channel's ending that the node may spend now. */
+  /** Returns the outputs of this channel's ending that the node may spend now, without the deadlines of forwards. */
   get claims(): Claim[] {
-    return claimsOf(this.#actor.getSnapshot().context);
+    return this.claimsBeside(() => undefined);
+  }
+
+  /** Returns the same outputs, with the deadlines that the HTLCs upstream set. */
+  claimsBeside(upstreamExpiryOf: UpstreamExpiryOf): Claim[] {
+    return claimsOf(this.#actor.getSnapshot().context, upstreamExpiryOf);
   }
 
   /**
-   * Returns our commitment while it waits for a block. It also waits where a reorg took out the peer's commitment,
-   * which may not come back before the deadlines of its HTLCs.
+   * Our commitment waits for a block. It also waits where a reorg took out the peer's commitment, which may not come
+   * back before the deadlines of its HTLCs.
    *
-   * Returns undefined until a block holds the funding. That may not exist, so a commitment that spends it is worth no
-   * fee.
+   * This is false until a block holds the funding. That may not exist, so a commitment that spends it is worth no fee.
    */
-  get bump(): CommitmentBump | undefined {
+  get awaitsCommitment(): boolean {
     const { lifecycle } = this.value;
     const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
     const mayBeOurs =
       lifecycle === 'failed' || ending === 'local' || (typeof ending === 'object' && 'remote' in ending);
+    const { fundingSpend, localSignatures } = this.data;
+    return mayBeOurs && this.isConfirmed && fundingSpend === undefined && localSignatures !== undefined;
+  }
+
+  /** Returns our commitment while it waits for a block, without regard to the mempool and to forwards. */
+  get bump(): CommitmentBump | undefined {
+    return this.bumpBeside(undefined, () => undefined);
+  }
+
+  /** Returns the commitment to pay for while `inMempool` spends the funding output. See `bumpOf`. */
+  bumpBeside(inMempool: Transaction | undefined, upstreamExpiryOf: UpstreamExpiryOf): CommitmentBump | undefined {
     const { context } = this.#actor.getSnapshot();
     const { data, htlcs, environment } = context;
-    if (!mayBeOurs || !this.isConfirmed || data.fundingSpend !== undefined || data.localSignatures === undefined)
-      return undefined;
+    if (!this.awaitsCommitment || data.localSignatures === undefined) return undefined;
     const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
-    return bumpOf(context, signedCommitment(request, data.localSignatures.signature, this.keys));
+    const own = signedCommitment(request, data.localSignatures.signature, this.keys);
+    return bumpOf(context, own, inMempool, upstreamExpiryOf);
   }
 
   /**

@@ -1,4 +1,4 @@
-/** Guards against fees out of proportion, as a mistyped feerate gives them. */
+/** Guards against fees out of proportion, as a mistyped feerate gives them, and against leaving HTLCs without coins. */
 import type { Client, Input } from '../api/client.ts';
 import { ApiError } from '../api/errors.ts';
 import { isYes } from './ask.ts';
@@ -42,7 +42,8 @@ function estimateFor({ name, input }: VerbCall): Input<'estimatefee'> | undefine
 }
 
 /**
- * Asks the person at the terminal whether to pay a fee of more than a tenth of the amount. Throws `NotDoneError` if the
+ * Asks the person at the terminal whether to pay a fee of more than a tenth of the amount, and whether to go on
+ * without the fee reserve. Throws `NotDoneError` if the
  * answer is not yes. If nobody can answer, it returns a warning, which is to be printed once the fee is paid.
  */
 export async function checkFee(call: VerbCall, client: Client, ask: Surroundings['ask']): Promise<string | undefined> {
@@ -53,6 +54,12 @@ export async function checkFee(call: VerbCall, client: Client, ask: Surroundings
     if (error instanceof ApiError) return undefined;
     throw error;
   });
+  if (ask !== undefined && estimate?.reserveWarning !== undefined) {
+    if (!isYes(await ask(`Warning: ${estimate.reserveWarning}.\nGo on? [y/N] `))) {
+      const hint = 'send coins to an address of `runnel newaddress`, and wait for a block';
+      throw new NotDoneError(exitStatus.failed, 'fee_reserve', 'nothing was sent', hint);
+    }
+  }
   if (estimate === undefined || estimate.feeSat * TENTH <= estimate.amountSat) return undefined;
   const { feeSat, amountSat } = estimate;
   const share = feeShare(estimate);

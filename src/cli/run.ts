@@ -33,10 +33,16 @@ interface Settings {
 export async function runVerb(call: VerbCall, settings: Settings): Promise<void> {
   const client = createClient(await settings.findNode());
   const progress = createProgress(settings.json ? undefined : settings.surroundings.terminal);
+  const warned = <T>(output: T): T => {
+    const { reserveWarning } = Object(output) as { reserveWarning?: string };
+    if (reserveWarning !== undefined && !settings.json) settings.surroundings.err(`Warning: ${reserveWarning}.\n`);
+    return output;
+  };
   const print = (name: VerbName, output: unknown): void => {
     const text = settings.json ? json(z.encode(contract[name].output as z.ZodType, output)) : render(name, output);
     const evidence = call.why === true && !settings.json ? renderEvidence(output as Output<'payment' | 'probe'>) : '';
     settings.surroundings.out(`${text}${evidence}\n`);
+    warned(output);
   };
 
   const ask = settings.json ? undefined : settings.surroundings.ask;
@@ -53,16 +59,16 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     if (call.name === 'pay' && !settings.json && payment.alreadyPaid === true)
       settings.surroundings.err('This invoice was paid before. Nothing was sent now.\n');
   } else if (call.waiting !== undefined && call.name === 'open') {
-    const { channelId } = await client.open(call.input as Input<'open'>);
+    const { channelId } = warned(await client.open(call.input as Input<'open'>));
     print('channel', await waitForOpening(client, progress, channelId));
   } else if (call.waiting !== undefined && call.name === 'openmany') {
-    const { channels } = await client.openmany(call.input as Input<'openmany'>);
+    const { channels } = warned(await client.openmany(call.input as Input<'openmany'>));
     for (const { channelId } of channels) await waitForOpening(client, progress, channelId);
     const opened = new Set(channels.map(({ channelId }) => channelId));
     const all = await client.channels();
     print('channels', { channels: all.channels.filter(({ channelId }) => opened.has(channelId)) });
   } else if (call.waiting !== undefined && call.name === 'close') {
-    print('channel', await closeAndWait(client, progress, call.input as Input<'close'>, call.waiting));
+    print('channel', await closeAndWait(client, progress, call.input as Input<'close'>, call.waiting, warned));
   } else if (call.waiting !== undefined && call.name === 'invoices') {
     const { paymentHash } = call.input as Input<'invoices'>;
     if (paymentHash === undefined)
@@ -245,11 +251,12 @@ function closeAndWait(
   progress: Progress,
   input: Input<'close'>,
   waiting: Waiting,
+  warned: (begun: Output<'close'>) => Output<'close'>,
 ): Promise<Output<'channel'>> {
   let isTakenUp = false;
   const begin = async (): Promise<string> => {
     try {
-      return (await client.close(input)).channelId;
+      return warned(await client.close(input)).channelId;
     } catch (error) {
       // The channel is already closing, so this only waits.
       if (!(error instanceof ApiError) || error.code !== 'channel_closing') throw error;

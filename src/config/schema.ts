@@ -224,6 +224,9 @@ export const configSchema = z.strictObject({
         .describe('Maximum total of the HTLCs that the peer has in flight, in millionths of the capacity'),
       // BOLT 2, same section: max_accepted_htlcs above 483 is refused.
       maxAcceptedHtlcs: integer(1, 483).default(483).describe('Maximum number of HTLCs that the peer has in flight'),
+      maxUnbackedSat: amount(0n, MAX_SAT)
+        .default(250_000n)
+        .describe('Payments in flight that the node takes while its coins could not claim them on chain, in sat'),
       toSelfDelay: integer(6, 2_016)
         .default(144)
         .describe('Blocks that the peer must wait for its money after it closes a channel by force (144 is a day)'),

@@ -11,6 +11,7 @@ export function behaviourOf(config: Config) {
   return {
     towerMinGainSat: config.tower.minGainSat,
     channelPolicy: channelPolicy(config),
+    maxUnbackedSat: config.channel.maxUnbackedSat,
     zeroConfPeers: config.channel.zeroConfPeers,
     ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
     legacyClose: config.legacyClose,

@@ -19,7 +19,6 @@ import type { StreamListener } from '../streams/streams.ts';
 import { streamEvent } from './api/trade/stream-views.ts';
 import type { BlockHandlers } from './chain/chain-follower.ts';
 import { lacksAlias, newAlias } from './channels/aliases.ts';
-import { watchReserve } from './fees/fee-reserve.ts';
 import { PeerRouter } from './network/peer-router.ts';
 import type { NodeParts } from './node-parts.ts';
 
@@ -139,20 +138,8 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
 
 /** Passes a block on to the parts that it concerns, once the turn that took it is on disk. */
 export function blockHandlers(parts: NodeParts): BlockHandlers {
-  const {
-    funding,
-    streamAlarms,
-    streamFunder,
-    peerStreams,
-    backups,
-    gossip,
-    endings,
-    wallet,
-    alarms,
-    fees,
-    feed,
-    options,
-  } = parts;
+  const { funding, streamAlarms, streamFunder, peerStreams, backups, gossip, endings, reserve, fees, feed, options } =
+    parts;
   const { events, logger, clock, onFatal } = options;
   return {
     onBlock(block) {
@@ -167,7 +154,7 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
     onBlockGone: (block) => gossip.blockDisconnected(block),
     onCurrent() {
       endings.update();
-      watchReserve(wallet, alarms);
+      reserve.update().catch((error: unknown) => logger.warn({ err: error }, 'the fee reserve was not looked at'));
       funding.watch(feed.height);
       parts.trustedFundings
         .watch(feed.height)

@@ -49,6 +49,8 @@ export interface NodeOptions {
   readonly logger: Logger;
   readonly events: EventHub;
   readonly channelPolicy: ChannelPolicy;
+  /** The node takes payments of this much in flight although its coins could not claim them: see `FeeReserve`. */
+  readonly maxUnbackedSat?: Sat;
   /** These peers may use the channels that they open before the funding confirms (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
   /** The node does not offer `option_simple_close`, so the opener pays for each mutual close. */

@@ -62,6 +62,7 @@ export function createNode(options: NodeOptions): Node {
   parts.channels.start(channelWorld(parts));
   parts.peers.start(peerHandlers(parts));
   streams.streams.start(streamListener(parts));
+  chain.endings.start((channelIndex, id) => payments.upstreamExpiry(channelIndex, id));
   dispatcher.start(turnHandlers(parts));
   return Object.assign(new NodeLifecycle(parts, stopping), parts);
 }

@@ -60,6 +60,12 @@ export class Circuits {
     return this.#queue.lanes.counts;
   }
 
+  /** Returns the expiry of the incoming HTLC for which this outgoing one was offered, also if that was given up. */
+  upstreamExpiry(outgoing: HtlcLocation): number | undefined {
+    const live = this.#byOutgoing.get(htlcKey(outgoing))?.actor;
+    return (live ?? this.#options.store.failedOver(outgoing.channelIndex, outgoing.id))?.data.incoming.cltvExpiry;
+  }
+
   /** Pairs a received HTLC with an outgoing one, and asks a channel to the next node for it. */
   forward(request: ForwardRequest): void {
     const { directory, clock } = this.#options;
@@ -234,7 +240,7 @@ export class Circuits {
     if (circuit?.actor.state !== 'waiting') return;
     const { directory } = this.#options;
     const { request, actor } = circuit;
-    if (request === undefined || directory.isUnwelcome(request.channelIndex, request.htlc)) this.#refuse(circuit);
+    if (request === undefined || directory.isUnwelcome(request.channelIndex, request.htlc, true)) this.#refuse(circuit);
     else this.#admit(circuit, request.next, this.#named(actor.data));
   }
 

@@ -73,10 +73,10 @@ export interface ChannelDirectory {
   channelUpdate(channelIndex: number, shortChannelId: bigint): Uint8Array;
   /**
    * BOLT 2: whether a received HTLC must be neither forwarded nor accepted, whatever its onion says. That is so if its
-   * channel shuts down or has ended, or holds too much in HTLCs that are too small for an output. It is so for every
-   * HTLC while the chain stands still.
+   * channel shuts down or has ended, or holds too much in HTLCs that are too small for an output. It is so for an
+   * HTLC that the wallet's coins could not claim on chain, and for every HTLC while the chain stands still.
    */
-  isUnwelcome(channelIndex: number, htlc: HtlcDetails): boolean;
+  isUnwelcome(channelIndex: number, htlc: HtlcDetails, isForward: boolean): boolean;
   /** Returns the HTLCs that we offered and that are still in the channel, in any state. */
   offeredHtlcs(channelIndex: number): readonly HtlcDetails[];
 }

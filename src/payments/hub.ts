@@ -272,6 +272,11 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     return this.#actors.command(() => this.#actors.keeper.set(terms));
   }
 
+  /** Returns the expiry of the incoming HTLC for which a channel offered this one; undefined if it is no forward. */
+  upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
+    return this.#actors.upstreamExpiry(channelIndex, id);
+  }
+
   /** Counts the forwards that wait, are held, or were refused for their peer's share. */
   get laneCounts(): LaneCounts {
     return this.#actors.laneCounts;

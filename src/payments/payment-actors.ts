@@ -135,6 +135,10 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.keeper.stop();
   }
 
+  upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
+    return this.#circuits.upstreamExpiry({ channelIndex, id });
+  }
+
   handle(event: PaymentsEvent, turn: Turn): void {
     this.#within(turn, () => {
       switch (event.type) {

@@ -90,7 +90,7 @@ export class Receiver {
     if (instruction.type === 'fail') return instruction.failure;
     // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
     // max_dust_htlc_exposure_msat".
-    if (directory.isUnwelcome(channelIndex, htlc)) return this.#unwelcome(instruction);
+    if (directory.isUnwelcome(channelIndex, htlc, instruction.type === 'forward')) return this.#unwelcome(instruction);
     if (keeper.wants(htlc)) keeper.keep(channelIndex, htlc, () => this.#giveBack(channelIndex, htlc, onion));
     else if (instruction.type === 'receive')
       invoices.arrived({ channelIndex, htlc, payload: instruction.payload, sharedSecret });

@@ -79,6 +79,10 @@ function jobWeight({ claims, isFunded }: Job): number {
   return claimTransactionWeight(all, scripts) + (isFunded ? COIN_WEIGHT : 0);
 }
 
+/** Returns about what the job's transaction costs at a feerate. */
+export const costSat = (job: Job, feeratePerKw: number): Sat =>
+  feeOf(jobWeight(job), feeratePerKw) + parentGapSat(job, feeratePerKw);
+
 /** Returns the budgets as feerates. */
 export function budgetFeerates(job: Job): FeerateLimits {
   const { parent, budgetSat, hasteBudgetSat } = job;

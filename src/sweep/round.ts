@@ -1,8 +1,9 @@
 import type { CommitmentBump } from '../../machines/onchain/claim.ts';
+import type { Sat } from '../../protocols/units.ts';
 import type { FeeEstimates } from './fee-policy.ts';
 import { byHaste, isUrgent } from './grouping.ts';
 import { anchorJob, claimJob, type Job } from './job.ts';
-import { type ChannelClaim, outpointKey, type SweepRequest } from './sweep.ts';
+import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
 
 /** The data of one round of the planner. */
 export interface Round {
@@ -42,9 +43,20 @@ export function jobOf(claims: readonly ChannelClaim[], { parents }: Round): Job 
   return first === undefined || parent === undefined ? claimJob(claims) : anchorJob(first, parent);
 }
 
-/** Sorts jobs by their most urgent claims. */
-export function byHasteOfJobs(a: Job, b: Job): number {
+/** Returns the job that a transaction does. */
+export const jobOfSweep = ({ claimed }: Sweep, round: Round): Job =>
+  jobOf(
+    claimed.flatMap(({ key }) => round.claims.get(key) ?? []),
+    round,
+  );
+
+/**
+ * Sorts jobs by their right to the wallet's coins. Urgent ones come first, and among these the one with more at stake,
+ * so that a peer cannot tie up the coins with small HTLCs that expire a little sooner. The others go by their deadlines.
+ */
+export function byPriority(a: Job, b: Job, height: number): number {
+  const stakeOf = (job: Job): Sat => (isUrgent(job.deadline, height) ? job.hasteBudgetSat : -1n);
   const [first] = a.claims;
   const [second] = b.claims;
-  return first === undefined || second === undefined ? 0 : byHaste(first, second);
+  return Number(stakeOf(b) - stakeOf(a)) || (first === undefined || second === undefined ? 0 : byHaste(first, second));
 }

@@ -34,6 +34,11 @@ export class SweepBook {
     return [...this.#sweeps.values()].filter(({ endedHeight }) => endedHeight === undefined);
   }
 
+  /** The transaction of `CoinSupply` that waits for a block. It is the only one without claims. */
+  get split(): Sweep | undefined {
+    return this.active().find(({ claimed }) => claimed.length === 0);
+  }
+
   /** Returns the active transaction that takes the output of this `outpointKey`. */
   takerOf(key: string): Sweep | undefined {
     return this.#takers.get(key);
@@ -85,11 +90,14 @@ export class SweepBook {
       const wanted = sweep.claimed.filter(({ key }) => isWanted(key)).length;
       const isWhole = wanted === sweep.claimed.length;
       const { endedHeight } = sweep;
-      if (endedHeight === undefined) {
-        // If only some of its claims are gone, another transaction has taken them, and this one can never be in a
-        // block.
+      if (sweep.claimed.length === 0) {
+        // Once a block holds a split, the wallet sees it through a reorg.
+        if (this.#wallet?.expects(sweep.txid) !== true) this.drop(sweep);
+      } else if (endedHeight === undefined) {
+        // If only some of its claims or coins are gone, another transaction has taken them, and this one can never be in
+        // a block.
         if (wanted === 0) this.#setEnded(sweep, height);
-        else if (!isWhole) this.drop(sweep);
+        else if (!isWhole || this.#wallet?.conflictHeight(sweep.txid) !== undefined) this.drop(sweep);
       } else if (isWhole && !sweep.claimed.some(({ key }) => this.#takers.has(key))) {
         this.#setEnded(sweep, undefined);
       } else if (height >= endedHeight + ENDED_BLOCKS) {

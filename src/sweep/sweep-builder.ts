@@ -14,13 +14,12 @@ import { INCREMENTAL_FEERATE_PER_KW } from '../../protocols/feerate.ts';
 import { displayTxid } from '../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
-import type { Outpoint } from '../wallet/records.ts';
 import type { ClaimSigner } from './claim-signer.ts';
 import { BudgetExceededError } from './errors.ts';
 import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
 import { type Job, parentGapSat } from './job.ts';
 import type { FundedInputs, SweepWallet } from './sweep-wallet.ts';
-import { type Sweep } from './sweep.ts';
+import { coinsOf, type Sweep } from './sweep.ts';
 
 /** The weight that rounding may add, since nodes count whole virtual bytes. */
 const ROUNDING_WEIGHT = 3;
@@ -116,13 +115,6 @@ export class SweepBuilder {
       keep: replaced === undefined ? [] : coinsOf(replaced),
     });
   }
-}
-
-/** Returns the wallet's coins in a transaction. They are the inputs after the claims. */
-function coinsOf({ transaction, claimed }: Sweep): Outpoint[] {
-  return transaction.ins
-    .slice(claimed.length)
-    .map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
 }
 
 function suffices({ feeSat, weight }: FundedInputs, replaced: Sweep): boolean {

@@ -4,6 +4,7 @@ import type { RoundAlarms } from '../alarms/round-alarms.ts';
 import type { Logger } from '../logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Rejection } from './broadcaster.ts';
+import type { CoinSupply, Shortage } from './coin-supply.ts';
 import { BudgetExceededError, FeeTooLowError } from './errors.ts';
 import {
   blocksLeft,
@@ -17,7 +18,7 @@ import {
 } from './fee-policy.ts';
 import { byHaste, groupClaims, hasOnlyAllies, isUrgent, mayStayTogether, type Situation } from './grouping.ts';
 import { anchorJob, budgetFeerates, claimJob, effectiveFeerate, type Job, worthSat } from './job.ts';
-import { byHasteOfJobs, jobOf, roundOf, type Round } from './round.ts';
+import { byPriority, jobOf, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { SweepBuilder } from './sweep-builder.ts';
 import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
@@ -26,6 +27,8 @@ import { isEconomical } from './worth.ts';
 export interface SweepPlannerOptions {
   readonly book: SweepBook;
   readonly builder: SweepBuilder;
+  /** A tower has no wallet, and so no supply of coins. */
+  readonly supply: CoinSupply | undefined;
   /**
    * Returns the chain's refusal by the name under which a transaction is offered: a commitment's txid, or the key of
    * the first claim.
@@ -87,6 +90,8 @@ export class SweepPlanner {
    * The height since which each claim, or each commitment by its anchor, has been broadcast, in whatever transaction.
    */
   readonly #since = new Map<string, number>();
+  /** The jobs of this round that lack coins, by their first claims. */
+  readonly #shortages = new Map<ChannelClaim | undefined, Shortage>();
   #postponed = new Set<string>();
   #urgent = new Set<string>();
   #round: Round | undefined;
@@ -101,6 +106,11 @@ export class SweepPlanner {
 
   isUrgent(txid: DisplayTxid): boolean {
     return this.#urgent.has(txid);
+  }
+
+  /** Returns the key of the anchor through which the last round paid for our commitment with this txid. */
+  anchorOf(txid: DisplayTxid): string | undefined {
+    return [...(this.#round?.parents ?? [])].find(([, { ownTxid }]) => ownTxid === txid)?.[0];
   }
 
   /** Returns the chain's refusal of the transaction of this name, unless it only lost against another penalty. */
@@ -119,13 +129,14 @@ export class SweepPlanner {
     const { book } = this.#options;
     const { claims, parents, height } = round;
     this.#postponed = new Set();
+    this.#shortages.clear();
     for (const key of this.#apart) if (!claims.has(key)) this.#apart.delete(key);
     for (const key of this.#since.keys()) if (!claims.has(key)) this.#since.delete(key);
     this.#divideBroken(claims);
     book.settle((key) => claims.has(key), height);
     for (const key of parents.keys()) this.#sentAt(key, height);
     for (const { claimed, firstHeight } of book.active()) for (const { key } of claimed) this.#sentAt(key, firstHeight);
-    for (const sweep of book.active()) this.#improve(sweep, round);
+    for (const sweep of book.active()) if (sweep.claimed.length > 0) this.#improve(sweep, round);
 
     const free = [...claims].filter(([key]) => book.takerOf(key) === undefined);
     const anchors = free.flatMap(([key, anchor]) => {
@@ -133,8 +144,9 @@ export class SweepPlanner {
       return parent === undefined ? [] : [anchorJob(anchor, parent)];
     });
     const others = free.flatMap(([key, each]) => (parents.has(key) || !this.#isWorthIt(each, round) ? [] : [each]));
-    const jobs = [...anchors, ...groupClaims(others, this.#situation(round)).map(claimJob)].sort(byHasteOfJobs);
-    for (const job of jobs) this.#start(job, round);
+    const jobs = [...anchors, ...groupClaims(others, this.#situation(round)).map(claimJob)];
+    for (const job of jobs.sort((a, b) => byPriority(a, b, height))) this.#start(job, round);
+    this.#options.supply?.provide([...this.#shortages.values()], round);
     this.#watchDeadlines(round);
   }
 
@@ -164,7 +176,7 @@ export class SweepPlanner {
   #raising(txid: DisplayTxid, feeratePerKw: number) {
     const round = this.#round;
     const { book } = this.#options;
-    const [anchor] = [...(round?.parents ?? [])].find(([, { commitment }]) => commitment.getId() === txid) ?? [];
+    const anchor = this.anchorOf(txid);
     const replaced = anchor === undefined ? book.active().find((sweep) => sweep.txid === txid) : book.takerOf(anchor);
     const keys = replaced?.claimed.map(({ key }) => key) ?? (anchor === undefined ? [] : [anchor]);
     const claims = keys.flatMap((key) => round?.claims.get(key) ?? []);
@@ -279,6 +291,7 @@ export class SweepPlanner {
     const floor = replaced?.feeratePerKw ?? leastFeerate(round.estimates);
     const isShort = (outcome: Outcome): boolean => outcome === 'no_coins' || outcome === 'too_expensive';
     let outcome = this.#try(job, feeratePerKw, round, replaced);
+    if (outcome === 'no_coins') this.#shortages.set(job.claims[0], { job, feeratePerKw });
     for (let over = (feeratePerKw - floor) >> 1; isShort(outcome) && over > 0; over >>= 1) {
       outcome = this.#try(job, floor + over, round, replaced);
     }

@@ -42,6 +42,17 @@ export interface FundedInputs {
   readonly coins: readonly Outpoint[];
 }
 
+/** Asks for a transaction that divides one coin into equal coins of the wallet. */
+export interface SplitRequest {
+  /** The coin is confirmed, or it is the wallet's own change. */
+  readonly coin: Outpoint;
+  readonly pieces: number;
+  /** The transaction reaches this feerate together with its unconfirmed ancestors. */
+  readonly feeratePerKw: number;
+  /** Returns the least fee for a weight, as a replacement needs it. */
+  readonly leastFeeSat: (weight: number) => Sat;
+}
+
 /**
  * The wallet's methods that the sweeper uses. All are synchronous and run within the caller's open database
  * transaction. So the transaction, the wallet's records and the sweeper's record are written together or not at all,
@@ -64,6 +75,16 @@ export interface SweepWallet {
    * `invalid_feerate`.
    */
   addFunds(request: FundsRequest): FundedInputs;
+  /** Returns the signed transaction. Throws `WalletError` `insufficient_funds` if its outputs would be dust. */
+  buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
+  /** Returns the unconfirmed coins that nobody else can take back. */
+  ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
+  /** Returns the amount of an output that pays the wallet, spent or not; 0 for any other output. */
+  coinSat(outpoint: Outpoint): Sat;
+  /** Whether the wallet counts on the outputs of an unconfirmed transaction. */
+  expects(txid: DisplayTxid): boolean;
+  /** Returns the height of the block that has spent the coins of an unconfirmed transaction otherwise. */
+  conflictHeight(txid: DisplayTxid): number | undefined;
   /**
    * Adds the witnesses of the wallet's own inputs (P2WPKH, SIGHASH_ALL) to a transaction that is otherwise complete.
    */

@@ -24,7 +24,7 @@ export interface SweepRequest {
   /** The height of the last block. */
   readonly height: number;
   readonly claims: readonly ChannelClaim[];
-  /** Our commitments that wait for a block. */
+  /** The commitments that wait for a block. */
   readonly bumps: readonly ChannelBump[];
 }
 
@@ -43,6 +43,13 @@ export interface Sweep {
   readonly madeHeight: number;
   /** The height at which all its claims were gone: a block holds this transaction or another spend. */
   readonly endedHeight: number | undefined;
+}
+
+/** Returns the wallet's coins in a transaction. They are the inputs after the claims. */
+export function coinsOf({ transaction, claimed }: Sweep): { txid: DisplayTxid; outputIndex: number }[] {
+  return transaction.ins
+    .slice(claimed.length)
+    .map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
 }
 
 /** Returns an outpoint as the key of a map: the txid in display order, and the index. */

@@ -1,4 +1,5 @@
 import type { Outpoint } from '../../machines/onchain/claim.ts';
+import { displayTxid } from '../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../protocols/units.ts';
 import type { Alarms } from '../alarms/alarms.ts';
 import { RoundAlarms } from '../alarms/round-alarms.ts';
@@ -6,6 +7,7 @@ import type { Chain } from '../chain/chain.ts';
 import type { Logger } from '../logging.ts';
 import type { Database } from '../storage/database.ts';
 import { Broadcaster, type Offer } from './broadcaster.ts';
+import { CoinSupply } from './coin-supply.ts';
 import { FeeSource } from './fee-source.ts';
 import { isUrgent } from './grouping.ts';
 import { SweepBook } from './sweep-book.ts';
@@ -80,6 +82,7 @@ export class Sweeper {
     this.#planner = new SweepPlanner({
       book: this.#book,
       builder: new SweepBuilder({ wallet, sign }),
+      supply: wallet && new CoinSupply({ book: this.#book, wallet, logger }),
       rejectionOf: (name) => this.#broadcaster.rejectionOf(name),
       alarms: this.#alarms,
       logger,
@@ -119,9 +122,13 @@ export class Sweeper {
     return this.#last && this.#planner.estimateRaise(txid, feeratePerKw);
   }
 
-  /** Returns undefined if no transaction of ours spends the output. */
+  /**
+   * Returns undefined if no transaction of ours spends the output. The anchor of our commitment stands for that of the
+   * peer's commitment, while the sweeper pays for that one.
+   */
   status(outpoint: Outpoint): SweepStatus | undefined {
-    const sweep = this.#book.takerOf(outpointKey(outpoint));
+    const anchor = this.#planner.anchorOf(displayTxid(outpoint.txid));
+    const sweep = this.#book.takerOf(anchor ?? outpointKey(outpoint));
     if (sweep === undefined) return undefined;
     const { txid, feeratePerKw, feeSat, firstHeight } = sweep;
     return { txid, feeratePerKw, feeSat, firstHeight };
@@ -174,6 +181,8 @@ export class Sweeper {
     this.#watchConfirmations(height);
     const names = new Set(offers.flatMap(({ transactions }) => transactions.map(({ name }) => name)));
     this.#broadcaster.keepOnly((name) => names.has(name));
+    const { split } = this.#book;
+    if (split && !(await this.#broadcaster.offer([{ name: split.txid, ...split }], height))) return false;
     for (const { channelIndex, transactions, isUrgent } of offers) {
       if (this.#isStopped || !(await this.#broadcaster.offer(transactions, height))) return false;
       for (const { name } of transactions) this.#alarm(name, channelIndex, height, isUrgent);
@@ -184,12 +193,16 @@ export class Sweeper {
   /** Returns everything that waits for a block: first the commitments with the children that pay for them. */
   #offers(bumps: readonly ChannelBump[], height: number): ToOffer[] {
     const children = new Set<string>();
-    const offers = bumps.map(({ channelIndex, bump: { commitment, anchor, deadline } }): ToOffer => {
-      const parent = { name: commitment.getId(), transaction: commitment };
+    const offers = bumps.map(({ channelIndex, bump: { commitment, isInMempool, anchor, deadline } }): ToOffer => {
       const key = anchor === undefined ? '' : outpointKey(anchor.outpoint);
       const child = this.#book.takerOf(key);
       if (child !== undefined) children.add(child.txid);
-      const transactions = child === undefined ? [parent] : [parent, { name: key, transaction: child.transaction }];
+      // The peer may have given the commitment all the descendants that it can have. bitcoind then takes one more child,
+      // but not as part of a package (the CPFP carve-out).
+      const transactions = [
+        ...(isInMempool ? [] : [{ name: commitment.getId(), transaction: commitment }]),
+        ...(child === undefined ? [] : [{ name: key, transaction: child.transaction }]),
+      ];
       return { channelIndex, transactions, isUrgent: isUrgent(deadline, height) };
     });
     for (const sweep of this.#book.active()) {

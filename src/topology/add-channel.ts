@@ -5,8 +5,10 @@ import { assertUp, isUsable, memberOf, type Member, type Site } from './site.ts'
 import { capacityProblem, depthFor, type TopologyChannel, type TopologyNode } from './topology.ts';
 import { distancesFrom } from './ways.ts';
 
-/** Each side gets this much for the fees of the channel's transactions. */
+/** The opener gets this much for the fee of the funding. */
 const FEES_SAT = 100_000n;
+/** Each side gets a fee reserve that lets it forward as many HTLCs as a channel can hold. */
+const RESERVE_SAT = 2_500_000n;
 
 /** Throws `ApiError` if a channel cannot be opened now, or could not be once the node `joining` runs. */
 export function assertOpenable(site: Site, channel: TopologyChannel, joining?: TopologyNode): void {
@@ -22,8 +24,8 @@ export async function addChannel(site: Site, channel: TopologyChannel): Promise<
   const [from, to] = [memberOf(site, channel.from), memberOf(site, channel.to)];
   await site.connect(from, to);
   await fund(site, [
-    [from, channel.capacitySat + 2n * FEES_SAT],
-    [to, FEES_SAT],
+    [from, channel.capacitySat + FEES_SAT + RESERVE_SAT],
+    [to, RESERVE_SAT],
   ]);
   const channelId = await openChannel(from, to, channel);
   await site.mine(depthFor([from.settings, to.settings]));

@@ -2,12 +2,12 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../protocols/feerate.ts';
 import { displayTxid } from '../../protocols/hex.ts';
-import type { DisplayTxid, Sat } from '../../protocols/units.ts';
+import { maxOf, type DisplayTxid, type Sat } from '../../protocols/units.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
-import type { FundedInputs, FundsRequest } from '../sweep/sweep-wallet.ts';
+import type { FundedInputs, FundsRequest, SplitRequest } from '../sweep/sweep-wallet.ts';
 import type { AddressBook } from './address-book.ts';
 import type { BumpStore, OwnTransaction } from './bump-store.ts';
-import { dustLimit, feeFor, INPUT_WEIGHT, transactionWeight, type Payment } from './coin-selection.ts';
+import { CHANGE_DUST_SAT, dustLimit, feeFor, INPUT_WEIGHT, transactionWeight, type Payment } from './coin-selection.ts';
 import type { Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { selectFunds } from './funds.ts';
@@ -76,6 +76,27 @@ export class FeeBumper {
     const [child] = children;
     if (child !== undefined) return this.bump(child, feeratePerKw);
     throw new WalletError('not_bumpable', `${txid} ${isClose ? NOTHING_OF_CLOSE : NO_CHANGE}`, { txid });
+  }
+
+  /** Makes several coins of one, and pays for the unconfirmed transactions that the coin comes from. */
+  split({ coin, pieces, feeratePerKw, leastFeeSat }: SplitRequest): PaidTransaction {
+    const { store, addresses, signer } = this.#options;
+    const output = store.output(coin);
+    if (output === undefined) throw new TypeError(`${coin.txid}:${coin.outputIndex} is none of the wallet's outputs`);
+    const { script } = addresses.payout();
+    const weight = transactionWeight(1, Array<number>(pieces).fill(script.length));
+    const parent = store.transaction(coin.txid)?.blockHeight === undefined ? this.#paid(coin.txid) : undefined;
+    const missingSat = parent === undefined ? 0n : missingOf([parent, ...this.#ancestors(coin.txid)], feeratePerKw);
+    const leastSat = maxOf(feeFor(weight, feeratePerKw) + maxOf(missingSat, 0n), leastFeeSat(weight));
+    const amountSat = (output.amountSat - leastSat) / BigInt(pieces);
+    if (amountSat < CHANGE_DUST_SAT) {
+      const message = `a coin of ${output.amountSat} sat cannot pay a fee of ${leastSat} sat`;
+      throw new WalletError('insufficient_funds', message, { neededSat: leastSat, availableSat: output.amountSat });
+    }
+    const outputs = Array.from({ length: pieces }, () => ({ script, amountSat }));
+    const spent = { ...coin, ...output, script: addresses.scriptAt(output) };
+    const transaction = buildTransaction([spent], outputs, store.tip().height ?? 0, signer);
+    return { transaction, feeSat: output.amountSat - valueOf(transaction) };
   }
 
   #waiting(txid: DisplayTxid): OwnTransaction {

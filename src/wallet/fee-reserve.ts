@@ -1,9 +1,12 @@
-import type { Sat } from '../../protocols/units.ts';
+import { maxOf, minOf, type Sat } from '../../protocols/units.ts';
 import { WalletError } from './errors.ts';
 import type { FeeReserve } from './types.ts';
 
 const RESERVE_PER_CHANNEL_SAT = 10_000n;
 const MAX_RESERVE_SAT = 100_000n;
+/** The wallet wants this many coins, and a coin that it makes for the reserve has this amount if the change allows it. */
+const RESERVE_COINS = 3;
+const USUAL_COIN_SAT = 50_000n;
 
 /**
  * Returns how much the wallet keeps for channels with anchors, in satoshis. Their commitments pay little, and their
@@ -13,6 +16,22 @@ const MAX_RESERVE_SAT = 100_000n;
 export function feeReserveSat(anchorChannels: number): Sat {
   const wantedSat = RESERVE_PER_CHANNEL_SAT * BigInt(anchorChannels);
   return wantedSat < MAX_RESERVE_SAT ? wantedSat : MAX_RESERVE_SAT;
+}
+
+/**
+ * Returns the amounts of the coins that a transaction should add to the wallet, out of `changeSat`. With several coins,
+ * channels can close side by side, and the next payment need not make the whole reserve unconfirmed. `left` are the
+ * coins that the transaction leaves alone.
+ */
+export function reserveCoins(reserveSat: Sat, changeSat: Sat, left: readonly { readonly amountSat: Sat }[]): Sat[] {
+  if (reserveSat === 0n) return [];
+  const missing = RESERVE_COINS - 1 - left.filter(({ amountSat }) => amountSat >= RESERVE_PER_CHANNEL_SAT).length;
+  const coinSat = maxOf(
+    minOf(maxOf(reserveSat, USUAL_COIN_SAT), changeSat / BigInt(RESERVE_COINS)),
+    RESERVE_PER_CHANNEL_SAT,
+  );
+  const count = Math.min(missing, Number(changeSat / coinSat) - 1);
+  return Array<Sat>(Math.max(count, 0)).fill(coinSat);
 }
 
 /** Returns the warning for the owner while the reserve is too small. */
@@ -25,7 +44,7 @@ export function feeReserveWarning({ neededSat, availableSat }: FeeReserve): stri
 export function reserveError(reserveSat: Sat, sendableSat: Sat): WalletError {
   return new WalletError(
     'fee_reserve',
-    `the wallet keeps ${reserveSat} sat to pay fees when channels close (10,000 sat for each, 100,000 sat at most): ` +
+    `the wallet keeps ${reserveSat} sat to pay fees when channels close (10,000 sat for each up to 100,000 sat, or what the HTLCs in flight need): ` +
       `${sendableSat > 0n ? `at most ${sendableSat} sat` : 'nothing'} can be sent now; deposit more to send more`,
     { reserveSat, sendableSat },
   );

@@ -1,12 +1,17 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
-import type { Sat } from '../../protocols/units.ts';
+import { sumOf as total, type Sat } from '../../protocols/units.ts';
 import { feerateProblem } from '../feerates.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressBook } from './address-book.ts';
 import {
   CHANGE_DUST_SAT,
   dustLimit,
+  feeFor,
+  largestFirst,
+  maxInputs,
+  P2WPKH_SCRIPT_LENGTH,
+  transactionWeight,
   selectAll,
   selectCoins,
   sumOf,
@@ -15,8 +20,9 @@ import {
 } from './coin-selection.ts';
 import type { Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
-import { reserveError } from './fee-reserve.ts';
+import { reserveCoins, reserveError } from './fee-reserve.ts';
 import { selectMerge, withSendable } from './many-coins.ts';
+import type { Coin } from './records.ts';
 import type { ReservationStore } from './reservation-store.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction } from './transaction-builder.ts';
@@ -43,9 +49,17 @@ export class Spender {
     if (outputs.length === 0) throw new WalletError('invalid_amount', 'expected at least one output');
     this.#check(outputs, feeratePerKw, reference);
     const scripts = outputs.map(({ script }) => script);
-    const selection = this.#namingSendable(scripts, feeratePerKw, () => this.#select(outputs, feeratePerKw));
+    const selection = this.#namingSendable(scripts, feeratePerKw, () => this.#sparingReserve(outputs, feeratePerKw));
     this.#checkReserve(outputs, selection);
-    return this.#complete(outputs, selection, reference);
+    const { amountsSat, feeSat } = this.#reserveCoins(scripts, selection, feeratePerKw);
+    // The fee for more outputs must come from what the reserve does not need.
+    if (
+      this.#leftSat(selection) - feeSat < this.#options.reserveSat() ||
+      selection.changeSat < 2n * feeSat + total(amountsSat)
+    )
+      return this.#complete(outputs, selection, reference);
+    const paid = { ...selection, feeSat: selection.feeSat + feeSat, changeSat: selection.changeSat - feeSat };
+    return this.#complete(outputs, paid, reference, amountsSat);
   }
 
   sendAll(script: Uint8Array, { feeratePerKw, reference }: Omit<FundingRequest, 'outputs'>): FundedTransaction {
@@ -58,7 +72,10 @@ export class Spender {
       this.#selectAll(confirmed, script, feeratePerKw, keptSat),
     );
     const amountSat = sumOf(selection.coins) - selection.feeSat - selection.changeSat;
-    return this.#complete([{ script, amountSat }], selection, reference);
+    const { amountsSat, feeSat } = this.#reserveCoins([script], selection, feeratePerKw);
+    if (amountSat - feeSat < dustLimit(script)) return this.#complete([{ script, amountSat }], selection, reference);
+    const paid = { ...selection, feeSat: selection.feeSat + feeSat };
+    return this.#complete([{ script, amountSat: amountSat - feeSat }], paid, reference, amountsSat);
   }
 
   merge(request: MergeRequest): Merge {
@@ -109,34 +126,79 @@ export class Spender {
     }
   }
 
-  #select(outputs: readonly Payment[], feeratePerKw: number): Selection {
-    const { coins } = this.#options;
+  /** Chooses coins so that the reserve stays confirmed, if that is possible. Change pays no fee before a block holds it. */
+  #sparingReserve(outputs: readonly Payment[], feeratePerKw: number): Selection {
+    const confirmed = this.#options.coins.confirmed();
+    const reserveSat = this.#options.reserveSat();
+    const usual = this.#select(confirmed, outputs, feeratePerKw);
+    if (sumOf(without(confirmed, usual.coins)) >= reserveSat) return usual;
+    const spendable = largestFirst(confirmed);
+    for (let keptSat = 0n; keptSat < reserveSat && spendable.length > 0;) keptSat += spendable.pop()?.amountSat ?? 0n;
     try {
-      return selectCoins(coins.confirmed(), outputs, feeratePerKw);
+      return this.#select(spendable, outputs, feeratePerKw);
     } catch (error) {
-      if (!(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
-      return selectCoins([...coins.confirmed(), ...coins.ownChange()], outputs, feeratePerKw);
+      if (error instanceof WalletError) return usual;
+      throw error;
     }
   }
 
-  /** Counts the change as part of the reserve, although it cannot pay fees before a block holds it. */
-  #checkReserve(outputs: readonly Payment[], { coins, changeSat }: Selection): void {
+  #select(confirmed: readonly Coin[], outputs: readonly Payment[], feeratePerKw: number): Selection {
+    try {
+      return selectCoins(confirmed, outputs, feeratePerKw);
+    } catch (error) {
+      if (!(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
+      return selectCoins([...confirmed, ...this.#options.coins.ownChange()], outputs, feeratePerKw);
+    }
+  }
+
+  /** Counts the change as part of the reserve. Until a block holds it, the owner is warned and the node forwards less. */
+  #checkReserve(outputs: readonly Payment[], selection: Selection): void {
     const reserveSat = this.#options.reserveSat();
-    const haveSat = sumOf(this.#options.coins.confirmed()) + sumOf(this.#options.coins.ownChange());
-    const leftSat = haveSat - sumOf(coins) + changeSat;
+    const leftSat = this.#leftSat(selection);
     if (leftSat >= reserveSat) return;
     const sendableSat = sumOf(outputs) - (reserveSat - leftSat);
     throw reserveError(reserveSat, sendableSat > 0n ? sendableSat : 0n);
   }
 
-  #complete(payments: readonly Payment[], selection: Selection, reference: string): FundedTransaction {
+  /** Returns the coins that a selection leaves alone, in a block or not. */
+  #untouched(selection: Selection): Coin[] {
+    const { coins } = this.#options;
+    return without([...coins.confirmed(), ...coins.ownChange()], selection.coins);
+  }
+
+  #leftSat(selection: Selection): Sat {
+    return sumOf(this.#untouched(selection)) + selection.changeSat;
+  }
+
+  /** Returns the coins for the reserve that are to be cut from the change, and what their outputs add to the fee. */
+  #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number) {
+    const amountsSat = reserveCoins(this.#options.reserveSat(), selection.changeSat, this.#untouched(selection));
+    const before = [...scripts.map(({ length }) => length), P2WPKH_SCRIPT_LENGTH];
+    const after = [...before, ...amountsSat.map(() => P2WPKH_SCRIPT_LENGTH)];
+    const count = selection.coins.length;
+    if (count > maxInputs(after)) return { amountsSat: [], feeSat: 0n };
+    const added = transactionWeight(count, after) - transactionWeight(count, before);
+    return { amountsSat, feeSat: feeFor(added, feeratePerKw) };
+  }
+
+  /** `reserveSat` are the amounts of further coins for the wallet, which come out of the selection's change. */
+  #complete(
+    payments: readonly Payment[],
+    selection: Selection,
+    reference: string,
+    reserveSat: readonly Sat[] = [],
+  ): FundedTransaction {
     const { addresses, store, reservations, signer } = this.#options;
-    const { coins, feeSat, changeSat } = selection;
-    const change = changeSat === 0n ? undefined : addresses.next(1);
-    const outputs = change === undefined ? payments : [...payments, { script: change.script, amountSat: changeSat }];
+    const { coins, feeSat } = selection;
+    const changeSat = selection.changeSat - total(reserveSat);
+    const own = (changeSat === 0n ? [] : [changeSat, ...reserveSat]).map((amountSat) => ({
+      amountSat,
+      ...addresses.next(1),
+    }));
+    const outputs = [...payments, ...own];
     const spendable = coins.map((coin) => ({ ...coin, script: addresses.scriptAt(coin) }));
     const transaction = buildTransaction(spendable, outputs, store.tip().height ?? 0, signer);
-    for (const coin of coins) reservations.reserve(coin, reference, change?.index);
+    for (const coin of coins) reservations.reserve(coin, reference, own.at(-1)?.index);
     const places = placesOf(outputs, transaction);
     return {
       transaction,
@@ -154,6 +216,12 @@ export class Spender {
 export function checkFeerate(feeratePerKw: number): void {
   const problem = feerateProblem(feeratePerKw);
   if (problem !== undefined) throw new WalletError('invalid_feerate', problem, { feeratePerKw });
+}
+
+function without(coins: readonly Coin[], taken: readonly Coin[]): Coin[] {
+  const keyOf = ({ txid, outputIndex }: Coin): string => `${txid}:${outputIndex}`;
+  const keys = new Set(taken.map(keyOf));
+  return coins.filter((coin) => !keys.has(keyOf(coin)));
 }
 
 /** Returns the index of each payment's output. Equal payments get different ones. */

@@ -19,7 +19,7 @@ export interface WalletBalance {
 /** The amount that is kept for the fees of channels that end on chain. */
 export interface FeeReserve {
   readonly neededSat: Sat;
-  /** The free confirmed coins, which can pay fees now. */
+  /** The free confirmed coins that are worth more than their own fee. They can pay fees now. */
   readonly availableSat: Sat;
 }
 
@@ -112,8 +112,10 @@ export interface WalletOptions {
    * beyond them.
    */
   readonly gapLimit?: number;
-  /** The amount that payments leave for the fees of channels: `feeReserveSat` of their number. The default is 0. */
+  /** The amount that payments leave for the fees of channels. The default is 0. */
   readonly reserveSat?: () => Sat;
+  /** The feerate that the reserve is made for. The default is 0, at which every coin counts. */
+  readonly reserveFeeratePerKw?: () => number;
   /**
    * The mutual closes of channels that wait for a block. They may pay this wallet, which cannot know their fees itself.
    */

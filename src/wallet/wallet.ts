@@ -4,17 +4,18 @@ import type { DisplayTxid, Sat } from '../../protocols/units.ts';
 import type { BlockRef, ChainEvent } from '../chain/chain.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import { atomically, rehearse, type Database } from '../storage/database.ts';
-import type { FundedInputs, FundsRequest, SweepWallet } from '../sweep/sweep-wallet.ts';
+import type { FundedInputs, FundsRequest, SplitRequest, SweepWallet } from '../sweep/sweep-wallet.ts';
 import { AddressBook, type WalletAddress } from './address-book.ts';
 import { AddressStore } from './address-store.ts';
 import { addressToScript, bitcoinNetwork } from './address.ts';
 import { BumpStore } from './bump-store.ts';
+import { sumOf, worthyCoins } from './coin-selection.ts';
 import { Coins } from './coins.ts';
 import { FeeBumper } from './fee-bumper.ts';
 import { selectFunds } from './funds.ts';
 import { WalletHistory } from './history.ts';
 import { Ledger } from './ledger.ts';
-import type { HistoryEntry, Replaceable } from './records.ts';
+import type { Coin, HistoryEntry, Outpoint, Replaceable } from './records.ts';
 import { ReservationStore } from './reservation-store.ts';
 import { checkFeerate, Spender } from './spender.ts';
 import { WalletStore } from './store.ts';
@@ -63,6 +64,9 @@ export class Wallet implements SweepWallet {
   readonly #spender: Spender;
   readonly #bumper: FeeBumper;
   readonly #reserveSat: () => Sat;
+  readonly #reserveFeeratePerKw: () => number;
+  /** Each HTLC asks what is available for fees, so the answer is kept until the next write. */
+  #available: { readonly feeratePerKw: number; readonly amountSat: Sat } | undefined;
   readonly #waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
   readonly history: WalletHistory;
 
@@ -72,6 +76,7 @@ export class Wallet implements SweepWallet {
     network,
     gapLimit = 20,
     reserveSat = () => 0n,
+    reserveFeeratePerKw = () => 0,
     waitingCloses = () => [],
   }: WalletOptions) {
     this.#database = database;
@@ -85,6 +90,7 @@ export class Wallet implements SweepWallet {
     this.#ledger = new Ledger(this.#store, this.#reservations, this.#addresses);
     this.#coins = new Coins(this.#store);
     this.#reserveSat = reserveSat;
+    this.#reserveFeeratePerKw = reserveFeeratePerKw;
     const parts = { store: this.#store, coins: this.#coins, addresses: this.#addresses, signer };
     this.#spender = new Spender({ ...parts, reservations: this.#reservations, reserveSat });
     this.#waitingClose = (txid) => waitingCloses().find(({ transaction }) => transaction.getId() === txid);
@@ -101,16 +107,16 @@ export class Wallet implements SweepWallet {
 
   /** Returns an address to receive at that was never given out before. */
   newAddress(): WalletAddress {
-    return atomically(this.#database, () => this.#addresses.next(0));
+    return this.#write(() => this.#addresses.next(0));
   }
 
   payoutScript(): Uint8Array {
-    return atomically(this.#database, () => this.#addresses.payout().script);
+    return this.#write(() => this.#addresses.payout().script);
   }
 
   /** Takes the chain's events, one after the other. Throws `WalletError` `block_out_of_order`. */
   handleChainEvent(event: ChainEvent): void {
-    atomically(this.#database, () => this.#ledger.handle(event));
+    this.#write(() => this.#ledger.handle(event));
   }
 
   /** Returns the height of the lowest block that holds a transaction of the wallet, if there is one. */
@@ -123,7 +129,7 @@ export class Wallet implements SweepWallet {
    * found again.
    */
   rewindTo({ height, hash }: BlockRef): void {
-    atomically(this.#database, () => this.#store.setTip(height, hash));
+    this.#write(() => this.#store.setTip(height, hash));
   }
 
   owns(script: Uint8Array): boolean {
@@ -171,7 +177,14 @@ export class Wallet implements SweepWallet {
    * alarm is due.
    */
   feeReserve(): FeeReserve {
-    return { neededSat: this.#reserveSat(), availableSat: this.balance().confirmedSat };
+    return { neededSat: this.#reserveSat(), availableSat: this.availableForFeesSat() };
+  }
+
+  availableForFeesSat(): Sat {
+    const feeratePerKw = this.#reserveFeeratePerKw();
+    if (this.#available?.feeratePerKw !== feeratePerKw)
+      this.#available = { feeratePerKw, amountSat: sumOf(worthyCoins(this.#coins.confirmed(), feeratePerKw)) };
+    return this.#available.amountSat;
   }
 
   listUnspent(): UnspentCoin[] {
@@ -201,7 +214,7 @@ export class Wallet implements SweepWallet {
    * (details `sendableSat`), `reservation_exists`.
    */
   fundTransaction(request: FundingRequest): FundedTransaction {
-    return atomically(this.#database, () => this.#spender.fund(request));
+    return this.#write(() => this.#spender.fund(request));
   }
 
   /**
@@ -211,7 +224,7 @@ export class Wallet implements SweepWallet {
   buildSend({ address, amountSat, ...request }: SendRequest): FundedTransaction {
     const script = addressToScript(address, this.#network);
     if (amountSat !== 'all') return this.fundTransaction({ ...request, outputs: [{ script, amountSat }] });
-    return atomically(this.#database, () => this.#spender.sendAll(script, request));
+    return this.#write(() => this.#spender.sendAll(script, request));
   }
 
   /**
@@ -219,12 +232,16 @@ export class Wallet implements SweepWallet {
    * `nothing_to_merge`, `invalid_feerate`, `reservation_exists`.
    */
   buildMerge(request: MergeRequest): Merge {
-    return atomically(this.#database, () => this.#spender.merge(request));
+    return this.#write(() => this.#spender.merge(request));
   }
 
   /** Runs calls of this wallet and takes back what they did, to know what they would cost. */
   rehearse<T>(work: () => T): T {
-    return rehearse(this.#database, work);
+    try {
+      return rehearse(this.#database, work);
+    } finally {
+      this.#available = undefined;
+    }
   }
 
   /**
@@ -261,6 +278,18 @@ export class Wallet implements SweepWallet {
     return { transaction, feeSat, weight, coins: added };
   }
 
+  buildSplit(request: SplitRequest): PaidTransaction {
+    return this.#bumper.split(request);
+  }
+
+  ownChange(): Coin[] {
+    return this.#coins.ownChange();
+  }
+
+  coinSat(outpoint: Outpoint): Sat {
+    return this.#store.output(outpoint)?.amountSat ?? 0n;
+  }
+
   signInputs(transaction: Transaction): void {
     const coins = transaction.ins.map(({ hash, index }) => {
       const output = this.#store.output({ txid: displayTxid(hash), outputIndex: index });
@@ -275,13 +304,13 @@ export class Wallet implements SweepWallet {
    * pays us. Idempotent.
    */
   recordTransaction(transaction: Transaction): void {
-    atomically(this.#database, () => this.#ledger.addUnconfirmed(transaction));
+    this.#write(() => this.#ledger.addUnconfirmed(transaction));
   }
 
   /** Records a payment to somebody's address, which may later be replaced by one with a higher fee. */
   recordWithdrawal({ transaction, txid, changeIndex, outputIndexes }: FundedTransaction, sendsAll: boolean): void {
     const replaceable: Replaceable = { feeOutput: sendsAll ? outputIndexes[0] : changeIndex, sendsAll };
-    atomically(this.#database, () => {
+    this.#write(() => {
       this.#ledger.addUnconfirmed(transaction);
       this.#bumps.setReplaceable(txid, replaceable);
     });
@@ -289,7 +318,7 @@ export class Wallet implements SweepWallet {
 
   /** Removes a recorded transaction that no block holds, and its descendants. Their coins are free again. */
   abandonTransaction(txid: DisplayTxid): void {
-    atomically(this.#database, () => this.#ledger.removeUnconfirmed(txid));
+    this.#write(() => this.#ledger.removeUnconfirmed(txid));
   }
 
   /** Abandons a transaction that the wallet counts on, unless another one builds on it, such as a channel's funding. */
@@ -313,7 +342,7 @@ export class Wallet implements SweepWallet {
    */
   bumpTransaction(txid: DisplayTxid, feeratePerKw: number): FeeBump {
     checkFeerate(feeratePerKw);
-    return atomically(this.#database, () => {
+    return this.#write(() => {
       const close = this.#waitingClose(txid);
       if (close !== undefined) this.#ledger.addUnconfirmed(close.transaction);
       const bump = this.#bumper.bump(txid, feeratePerKw);
@@ -326,7 +355,7 @@ export class Wallet implements SweepWallet {
 
   /** Undoes a fee bump that the chain refused, and restores the transaction that it replaced. */
   undoBump({ txid, bumpedTxid, replaced }: FeeBump): void {
-    atomically(this.#database, () => {
+    this.#write(() => {
       const isChildOfClose = replaced === undefined && this.#waitingClose(bumpedTxid) !== undefined;
       this.#ledger.removeUnconfirmed(isChildOfClose ? bumpedTxid : txid);
       if (replaced === undefined) return;
@@ -337,7 +366,7 @@ export class Wallet implements SweepWallet {
 
   /** Frees the coins that are reserved under a reference. Does nothing if there are none. */
   release(reference: string): void {
-    atomically(this.#database, () => this.#reservations.release(reference));
+    this.#write(() => this.#reservations.release(reference));
   }
 
   /** Returns the references under which coins are reserved. */
@@ -351,5 +380,10 @@ export class Wallet implements SweepWallet {
    */
   unconfirmedTransactions(): Transaction[] {
     return this.#store.unconfirmedRaw().map((raw) => Transaction.fromBuffer(raw));
+  }
+
+  #write<T>(work: () => T): T {
+    this.#available = undefined;
+    return atomically(this.#database, work);
   }
 }

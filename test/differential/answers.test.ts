@@ -60,7 +60,10 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
         await pair.same('transaction', 'getrawtransaction', txid, verbosity, none);
       }
       await pair.same('entry', 'getmempoolentry', txid);
+      await pair.same('spender', 'gettxspendingprevout', [{ txid, vout: index }]);
     }
+    for (const outputs of [[], [{ txid: none, vout: -1 }], [{ txid: none }], [{ txid: 'x', vout: 0 }]])
+      await pair.same('spender', 'gettxspendingprevout', outputs);
     for (const target of [0, 1, 2, 6, 144, 1_008, 1_009, 'x']) {
       await pair.same('fee', 'estimatesmartfee', target);
       await pair.same('fee', 'estimatesmartfee', target, 'economical');

@@ -78,6 +78,7 @@ describe('a rival', () => {
       // It pays far too little by weight to be mined, and far too much altogether to be replaced.
       await bigChild(mesh, accepter, rival);
       accepter.crash();
+      await mesh.chain.setFees({ estimate: 1_200 });
       const closing = closingOf(pair);
       const larger = closing.outs.findIndex(({ value }) => value === 2n * HTLC_SAT);
       const taker = () => spenderOf(mesh, closing.getHash(), larger);
@@ -96,7 +97,7 @@ describe('a rival', () => {
       expect(faultsAtTheEnd(pair, LATE)).toEqual([]);
     }));
 
-  it("that is the peer's commitment, pinned in the mempool, gives way to ours and its child, which pay more altogether", () =>
+  it("that is the peer's commitment, pinned in the mempool, is paid for through our anchor", () =>
     trial('a pinned commitment', async (pair) => {
       const { mesh, opener, accepter, accepterHolds } = pair;
       await hold(pair, opener, accepterHolds, 4n * HTLC_MSAT);
@@ -106,9 +107,10 @@ describe('a rival', () => {
       await quiet(mesh);
       await pinByAnchor(mesh, accepter, channelOf(accepter, opener));
       accepter.crash();
-      const isOurs = (): boolean => channelOf(opener, accepter).lifecycle === 'closing';
-      await mineUntil(mesh, 'our commitment is in a block', isOurs, () => mineAbove(mesh, 1_100));
-      expect(channelOf(opener, accepter).value.lifecycle).toEqual({ closing: 'local' });
+      await mesh.chain.setFees({ estimate: 1_200 });
+      const isIn = (): boolean => channelOf(opener, accepter).lifecycle === 'closing';
+      await mineUntil(mesh, 'a commitment is in a block', isIn, () => mineAbove(mesh, 1_100));
+      expect(channelOf(opener, accepter).value.lifecycle).toEqual({ closing: { remote: 'current' } });
       expect(mesh.chain.height).toBeLessThan(cltvExpiry + BLOCKS_TO_CONFIRM);
       const closing = closingOf(pair);
       const at = closing.outs.findIndex(({ value }) => value === 4n * HTLC_SAT);
@@ -121,7 +123,7 @@ describe('a rival', () => {
       accepter.start();
       await toTheEnd(pair);
       expect(statuses(opener)).toEqual([`${4n * HTLC_MSAT} failed`]);
-      expect(raisedBy(pair, 'opener')).toEqual(['broadcast_rejected']);
+      expect(raisedBy(pair, 'opener')).toEqual([]);
       expect(faultsAtTheEnd(pair, /sends error|broadcast_rejected/)).toEqual([]);
     }));
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { FULFILMENT_BLOCKS } from '../../machines/channel/deadlines.ts';
 import { FeeEstimateUnavailableError } from '../../src/chain/errors.ts';
 import type { LiveChannel } from '../../src/channels/live-channel.ts';
 import { shownLive } from '../../src/node/api/channels/shown-channel.ts';
@@ -8,6 +9,7 @@ import { raiseFee } from '../../src/node/api/closing/raise-fee.ts';
 import type { Node } from '../../src/node/node.ts';
 import { expiryOf, hold } from '../harness/crashes/flows.ts';
 import { channelOf, isClosed, quiet, settled, tell } from '../harness/endings/endings.ts';
+import { line } from '../harness/endings/forwarding-line.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';
 import {
   awayFor,
@@ -358,28 +360,27 @@ describe('fees that rise tenfold', () => {
 });
 
 describe('a deadline that is missed', () => {
-  it('is an alarm until the HTLC is taken after all', () =>
-    trial('a missed deadline', async (pair) => {
-      const { mesh, opener, accepter, accepterHolds, alarms } = pair;
-      await hold(pair, opener, accepterHolds, HTLC_MSAT);
-      const cltvExpiry = expiryOf(opener, accepter);
-      mesh.cut(opener, accepter);
-      await tell(mesh, opener, accepter, forceClose);
-      await quiet(mesh);
-      await mineAbove(mesh);
-      await mineUntil(
-        mesh,
-        'the deadline is over',
-        () => mesh.chain.height >= cltvExpiry + BLOCKS_TO_CONFIRM,
-        () => mineOnly(mesh),
-      );
-      expect(opener.node.alarms.list().map(({ code }) => code)).toEqual(['deadline_missed']);
-      expect(alarms.map(({ code }) => code)).toEqual(['deadline_missed']);
-      expect(alarms[0]!.height).toBeGreaterThanOrEqual(cltvExpiry + BLOCKS_TO_CONFIRM - 1);
-      await toTheEnd(pair);
-      expect(statuses(opener)).toEqual([`${HTLC_MSAT} failed`]);
-      expect(faultsAtTheEnd(pair, /sends error|deadline_missed/)).toEqual([]);
-    }));
+  it('is an alarm until the HTLC is taken after all', async () => {
+    const { mesh, payer, forwarder, payee, pair, upstreamExpiry } = await line('a missed deadline', HTLC_MSAT);
+    const deadline = upstreamExpiry - FULFILMENT_BLOCKS;
+    mesh.cut(forwarder, payee);
+    await tell(mesh, forwarder, payee, forceClose);
+    await quiet(mesh);
+    await mineAbove(mesh);
+    await mineUntil(
+      mesh,
+      'the deadline is over',
+      () => mesh.chain.height >= deadline,
+      () => mineOnly(mesh),
+    );
+    const alarms = pair.alarms.filter(({ node }) => node === 'forwarder');
+    expect(forwarder.node.alarms.list().map(({ code }) => code)).toEqual(['deadline_missed']);
+    expect(alarms.map(({ code }) => code)).toEqual(['deadline_missed']);
+    expect(alarms[0]!.height).toBeGreaterThanOrEqual(deadline - 1);
+    await toTheEnd(pair);
+    expect(statuses(payer)).toEqual([`${HTLC_MSAT} failed`]);
+    expect(faultsAtTheEnd(pair, /sends error|deadline_missed/)).toEqual([]);
+  });
 });
 
 describe('a chain backend', () => {

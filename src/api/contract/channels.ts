@@ -1,6 +1,7 @@
 /** Methods that open, show and close channels, and set their fees. */
 import { z } from 'zod';
 import {
+  reserveWarning,
   bitcoinAddress,
   channelId,
   channelRef,
@@ -142,6 +143,7 @@ const ppm = integer(0, 1_000_000);
 
 const closeResult = channelSummary
   .extend({
+    reserveWarning,
     closingTxid: txid.optional().meta({
       description:
         'Present for a forced close, and if the fee of a waiting transaction was raised: the transaction that ' +
@@ -191,7 +193,7 @@ export const channelsMethods = {
           'Feerate of the funding transaction, in sat per 1,000 weight units (default: an estimate for 6 blocks)',
       }),
     }),
-    output: z.object({ channelId, fundingOutpoint: outpoint, fundingTxid: txid }),
+    output: z.object({ channelId, fundingOutpoint: outpoint, fundingTxid: txid, reserveWarning }),
     cli: {
       args: ['nodeId', 'amountSat'],
       flags: { pushMsat: '--push-msat <msat>', feeratePerKw: '--feerate <feerate>', closeTo: '--close-to <address>' },

@@ -1,6 +1,6 @@
 /** Says what a transaction would cost, before it is made. */
 import { z } from 'zod';
-import { bitcoinAddress, channelRef, feeratePerKw, integer, sat, txidRef } from '../fields.ts';
+import { reserveWarning, bitcoinAddress, channelRef, feeratePerKw, integer, sat, txidRef } from '../fields.ts';
 import { method } from '../method.ts';
 import { ADDRESS } from './examples.ts';
 import { MAX_CHANNELS_AT_ONCE } from './openings.ts';
@@ -47,6 +47,9 @@ export const feeEstimatesMethods = {
       feeSat: sat.meta({ description: 'Fee that this node would pay' }),
       amountSat: sat.meta({
         description: 'Amount that the fee is paid for: what is sent, the capacity of the channels, or what returns',
+      }),
+      reserveWarning: reserveWarning.meta({
+        description: 'Present if the action would leave HTLCs in flight without the coins that their claims need',
       }),
     }),
     cli: {

@@ -1,6 +1,7 @@
 /** Methods that make and list invoices. */
 import { z } from 'zod';
 import {
+  reserveWarning,
   blockHeight,
   channelRef,
   codeRef,
@@ -60,7 +61,7 @@ export const invoice = z
 
 /** An invoice that this node has just made always has its text. */
 export const newInvoice = invoice
-  .extend({ invoice: z.string().meta({ description: 'Invoice of BOLT 11' }) })
+  .extend({ invoice: z.string().meta({ description: 'Invoice of BOLT 11' }), reserveWarning })
   .meta({ id: 'NewInvoice' });
 
 export const exampleInvoice = {

@@ -1,6 +1,7 @@
 /** Opens several channels at once. */
 import { z } from 'zod';
 import {
+  reserveWarning,
   bitcoinAddress,
   channelId,
   feeratePerKw,
@@ -70,6 +71,7 @@ export const openingsMethods = {
     output: z.object({
       fundingTxid: txid,
       channels: z.array(z.object({ nodeId, channelId, fundingOutpoint: outpoint })),
+      reserveWarning,
     }),
     cli: {
       verb: 'open --many',

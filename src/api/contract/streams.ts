@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { MAX_STREAM_TEXT_BYTES } from '../../../protocols/stream/text-limit.ts';
 import {
+  reserveWarning,
   blockHeight,
   count,
   feeratePerKw,
@@ -126,7 +127,7 @@ export const streamsMethods = {
       capacitySat: sat.meta({ description: 'What can be paid at most' }),
       feeratePerKw: feeratePerKw.optional(),
     }),
-    output: stream,
+    output: stream.extend({ reserveWarning }),
     example: {
       input: { nodeId: BOB, capacitySat: '20000' },
       output: { ...exampleStream, state: 'funding', peer: BOB, paidMsat: '0', leftMsat: '19646000', confirmations: 0 },

@@ -1,6 +1,7 @@
 /** Uses the on-chain wallet, and shows the balances of wallet and channels. */
 import { z } from 'zod';
 import {
+  reserveWarning,
   bitcoinAddress,
   blockHeight,
   channelId,
@@ -182,7 +183,7 @@ export const walletMethods = {
     summary: 'Send bitcoin from the on-chain wallet to an address',
     description:
       'Name an amount, or --all for the whole confirmed balance less the fee. The wallet keeps 10,000 sat for each ' +
-      'channel (100,000 sat at most), to pay fees when channels close.',
+      'channel (100,000 sat at most), or more while HTLCs are in flight, to pay fees when channels close.',
     http: { method: 'POST', path: '/v1/wallet/withdraw' },
     needs: 'all',
     input: z
@@ -202,7 +203,7 @@ export const walletMethods = {
         error: 'expected either an amount or all, and not both',
         path: ['amountSat'],
       }),
-    output: z.object({ txid, amountSat: sat, feeSat: sat, rawTransaction: hex, warning }),
+    output: z.object({ txid, amountSat: sat, feeSat: sat, rawTransaction: hex, warning, reserveWarning }),
     cli: {
       args: ['address', 'amountSat'],
       flags: { feeratePerKw: '--feerate <feerate>' },
@@ -275,6 +276,7 @@ export const walletMethods = {
       feeSat: sat.meta({ description: 'Fee of the new transaction' }),
       rawTransaction: hex,
       warning,
+      reserveWarning,
     }),
     cli: {
       args: ['txid'],

@@ -15,6 +15,7 @@ import { BUMP_TARGET_BLOCKS } from './closing/raise-fee.ts';
 import { replacementOf } from './closing/replace-close.ts';
 import { findLiveChannel } from './refs/find-channel.ts';
 import { findWaitingTransaction } from './refs/find-transaction.ts';
+import { forceCloseWarning, spendingWarning } from './reserve-warnings.ts';
 import { WITHDRAW_TARGET_BLOCKS } from './wallet-api.ts';
 
 /** The parts of a node that this method uses. */
@@ -35,9 +36,18 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
   const { wallet, sweeper, options } = node;
   const { chain } = options;
 
+  /** Tries a transaction. The warning is left to the action itself unless HTLCs are at stake, which is worth a question. */
+  const rehearsed = (work: () => Estimate): Estimate => {
+    const before = wallet.feeReserve();
+    return wallet.rehearse(() => ({
+      ...work(),
+      ...(node.reserve.inFlightSat() > 0n && spendingWarning(node, before)),
+    }));
+  };
+
   const withdrawal = async ({ address = '', amountSat, feeratePerKw }: Input<'estimatefee'>): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS));
-    return wallet.rehearse(() => {
+    return rehearsed(() => {
       const { feeSat, transaction, outputIndexes } = wallet.buildSend({
         address,
         amountSat: amountSat ?? 'all',
@@ -64,10 +74,10 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS));
     const share = amountSat / BigInt(numChannels);
     const outputs = Array.from({ length: numChannels }, () => ({ script: FUNDING_SCRIPT, amountSat: share }));
-    const { feeSat } = wallet.rehearse(() =>
-      wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE }),
-    );
-    return { feeSat, amountSat };
+    return rehearsed(() => {
+      const { feeSat } = wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE });
+      return { feeSat, amountSat };
+    });
   };
 
   const raise = async (txid: DisplayTxid, feeratePerKw: number | undefined): Promise<Estimate> => {
@@ -79,7 +89,7 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const replacement = replacementOf(node, txid, feerate);
     if (replacement !== undefined)
       return { feeSat: replacement.terms.feeSatoshis, amountSat: toSatFloor(replacement.channel.data.toLocalMsat) };
-    return { feeSat: wallet.rehearse(() => wallet.bumpTransaction(txid, feerate)).feeSat, amountSat };
+    return rehearsed(() => ({ feeSat: wallet.bumpTransaction(txid, feerate).feeSat, amountSat }));
   };
 
   const close = async (channel: LiveChannel, { force, feeratePerKw }: Input<'estimatefee'>): Promise<Estimate> => {
@@ -89,7 +99,8 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const { data } = channel;
     const amountSat = toSatFloor(data.toLocalMsat);
     const own = force === true ? ownCommitment(channel) : undefined;
-    if (own !== undefined) return { feeSat: forcedCost(channel, own).feeSat, amountSat };
+    if (own !== undefined)
+      return { feeSat: forcedCost(channel, own).feeSat, amountSat, ...forceCloseWarning(node, channel) };
     const feerate = feeratePerKw ?? (await closingFeerate(chain, data));
     if (hasNegotiated(data, 'option_simple_close'))
       return { feeSat: termsAt(data, 'local', feerate)?.feeSatoshis ?? 0n, amountSat };

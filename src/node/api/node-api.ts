@@ -29,6 +29,7 @@ import { sequenceApi } from './payments/sequence-api.ts';
 import { tipsApi } from './payments/tips-api.ts';
 import { peerBackupsApi } from './peer-backups-api.ts';
 import { peersApi } from './peers-api.ts';
+import { withReserveWarnings } from './reserve-warnings.ts';
 import { searchApi } from './search-api.ts';
 import { tokensApi } from './tokens-api.ts';
 import { towersApi } from './towers-api.ts';
@@ -41,7 +42,7 @@ import { walletApi } from './wallet-api.ts';
 
 /** All methods of the API for one node. A server offers them over HTTP; tests call them directly. */
 export function nodeApi(node: Node): NodeApi {
-  return {
+  return withReserveWarnings(node, {
     ...infoApi(node),
     ...overviewApi(node),
     ...walletApi(node),
@@ -80,5 +81,5 @@ export function nodeApi(node: Node): NodeApi {
     ...forwardsApi(node),
     ...keepHtlcsApi(node),
     ...tokensApi(node),
-  };
+  });
 }

@@ -12,7 +12,7 @@ import { Wallet } from '../../wallet/wallet.ts';
 import { alarmEvent } from '../channels/channel-events.ts';
 import { SpareScript } from '../channels/spare-script.ts';
 import { FeeEstimate } from '../fees/fee-estimate.ts';
-import { reserveFor } from '../fees/fee-reserve.ts';
+import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../fees/fee-reserve.ts';
 import { FeeUpdater } from '../fees/fee-updater.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { ChainFeed } from './chain-feed.ts';
@@ -32,6 +32,7 @@ export interface ChainParts {
   readonly alarms: Alarms;
   readonly chainAlarms: ChainAlarms;
   readonly wallet: Wallet;
+  readonly reserve: FeeReserve;
   readonly closingScript: SpareScript;
   readonly feed: ChainFeed;
   readonly follower: ChainFollower;
@@ -57,6 +58,7 @@ export function createChain(
     | 'addressGap'
     | 'schedule'
     | 'channelPolicy'
+    | 'maxUnbackedSat'
   >,
   {
     channels,
@@ -75,12 +77,15 @@ export function createChain(
       events.publish(alarmEvent(alarm, isRaised, channel, clock.now()));
     },
   });
-  const wallet = new Wallet({
+  const { maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT } = options;
+  const reserve = new FeeReserve({ channels, wallet: () => wallet, chain, alarms, maxUnbackedSat });
+  const wallet: Wallet = new Wallet({
     database,
     signer: signer.onchain,
     network: chainName,
     gapLimit: options.addressGap ?? 100,
-    reserveSat: () => reserveFor(channels.all()),
+    reserveSat: () => reserve.neededSat(),
+    reserveFeeratePerKw: () => reserve.feeratePerKw,
     waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
   });
   const feed = new ChainFeed({ database, wallet, channels, streams });
@@ -94,6 +99,7 @@ export function createChain(
     alarms,
     chainAlarms: new ChainAlarms(alarms),
     wallet,
+    reserve,
     closingScript: new SpareScript(wallet),
     feed,
     follower,
@@ -101,6 +107,9 @@ export function createChain(
     trustedFundings: new TrustedFundings({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
     sweeper,
     endings: new Endings({
+      chain,
+      clock,
+      submit,
       channels,
       streamClaims: () => streams.claims(),
       penaltyScript: (channel) => penaltyScript(wallet, channel),

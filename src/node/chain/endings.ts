@@ -1,20 +1,38 @@
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { isStuck } from '../../../machines/channel/simple-closes.ts';
 import type { Claim } from '../../../machines/onchain/claim.ts';
+import { isOpenOffer } from '../../../machines/onchain/spend.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { AlarmCode, AlarmDetails, Alarms } from '../../alarms/alarms.ts';
+import type { Chain } from '../../chain/chain.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Logger } from '../../logging.ts';
-import type { ChannelClaim, SweepRequest } from '../../sweep/sweeper.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { outpointKey } from '../../sweep/sweep.ts';
+import type { ChannelBump, ChannelClaim, SweepRequest } from '../../sweep/sweeper.ts';
 import { isPenalty } from '../../sweep/worth.ts';
+import { MempoolView, watchedInMempool } from './mempool-view.ts';
 
 /** Blocks that a funding may be missing after a reorg before an alarm is raised. Most reorgs are over by then. */
 const PATIENCE_BLOCKS = 6;
 
+/**
+ * While a claim has a deadline or an HTLC that we offered is open, the mempool is read and the claims are broadcast again this often. A peer that evicts a
+ * claim by replacement cycling must pay for that each time, and shows its preimage each time.
+ */
+const LOOK_INTERVAL_MS = 30_000;
+
+/** Returns the expiry of the incoming HTLC for which a channel offered the one with this id, if it is a forward. */
+export type UpstreamExpiries = (channelIndex: number, id: bigint) => number | undefined;
+
 export interface EndingsOptions {
+  readonly chain: Pick<Chain, 'mempoolSpends'>;
+  readonly clock: Clock;
+  readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
   readonly channels: ChannelManager;
   /** Returns what stream channels may claim. */
   readonly streamClaims: () => readonly ChannelClaim[];
@@ -74,15 +92,24 @@ const frozen: (typeof alarming)[string] = {
 /**
  * Gives the sweeper what ending channels may claim, and the commitments that wait for a block. This happens after each
  * block and after each turn that changed such a channel. Nothing is remembered here: all of it follows from the
- * channels on disk.
+ * channels on disk and from the mempool.
  */
 export class Endings {
   readonly #options: EndingsOptions;
+  #upstreamExpiries: UpstreamExpiries = () => undefined;
   #isScheduled = false;
   #isStopped = false;
+  /** Counts the looks at the mempool, so that a slow answer does not follow a newer one. */
+  #looks = 0;
+  #lastAnswered = 0;
+  #cancelLook: () => void = () => {};
 
   constructor(options: EndingsOptions) {
     this.#options = options;
+  }
+
+  start(upstreamExpiries: UpstreamExpiries): void {
+    this.#upstreamExpiries = upstreamExpiries;
   }
 
   /** Must be called when a turn that changed the channel is on disk. */
@@ -99,52 +126,71 @@ export class Endings {
       this.#isScheduled = false;
       if (this.#isStopped) return;
       for (const channel of this.#options.channels.all()) this.#warn(channel);
-      void this.#options.sweeper.update(this.#request());
+      void this.#look();
     });
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.#cancelLook();
   }
 
-  #request(): SweepRequest {
-    const ending = [...this.#options.channels.all()].filter(isEnding);
-    return {
-      height: this.#options.blockHeight(),
-      claims: [
-        ...ending.flatMap((channel) =>
-          this.#tried(channel, ({ claims }) => claims.map((claim) => this.#channelClaim(channel, claim))),
-        ),
-        ...this.#options.streamClaims(),
-      ],
-      bumps: ending.flatMap((channel) =>
-        this.#tried(channel, ({ bump }) => (bump === undefined ? [] : [bump])).map((bump) => ({
-          channelIndex: channel.index,
-          bump,
-        })),
-      ),
-    };
+  async #look(): Promise<void> {
+    const { chain, clock, logger, sweeper, submit, isCurrent } = this.#options;
+    const look = ++this.#looks;
+    const watched = this.#ending().flatMap(watchedInMempool);
+    let mempool = new MempoolView();
+    try {
+      if (watched.length > 0) mempool = await MempoolView.of(chain, watched);
+    } catch (error) {
+      logger.debug({ err: error }, 'the mempool could not be read: the claims go on without it');
+    }
+    if (this.#isStopped) return;
+    for (const channel of this.#ending()) {
+      for (const { row, paymentPreimage } of mempool.peerClaims(channel))
+        if (row.paymentPreimage === undefined) submit(channel.index, { type: 'preimageSeen', paymentPreimage });
+    }
+    if (look < this.#lastAnswered || !isCurrent()) return;
+    this.#lastAnswered = look;
+    const request = this.#request(mempool);
+    void sweeper.update(request);
+    this.#cancelLook();
+    const waiting = [...request.claims.map(({ claim }) => claim), ...request.bumps.map(({ bump }) => bump)];
+    const hasOpenOffer = this.#ending().some(({ data }) => data.outputs.some(isOpenOffer));
+    if (hasOpenOffer || waiting.some(({ deadline }) => deadline !== undefined))
+      this.#cancelLook = clock.setTimer(LOOK_INTERVAL_MS, () => this.update());
+  }
+
+  #ending(): LiveChannel[] {
+    return [...this.#options.channels.all()].filter(isEnding);
+  }
+
+  #request(mempool: MempoolView): SweepRequest {
+    const claims: ChannelClaim[] = [];
+    const bumps: ChannelBump[] = [];
+    for (const channel of this.#ending()) {
+      const { index: channelIndex } = channel;
+      const upstreamExpiryOf = (id: bigint): number | undefined => this.#upstreamExpiries(channelIndex, id);
+      try {
+        // With the preimage nothing is at stake in such an HTLC any more, so outbidding the peer would only pay miners.
+        const theirs = new Set(mempool.peerClaims(channel).map(({ key }) => key));
+        const ours = channel
+          .claimsBeside(upstreamExpiryOf)
+          .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
+        claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
+        const bump = channel.bumpBeside(mempool.fundingSpend(channel), upstreamExpiryOf);
+        if (bump !== undefined) bumps.push({ channelIndex, bump });
+      } catch (error) {
+        // A fault in one channel must not keep the others from their money.
+        this.#options.logger.error({ err: error, channelIndex }, 'the claims of a channel cannot be determined');
+      }
+    }
+    return { height: this.#options.blockHeight(), claims: [...claims, ...this.#options.streamClaims()], bumps };
   }
 
   #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {
     const payout = isPenalty(claim) && { payoutScript: this.#options.penaltyScript(channel) };
     return { channelIndex: channel.index, claim, ...payout };
-  }
-
-  /**
-   * Reads a list off a channel; an empty one if that fails. A fault in one channel must not keep the others from their
-   * money.
-   */
-  #tried<T>(channel: LiveChannel, read: (channel: LiveChannel) => readonly T[]): readonly T[] {
-    try {
-      return read(channel);
-    } catch (error) {
-      this.#options.logger.error(
-        { err: error, channelIndex: channel.index },
-        'the claims of a channel cannot be determined',
-      );
-      return [];
-    }
   }
 
   #warn(channel: LiveChannel): void {

@@ -11,6 +11,7 @@ import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { ChannelDirectory, OwnChannel } from '../../payments/directory.ts';
 import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
 import { channelsInto } from '../../routing/graph/channels-into.ts';
+import type { FeeReserve } from '../fees/fee-reserve.ts';
 import type { ChannelUpdates } from '../network/channel-updates.ts';
 import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
 
@@ -20,6 +21,7 @@ export interface DirectoryOptions {
   readonly updates: ChannelUpdates;
   readonly graph: ChannelGraph;
   readonly channelPolicy: Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
+  readonly reserve: Pick<FeeReserve, 'admits'>;
   /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
   readonly blockHeight: () => number;
@@ -106,13 +108,14 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       if (own !== undefined && !own.isUsable && !own.isPaused) announceUnusable(own);
       return (own && updates.ours(own, scid)) ?? new Uint8Array();
     },
-    isUnwelcome(channelIndex, htlc) {
+    isUnwelcome(channelIndex, htlc, isForward) {
       // An old height makes an expired HTLC look valid. Its sender could take the money back after we have paid the
       // next node.
       if (isChainOld()) return true;
       const channel = channels.get(channelIndex);
       if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;
       if (isNearExposureLimit(negotiated(channel.data), channelPolicy, channel.htlcs)) return true;
+      if (!options.reserve.admits(channel, htlc, isForward)) return true;
       return exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat);
     },
     offeredHtlcs: (channelIndex) =>

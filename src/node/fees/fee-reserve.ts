@@ -1,27 +1,174 @@
-import type { Sat } from '../../../protocols/units.ts';
+import { FORMAT, htlcSums } from '../../../machines/channel/balances.ts';
+import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
+import type { StateSums } from '../../../machines/htlc/htlc-tally.ts';
+import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
+import type { OutputRow } from '../../../machines/onchain/output.ts';
+import { maxOf, minOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { Alarms } from '../../alarms/alarms.ts';
+import type { Chain } from '../../chain/chain.ts';
+import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
+import { feeOf } from '../../sweep/fee-policy.ts';
 import { feeReserveSat, feeReserveWarning } from '../../wallet/fee-reserve.ts';
 import type { Wallet } from '../../wallet/wallet.ts';
 
-/**
- * The coins that the wallet keeps back to pay for the endings of these channels. Two kinds need no reserve: a
- * stranger's attempt to open a channel, which binds nobody yet, and a channel restored from a backup, since we have no
- * commitment of it whose fee we could raise.
- */
-export function reserveFor(channels: Iterable<LiveChannel>): Sat {
-  const binding = [...channels].filter(
-    ({ lifecycle, data }) => !data.isRecovered && (lifecycle !== 'opening' || data.isOpener),
-  );
-  return feeReserveSat(binding.length);
+/** A node whose coins could not claim them still takes payments of this much in flight, unless its owner says otherwise. */
+export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
+
+/** The reserve is made for a multiple of the estimate for this many blocks, and for 10 sat per virtual byte at least. */
+const TARGET_BLOCKS = 6;
+const FEERATE_MULTIPLE = 2;
+const LEAST_FEERATE_PER_KW = 2_500;
+
+/** The weight of the child that spends our anchor, and of the coin and the change of an HTLC transaction. */
+const CHILD_WEIGHT = 720;
+const COIN_AND_CHANGE_WEIGHT = 396;
+
+/** Returns the weight that the wallet pays for to enforce so many HTLCs of one channel. */
+const weightOf = (numHtlcs: number): number =>
+  commitmentWeight(FORMAT, numHtlcs) +
+  CHILD_WEIGHT +
+  COIN_AND_CHANGE_WEIGHT +
+  numHtlcs * htlcTransactionWeight(FORMAT, 'received');
+
+const CHANNEL_WEIGHT = weightOf(0);
+/** A received HTLC counts twice, since it may be forwarded. The owner's own payments lose nothing by waiting. */
+const RECEIVED_WEIGHT = 2 * (weightOf(1) - weightOf(0));
+
+export interface FeeReserveOptions {
+  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly wallet: () => Pick<Wallet, 'feeReserve' | 'availableForFeesSat'>;
+  readonly chain: Pick<Chain, 'feeratePerKw'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly maxUnbackedSat: Sat;
 }
 
-/** Raises the alarm about a short reserve, or clears it. */
-export function watchReserve(wallet: Pick<Wallet, 'feeReserve'>, alarms: Pick<Alarms, 'raise' | 'clear'>): void {
-  const warning = feeReserveWarning(wallet.feeReserve());
-  if (warning === undefined) alarms.clear('fee_reserve_low', 'wallet');
-  else {
-    const message = `${warning}: a channel that has to be closed may not get into a block in time; send coins to an address of "runnel newaddress"`;
+/** The received HTLCs above dust, and the weight of all that it takes to enforce them and their forwards on chain. */
+interface InFlight {
+  readonly amountMsat: Msat;
+  readonly weight: number;
+}
+
+/**
+ * Knows how many coins the wallet must keep for channels that end on chain, and which HTLCs these coins could enforce.
+ * With anchors a commitment pays little and an HTLC transaction nothing (BOLT 3, "HTLC-Timeout and HTLC-Success
+ * Transactions"). A node without coins therefore loses each HTLC that its peer does not settle.
+ */
+export class FeeReserve {
+  readonly #options: FeeReserveOptions;
+  #feeratePerKw = LEAST_FEERATE_PER_KW;
+
+  constructor(options: FeeReserveOptions) {
+    this.#options = options;
+  }
+
+  get feeratePerKw(): number {
+    return this.#feeratePerKw;
+  }
+
+  get maxUnbackedSat(): Sat {
+    return this.#options.maxUnbackedSat;
+  }
+
+  /**
+   * Returns what the wallet keeps back: a fixed amount for each channel, or what the HTLCs in flight need if that is more.
+   * Two kinds of channels need nothing: a stranger's attempt to open one, which binds nobody yet, and one that was restored
+   * from a backup, since we have no commitment of it whose fee we could raise.
+   */
+  neededSat(): Sat {
+    const binding = [...this.#options.channels.all()].filter(
+      ({ lifecycle, data }) => !data.isRecovered && (lifecycle !== 'opening' || data.isOpener),
+    );
+    return maxOf(feeReserveSat(binding.length), this.#costSat(this.#inFlight()));
+  }
+
+  /** Returns the amount of the received HTLCs that only a transaction could enforce. */
+  inFlightSat(): Sat {
+    return toSatFloor(this.#inFlight().amountMsat);
+  }
+
+  /** Returns the fees for a force close of this channel, and the HTLCs that depend on them. */
+  forceClose(channel: LiveChannel): { readonly feeSat: Sat; readonly htlcs: readonly HtlcDetails[] } {
+    const htlcs = [...channel.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(channel, htlc));
+    return { feeSat: feeOf(weightOf(htlcs.length), this.#feeratePerKw), htlcs };
+  }
+
+  /** Tells whether the coins could enforce one more payment of this amount, or the node would take it without them. */
+  mayReceive(amountMsat: Msat): boolean {
+    if (amountMsat <= toMsat(this.maxUnbackedSat)) return true;
+    return this.#admits(this.#inFlight(), { amountMsat, weight: CHANNEL_WEIGHT + RECEIVED_WEIGHT }, false);
+  }
+
+  /**
+   * Tells whether a received HTLC may be forwarded or accepted. Dust is never claimed on chain, and has a limit of its own
+   * (`exceedsDustExposure`).
+   */
+  admits(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean): boolean {
+    if (!hasOutput(channel, htlc)) return true;
+    const all = this.#inFlight();
+    const outgoing = isForward ? CHANNEL_WEIGHT : 0;
+    if (this.#admits(all, { amountMsat: 0n, weight: outgoing }, isForward)) return true;
+    // Of many HTLCs that come together, the first ones get the coins. Those that are being failed need none.
+    const others = { amountMsat: 0n, weight: outgoing };
+    for (const { details, removal } of channel.htlcs.rows()) {
+      const isFailed = removal !== undefined && removal.kind !== 'fulfilled';
+      if (details.direction === 'offered' || !hasOutput(channel, details)) continue;
+      if (!isFailed && (details.id <= htlc.id || removal !== undefined)) continue;
+      others.amountMsat -= details.amountMsat;
+      others.weight -= RECEIVED_WEIGHT;
+    }
+    return this.#admits(all, others, isForward);
+  }
+
+  /** Takes the chain's present estimate, and raises or clears the alarm about a short reserve. */
+  async update(): Promise<void> {
+    const { chain, alarms, wallet } = this.#options;
+    if (this.neededSat() > 0n) {
+      // While the chain has no estimate, the last one counts.
+      const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);
+      this.#feeratePerKw = Math.max(LEAST_FEERATE_PER_KW, estimate * FEERATE_MULTIPLE);
+    }
+    const warning = feeReserveWarning(wallet().feeReserve());
+    if (warning === undefined) return alarms.clear('fee_reserve_low', 'wallet');
+    const message = `${warning}: a channel that has to be closed may not get into a block in time, and the node refuses HTLCs that its coins could not claim; send coins to an address of "runnel newaddress"`;
     alarms.raise('fee_reserve_low', 'wallet', { message });
   }
+
+  #admits(all: InFlight, change: InFlight, isForward: boolean): boolean {
+    const then = { amountMsat: all.amountMsat + change.amountMsat, weight: all.weight + change.weight };
+    if (!isForward && then.amountMsat <= toMsat(this.maxUnbackedSat)) return true;
+    return this.#costSat(then) <= this.#options.wallet().availableForFeesSat();
+  }
+
+  /** The budgets of the sweeper never pay more for HTLCs than they are worth. */
+  #costSat({ amountMsat, weight }: InFlight): Sat {
+    return minOf(feeOf(weight, this.#feeratePerKw), toSatFloor(amountMsat));
+  }
+
+  #inFlight(): InFlight {
+    const all = { amountMsat: 0n, weight: 0 };
+    for (const { data, htlcs } of this.#options.channels.all()) {
+      if (htlcs.size === 0) continue;
+      // The rows of HTLCs stay as they were when a block took the commitment. From then on the outputs tell what is open.
+      const sums = data.fundingSpend === undefined ? htlcSums(data, htlcs, 'local') : data.outputs.flatMap(sumsOf);
+      let hasOutputs = false;
+      for (const { direction, count, dustCount, amountMsat, dustMsat } of sums) {
+        hasOutputs ||= count > dustCount;
+        if (direction === 'offered') continue;
+        all.amountMsat += amountMsat - dustMsat;
+        all.weight += (count - dustCount) * RECEIVED_WEIGHT;
+      }
+      if (hasOutputs) all.weight += CHANNEL_WEIGHT;
+    }
+    return all;
+  }
 }
+
+/** Counts an HTLC on a confirmed commitment that this node may still have to claim. */
+const sumsOf = ({ kind, state, htlc }: OutputRow): Omit<StateSums, 'state' | 'fulfilledMsat'>[] =>
+  kind === 'htlc' && htlc !== undefined && (state === 'waiting' || state === 'claimable')
+    ? [{ direction: htlc.direction, count: 1, amountMsat: htlc.amountMsat, dustCount: 0, dustMsat: 0n }]
+    : [];
+
+const hasOutput = ({ data }: LiveChannel, { amountMsat }: HtlcDetails): boolean =>
+  amountMsat >= toMsat(data.local.dustLimitSatoshis);

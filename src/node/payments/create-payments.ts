@@ -21,7 +21,7 @@ type Earlier = {
   readonly tokens: TokenStore;
   readonly streams: Streams;
 } & Pick<ChannelParts, 'channels' | 'policies'> &
-  Pick<ChainParts, 'feed' | 'alarms'> &
+  Pick<ChainParts, 'feed' | 'alarms' | 'reserve' | 'wallet'> &
   Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements'>;
 
 /** These migrations read tables of both channels and payments, so they run after those parts have made theirs. */
@@ -72,6 +72,8 @@ export function createPayments(
     policies,
     feed,
     alarms,
+    reserve,
+    wallet,
     router,
     peers,
     gossip,
@@ -97,6 +99,7 @@ export function createPayments(
       policies,
       updates,
       channelPolicy,
+      reserve,
       graph: gossip.store.graph,
       featuresOf(id) {
         const said = peers.features(id);
@@ -108,7 +111,8 @@ export function createPayments(
     }),
     inTurn: (work, urgency) => dispatcher.inTurn(work, urgency),
     publish(notice) {
-      if (notice.type === 'loss') alarms.raise('money_lost', notice.key, { message: lossMessage(notice) });
+      if (notice.type === 'loss')
+        alarms.raise('money_lost', notice.key, { message: lossMessage(notice, wallet.feeReserve()) });
       if (notice.type === 'lossAverted') alarms.clear('money_lost', notice.key);
       if (notice.type === 'jam') {
         const message = jamMessage(notice, nodeName({ gossip }, notice.peer));

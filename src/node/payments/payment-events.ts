@@ -4,6 +4,8 @@ import { formatMsat } from '../../amounts.ts';
 import type { NodeEvent } from '../../api/events.ts';
 import type { JamNotice, LossNotice, PaymentRecord, PaymentsNotice, ProbeRecord } from '../../payments/records.ts';
 import type { PurchaseRecord } from '../../trade/purchases.ts';
+import { feeReserveWarning } from '../../wallet/fee-reserve.ts';
+import type { FeeReserve } from '../../wallet/types.ts';
 import { attemptFailureText, failureText } from '../api/payments/failure-text.ts';
 import type { NodeName } from '../api/payments/learnt-view.ts';
 import { failedHopOf } from '../api/payments/payment-views.ts';
@@ -11,8 +13,11 @@ import { recordsView } from '../api/payments/record-views.ts';
 import { requestFactsOf } from '../api/payments/request-facts.ts';
 
 /** The text of the alarm about money that is lost or at risk. */
-export const lossMessage = ({ paymentHash, amountMsat, reason, isCertain }: LossNotice): string =>
-  `${isCertain ? 'lost' : 'at risk'}: ${formatMsat(amountMsat)} sat of payment ${hexOf(paymentHash)}: ${reason}`;
+export function lossMessage({ paymentHash, amountMsat, reason, isCertain }: LossNotice, reserve?: FeeReserve): string {
+  const shortage = reserve && feeReserveWarning(reserve);
+  const cause = shortage === undefined ? '' : `; a claim on chain needs coins, and ${shortage}`;
+  return `${isCertain ? 'lost' : 'at risk'}: ${formatMsat(amountMsat)} sat of payment ${hexOf(paymentHash)}: ${reason}${cause}`;
+}
 
 /** The text of the alarm about a peer whose forwards take its share of a channel. */
 export const jamMessage = ({ count, amountMsat, limit }: JamNotice, peerName: string): string =>

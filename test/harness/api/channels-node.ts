@@ -1,4 +1,3 @@
-/** As much of a node as the API's methods of channels ask for, around the parts of a bench. */
 import { expect } from 'vitest';
 import { z } from 'zod';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
@@ -12,6 +11,8 @@ import { type ChannelsApiParts, channelsApi } from '../../../src/node/api/channe
 import type { MomentsApiParts } from '../../../src/node/api/channels/moments-api.ts';
 import { pendingApi } from '../../../src/node/api/closing/pending-api.ts';
 import type { RaisedAlarms } from '../../../src/node/api/reads.ts';
+/** As much of a node as the API's methods of channels ask for, around the parts of a bench. */
+import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../../src/node/fees/fee-reserve.ts';
 import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import type { Wallet } from '../../../src/wallet/wallet.ts';
 import { type Bench, benchWith } from '../node/bench.ts';
@@ -54,6 +55,13 @@ function nodeOf(bench: Bench): ChannelsNode {
     },
     funding: { broadcast: async () => {} },
     wallet: bench.wallet,
+    reserve: new FeeReserve({
+      channels: bench.channels,
+      wallet: () => bench.wallet,
+      chain: { feeratePerKw: async () => 1_000 },
+      alarms: new Alarms({ logger: silentLog }),
+      maxUnbackedSat: DEFAULT_MAX_UNBACKED_SAT,
+    }),
     gossip: { store: { alias: () => undefined } },
     graph: { nodeIds: () => [].values() },
     updates: { theirs: () => undefined },

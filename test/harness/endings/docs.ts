@@ -102,7 +102,8 @@ function introduction(): string[] {
     '  alarm names the transaction.',
     '- **A mutual close that pays another wallet** (`--address`) gets a higher fee only by a replacement that the peer signs.',
     '  Otherwise `runnel close <channel> --force` puts our commitment transaction in its place, whose fee can be raised.',
-    '- **The wallet needs some confirmed coins** for the fees of a forced close. An alarm says when they run short.',
+    '- **The wallet needs confirmed coins** for the fees of a forced close. [security.md](security.md#fees-and-the-mempool)',
+    '  has the reserve, and the deadlines and budgets of claims.',
     '',
   ];
 }

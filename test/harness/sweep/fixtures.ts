@@ -434,6 +434,8 @@ export function bumpOf(closing: Closing, overrides: Partial<CommitmentBump> = {}
   const { channelIndex, commitment, built } = closing;
   const bump = {
     commitment,
+    isInMempool: false,
+    ownTxid: commitment.getId(),
     feeSat: built.feeSatoshis,
     anchor: anchor(closing).claim,
     ownSat: 500_000n,

@@ -57,7 +57,7 @@ const spent = (transaction: Uint8Array, blockHeight = 200) =>
 function claimsFrom(party: Party, heights: number) {
   for (let height = 200; height < 200 + heights; height++)
     party.send({ type: 'blockConnected', height, transactions: [] });
-  return claimsOf(party.actor.getSnapshot().context);
+  return claimsOf(party.actor.getSnapshot().context, () => undefined);
 }
 
 describe.each(names)('a channel of %s that came back from a backup', (name) => {

@@ -55,8 +55,7 @@ describe('the reserve for the fees of channels', () => {
 
   it('is left by payments to the satoshi, the change counted', () => {
     const { wallet } = rigOf(2, 50_000n);
-    const { feeSat, reference: first } = pay(wallet, 20_000n);
-    wallet.release(first);
+    const { feeSat } = pay(rigOf(0, 50_000n).wallet, 20_000n);
     const mostSat = 50_000n - 20_000n - feeSat;
     const refused = failure(() => pay(wallet, mostSat + 1n));
     expect(refused).toMatchObject({ code: 'fee_reserve', details: { reserveSat: 20_000n, sendableSat: mostSat } });
@@ -78,11 +77,10 @@ describe('the reserve for the fees of channels', () => {
   it('is left where everything is sent', () => {
     const { rig, wallet, state } = rigOf(3, 40_000n, 60_000n);
     const sent = pay(wallet, 'all');
-    expect(sent.changeSat).toBe(30_000n);
     expect(sent.transaction.outs[sent.outputIndexes[0]!]?.value).toBe(70_000n - sent.feeSat);
-    expect(sent.transaction.outs[sent.changeIndex!]?.value).toBe(30_000n);
     rig.send(sent.transaction);
     rig.mine();
+    expect(wallet.listUnspent().map(({ amountSat }) => amountSat)).toEqual([10_000n, 10_000n, 10_000n]);
     expect(wallet.feeReserve()).toEqual({ neededSat: 30_000n, availableSat: 30_000n });
     expect(failure(() => pay(wallet, 'all'))).toMatchObject({ code: 'fee_reserve', details: { sendableSat: 0n } });
     expect(failure(() => pay(wallet, 1_000n))).toMatchObject({ code: 'fee_reserve', details: { sendableSat: 0n } });

@@ -1,11 +1,12 @@
 import { satToBtc } from '../../amounts.ts';
 import { ChainRpcError } from '../../errors.ts';
+import { outpointKey } from '../consensus/transaction.ts';
 import type { EmbeddedChain } from '../embedded-chain.ts';
 import { INCREMENTAL_FEERATE_SAT_PER_KVB, MIN_RELAY_FEERATE_SAT_PER_KVB } from '../mempool/floor.ts';
 import { totals } from '../mempool/pool.ts';
 import { type Json, entryJson } from './json.ts';
 import type { Methods } from './methods.ts';
-import { type Arguments, RpcCode, optional, required } from './params.ts';
+import { type Arguments, RpcCode, expectString, optional, parseHash, required } from './params.ts';
 
 const MAX_CONFIRM_TARGET = 1_008;
 const ESTIMATE_MODES = ['unset', 'economical', 'conservative'];
@@ -24,6 +25,7 @@ export const mempoolMethods: Methods = {
       return entryJson(chain, entry);
     },
   },
+  gettxspendingprevout: { parameters: [required('outputs', 'array')], run: spendingPrevouts },
   getmempoolinfo: { parameters: [], run: mempoolInfo },
   estimatesmartfee: {
     parameters: [required('conf_target', 'number'), optional('estimate_mode', 'string')],
@@ -47,6 +49,19 @@ function rawMempool(chain: EmbeddedChain, given: Arguments): unknown {
   }
   const txids = entries.map(({ transaction }) => transaction.txid);
   return withSequence ? { txids, mempool_sequence: chain.mempool.sequence } : txids;
+}
+
+function spendingPrevouts(chain: EmbeddedChain, given: Arguments): Json[] {
+  const outputs = given.array(0);
+  if (outputs.length === 0) throw new ChainRpcError(RpcCode.invalidParameter, 'Invalid parameter, outputs are missing');
+  return outputs.map((output) => {
+    const { txid: text, vout } = Object(output) as { txid?: unknown; vout?: unknown };
+    const txid = parseHash(expectString(text), 'txid');
+    if (typeof vout !== 'number') throw new ChainRpcError(RpcCode.type, 'Missing vout');
+    if (vout < 0) throw new ChainRpcError(RpcCode.invalidParameter, 'Invalid parameter, vout cannot be negative');
+    const spender = chain.mempool.spender(outpointKey(txid, vout));
+    return { txid, vout, ...(spender && { spendingtxid: spender.transaction.txid }) };
+  });
 }
 
 function mempoolInfo(chain: EmbeddedChain): Json {

@@ -122,7 +122,7 @@ export function parseHex(text: string, failure: string): Uint8Array {
 }
 
 /** Returns a hash of 32 bytes as lower-case hex. Throws RPC error -8 with bitcoind's words if the text is not one. */
-function parseHash(text: string, name: string): string {
+export function parseHash(text: string, name: string): string {
   if (/^[0-9a-fA-F]{64}$/.test(text)) return text.toLowerCase();
   const problem =
     text.length === 64

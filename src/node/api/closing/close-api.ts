@@ -13,6 +13,7 @@ import { closingFeerate } from '../../fees/feerates.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { summaryOf } from '../channels/channel-views.ts';
 import { shownLive } from '../channels/shown-channel.ts';
+import { forceCloseWarning, type ReserveParts } from '../reserve-warnings.ts';
 import { canReplaceClose } from './can-replace-close.ts';
 import { forcedCost, ownCommitment, pendingOf } from './pending-api.ts';
 import { raiseFee, type RaiseFeeParts } from './raise-fee.ts';
@@ -21,6 +22,8 @@ type CloseOptions = Omit<Parameters<NodeApi['close']>[0], 'channel'>;
 
 /** The parts of a node that are needed to close a channel. */
 export interface CloseParts extends RaiseFeeParts {
+  readonly wallet: RaiseFeeParts['wallet'] & ReserveParts['wallet'];
+  readonly reserve: ReserveParts['reserve'];
   readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'chainName'>;
   readonly towers: Pick<Towers, 'compare'>;
 }
@@ -156,7 +159,11 @@ async function forceClose(node: CloseParts, channel: LiveChannel): Promise<Outpu
   });
   // An update may have completed in the same turn, and the newest commitment is the one that was broadcast.
   const latest = ownCommitment(channel) ?? own;
-  return { ...summaryOf(node, shownLive(node, channel)), closingTxid: displayTxid(latest.txid) };
+  return {
+    ...summaryOf(node, shownLive(node, channel)),
+    closingTxid: displayTxid(latest.txid),
+    ...forceCloseWarning(node, channel),
+  };
 }
 
 /** Says how to get a closing transaction into a block whose fee is too low. */

@@ -76,7 +76,8 @@ describe("the peer's commitment that a reorg takes out", () => {
     expect(bench.channelOf('alice').bump).toBeUndefined();
     bench.unblock();
     const { bump } = bench.channelOf('alice');
-    expect(bump).toMatchObject({ deadline: EXPIRY, valueAtStakeSat: 50_000n });
+    // The HTLC transaction needs the other half of the 18 blocks.
+    expect(bump).toMatchObject({ deadline: EXPIRY - 9, valueAtStakeSat: 50_000n });
     const again = bench.restarted();
     expect(again.channelOf('alice').bump?.commitment.getId()).toBe(bump!.commitment.getId());
     again.block({ transactions: [bump!.commitment] });

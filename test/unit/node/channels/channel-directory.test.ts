@@ -23,6 +23,7 @@ function unwelcome(
     policies: {} as ForwardingPolicies,
     updates: {} as ChannelUpdates,
     channelPolicy: { maxDustHtlcExposureMsat },
+    reserve: { admits: () => true },
     graph: new ChannelGraph(),
     featuresOf: () => new Uint8Array(),
     blockHeight: () => 0,
@@ -31,8 +32,8 @@ function unwelcome(
   });
   const received = htlcs.inState('RCVD_ADD_ACK_REVOCATION').map(({ details }) => details);
   expect(received).toHaveLength(2);
-  expect(directory.isUnwelcome(2, received[0]!)).toBe(true);
-  return received.map((htlc) => directory.isUnwelcome(1, htlc));
+  expect(directory.isUnwelcome(2, received[0]!, false)).toBe(true);
+  return received.map((htlc) => directory.isUnwelcome(1, htlc, false));
 }
 
 describe('received HTLCs that must not go on nor be taken (BOLT 2)', () => {

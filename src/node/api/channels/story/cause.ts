@@ -66,6 +66,8 @@ export function causeOf(scene: Scene): string | undefined {
         : `the funding transaction has ${event.depth} ${event.depth === 1 ? 'confirmation' : 'confirmations'}`;
     case 'fundingSpent':
       return spendWords(scene, event);
+    case 'preimageSeen':
+      return 'a transaction in the mempool showed the preimage of an HTLC that this node had offered';
     case 'blockConnected':
       return `block ${event.height} came`;
     case 'blockDisconnected':

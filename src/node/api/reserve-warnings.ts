@@ -1,0 +1,72 @@
+/** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
+import { sumOf, toSatFloor } from '../../../protocols/units.ts';
+import type { NodeApi } from '../../api/contract.ts';
+import type { LiveChannel } from '../../channels/live-channel.ts';
+import { feeReserveWarning } from '../../wallet/fee-reserve.ts';
+import type { FeeReserve as Coins, Wallet } from '../../wallet/wallet.ts';
+import type { FeeReserve } from '../fees/fee-reserve.ts';
+
+export interface ReserveParts {
+  readonly wallet: Pick<Wallet, 'feeReserve'>;
+  readonly reserve: Pick<FeeReserve, 'inFlightSat' | 'forceClose' | 'mayReceive' | 'maxUnbackedSat'>;
+}
+
+export interface Warned {
+  readonly reserveWarning?: string;
+}
+
+/** Warns if the wallet has spent coins of the reserve since it had the coins `before`. */
+export function spendingWarning({ wallet, reserve }: ReserveParts, before: Coins): Warned {
+  const after = wallet.feeReserve();
+  const shortage = feeReserveWarning(after);
+  if (before.neededSat === 0n || after.availableSat >= before.availableSat || shortage === undefined) return {};
+  const inFlightSat = reserve.inFlightSat();
+  const risk = inFlightSat === 0n ? '' : `, and a peer that forces a close can take HTLCs of ${inFlightSat} sat`;
+  return {
+    reserveWarning: `this spends the fee reserve: ${shortage}. Until more coins are confirmed, the node refuses HTLCs that it could not claim on chain${risk}`,
+  };
+}
+
+/** Warns if the wallet could not pay for the claims that a force close of the channel makes necessary. */
+export function forceCloseWarning({ wallet, reserve }: ReserveParts, channel: LiveChannel): Warned {
+  const { feeSat, htlcs } = reserve.forceClose(channel);
+  const { availableSat } = wallet.feeReserve();
+  if (htlcs.length === 0 || availableSat >= feeSat) return {};
+  const amountSat = toSatFloor(sumOf(htlcs.map(({ amountMsat }) => amountMsat)));
+  const height = Math.min(...htlcs.map(({ cltvExpiry }) => cltvExpiry));
+  return {
+    reserveWarning: `the wallet has ${availableSat} of the ${feeSat} sat that it may need to claim the HTLCs of this channel, so the peer can take ${amountSat} sat from block ${height} on. Send coins to an address of \`runnel newaddress\` well before that block`,
+  };
+}
+
+/** Adds the warning to the methods that spend the wallet's coins, and to invoices that the node would refuse to be paid. */
+export function withReserveWarnings(node: ReserveParts, api: NodeApi): NodeApi {
+  const spending =
+    <Args extends unknown[], Result>(method: (...args: Args) => Promise<Result>) =>
+    async (...args: Args): Promise<Result & Warned> => {
+      const before = node.wallet.feeReserve();
+      const result = await method(...args);
+      return { ...result, ...spendingWarning(node, before) };
+    };
+  const receiving =
+    <Args extends [{ amountMsat?: bigint | undefined }, ...unknown[]], Result>(
+      method: (...args: Args) => Promise<Result>,
+    ) =>
+    async (...args: Args): Promise<Result & Warned> => {
+      const result = await method(...args);
+      if (node.reserve.mayReceive(args[0].amountMsat ?? 0n)) return result as Result & Warned;
+      const reserveWarning = `the node will refuse this payment: without confirmed coins for the fees of a claim, it takes at most ${node.reserve.maxUnbackedSat} sat at a time. Send coins to an address of \`runnel newaddress\`, or raise channel.max_unbacked_sat`;
+      return { ...result, reserveWarning };
+    };
+  return {
+    ...api,
+    withdraw: spending(api.withdraw),
+    bumpfee: spending(api.bumpfee),
+    open: spending(api.open),
+    openmany: spending(api.openmany),
+    openstream: spending(api.openstream),
+    close: spending(api.close),
+    invoice: receiving(api.invoice),
+    holdinvoice: receiving(api.holdinvoice),
+  };
+}

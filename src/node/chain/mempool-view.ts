@@ -1,0 +1,46 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import type { Outpoint } from '../../../machines/onchain/claim.ts';
+import type { OutputRow } from '../../../machines/onchain/output.ts';
+import { isOpenOffer, preimageIn } from '../../../machines/onchain/spend.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { Chain } from '../../chain/chain.ts';
+import type { LiveChannel } from '../../channels/live-channel.ts';
+import { outpointKey } from '../../sweep/sweep.ts';
+
+/** Returns the outputs of a channel whose spends matter before a block holds them. */
+export function watchedInMempool({ awaitsCommitment, data }: LiveChannel): Outpoint[] {
+  const htlcs = data.outputs.filter(isOpenOffer).flatMap(({ outpoint }) => outpoint ?? []);
+  return awaitsCommitment && data.funding !== undefined ? [data.funding, ...htlcs] : htlcs;
+}
+
+/** What the backend's mempool showed of the channels that end on chain, at one moment. */
+export class MempoolView {
+  readonly #spends = new Map<string, { readonly transaction: Transaction; readonly witness: Uint8Array[] }>();
+
+  constructor(transactions: readonly Transaction[] = []) {
+    for (const transaction of transactions) {
+      for (const { hash, index, witness } of transaction.ins)
+        this.#spends.set(outpointKey({ txid: hash, outputIndex: index }), { transaction, witness });
+    }
+  }
+
+  /** Asks the backend who spends these outputs. Rejects as the chain does. */
+  static async of(chain: Pick<Chain, 'mempoolSpends'>, outpoints: readonly Outpoint[]): Promise<MempoolView> {
+    const named = outpoints.map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));
+    return new MempoolView(await chain.mempoolSpends(named));
+  }
+
+  /** Returns the transaction that spends the channel's funding output. */
+  fundingSpend({ data: { funding } }: LiveChannel): Transaction | undefined {
+    return funding && this.#spends.get(outpointKey(funding))?.transaction;
+  }
+
+  /** Returns the HTLCs that we offered and that the peer claims in the mempool, each with the preimage that it shows. */
+  peerClaims({ data }: LiveChannel): { key: string; row: OutputRow; paymentPreimage: Uint8Array }[] {
+    return data.outputs.filter(isOpenOffer).flatMap((row) => {
+      const key = row.outpoint === undefined ? '' : outpointKey(row.outpoint);
+      const preimage = preimageIn(row, this.#spends.get(key)?.witness ?? []);
+      return preimage === undefined ? [] : [{ key, row, paymentPreimage: Uint8Array.from(preimage) }];
+    });
+  }
+}
