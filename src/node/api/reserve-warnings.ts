@@ -64,7 +64,9 @@ export function withReserveWarnings(node: ReserveParts, api: NodeApi): NodeApi {
     bumpfee: spending(api.bumpfee),
     open: spending(api.open),
     openmany: spending(api.openmany),
-    openstream: spending(api.openstream),
+    // A token with limits may open a stream channel, and must not learn what the wallet holds.
+    openstream: (input, caller, hangup) =>
+      (caller === undefined ? spending(api.openstream) : api.openstream)(input, caller, hangup),
     close: spending(api.close),
     invoice: receiving(api.invoice),
     holdinvoice: receiving(api.holdinvoice),

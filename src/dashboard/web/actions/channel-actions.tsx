@@ -2,6 +2,7 @@
 import type { NodeClient } from '../api/types.ts';
 import { Field, FormAction } from '../ui/action.tsx';
 import { satField, optionalMsat } from './fields.ts';
+import { useReserveCheck, warned } from './reserve.ts';
 
 export function OpenChannel({
   client,
@@ -12,6 +13,7 @@ export function OpenChannel({
   readonly nodeId: string;
   readonly name: string;
 }) {
+  const checkReserve = useReserveCheck(client);
   return (
     <FormAction
       title={`Open a channel with ${name}`}
@@ -22,12 +24,14 @@ export function OpenChannel({
         const pushMsat = optionalMsat(fields, 'pushSat');
         // A channel needs a connection to its peer. If there already is one, this call changes nothing.
         await client.call('connect', { nodeId });
-        await client.call('open', {
+        await checkReserve({ action: 'open', amountSat });
+        const opened = await client.call('open', {
           nodeId,
           amountSat,
           ...(pushMsat !== undefined && { pushMsat }),
           ...(fields.private === 'on' && { private: true }),
         });
+        warned(opened);
         return `The channel with ${name} is being opened: it waits for blocks`;
       }}
     >
@@ -122,6 +126,7 @@ export function CloseChannel({ client, channelId, peerName, actor }: Closing) {
 }
 
 export function ForceClose({ client, channelId, peerName, actor }: Closing) {
+  const checkReserve = useReserveCheck(client);
   return (
     <FormAction
       title={`${who(actor)}Close the channel with ${peerName} by force?`}
@@ -130,7 +135,8 @@ export function ForceClose({ client, channelId, peerName, actor }: Closing) {
       submit="Force close"
       isDangerous
       act={async () => {
-        await client.call('close', { channel: channelId, force: true });
+        await checkReserve({ action: 'close', channel: channelId, force: true });
+        warned(await client.call('close', { channel: channelId, force: true }));
         return `${who(actor)}The channel with ${peerName} is being closed without it`;
       }}
     >

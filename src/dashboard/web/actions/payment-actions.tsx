@@ -12,6 +12,7 @@ import { Sat } from '../ui/amount.tsx';
 import { Id } from '../ui/id.tsx';
 import { Facts } from '../ui/panel.tsx';
 import { msatField, optionalMsat } from './fields.ts';
+import { warned } from './reserve.ts';
 
 /** Returns the message for a finished payment. Throws if the payment failed. */
 function outcomeOf({ status, amountMsat, feeMsat, failure, finishedAt, alreadyPaid }: Output<'payment'>): string {
@@ -182,11 +183,12 @@ export function MakeInvoice({ client }: { readonly client: NodeClient }) {
         submit="Make"
         act={async (fields) => {
           const amountMsat = optionalMsat(fields, 'amountSat');
-          const { invoice, hidden } = await client.call('invoice', {
+          const answer = await client.call('invoice', {
             ...(fields.blind !== undefined && { blind: true }),
             description: fields.description ?? '',
             ...(amountMsat !== undefined && { amountMsat }),
           });
+          const { invoice, hidden } = warned(answer);
           made.value = invoice;
           return hidden === false
             ? 'The invoice is made, but it names this node: no peer can hide it'
