@@ -129,3 +129,25 @@ describe('open --many', () => {
     expect(JSON.parse(stdout).channels.map((each: { channelId: string }) => each.channelId)).toEqual(channels);
   });
 });
+
+describe('a command that leaves HTLCs without coins', () => {
+  const reserveWarning = 'the peer can take 200000 sat from block 500 on';
+  const sent = { txid: 'ab'.repeat(32), amountSat: 50_000n, feeSat: 141n, rawTransaction: '02', reserveWarning };
+  const risky = { estimatefee: async () => sent, withdraw: async () => sent };
+  const warned = { status: 0, stderr: `Warning: ${reserveWarning}.\n` };
+
+  it('is asked about before anything is sent', async () => {
+    await start(risky);
+    const refusing = person('');
+    expect(await run(withdraw, refusing)).toMatchObject({ status: 1, stdout: '' });
+    expect(refusing.questions).toEqual([`Warning: ${reserveWarning}.\nGo on? [y/N] `]);
+    expect(names()).toEqual(['estimatefee']);
+    expect(await run(withdraw, person('y'))).toMatchObject(warned);
+  });
+
+  it('still warns where nobody can answer, and after --yes', async () => {
+    await start(risky);
+    expect(await run(withdraw)).toMatchObject(warned);
+    expect(await run([...withdraw, '--yes'], person('n'))).toMatchObject(warned);
+  });
+});
