@@ -1,8 +1,6 @@
 /** Gets an invoice from a web server by LNURL-pay (LUD-06). */
 import { bech32 } from '@scure/base';
-import { equals } from 'uint8arrays/equals';
 import { z } from 'zod';
-import { sha256 } from '../../protocols/crypto/hash.ts';
 import { harmless } from '../../protocols/harmless-text.ts';
 import { decodeInvoice } from '../../protocols/invoice/decode.ts';
 import { InvoiceError } from '../../protocols/invoice/errors.ts';
@@ -51,7 +49,10 @@ const terms = z.object({
   commentAllowed: number.catch(0),
 });
 
-/** Returns an invoice for the amount, which commits to the terms that the server has shown. */
+/**
+ * Returns an invoice for the amount. Its description is not checked: LUD-06 no longer asks for the hash of the metadata,
+ * which proves nothing, since the same server gives both.
+ */
 export async function fetchInvoice(url: URL, { amountMsat, payerNote = '' }: Wish, web: WebOptions): Promise<string> {
   const { host } = url;
   const first = await answerOf(url, web);
@@ -77,10 +78,6 @@ export async function fetchInvoice(url: URL, { amountMsat, payerNote = '' }: Wis
   callback.search += `${callback.search === '' ? '' : '&'}amount=${amountMsat}${comment}`;
   const { text, invoice } = invoiceOf(host, (await answerOf(callback, web))['pr']);
   if (invoice.amountMsat !== amountMsat) throw badAnswer(host, 'is an invoice for another amount');
-  const described = invoice.descriptionHash ?? sha256(Buffer.from(invoice.description ?? ''));
-  if (!equals(described, sha256(Buffer.from(data.metadata)))) {
-    throw badAnswer(host, 'is an invoice whose description hash is not that of its terms');
-  }
   return text;
 }
 

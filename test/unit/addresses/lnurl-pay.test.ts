@@ -16,7 +16,10 @@ import { txt, unsigned, wireName, recordName } from '../../harness/addresses/sig
 
 const METADATA = '[["text/plain","Tips for Bob ☕"],["text/identifier","bob@shop.test"]]';
 const KEY = new Uint8Array(32).fill(1);
-const invoiceOf = (amountMsat: bigint, metadata = METADATA): string =>
+const invoiceOf = (
+  amountMsat: bigint,
+  described: object = { descriptionHash: sha256(Buffer.from(METADATA)) },
+): string =>
   encodeInvoice(
     {
       currency: 'bcrt',
@@ -24,7 +27,7 @@ const invoiceOf = (amountMsat: bigint, metadata = METADATA): string =>
       timestamp: 1,
       paymentHash: KEY,
       paymentSecret: KEY,
-      descriptionHash: sha256(Buffer.from(metadata)),
+      ...described,
     },
     (hash) => secp256k1.signRecoverable(hash, KEY),
   );
@@ -56,13 +59,8 @@ beforeEach(() => {
   second = (url) => ({ pr: invoiceOf(BigInt(url.searchParams.get('amount')!)).toUpperCase(), routes: [] });
 });
 
-/** Returns the amount of the invoice, or the error as text. */
-function outcome(
-  code = 'bob@shop.test',
-  wish: Wish = { amountMsat: 2_000n },
-  options: Partial<AddressResolverOptions> = {},
-) {
-  const resolver = new AddressResolver({
+const resolverWith = (options: Partial<AddressResolverOptions> = {}): AddressResolver =>
+  new AddressResolver({
     resolver: { type: 'ipv4', host: '127.0.0.1', port: dns.port },
     trustAnchors: [],
     privateHosts: ['shop.test', 'pay.shop.test', 'nameless.test'],
@@ -71,10 +69,19 @@ function outcome(
     clock: systemClock,
     ...options,
   });
-  return resolver.resolve(code, wish).then(
-    (found) => 'invoice' in found && decodeInvoice(found.invoice).amountMsat,
-    (error: AddressError) => `${error.code}: ${error.message}`,
-  );
+
+/** Returns the amount of the invoice, or the error as text. */
+function outcome(
+  code = 'bob@shop.test',
+  wish: Wish = { amountMsat: 2_000n },
+  options: Partial<AddressResolverOptions> = {},
+) {
+  return resolverWith(options)
+    .resolve(code, wish)
+    .then(
+      (found) => 'invoice' in found && decodeInvoice(found.invoice).amountMsat,
+      (error: AddressError) => `${error.code}: ${error.message}`,
+    );
 }
 const asked = (): string[] => web.requests.map(({ hostname, pathname, search }) => hostname + pathname + search);
 const lnurl = (url: string): string => bech32.encode('lnurl', bech32.toWords(Buffer.from(url)), false);
@@ -114,9 +121,17 @@ it.each<[Wish, string]>([
   expect(asked()).toHaveLength(1);
 });
 
+it.each([
+  ['a plain description', { description: 'Tips' }],
+  ['the hash of another description', { descriptionHash: sha256(Buffer.from('[]')) }],
+])('takes an invoice with %s', async (_, described) => {
+  const pr = invoiceOf(2_000n, described);
+  second = () => ({ pr, routes: [] });
+  expect(await resolverWith().resolve('bob@shop.test', { amountMsat: 2_000n })).toEqual({ invoice: pr });
+});
+
 it.each<[string, unknown, string]>([
   ['another amount', { pr: invoiceOf(2_001n) }, 'is an invoice for another amount'],
-  ['other terms', { pr: invoiceOf(2_000n, '[]') }, 'description hash is not that of its terms'],
   ['a damaged invoice', { pr: invoiceOf(2_000n).slice(0, -1) }, 'has a broken invoice'],
   ['an offer', { pr: 'lno1qqqq' }, 'has no invoice'],
   ['a refusal', { status: 'ERROR', reason: 'No\u001b[2J' }, 'refuses, and says: "No\ufffd[2J"'],
