@@ -111,7 +111,7 @@ function balanceProblems(
   return problems;
 }
 
-/** Checks that each channel still exists and holds the amount that it was funded with. */
+/** Checks that each channel still exists and holds the amount that it was funded with, held HTLCs included. */
 function channelProblems(before: readonly NodeSnapshot[], after: readonly NodeSnapshot[]): string[] {
   const problems: string[] = [];
   const now = new Set(channelEnds(after).map(({ channel }) => channel.channelId));
@@ -119,8 +119,13 @@ function channelProblems(before: readonly NodeSnapshot[], after: readonly NodeSn
     if (!now.has(channel.channelId))
       problems.push(`the channel ${channel.shortChannelId} of ${opener.name} and ${accepter.name} is no longer normal`);
   }
+  const inHtlcs = new Map(
+    channelEnds(before)
+      .filter(({ channel }) => channel.numHtlcs > 0)
+      .map(({ channel }) => [channel.channelId, toMsat(channel.capacitySat) - channel.localMsat - channel.remoteMsat]),
+  );
   for (const { channel, opener, accepter } of channelEnds(after)) {
-    const held = channel.localMsat + channel.remoteMsat;
+    const held = channel.localMsat + channel.remoteMsat + (inHtlcs.get(channel.channelId) ?? 0n);
     const funded = toMsat(channel.capacitySat);
     if (held === funded) continue;
     problems.push(

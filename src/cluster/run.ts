@@ -27,7 +27,7 @@ import { Progress } from './progress.ts';
 import { renderOutcome, renderReport, reportData, type Report } from './report.ts';
 import { SeededRandom } from './seeded-random.ts';
 import { apiPortsOf, chooseSettings } from './settings.ts';
-import { channelEnds, takeSnapshot } from './snapshot.ts';
+import { channelEnds, takeFirstSnapshot, takeLaterSnapshot } from './snapshot.ts';
 import { resume } from './snapshots/resume.ts';
 import { nodesOf, savedMesh, unpack } from './snapshots/unpack.ts';
 import { StateError, StateFolder, type Settings } from './state.ts';
@@ -217,7 +217,9 @@ async function tryOut(
   options: ClusterOptions,
   progress: Progress,
 ): Promise<Report> {
-  const before = await takeSnapshot(cluster);
+  const before = await takeFirstSnapshot(cluster);
+  if (channelEnds(before).some(({ channel }) => channel.numHtlcs > 0))
+    progress.say('payments of an earlier run are still held: the balances leave them out');
   const random = new SeededRandom(`${seed} payments`);
   const plan =
     layout === undefined
@@ -225,7 +227,7 @@ async function tryOut(
       : planOnBalances(before, options.payments, random);
   progress.say(`${plan.length} payments:`);
   const outcomes = await makePayments(cluster, plan, (outcome) => progress.say(renderOutcome(outcome)));
-  const after = await takeSnapshot(cluster);
+  const after = await takeLaterSnapshot(cluster, before);
   return { nodes: after, outcomes, problems: findProblems(before, after, outcomes) };
 }
 
@@ -233,6 +235,10 @@ async function tryOut(
 async function withCheat(cluster: Cluster, report: Report, progress: Progress, signal: AbortSignal): Promise<Report> {
   const ofRunnel = channelEnds(report.nodes.filter(({ implementation }) => implementation === undefined));
   if (ofRunnel.length === 0) return report;
+  if (channelEnds(report.nodes).some(({ channel }) => channel.numHtlcs > 0)) {
+    progress.say('no cheat is played, since its blocks could end the payments that are held');
+    return report;
+  }
   const richest = ofRunnel
     .flatMap(({ channel: { channelId, localMsat, remoteMsat }, opener, accepter }) => [
       { name: opener.name, channelId, balanceMsat: localMsat },

@@ -19,8 +19,33 @@ export interface NodeSnapshot {
   readonly channels: readonly Channel[];
 }
 
+/** HTLCs that do not change for so long are held, as by a hold invoice. */
+const HELD_AFTER_MS = 3_000;
+
 /** Waits until no HTLC is pending and both ends of each channel agree, then returns what each node has. */
-export async function takeSnapshot({ nodes }: Cluster): Promise<NodeSnapshot[]> {
+export const takeSnapshot = (cluster: Cluster): Promise<NodeSnapshot[]> =>
+  snapshotWhen(cluster, (now) => pendingIn(now, []));
+
+/** Like `takeSnapshot`, but the HTLCs of an earlier snapshot may stay. */
+export const takeLaterSnapshot = (cluster: Cluster, earlier: readonly NodeSnapshot[]): Promise<NodeSnapshot[]> =>
+  snapshotWhen(cluster, (now) => pendingIn(now, earlier));
+
+/** Like `takeSnapshot`, but HTLCs that are held may stay. A cluster of an earlier run may have some. */
+export function takeFirstSnapshot(cluster: Cluster): Promise<NodeSnapshot[]> {
+  let last = { counts: '', sinceMs: 0 };
+  return snapshotWhen(cluster, (now) => {
+    const counts = now
+      .flatMap(({ channels }) => channels.map(({ numHtlcs, connection }) => `${numHtlcs} ${connection}`))
+      .join();
+    if (counts !== last.counts) last = { counts, sinceMs: performance.now() };
+    return performance.now() - last.sinceMs < HELD_AFTER_MS ? pendingIn(now, []) : undefined;
+  });
+}
+
+async function snapshotWhen(
+  { nodes }: Cluster,
+  pending: (snapshot: readonly NodeSnapshot[]) => string | undefined,
+): Promise<NodeSnapshot[]> {
   let snapshot: NodeSnapshot[] = [];
   const isMixed = nodes.some(({ implementation }) => implementation !== undefined);
   await waitUntil('all HTLCs are settled', patienceMs(nodes), async () => {
@@ -35,7 +60,7 @@ export async function takeSnapshot({ nodes }: Cluster): Promise<NodeSnapshot[]> 
       snapshot.push({ name, id, apiPort, implementation, onchainSat: onchainOf(onchain), channels, ...earned });
     }
     snapshot = withExactBalances(snapshot);
-    return unsettled(snapshot);
+    return pending(snapshot) ?? disagreement(snapshot);
   });
   return snapshot;
 }
@@ -73,11 +98,19 @@ function place({ shortChannelId = '' }: Channel): number {
   return (block * 100_000 + transaction) * 100 + output;
 }
 
-function unsettled(snapshot: readonly NodeSnapshot[]): string | undefined {
+/** Names a channel that has more HTLCs than it had earlier. */
+function pendingIn(snapshot: readonly NodeSnapshot[], earlier: readonly NodeSnapshot[]): string | undefined {
+  const held = new Map(
+    earlier.flatMap(({ channels }) => channels.map(({ channelId, numHtlcs }) => [channelId, numHtlcs])),
+  );
   for (const { name, channels } of snapshot) {
-    const busy = channels.find(({ numHtlcs }) => numHtlcs > 0);
+    const busy = channels.find(({ channelId, numHtlcs }) => numHtlcs > (held.get(channelId) ?? 0));
     if (busy !== undefined) return `${name} has ${busy.numHtlcs} in ${busy.shortChannelId}`;
   }
+  return undefined;
+}
+
+function disagreement(snapshot: readonly NodeSnapshot[]): string | undefined {
   for (const { channel, opener, accepter } of channelEnds(snapshot)) {
     const other = accepter.channels.find(({ channelId }) => channelId === channel.channelId);
     if (other === undefined) return `${accepter.name} does not have ${opener.name}'s channel ${channel.shortChannelId}`;

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -107,6 +107,14 @@ describe('scripts/cluster', () => {
       expect(await askDashboard(second, 'POST', 'nodes/bob/restart')).toEqual({ alice: 'up', bob: 'up' });
       pids.push(...processesOf(state));
 
+      // The later runs find a payment that is held.
+      const hold = execFileSync(join(state, 'bin/bob'), ['holdinvoice', '1000', '--json'], { encoding: 'utf8' });
+      const { invoice } = JSON.parse(hold) as { invoice: string };
+      await vi.waitFor(
+        () => expect(spawnSync(join(state, 'bin/alice'), ['pay', invoice, '--timeout', '1']).status).toBe(5),
+        { timeout: 60_000 },
+      );
+
       second.child.kill('SIGINT');
       expect(await second.ended).toBe(0);
       expect(pids.filter(isAlive)).toEqual([]);
@@ -114,6 +122,8 @@ describe('scripts/cluster', () => {
 
       const third = start(...options);
       await third.saysOnStderr('The cluster is running');
+      expect(third.stderr).toContain('still held');
+      expect(third.stderr).toContain('every balance is right');
       const orphans = processesOf(state);
       expect(orphans).toHaveLength(2);
       third.child.kill('SIGKILL');

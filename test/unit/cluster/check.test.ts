@@ -71,6 +71,18 @@ describe('the check', () => {
     expect(findProblems(before, after, [paid])).toEqual([]);
   });
 
+  it('leaves out an HTLC that was held from the beginning, and no msat more', () => {
+    const holding = (ab: readonly [bigint, bigint]): NodeSnapshot[] =>
+      snapshot(ab, [500_000n, 500_000n]).map((node) => ({
+        ...node,
+        channels: node.channels.map((channel) => ({ ...channel, numHtlcs: channel.channelId === '103x1x0' ? 1 : 0 })),
+      }));
+    expect(findProblems(holding([590_000n, 400_000n]), holding([590_000n, 400_000n]), [])).toEqual([]);
+    expect(findProblems(holding([590_000n, 400_000n]), holding([589_999n, 400_000n]), [])).toContain(
+      'the channel 103x1x0 of alice and bob holds 999999 of 1000000 msat',
+    );
+  });
+
   it('finds a msat that a forwarder does not have', () => {
     const short = snapshot([598_990n, 401_010n], [498_999n, 501_001n]);
     expect(findProblems(before, short, [paid])).toEqual([
