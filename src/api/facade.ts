@@ -39,8 +39,10 @@ export interface RecoveryFiles {
   readonly seedWords?: string;
   /** A channel backup. */
   readonly backup?: string;
-  /** The height from which to search the chain for the wallet's coins, if no backup gives it. */
+  /** The height from which to search the chain for the wallet's coins, unless a backup gives an earlier one. */
   readonly rescanFrom?: number;
+  /** How many addresses beyond the last paid one that search looks at. */
+  readonly rescanGap?: number;
 }
 
 /**

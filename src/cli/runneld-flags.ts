@@ -5,6 +5,7 @@ import { CONFIG_FILE } from '../config/config.ts';
 import { dataDirectory } from '../config/data-directory.ts';
 import { configKeys, type ConfigKey } from '../config/keys.ts';
 import { userPath } from '../input/paths.ts';
+import { RESTORE_GAP } from '../wallet/restore-reach.ts';
 import { textBelow } from './help.ts';
 import { packageVersion } from './version.ts';
 
@@ -65,6 +66,11 @@ export function createDaemonCommand(): Command {
       "Search the chain for the wallet's coins, from the block at this height on",
       readHeight,
     )
+    .option(
+      '--rescan-gap <addresses>',
+      `Search the chain for the wallet's coins, this far beyond the last paid address (default: ${RESTORE_GAP})`,
+      readGap,
+    )
     .showHelpAfterError('(`runneld --help` lists all options)')
     .exitOverride()
     .allowExcessArguments(false)
@@ -94,16 +100,23 @@ export function flagsOf(program: Command): Flags {
       configKeys.find(({ flag }) => flag === option.long)?.name,
     ]),
   );
-  const { datadir, restoreSeed, restoreBackup, rescanFrom, ...given } = program.opts<Record<string, string>>();
+  const { datadir, restoreSeed, restoreBackup, rescanFrom, rescanGap, ...given } =
+    program.opts<Record<string, string>>();
   const recovery: RecoveryFiles = {
     ...(restoreSeed !== undefined && { seedWords: userPath(restoreSeed) }),
     ...(restoreBackup !== undefined && { backup: userPath(restoreBackup) }),
     ...(rescanFrom !== undefined && { rescanFrom: Number(rescanFrom) }),
+    ...(rescanGap !== undefined && { rescanGap: Number(rescanGap) }),
   };
   const flags = Object.fromEntries(
     Object.entries(given).map(([attribute, value]) => [names.get(attribute) ?? attribute, String(value)]),
   );
   return { dataDir: dataDirectory(datadir, process.env), flags, recovery };
+}
+
+function readGap(text: string): string {
+  if (/^[0-9]{1,7}$/.test(text) && Number(text) >= RESTORE_GAP) return text;
+  throw new InvalidArgumentError(`Expected a number of addresses from ${RESTORE_GAP} to 9999999.`);
 }
 
 function readHeight(text: string): string {

@@ -120,6 +120,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       recovery: {
         ...(backup !== undefined && { backup }),
         ...(files.rescanFrom !== undefined && { scanFromHeight: files.rescanFrom }),
+        ...(files.rescanGap !== undefined && { addressGap: files.rescanGap }),
         ...(origin !== 'new' && { seed: origin }),
       },
       schedule: (run) => void setImmediate(() => metrics.timed(run)),

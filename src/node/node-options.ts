@@ -75,9 +75,7 @@ export interface NodeOptions {
   };
   readonly peerTiming?: Partial<PeerTiming>;
   readonly announcerTimes?: Partial<AnnouncerTimes>;
-  /**
-   * A restore from the seed checks this many unused addresses in a row (default 100, since each channel takes one).
-   */
+  /** The wallet watches so many unused addresses, also in a restore. Simulations save time by a small number. */
   readonly addressGap?: number;
   /** The file of the channel backup. Without it no backup is kept. */
   readonly backupFile?: BackupFile;

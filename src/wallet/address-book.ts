@@ -3,6 +3,14 @@ import { p2wpkh } from '../../machines/commitment/scripts.ts';
 import type { AddressPath, OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressStore } from './address-store.ts';
 import { segwitAddress } from './address.ts';
+import {
+  gapOfChain,
+  gapToFind,
+  RESTORE_GAP,
+  safeRange,
+  SETTLED_CONFIRMATIONS,
+  type IndexRange,
+} from './restore-reach.ts';
 
 /** An address of the wallet and its output script. */
 export interface WalletAddress {
@@ -10,6 +18,8 @@ export interface WalletAddress {
   readonly script: Uint8Array;
   /** The address's index on its BIP84 chain. */
   readonly index: number;
+  /** Present if the address was given out before, since a restore would not find a new one. */
+  readonly isReused?: true;
 }
 
 /** The wallet's P2WPKH addresses, on BIP84's two chains: which were given out, and which are watched. */
@@ -18,6 +28,11 @@ export class AddressBook {
   readonly #signer: OnchainSigner;
   readonly #network: Network;
   readonly #gapLimit: number;
+  /** Each chain's addresses that may be given out, as last computed. That takes a walk over all payments. */
+  readonly #safe: [IndexRange, IndexRange] = [
+    safeRange([], gapOfChain(0, RESTORE_GAP)),
+    safeRange([], gapOfChain(1, RESTORE_GAP)),
+  ];
 
   /** `gapLimit` is the number of addresses that are watched beyond the last one in use (BIP44). */
   constructor(store: AddressStore, signer: OnchainSigner, network: Network, gapLimit: number) {
@@ -27,9 +42,18 @@ export class AddressBook {
     this.#gapLimit = gapLimit;
   }
 
-  /** Returns the chain's next address. Before that, it writes that the address was given out. */
+  /**
+   * Returns the chain's next address. Before that, it writes that the address was given out. If a restore from the seed
+   * might not find that one, it returns an unpaid one again.
+   */
   next(chain: 0 | 1): WalletAddress {
     const index = this.#store.nextIndex(chain);
+    if (index >= this.#safe[chain].end)
+      this.#safe[chain] = safeRange(
+        this.#store.paidIndexes(chain, SETTLED_CONFIRMATIONS),
+        gapOfChain(chain, RESTORE_GAP),
+      );
+    if (index >= this.#safe[chain].end) return this.#reuse(chain);
     this.#giveOut({ chain, index });
     return this.#at({ chain, index });
   }
@@ -54,11 +78,24 @@ export class AddressBook {
 
   /** Watches the addresses that the gap limit asks for. Returns whether more are watched than before. */
   watchGap(chain: 0 | 1, nextIndex = this.#store.nextIndex(chain)): boolean {
-    const wanted = nextIndex + this.#gapLimit;
+    const wanted = nextIndex + Math.max(this.#gapLimit, gapOfChain(chain, this.#store.restoreGap()));
     const watched = this.#store.watchedCount(chain);
     for (let index = watched; index < wanted; index++)
       this.#store.watch(this.#derive({ chain, index }), { chain, index });
     return watched < wanted;
+  }
+
+  /** Watches a gap of addresses from now on. The lost wallet may have given them out, and they may be paid any time. */
+  watchForRestore(gap: number): void {
+    this.#store.widenRestoreGap(gap);
+    for (const chain of [0, 1] as const) this.watchGap(chain);
+  }
+
+  /** Returns the gap that a restore needs to find all addresses that were given out, if `RESTORE_GAP` is too small. */
+  widerGapNeeded(): number | undefined {
+    const last = this.#store.nextIndex(0) - 1;
+    const gap = last < RESTORE_GAP ? 0 : gapToFind([...this.#store.paidIndexes(0, 1), last]);
+    return gap > RESTORE_GAP ? gap : undefined;
   }
 
   pathOf(script: Uint8Array): AddressPath | undefined {
@@ -78,6 +115,16 @@ export class AddressBook {
   #giveOut({ chain, index }: AddressPath): boolean {
     this.#store.setNextIndex(chain, index + 1);
     return this.watchGap(chain, index + 1);
+  }
+
+  /** Goes round the safe addresses, so that each one waits as long as possible before it is given out again. */
+  #reuse(chain: 0 | 1): WalletAddress {
+    const { first, end } = this.#safe[chain];
+    let index = this.#store.reusedIndex(chain);
+    if (index < first || index >= end) index = first;
+    while (index < end - 1 && this.#store.isPaid({ chain, index })) index++;
+    this.#store.setReusedIndex(chain, index + 1);
+    return { isReused: true, ...this.#at({ chain, index }) };
   }
 
   #at(path: AddressPath): WalletAddress {

@@ -2,6 +2,7 @@ import type { AddressPath } from '../keys/signer-api.ts';
 import type { Database } from '../storage/database.ts';
 
 const NEXT_COLUMN = ['next_receive', 'next_change'] as const;
+const REUSED_COLUMN = ['reused_receive', 'reused_change'] as const;
 
 /** The rows of the wallet's addresses: which are watched, and which were given out. This class decides nothing. */
 export class AddressStore {
@@ -21,12 +22,41 @@ export class AddressStore {
     this.#database.run(`UPDATE wallet_state SET ${NEXT_COLUMN[chain]} = ?`, index);
   }
 
+  /** Returns the index from which the search for an address to give out again goes on. */
+  reusedIndex(chain: 0 | 1): number {
+    return this.#database.get<{ next: number }>(`SELECT ${REUSED_COLUMN[chain]} AS next FROM wallet_state`)?.next ?? 0;
+  }
+
+  setReusedIndex(chain: 0 | 1, index: number): void {
+    this.#database.run(`UPDATE wallet_state SET ${REUSED_COLUMN[chain]} = ?`, index);
+  }
+
+  /** Returns the widest gap with which the wallet was restored, or 0. */
+  restoreGap(): number {
+    return this.#database.get<{ gap: number }>('SELECT restore_gap AS gap FROM wallet_state')?.gap ?? 0;
+  }
+
+  widenRestoreGap(gap: number): void {
+    this.#database.run('UPDATE wallet_state SET restore_gap = MAX(restore_gap, ?)', gap);
+  }
+
+  /** Returns the indexes that were paid with at least so many confirmations, in the order of the blocks. */
+  paidIndexes(chain: 0 | 1, confirmations: number): number[] {
+    return this.#database
+      .all<{ address_index: number }>(
+        `SELECT o.address_index FROM wallet_outputs o JOIN wallet_transactions t ON t.txid = o.txid
+         WHERE o.chain = ? AND t.block_height <= (SELECT tip_height FROM wallet_state) + 1 - ?
+         ORDER BY t.block_height, o.address_index`,
+        chain,
+        confirmations,
+      )
+      .map((row) => row.address_index);
+  }
+
   /** Returns how many of a chain's scripts are watched, from index 0 on. */
   watchedCount(chain: 0 | 1): number {
-    return (
-      this.#database.get<{ count: number }>('SELECT COUNT(*) AS count FROM wallet_scripts WHERE chain = ?', chain)
-        ?.count ?? 0
-    );
+    const sql = 'SELECT MAX(address_index) AS last FROM wallet_scripts WHERE chain = ?';
+    return (this.#database.get<{ last: number | null }>(sql, chain)?.last ?? -1) + 1;
   }
 
   watch(script: Uint8Array, { chain, index }: AddressPath): void {

@@ -178,4 +178,14 @@ export const walletMigrations: readonly Migration[] = [
       INSERT INTO wallet_recorded SELECT txid FROM wallet_transactions WHERE is_coinbase = 0;
     `,
   },
+  {
+    name: 'addresses that a restore finds',
+    sql: `
+      -- How many unused addresses a restored wallet watches: the lost one may have given them out. 0 if never restored.
+      ALTER TABLE wallet_state ADD COLUMN restore_gap INTEGER NOT NULL DEFAULT 0;
+      -- The next address to give out again, by chain, when a new one would be out of a restore's reach.
+      ALTER TABLE wallet_state ADD COLUMN reused_receive INTEGER NOT NULL DEFAULT 0;
+      ALTER TABLE wallet_state ADD COLUMN reused_change INTEGER NOT NULL DEFAULT 0;
+    `,
+  },
 ];

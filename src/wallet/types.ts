@@ -107,10 +107,7 @@ export interface WalletOptions {
   readonly signer: OnchainSigner;
   /** The chain's name, in bitcoind's words. */
   readonly network: string;
-  /**
-   * The number of unused addresses that are watched on each chain (BIP44: 20). A restore from the seed finds no address
-   * beyond them.
-   */
+  /** The number of addresses that are watched on each chain beyond those given out (BIP44: 20). */
   readonly gapLimit?: number;
   /** The amount that payments leave for the fees of channels. The default is 0. */
   readonly reserveSat?: () => Sat;

@@ -105,9 +105,19 @@ export class Wallet implements SweepWallet {
     });
   }
 
-  /** Returns an address to receive at that was never given out before. */
+  /** Returns an address to receive at. It was never given out before, unless it says so. */
   newAddress(): WalletAddress {
     return this.#write(() => this.#addresses.next(0));
+  }
+
+  /** Watches all addresses that a lost wallet of this seed may have given out. Call it before old blocks are read. */
+  watchForRestore(gap: number): void {
+    atomically(this.#database, () => this.#addresses.watchForRestore(gap));
+  }
+
+  /** Returns the gap that a restore of this wallet needs, if an earlier version went beyond the usual one. */
+  widerGapNeeded(): number | undefined {
+    return this.#addresses.widerGapNeeded();
   }
 
   payoutScript(): Uint8Array {

@@ -63,6 +63,13 @@ describe('a machine is lost', () => {
       const [alice, bob] = cluster.nodes as [NodeProcess, NodeProcess];
       const { invoice } = await bob.client.invoice({ amountMsat: 12_345_678n });
       await alice.client.pay({ invoice: invoice! });
+      // A shop shows many addresses that nobody pays.
+      for (let shown = 0; shown < 150; shown++) await alice.client.newaddress();
+      const hadSat = await onchainSat(alice.client);
+      await bob.client.withdraw({ address: (await alice.client.newaddress()).address, amountSat: 50_000n });
+      await mineUntil('the coin has come', async () =>
+        (await onchainSat(alice.client)) > hadSat ? undefined : 'it is not in the wallet',
+      );
       const inWalletSat = await onchainSat(alice.client);
       const [channel] = (await alice.client.channels()).channels;
       const backup = join(folder, 'channel.backup');

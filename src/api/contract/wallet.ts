@@ -97,10 +97,16 @@ const warning = z.string().optional().meta({
 export const walletMethods = {
   newaddress: method({
     summary: 'Make a new on-chain address to receive bitcoin',
+    description:
+      'After 10,000 addresses in a row that nobody has paid, the node gives these out again, the oldest first. So a ' +
+      'restore from the seed finds every coin.',
     http: { method: 'POST', path: '/v1/wallet/addresses' },
     needs: 'all',
     input: z.strictObject({}),
-    output: z.object({ address: z.string() }),
+    output: z.object({
+      address: z.string(),
+      reused: z.boolean().optional().meta({ description: 'Present if the node has given this address out before' }),
+    }),
     cli: { args: [], example: 'runnel newaddress' },
     example: { input: {}, output: { address: ADDRESS } },
   }),

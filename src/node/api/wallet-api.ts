@@ -30,7 +30,10 @@ export function walletApi(
   };
 
   return {
-    newaddress: async () => ({ address: node.wallet.newAddress().address }),
+    newaddress: async () => {
+      const { address, isReused } = node.wallet.newAddress();
+      return { address, ...(isReused && { reused: true }) };
+    },
     balance: async () => ({ onchain: onchainBalance(node), channels: channelBalances(node) }),
     utxos: async () => ({
       utxos: node.wallet.listUnspent().map(({ txid, outputIndex, amountSat, address, confirmations, reserved }) => ({

@@ -6,6 +6,7 @@ import { decodeBackup, type BackupOwner } from '../../backup/backup-codec.ts';
 import type { BackupChannel, BackupContent } from '../../backup/backup-content.ts';
 import type { BackupFile } from '../../backup/backup-file.ts';
 import { BackupWriter, channelIdIn, type KnownInBackup } from '../../backup/backup-writer.ts';
+import { birthdayOf } from '../../backup/birthday.ts';
 import { numChannelsIn } from '../../backup/copy-codec.ts';
 import { BackupError } from '../../backup/errors.ts';
 import { isSame, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from '../../backup/restore.ts';
@@ -23,6 +24,7 @@ import { fromBackup, isBackedUp, toBackup } from '../../streams/backup.ts';
 import type { StreamStore } from '../../streams/stream-store.ts';
 import type { Stream } from '../../streams/stream.ts';
 import type { Streams } from '../../streams/streams.ts';
+import { RESTORE_GAP } from '../../wallet/restore-reach.ts';
 import type { Wallet } from '../../wallet/wallet.ts';
 import type { ChainFeed } from '../chain/chain-feed.ts';
 
@@ -30,8 +32,10 @@ import type { ChainFeed } from '../chain/chain-feed.ts';
 export interface Recovery {
   /** The text of a channel backup. */
   readonly backup?: string;
-  /** The first block that may hold coins of the wallet, if no backup says it. */
+  /** The first block that may hold coins of the wallet. If a backup names an earlier one, that counts. */
   readonly scanFromHeight?: number;
+  /** The search for coins looks so many addresses beyond the last one that was paid. */
+  readonly addressGap?: number;
   /**
    * The source of the seed, if this start has not made it: the data folder, or its words. At a first start such a seed
    * may have coins and channels that this database does not know.
@@ -54,6 +58,8 @@ export interface BackupsOptions {
   readonly streams: Streams;
   readonly streamStore: Pick<StreamStore, 'known'>;
   readonly wallet: Wallet;
+  /** The default of `Recovery.addressGap`, in place of the one that finds all coins. */
+  readonly addressGap?: number;
   readonly feed: ChainFeed;
   readonly peers: PeerManager;
   readonly gossip: GossipService;
@@ -115,12 +121,17 @@ export class Backups {
    * Restores what `recovery` asks for, and brings the backup file up to date. Must be called before the node follows
    * the chain and joins the mesh. Throws `BackupError` before anything has changed.
    */
-  async start({ backup, scanFromHeight, seed }: Recovery): Promise<void> {
-    const { logger, feed } = this.#options;
-    if (backup !== undefined) await this.#restore(decodeBackup(backup, this.owner));
-    else if (scanFromHeight !== undefined) await this.#beginAnew(scanFromHeight);
-    // A user who restores a seed wants all its coins, so the whole chain is searched.
-    else if (feed.tip === undefined && seed !== undefined) await this.#beginAnew(seed === 'restored' ? 0 : undefined);
+  async start({ backup, scanFromHeight, addressGap, seed }: Recovery): Promise<void> {
+    const { logger, feed, wallet, chainName } = this.#options;
+    const gap = addressGap ?? this.#options.addressGap ?? RESTORE_GAP;
+    const isFirstStart = feed.tip === undefined;
+    if (backup !== undefined) await this.#restore(decodeBackup(backup, this.owner), scanFromHeight, gap);
+    else if (scanFromHeight !== undefined || addressGap !== undefined || (isFirstStart && seed === 'restored'))
+      await this.#beginAnew(scanFromHeight ?? birthdayOf(chainName), gap);
+    else if (isFirstStart && seed === 'found') await this.#beginAnew(undefined, gap);
+    const neededGap = wallet.widerGapNeeded();
+    if (neededGap !== undefined)
+      logger.warn(`this wallet has given out very many unpaid addresses: a restore needs --rescan-gap ${neededGap}`);
     if (feed.tip === undefined) this.#firstHeight = (await this.#options.chain.tip()).height;
     const aside = this.#writer.start((channel) => this.#isKnown(channel));
     if (aside !== undefined)
@@ -213,9 +224,10 @@ export class Backups {
 
   reset(): void {}
 
-  async #restore(content: BackupContent): Promise<void> {
+  async #restore(content: BackupContent, givenHeight: number | undefined, gap: number): Promise<void> {
     const { channels, streams, signer, chainHash, feed, dispatcher, logger } = this.#options;
-    const { restored, refused, streams: restoredStreams, scanFromHeight, nextChannelIndex } = this.#plan(content);
+    const { restored, refused, streams: restoredStreams, nextChannelIndex } = this.#plan(content);
+    const scanFromHeight = Math.min(content.scanFromHeight, givenHeight ?? Infinity);
     for (const channel of refused)
       logger.warn(
         { channelId: channelIdIn(channel) },
@@ -225,6 +237,7 @@ export class Backups {
     if (restored.length + restoredStreams.length === 0 && (hasChannels || feed.tip !== undefined)) return;
     this.#requireUnused();
     const from = await this.#blockBefore(scanFromHeight);
+    this.#options.wallet.watchForRestore(gap);
     this.suggestAddresses(restored);
     await dispatcher.inTurn((turn) => {
       channels.recover(restored.map(withoutAddresses), chainHash, nextChannelIndex, turn);
@@ -246,10 +259,11 @@ export class Backups {
   }
 
   /** Starts with an old seed and without a backup. */
-  async #beginAnew(scanFromHeight: number | undefined): Promise<void> {
+  async #beginAnew(scanFromHeight: number | undefined, gap: number): Promise<void> {
     const { channels, chainHash, feed, dispatcher, randomBytes, logger } = this.#options;
     this.#requireUnused();
     const from = scanFromHeight === undefined ? undefined : await this.#blockBefore(scanFromHeight);
+    if (from !== undefined) this.#options.wallet.watchForRestore(gap);
     const [a = 0, b = 0, c = 0, d = 0] = randomBytes(4);
     const random = ((a << 24) | (b << 16) | (c << 8) | d) >>> 0;
     await dispatcher.inTurn((turn) => {
