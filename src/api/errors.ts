@@ -146,6 +146,7 @@ const known: readonly {
     code: /^(amount_invalid|amount_not_asked|circle_invalid|preimage_wrong|records_invalid|split_invalid)$/,
     kind: 'invalid',
   },
+  { code: /^payment_in_flight$/, hint: 'do not pay again yet; `runnel payment <payment hash>` shows how it ends' },
   { code: /^payee_is_self$/, kind: 'invalid', hint: '`runnel rebalance` moves money between your own channels' },
   { code: /^paths_unusable$/, kind: 'refused', hint: 'ask the payee for a new invoice' },
   { code: /^parts_required$/, kind: 'invalid' },

@@ -51,6 +51,8 @@ export class PaymentWaiters {
     const begun = await begin();
     if (begun.status !== 'inFlight' || this.#closed || hangup.hasHappened) return begun;
     const { paymentHash } = begun;
+    // An error would tell the caller that nothing is paid.
+    const present = (): Promise<Underway> => look(paymentHash).catch(() => begun);
     let stop = (): void => {};
     const woken = new Promise<void>((resolve) => {
       stop = resolve;
@@ -62,11 +64,11 @@ export class PaymentWaiters {
     try {
       // The payment may have ended before this call was registered. A recent end may also be that of an earlier try.
       if (ends !== this.#recentEnds || ends.has(paymentHash)) {
-        const now = await look(paymentHash);
+        const now = await present();
         if (now.status !== 'inFlight') return now;
       }
       await woken;
-      return hangup.hasHappened ? begun : await look(paymentHash);
+      return hangup.hasHappened ? begun : await present();
     } finally {
       cancelTimer();
       hangup.listeners.delete(stop);

@@ -27,7 +27,7 @@ Exit status:
   2  wrong arguments
   3  no node answers
   4  no access: the token is missing, wrong, not readable or not allowed to do this; or the certificate is not trusted
-  5  not known yet: the payment or probe is still in flight, or no receipt came for the message
+  5  not known yet: the payment or probe is in flight, no receipt came, or the answer about money was lost
   6  internal error of the node, or the answer did not come from a Runnel node`;
 
 const statusOfKind: Readonly<Record<ErrorKind, ExitStatus>> = {
@@ -42,6 +42,9 @@ const statusOfKind: Readonly<Record<ErrorKind, ExitStatus>> = {
   internal: exitStatus.internal,
   unavailable: exitStatus.failed,
 };
+
+/** With these errors of a node the money may have left. */
+const UNDECIDED: ReadonlySet<string> = new Set(['payment_in_flight', 'payment_in_doubt', 'stream_unanswered']);
 
 /** Thrown if every call went well and the verb still failed: a payment failed, or a channel closed. */
 export class NotDoneError extends Error {
@@ -77,7 +80,8 @@ function failureOf(error: unknown, dataDir: string): Failure {
     return { ...pick(error), status, hint: error.hint ?? unreachableHint(dataDir) };
   }
   if (error instanceof ApiError) {
-    return { ...pick(error), status: statusOfKind[error.kind], hint: error.hint ?? hintOf(error) };
+    const status = UNDECIDED.has(error.code) ? exitStatus.inFlight : statusOfKind[error.kind];
+    return { ...pick(error), status, hint: error.hint ?? hintOf(error) };
   }
   // A verb that needs no node meets the errors of the node's own parts.
   if (error instanceof RunnelError) {

@@ -11,10 +11,10 @@ import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress, followChannel, followInvoice, followPayment, showing, type Progress } from './follow.ts';
 import { checkDelivery, followInbox, NOT_HIDDEN } from './mail.ts';
 import type { Surroundings } from './main.ts';
-import { isInvoice, payOnce } from './pay-once.ts';
 import { renderEvidence } from './render/payments.ts';
 import { render } from './render/render.ts';
 import { invitationAdvice } from './render/tower.ts';
+import { isInvoice, spendingOnce, whileFunded } from './spend-once.ts';
 import { harmless, json } from './text.ts';
 import { confirmOwnTower } from './tower-consent.ts';
 import { UsageError, type VerbCall, type Waiting } from './verbs.ts';
@@ -31,7 +31,7 @@ interface Settings {
  * failed.
  */
 export async function runVerb(call: VerbCall, settings: Settings): Promise<void> {
-  const client = createClient(await settings.findNode());
+  const client = spendingOnce(createClient(await settings.findNode()));
   const progress = createProgress(settings.json ? undefined : settings.surroundings.terminal);
   const warned = <T>(output: T): T => {
     const { reserveWarning } = Object(output) as { reserveWarning?: string };
@@ -60,12 +60,12 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       settings.surroundings.err('This invoice was paid before. Nothing was sent now.\n');
   } else if (call.waiting !== undefined && call.name === 'open') {
     const { channelId } = warned(await client.open(call.input as Input<'open'>));
-    print('channel', await waitForOpening(client, progress, channelId));
+    print('channel', await whileFunded(waitForOpening(client, progress, channelId)));
   } else if (call.waiting !== undefined && call.name === 'openmany') {
     const { channels } = warned(await client.openmany(call.input as Input<'openmany'>));
-    for (const { channelId } of channels) await waitForOpening(client, progress, channelId);
+    for (const { channelId } of channels) await whileFunded(waitForOpening(client, progress, channelId));
     const opened = new Set(channels.map(({ channelId }) => channelId));
-    const all = await client.channels();
+    const all = await whileFunded(client.channels());
     print('channels', { channels: all.channels.filter(({ channelId }) => opened.has(channelId)) });
   } else if (call.waiting !== undefined && call.name === 'close') {
     print('channel', await closeAndWait(client, progress, call.input as Input<'close'>, call.waiting, warned));
@@ -105,6 +105,8 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     if (call.name === 'message' || call.name === 'reply') checkDelivery(output as Output<'message'>);
     if (call.name === 'mailaddress' && !settings.json && !(output as Output<'mailaddress'>).hidden)
       settings.surroundings.err(NOT_HIDDEN);
+    if (call.name === 'newaddress' && !settings.json && (output as Output<'newaddress'>).reused === true)
+      settings.surroundings.err('This address was given out before: a restore would not find a new one.\n');
     if (call.name === 'checktowers') checkTowers(output as Output<'checktowers'>);
     if (call.name === 'towerinvite' && !settings.json && settings.surroundings.terminal !== undefined)
       settings.surroundings.err(invitationAdvice(output as Output<'towerinvite'>));
@@ -144,7 +146,7 @@ async function runPayment(
     return followPayment(client, progress, undefined, () => client.keysend(input as Input<'keysend'>));
   }
   if (name === 'pay' && !isInvoice((input as Input<'pay'>).invoice))
-    return followPayment(client, progress, undefined, () => payOnce(client, input as Input<'pay'>));
+    return followPayment(client, progress, undefined, () => client.pay(input as Input<'pay'>));
   const { paymentHash } = await client.decode({ invoice: (input as Input<'pay' | 'refund'>).invoice });
   return followPayment(client, progress, paymentHash, () =>
     name === 'refund' ? client.refund(input as Input<'refund'>) : client.pay(input as Input<'pay'>),

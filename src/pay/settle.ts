@@ -49,6 +49,8 @@ export async function settle(order: Order, isDoubtful: boolean, terms: Terms): P
       lastError = error;
       // The node does not know the payment, so the call that was to begin it never arrived.
       if (hasBegun && invoice !== undefined && kindOf(error) === 'notFound') hasBegun = false;
+      // A node that refuses to show a payment, as to a token that has expired, may still have made it.
+      else if (hasBegun && invoice !== undefined && isRefusal(error)) break;
       else if (isRefusal(error)) throw refusedBy(error);
       else hasBegun = true;
     }

@@ -72,3 +72,9 @@ export class PaymentError extends RunnelError {
     super(code, message, details);
   }
 }
+
+/** Makes the error for a payment hash, in hex, that is being paid. */
+export const stillInFlight = (paymentHash: string): PaymentError =>
+  new PaymentError('payment_in_flight', `a payment with the payment hash ${paymentHash} is still in flight`, {
+    paymentHash,
+  });

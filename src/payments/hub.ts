@@ -1,3 +1,4 @@
+import { hexOf } from '../../protocols/hex.ts';
 import { decodeInvoice } from '../../protocols/invoice/decode.ts';
 import type { Invoice } from '../../protocols/invoice/invoice.ts';
 import type { Msat, NodeId } from '../../protocols/units.ts';
@@ -8,11 +9,11 @@ import type { TipRequest } from '../tips/tips.ts';
 import type { Token } from '../tokens/token.ts';
 import { Purchases } from '../trade/purchases.ts';
 import type { PaymentsDesk } from './desk.ts';
-import { PaymentError } from './errors.ts';
+import { PaymentError, stillInFlight } from './errors.ts';
 import type { KeepTerms, KeptHtlcs } from './htlc-keeper.ts';
 import type { InvoiceRequest } from './invoice-maker.ts';
 import type { LaneCounts } from './lanes.ts';
-import { expiryMs } from './payable.ts';
+import { expiryMs, paymentHashOf } from './payable.ts';
 import { PaymentActors, type PaymentActorsOptions } from './payment-actors.ts';
 import type { PaymentKey } from './payment-keys.ts';
 import {
@@ -138,7 +139,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
 
   /**
    * Begins to pay an invoice. Resolves with the payment as it is then, in most cases in flight. An invoice that is paid
-   * already is not paid again, and neither is a second one with the same `key`.
+   * already is not paid again, also after its expiry, and neither is a second one with the same `key`.
    * `tokenId` names the token with limits whose budget pays. Rejects with `InvoiceError`,
    * `OfferError`, `PaymentError` or `TokenError`, and then nothing is sent.
    */
@@ -149,7 +150,13 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     const once = (): Uint8Array => {
       const earlier = key && this.#standingOf(key);
       if (earlier !== undefined) return earlier;
-      const plan = this.desk.plan(request);
+      let plan: PaymentPlan;
+      try {
+        plan = this.desk.plan(request);
+      } catch (error) {
+        if (isNew) throw error;
+        return this.#paidBefore(request.invoice, error);
+      }
       if (isNew && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
         throw new PaymentError('payment_hash_used', 'the payee has sent an invoice that this node has paid before');
       const paymentHash = this.#pay({ purchase, ...plan }, tokenId, label);
@@ -306,6 +313,18 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     if (label !== undefined && !this.#isPaidByOther(planned.paymentHash, tokenId))
       this.labels.set('payment', planned.paymentHash, label);
     return planned.paymentHash;
+  }
+
+  /**
+   * Returns the hash of an invoice that cannot be paid now, but was paid before. The `refusal` would say that nothing
+   * is paid, and so invite a second payment. It is thrown only if that is true.
+   */
+  #paidBefore(invoice: string, refusal: unknown): Uint8Array {
+    if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;
+    const paymentHash = paymentHashOf(invoice);
+    const state = this.#actors.payments.stateOf(paymentHash);
+    if (state === 'succeeded') return paymentHash;
+    throw state === undefined || state === 'failed' ? refusal : stillInFlight(hexOf(paymentHash));
   }
 
   /** Returns the hash of a key's payment if that is in flight or has succeeded. */

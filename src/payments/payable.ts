@@ -53,6 +53,10 @@ interface HiddenPayee {
 export const readPayable = (text: string, network: PayerNetwork, nowMs: number): Payable =>
   /^lni1/i.test(text) ? ofBolt12(text, network, nowMs) : ofBolt11(text, network, nowMs);
 
+/** Returns the payment hash of an invoice, payable or not. Throws `InvoiceError` or `OfferError` if it is none. */
+export const paymentHashOf = (text: string): Uint8Array =>
+  /^lni1/i.test(text) ? readBolt12Invoice(text).invoicePaymentHash : decodeInvoice(text).paymentHash;
+
 /** Returns when an invoice of BOLT 11 expires, in milliseconds since 1970. */
 export const expiryMs = ({ timestamp, expirySeconds }: Pick<Invoice, 'timestamp' | 'expirySeconds'>): number =>
   (timestamp + expirySeconds) * 1_000;

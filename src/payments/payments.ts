@@ -12,7 +12,7 @@ import type { Purchases } from '../trade/purchases.ts';
 import { Budgets, type BudgetsOptions } from './budgets.ts';
 import { isBolt12, type PaymentsListener } from './desk.ts';
 import type { ChannelDirectory } from './directory.ts';
-import { PaymentError } from './errors.ts';
+import { stillInFlight } from './errors.ts';
 import { htlcKey } from './htlc-key.ts';
 import { hashKey } from './invoice-store.ts';
 import {
@@ -105,10 +105,7 @@ export class Payments {
   pay(plan: PaymentPlan): void {
     const { paymentHash, purchase } = plan;
     const key = hashKey(paymentHash);
-    if (this.#live.has(key)) {
-      const message = `a payment with the payment hash ${key} is still in flight`;
-      throw new PaymentError('payment_in_flight', message, { paymentHash: key });
-    }
+    if (this.#live.has(key)) throw stillInFlight(key);
     const earlier = this.#options.store.get(paymentHash);
     if (earlier?.state === 'succeeded') return;
     const payment = newPayment(plan, this.#options.clock.now(), earlier !== undefined);

@@ -213,7 +213,8 @@ export const paymentsMethods = {
     summary: 'Pay an invoice, an offer or a Lightning address',
     description:
       'Waits until the payment succeeds or fails. An invoice that is already paid is never paid twice: the earlier ' +
-      'payment is shown.\n\n' +
+      'payment is shown, also after the invoice has expired. While that payment is in flight, the error is ' +
+      '`payment_in_flight` and the exit status 5.\n\n' +
       'For an offer (lno1…) the node asks for a new invoice, so each call is a payment of its own. Calls with the same ' +
       'idempotency key pay once.\n\n' +
       'The same holds for a Lightning address or an LNURL. These need an amount, and the setting addresses.resolver.\n\n' +

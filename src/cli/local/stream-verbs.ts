@@ -45,21 +45,25 @@ export const streamOpenVerb: LocalVerb = {
   async run({ args: [place = '', amount = ''], options, json: asJson, findNode, surroundings }) {
     const feeratePerKw = options['feerate'] as number | undefined;
     const capacitySat = toSatFloor(readAmountMsat(amount, { unit: 'sat', isWholeSat: true }));
+    const [{ createClient }, { spendingOnce }] = await Promise.all([
+      import('../../api/client.ts'),
+      import('../spend-once.ts'),
+    ]);
     if (isNodeName(place)) {
-      const { createClient } = await import('../../api/client.ts');
-      const stream = await createClient(await findNode()).openstream({ nodeId: place, capacitySat, feeratePerKw });
+      const stream = await spendingOnce(createClient(await findNode())).openstream({
+        nodeId: place,
+        capacitySat,
+        feeratePerKw,
+      });
       return print(stream, asJson, surroundings.out);
     }
     const url = urlOf(place);
-    const [{ createClient }, { fundingFor }] = await Promise.all([
-      import('../../api/client.ts'),
-      import('../../pay/stream/funding.ts'),
-    ]);
+    const { fundingFor } = await import('../../pay/stream/funding.ts');
     const { terms } = await offerAt(url);
     if (capacitySat < BigInt(terms.minCapacitySat)) {
       throw new UsageError(`<sat>: ${url.host} takes no channel below ${terms.minCapacitySat} sat`, OPEN_EXAMPLE);
     }
-    const client = createClient(await findNode());
+    const client = spendingOnce(createClient(await findNode()));
     const { network } = await client.getinfo();
     if (network !== terms.network) {
       const message = `${url.host} is paid on ${terms.network}, and this node is on ${network}`;

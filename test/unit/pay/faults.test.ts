@@ -1,6 +1,6 @@
 /** Servers that lie or fail, and a node that does not answer in time. */
 import { describe, expect, it } from 'vitest';
-import { ConnectionError } from '../../../src/api/api-error.ts';
+import { ApiError, ConnectionError } from '../../../src/api/api-error.ts';
 import { payer } from '../../../src/pay/payer.ts';
 import { sell } from '../../harness/pay/fake-wallet.ts';
 import { errorOf, market } from '../../harness/pay/market.ts';
@@ -84,6 +84,16 @@ describe('a payment whose end is unknown', () => {
     for (const bought of wallet.bought.values()) bought.status = 'succeeded';
     expect((await fetch(QUOTE)).payment).toMatchObject({ paidMsat: 0n });
     expect([wallet.bought.size, wallet.calls.filter((name) => name === 'pay')]).toEqual([1, ['pay']]);
+  });
+
+  it('stays unknown if the node then refuses to show it', async () => {
+    const { wallet, fetch } = market({ priceMsat: 250n });
+    wallet.disturb = (settle) => {
+      settle();
+      return { status: 'inFlight', feeMsat: 0n };
+    };
+    wallet.payment = () => Promise.reject(new ApiError('unauthorized', 'token_expired', 'the token has expired'));
+    expect(await errorOf(fetch(QUOTE))).toMatchObject({ code: 'payment_unknown', money: 'unknown' });
   });
 
   it('keeps others back also after a restart', async () => {

@@ -122,6 +122,18 @@ describe('paying an invoice over a hop', () => {
     expect(net.node('alice').localMsat).toBe(BALANCE - 1_001_100n);
   });
 
+  it('shows the earlier payment of an invoice, whatever would refuse a new one', async () => {
+    const net = line();
+    const { hub } = net.node('alice');
+    const invoice = await invoiceOf(net, 'carol', undefined);
+    const paid = await after(net, hub.pay({ invoice, amountMsat: 5_000n }));
+    const shown = { paymentHash: paid.paymentHash, status: 'succeeded', amountMsat: 5_000n };
+    expect(await after(net, hub.pay({ invoice }))).toMatchObject(shown);
+    net.clock.advance(3_600_000);
+    expect(await after(net, hub.pay({ invoice, amountMsat: 5_000n }))).toMatchObject(shown);
+    expect(hub.listPayments().total).toBe(1);
+  });
+
   it('refuses what cannot be paid, and sends nothing', async () => {
     const net = line();
     const { hub, notices } = net.node('alice');

@@ -26,7 +26,9 @@ export async function send(method: HttpMethod, path: string, body?: unknown, sig
     throw new ApiFailure(
       'unreachable',
       'the node does not answer',
-      'check that it runs; this page then continues by itself',
+      method === 'GET'
+        ? 'check that it runs; this page then continues by itself'
+        : 'it may have acted all the same: check that it runs, and look before you try again',
     );
   }
   if (response.ok) return json;

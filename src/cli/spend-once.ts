@@ -1,0 +1,96 @@
+/** Makes sure that no verb reports a failure while its money may have left. A user would then spend it again. */
+import { randomUUID } from 'node:crypto';
+import type { Client, Input } from '../api/client.ts';
+import type { MethodName } from '../api/contract.ts';
+import { ApiError, ConnectionError } from '../api/errors.ts';
+import { isWithoutTls } from '../api/transport.ts';
+import { kindOf } from '../input/payment-code.ts';
+import { shellWord } from '../input/shell.ts';
+import { exitStatus, NotDoneError } from './exit.ts';
+
+/** An invoice has a payment hash, by which the node pays it once. Any other code gives a new invoice each time. */
+export const isInvoice = (code: string): boolean => ['bolt11', 'bolt12Invoice'].includes(kindOf(code) ?? '');
+
+/** What may have happened, and how the user finds out. */
+interface Doubt {
+  readonly what: string;
+  readonly hint: string;
+}
+
+const PAID = 'the payment was made';
+const REPEAT = 'repeat the command as it is: that pays only if this one did not';
+const lookAt = (what: string, verb: string): Doubt => ({
+  what,
+  hint: `do not repeat the command before \`runnel ${verb}\` shows that it was not done`,
+});
+
+/** Beside `pay`, these methods spend money or promise it. */
+const SPENDING: Readonly<Partial<Record<MethodName, Doubt>>> = {
+  refund: { what: PAID, hint: REPEAT },
+  keysend: lookAt(PAID, 'payments'),
+  rebalance: lookAt(PAID, 'payments'),
+  tip: lookAt('the tip was noted', 'tips` or `runnel payments'),
+  payout: lookAt('the payout was made', 'payouts'),
+  withdraw: lookAt('the transaction was sent', 'transactions'),
+  open: lookAt('the channel was funded', 'channels'),
+  openmany: lookAt('the channels were funded', 'channels'),
+  openstream: lookAt('the stream channel was funded', 'streams'),
+  fundstream: lookAt('the stream channel was funded', 'streams'),
+  paystream: lookAt(PAID, 'streams'),
+};
+
+type Call = (input: unknown, signal?: AbortSignal) => Promise<unknown>;
+
+/**
+ * Returns a client whose spending methods throw `NotDoneError` with the status "not known yet" if the answer is lost or
+ * is a fault of the node, and after Ctrl-C. A code that gives a new invoice each time is paid with an idempotency key,
+ * which that error names.
+ */
+export function spendingOnce(client: Client): Client {
+  const guarded = Object.entries(SPENDING).map(([name, doubt]): [string, Call] => [
+    name,
+    (input) => unlessInDoubt(client[name as MethodName] as Call, input, doubt),
+  ]);
+  const pay = (input: Input<'pay'>): Promise<unknown> => {
+    if (isInvoice(input.invoice)) return unlessInDoubt(client.pay as Call, input, { what: PAID, hint: REPEAT });
+    const { idempotencyKey = randomUUID() } = input;
+    const hint = `repeat the command with --idempotency-key ${shellWord(idempotencyKey)}: that pays only if this one did not`;
+    return unlessInDoubt(client.pay as Call, { ...input, idempotencyKey }, { what: PAID, hint });
+  };
+  return { ...client, ...Object.fromEntries(guarded), pay } as Client;
+}
+
+async function unlessInDoubt(call: Call, input: unknown, { what, hint }: Doubt): Promise<unknown> {
+  const inDoubt = (why: string): NotDoneError =>
+    new NotDoneError(exitStatus.inFlight, 'payment_in_doubt', `it is not known whether ${what}: ${why}`, hint);
+  const waiting = new AbortController();
+  const interrupt = (): void => waiting.abort();
+  process.once('SIGINT', interrupt);
+  try {
+    return await call(input, waiting.signal);
+  } catch (error) {
+    if (waiting.signal.aborted) throw inDoubt('Ctrl-C does not stop the node');
+    throw error instanceof ApiError && mayBeDone(error) ? inDoubt(error.message) : error;
+  } finally {
+    process.off('SIGINT', interrupt);
+  }
+}
+
+/** Tells whether the node may have acted on a call that ended with this error. */
+function mayBeDone(error: ApiError): boolean {
+  if (!(error instanceof ConnectionError)) return error.kind === 'internal';
+  const { code, syscall } = (error.cause ?? {}) as Partial<NodeJS.ErrnoException>;
+  const hasNotConnected = code === 'ECONNREFUSED' || syscall === 'connect' || syscall === 'getaddrinfo';
+  return !(hasNotConnected || error.code === 'untrusted' || isWithoutTls(error.cause));
+}
+
+/** Waits for channels that are funded. If the node is lost meanwhile, the error says that they exist. */
+export async function whileFunded<T>(wait: Promise<T>): Promise<T> {
+  try {
+    return await wait;
+  } catch (error) {
+    if (!(error instanceof ConnectionError)) throw error;
+    const hint = 'do not repeat the command: `runnel channels` shows how the opening goes on';
+    throw new NotDoneError(exitStatus.inFlight, error.code, `the funding is sent, but ${error.message}`, hint);
+  }
+}
