@@ -91,6 +91,6 @@ export async function whileFunded<T>(wait: Promise<T>): Promise<T> {
   } catch (error) {
     if (!(error instanceof ConnectionError)) throw error;
     const hint = 'do not repeat the command: `runnel channels` shows how the opening goes on';
-    throw new NotDoneError(exitStatus.inFlight, error.code, `the funding is sent, but ${error.message}`, hint);
+    throw new NotDoneError(exitStatus.unreachable, error.code, `the funding is sent, but ${error.message}`, hint);
   }
 }

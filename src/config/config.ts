@@ -3,9 +3,10 @@
  * last.
  */
 import { dirname, join } from 'node:path';
-import { parse, TomlError } from 'smol-toml';
+import { TomlError } from 'smol-toml';
 import type { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
+import { thousandsProblem } from '../input/amounts.ts';
 import { abridged, firstProblems } from '../input/error-size.ts';
 import { InputError } from '../input/errors.ts';
 import { userPath } from '../input/paths.ts';
@@ -13,6 +14,7 @@ import { readTextFile } from '../input/read-file.ts';
 import { configKeys, type ConfigKey } from './keys.ts';
 import { readPassphrase, type Passphrase } from './passphrase.ts';
 import { configSchema } from './schema.ts';
+import { parseToml, tomlFault } from './toml.ts';
 
 /** The complete and valid configuration. Amounts are bigint, and paths absolute. */
 export type Config = z.output<typeof configSchema> &
@@ -105,10 +107,12 @@ export function loadConfig(sources: {
 function readConfigFile(path: string, problems: string[]): Map<string, Entry> {
   const entries = new Map<string, Entry>();
   let table: Record<string, unknown>;
+  let text = '';
   try {
-    table = parse(readTextFile(path, MAX_FILE_BYTES));
+    text = readTextFile(path, MAX_FILE_BYTES);
+    table = parseToml(text);
   } catch (error) {
-    if (error instanceof TomlError) problems.push(`${path} is not valid TOML: ${placeOf(error)}`);
+    if (error instanceof TomlError) problems.push(`${path} is not valid TOML: ${tomlFault(error, text)}`);
     else if (!(error instanceof InputError)) throw error;
     else if (error.details.reason !== 'ENOENT') problems.push(error.message);
     return entries;
@@ -127,15 +131,6 @@ function readConfigFile(path: string, problems: string[]): Map<string, Entry> {
     } else for (const [inner, innerValue] of Object.entries(value)) put(`${name}.${inner}`, innerValue);
   }
   return entries;
-}
-
-/**
- * Returns line, column and reason of a syntax error. The parser's own message quotes the lines around it, which may
- * have a password. Its reasons have no digits, except where they quote a wrong date.
- */
-function placeOf({ line, column, message }: TomlError): string {
-  const [first = ''] = message.replace(/^Invalid TOML document: /, '').split('\n', 1);
-  return `line ${line}, column ${column}: ${/[0-9]/.test(first) ? 'invalid date or time' : first}`;
 }
 
 /** Completes a path in the file. It counts from the file's folder, or from the working directory if it is only there. */
@@ -198,7 +193,11 @@ function describeIssue(issue: z.core.$ZodIssue, entries: ReadonlyMap<string, Ent
   const index = issue.path[key.path.length];
   const value = Array.isArray(entry.value) && typeof index === 'number' ? entry.value[index] : entry.value;
   const got = key.flag === undefined ? 'something else' : abridged(show(value), MAX_SHOWN_CHARACTERS);
-  return `${key.name} (from ${entry.source}): ${issue.message}, got ${got}`;
+  const ambiguity =
+    (key.type === 'number' || /_m?sat$/.test(key.name)) && typeof value === 'string'
+      ? thousandsProblem(value)
+      : undefined;
+  return `${key.name} (from ${entry.source}): ${ambiguity ?? issue.message}, got ${got}`;
 }
 
 function contradictions(config: z.output<typeof configSchema>): string[] {

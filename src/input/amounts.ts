@@ -22,6 +22,15 @@ const PLAIN = /^([0-9]{1,19})(?:\.([0-9]{1,11}))?$/;
 /** The same character stands between all groups of three digits, as in `1 000 000` or `1'000.5`. */
 const GROUPED = /^([1-9][0-9]{0,2}([\s'’_,.])[0-9]{3}(?:\2[0-9]{3})*)(?:\.([0-9]{1,11}))?$/;
 
+/** Nobody needs three zeros as decimals, and many people write thousands so. */
+const POINT_THOUSANDS = /^\s*([1-9][0-9]{0,2})\.000\s*$/;
+
+/** Says what is wrong with a number such as `2.000`, which is 2 or 2000. Returns undefined for any other text. */
+export function thousandsProblem(text: string): string | undefined {
+  const [, digits] = POINT_THOUSANDS.exec(text) ?? [];
+  return digits && `expected ${digits} or ${digits}000 without a point, since some people write thousands with one`;
+}
+
 /** Says which amounts a field takes. */
 export interface AmountField {
   /** The unit of a number without one. */
@@ -43,6 +52,8 @@ export function readAmountMsat(text: string, field: AmountField): Msat {
   if (decimals !== '' && unit !== 'btc' && field.isWholeSat) {
     throw refusal('expected a whole number of sat without a point, since some people write thousands with one');
   }
+  const problem = unit === 'btc' ? undefined : thousandsProblem(number);
+  if (problem !== undefined) throw refusal(problem);
   if (decimals.length > DECIMALS[unit]) throw notAnAmount(field);
   const amountMsat = BigInt(whole) * MSAT_PER[unit] + BigInt(decimals.padEnd(DECIMALS[unit], '0') || '0');
   if (field.isWholeSat && amountMsat % MSAT_PER.sat !== 0n) throw refusal('expected a whole number of sat');
@@ -63,6 +74,8 @@ function digitsOf(number: string, field: AmountField): { readonly whole: string;
   const plain = PLAIN.exec(number);
   if (plain !== null) return { whole: plain[1] ?? '', decimals: plain[2] ?? '' };
   const [, groups, separator = '', decimals = ''] = GROUPED.exec(number) ?? [];
+  if (groups === undefined && /^[0-9]+,[0-9]+$/.test(number))
+    throw refusal(`${notAnAmount(field).message}: decimals follow a point, not a comma`);
   if (groups === undefined) throw notAnAmount(field);
   const parts = groups.split(separator);
   if (separator === ',' && parts.length === 2 && decimals === '') {

@@ -20,6 +20,9 @@ export const dataLimits = {
 /** Some people write a thousand as `1.000`. Such a number stays text, so that its field can refuse to guess. */
 const THOUSANDS_OR_DECIMALS = /^[1-9][0-9]{0,2}\.[0-9]{2}0$/;
 
+/** To YAML, a colour without quotes is a comment. */
+const BARE_COLOR = /^[^#\n]*\bcolor:[ \t]+(#[0-9a-f]{6})\b/im;
+
 /** Returns what a file holds. Throws `InputError`, whose message has a line for each problem. */
 export const readDataFile = async <Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema>> =>
   readData(readTextFile(path, dataLimits.bytes), path, schema);
@@ -53,6 +56,7 @@ function refusal(name: string, problems: readonly Problem[]): InputError {
 class DataFile {
   readonly #yaml: Yaml;
   readonly #name: string;
+  readonly #text: string;
   readonly #lines: LineCounter;
   readonly #document: Document;
   /** The number of values that each anchor stands for. */
@@ -64,6 +68,7 @@ class DataFile {
     this.#name = name;
     this.#lines = new yaml.LineCounter();
     const plain = plainText(text);
+    this.#text = plain;
     this.#checkSize(plain);
     // The parser's own search for repeated keys takes quadratic time.
     const options = { lineCounter: this.#lines, prettyErrors: false, uniqueKeys: false, merge: true, stringKeys: true };
@@ -74,6 +79,9 @@ class DataFile {
 
   value(): unknown {
     const { errors, warnings, contents } = this.#document;
+    const color = BARE_COLOR.exec(this.#text);
+    if (color !== null)
+      throw this.#refusalAt(color.index, `expected the colour in quotes, "${color[1]}", since # begins a comment`);
     const [fault] = [...errors, ...warnings];
     if (fault !== undefined) throw this.#refusalAt(fault.pos[0], causeOf(fault));
     if (contents === null) throw this.#refusalAt(0, 'the file is empty');
@@ -134,6 +142,9 @@ class DataFile {
     const keys = new Set<string>();
     for (const { key, value } of isMap(node) ? node.items : []) {
       const word = String(isScalar(key) ? key.source : key);
+      const offset = this.#offsetOf(key);
+      if (value === null && /^[0-9],[0-9]$/.test(this.#text.slice(offset - 2, offset + 1)))
+        throw refuse('expected a number without commas, since a comma ends a value between { and }', key);
       if (keys.has(word)) throw refuse(`${word} is given twice: remove one, or begin a new item with "- "`, key);
       keys.add(word);
       size += 1 + this.#check(value);

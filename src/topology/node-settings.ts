@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { configKeys } from '../config/keys.ts';
 import { configSchema } from '../config/schema.ts';
+import { thousandsProblem } from '../input/amounts.ts';
 import { amount, fields, type AmountInput } from './fields.ts';
 
 type Config = z.output<typeof configSchema>;
@@ -10,13 +11,18 @@ type Typed<Values> = {
 };
 type Given<Values> = { readonly [Key in keyof Values]?: Values[Key] };
 
+function numberOf(value: unknown, context: z.RefinementCtx): unknown {
+  if (typeof value !== 'string') return value;
+  const message = thousandsProblem(value);
+  if (message !== undefined) context.addIssue({ code: 'custom', message });
+  return /^[0-9]{1,15}$/.test(value) ? Number(value) : value;
+}
+
 /** Returns a setting without its default, so that a topology holds only what its author gave. */
 function given(key: string, schema: z.ZodType): z.ZodType {
   const bare = (schema instanceof z.ZodDefault ? schema.unwrap() : schema) as z.ZodType;
   if (bare instanceof z.ZodNumber || (bare instanceof z.ZodOptional && bare.unwrap() instanceof z.ZodNumber)) {
-    return z
-      .preprocess((value) => (typeof value === 'string' && /^[0-9]{1,15}$/.test(value) ? Number(value) : value), bare)
-      .optional();
+    return z.preprocess(numberOf, bare).optional();
   }
   const unit = key.endsWith('Msat') ? 'msat' : key.endsWith('Sat') ? 'sat' : undefined;
   return (unit === undefined ? bare : amount(unit).pipe(bare as z.ZodType<unknown, bigint>)).optional();

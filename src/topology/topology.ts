@@ -105,7 +105,9 @@ export const channelFields = fields('a channel', {
 });
 
 type ShortChannel = readonly [from: string, to: string, capacitySat?: AmountInput];
-const notShort = { error: 'expected two names and a capacity, such as [alice, bob, 1000000]' };
+const notShort = {
+  error: 'expected two names and a capacity, such as [alice, bob, 1000000], with no comma in the number',
+};
 const shortChannel = z
   .array(z.unknown(), { error: 'expected each channel in brackets of its own, such as [[alice, bob], [bob, carol]]' })
   .min(2, notShort)

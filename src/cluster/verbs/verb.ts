@@ -1,4 +1,5 @@
 import type { Argument, Option } from 'commander';
+import { thousandsProblem } from '../../input/amounts.ts';
 import type { ControlClient } from '../control/client.ts';
 
 export interface ClusterCall {
@@ -25,4 +26,6 @@ export interface ClusterVerb {
 
 /** Returns a typed number as a number. Other text stays text, which the control server refuses with its reason. */
 export const numberIn = (text: unknown): unknown =>
-  typeof text === 'string' && /^\s*-?[0-9]{1,15}(\.[0-9]+)?\s*$/.test(text) ? Number(text) : text;
+  typeof text === 'string' && /^\s*-?[0-9]{1,15}(\.[0-9]+)?\s*$/.test(text) && thousandsProblem(text) === undefined
+    ? Number(text)
+    : text;

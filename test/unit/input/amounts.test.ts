@@ -14,7 +14,9 @@ describe('an amount', () => {
     ['0', sat, 0n],
     ['1.5', sat, 1_500n],
     ['1.001', sat, 1_001n],
-    ['10.000', sat, 10_000n],
+    ['1.500', sat, 1_500n],
+    ['1000.000', sat, 1_000_000n],
+    ['1.000 btc', sat, 100_000_000_000n],
     ['7', msat, 7n],
     ['7sat', msat, 7_000n],
     ['7 MSAT', sat, 7n],
@@ -63,6 +65,9 @@ describe('an amount', () => {
     ['1Msat', sat, /Msat could also mean millions/],
     ['1 Msats', onChain, /Msats could also mean millions/],
     ['1,000', sat, /without a comma/],
+    ['10.000', sat, /expected 10 or 10000 without a point/],
+    ['2.000', msat, /expected 2 or 2000 without a point/],
+    ['0,01 btc', onChain, /decimals follow a point/],
   ])('%j in %o is refused, since people read it differently', (text, field, message) => {
     expect(() => readAmountMsat(text, field)).toThrow(message);
   });

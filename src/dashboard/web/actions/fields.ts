@@ -12,6 +12,12 @@ export const msatField = (fields: Fields, name: string): string =>
 export const satField = (fields: Fields, name: string): string =>
   toSatFloor(amountOf(fields[name], { unit: 'sat', isWholeSat: true })).toString();
 
+export function countField(fields: Fields, name: string): number {
+  const text = fields[name] ?? '';
+  if (/^\s*[0-9]{1,15}\s*$/.test(text)) return Number(text);
+  throw new ApiFailure('invalid_input', `${name}: expected a whole number, in digits alone`);
+}
+
 export function optionalMsat(fields: Fields, name: string): string | undefined {
   return (fields[name] ?? '').trim() === '' ? undefined : msatField(fields, name);
 }

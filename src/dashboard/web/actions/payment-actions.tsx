@@ -11,7 +11,7 @@ import { Field, FormAction } from '../ui/action.tsx';
 import { Sat } from '../ui/amount.tsx';
 import { Id } from '../ui/id.tsx';
 import { Facts } from '../ui/panel.tsx';
-import { msatField, optionalMsat } from './fields.ts';
+import { countField, msatField, optionalMsat } from './fields.ts';
 import { warned } from './reserve.ts';
 
 /** Returns the message for a finished payment. Throws if the payment failed. */
@@ -91,7 +91,7 @@ export function PayInvoice({ client }: { readonly client: NodeClient }) {
         const terms = {
           invoice,
           ...(amountMsat !== undefined && { amountMsat }),
-          ...(fields.quantity?.trim() && { quantity: Number(fields.quantity) }),
+          ...(fields.quantity?.trim() && { quantity: countField(fields, 'quantity') }),
           ...(fields.payerNote && { payerNote: fields.payerNote }),
         };
         const name = JSON.stringify(terms);
