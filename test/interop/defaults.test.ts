@@ -2,10 +2,11 @@
  * lnd and Core Lightning run with their default settings here, and pay each other through Runnel. Runnel has two
  * channels with each, and nothing to send in the larger one.
  */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { sumOf } from '../../protocols/units.ts';
 import type { Output } from '../../src/api/client.ts';
+import type { NodeProcess } from '../../src/cluster/node-process.ts';
 import { forEachLimited } from '../../src/cluster/wait.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { CoreLightning } from '../harness/foreign/core-lightning.ts';
@@ -26,12 +27,16 @@ const FULL_SAT = 1_000_000n;
 /** Every twentieth payment is above dust. */
 const amountOf = (index: number): bigint => (index % 20 === 0 ? 600_000n : 1_000n + BigInt((index * 7_919) % 49_000));
 
+/** Does what `expect.poll` does, which hooks cannot use. */
+const eventually = (check: () => Promise<void>): Promise<void> => vi.waitFor(check, PATIENCE);
+
 const isThere = [programs.lnd.path, programs.coreLightning.path, bitcoind].every((path) => path !== undefined);
 
 describe.skipIf(!isThere)('lnd and Core Lightning at their defaults', { timeout: TIMEOUT_MS }, () => {
   let world: ForeignWorld;
   let lnd: Lnd;
   let cln: CoreLightning;
+  let between: NodeProcess;
   let withLnd: RunnelChannel[];
 
   beforeAll(async () => {
@@ -42,7 +47,9 @@ describe.skipIf(!isThere)('lnd and Core Lightning at their defaults', { timeout:
       ...programs.coreLightning,
       start: async (options) => (cln = await CoreLightning.start(options, [])),
     });
-    // Core Lightning can spend this coin 100 blocks later.
+    between = await world.startRunnel('between');
+    // These coins can be spent 100 blocks later.
+    await world.chain.mine(1, (await between.client.newaddress()).address);
     await world.chain.mine(1, await cln.newAddress());
     await mine(100);
   }, TIMEOUT_MS);
@@ -50,11 +57,11 @@ describe.skipIf(!isThere)('lnd and Core Lightning at their defaults', { timeout:
 
   async function mine(blocks: number): Promise<void> {
     await world.mine(blocks);
-    await expect.poll(() => cln.height(), PATIENCE).toBe(await world.chain.height());
+    await eventually(async () => expect(await cln.height()).toBe(await world.chain.height()));
   }
 
   async function confirm(txid: string, blocks: number): Promise<void> {
-    await expect.poll(() => world.chain.mempool(), PATIENCE).toContain(txid);
+    await eventually(async () => expect(await world.chain.mempool()).toContain(txid));
     await mine(blocks);
   }
 
@@ -69,18 +76,20 @@ describe.skipIf(!isThere)('lnd and Core Lightning at their defaults', { timeout:
     return all;
   }
 
-  it('lnd pays the blinded invoice of a private node whose only peer it is', async () => {
+  it('lnd pays the blinded invoice of a private node, through a peer that is private too', async () => {
     const hidden = await world.startRunnel('hidden');
-    await hidden.client.connect({ nodeId: lnd.nodeId, address: lnd.address });
-    const asked = { node_pubkey: Buffer.from(hidden.id, 'hex').toString('base64'), local_funding_amount: '100000' };
+    await between.client.connect({ nodeId: lnd.nodeId, address: lnd.address });
+    const asked = { node_pubkey: Buffer.from(between.id, 'hex').toString('base64'), local_funding_amount: '100000' };
     await lnd.call('POST', '/v1/channels', { ...asked, private: true, sat_per_vbyte: '2' });
-    await expect.poll(() => world.chain.mempool(), PATIENCE).toHaveLength(1);
+    await between.client.connect({ nodeId: hidden.id, address: `127.0.0.1:${hidden.options.lightningPort}` });
+    await between.client.open({ nodeId: hidden.id, amountSat: 100_000n, private: true });
+    await expect.poll(() => world.chain.mempool(), PATIENCE).toHaveLength(2);
     await mine(6);
     const blinded = () => hidden.client.invoice({ amountMsat: 100_000n, blind: true });
     await expect.poll(async () => (await blinded()).hidden, PATIENCE).toBe(true);
     await expect.poll(async () => (await lnd.channels()).map(({ isUsable }) => isUsable), PATIENCE).toEqual([true]);
     expect(await foreignPaysInvoice(world, (await blinded()).invoice!)).toMatchObject({ status: 'succeeded' });
-    await hidden.stop();
+    await Promise.all([hidden.stop(), between.stop()]);
   });
 
   it("nodes that are connected to lnd alone learn Runnel's policies", async () => {
@@ -108,15 +117,13 @@ describe.skipIf(!isThere)('lnd and Core Lightning at their defaults', { timeout:
       await confirm(await cln.open({ nodeId: id, ...DRAINED }), 1);
       await confirm((await client.open({ nodeId: cln.nodeId, amountSat: FULL_SAT })).fundingTxid, 6);
       const channels = async () => (await client.channels({ nodeId: cln.nodeId })).channels;
-      await expect
-        .poll(async () => (await channels()).map(({ state }) => state), PATIENCE)
-        .toEqual(['normal', 'normal']);
+      await eventually(async () => expect(await channels()).toMatchObject([{ state: 'normal' }, { state: 'normal' }]));
       const ordered = (await channels()).sort((a, b) => Number(b.capacitySat - a.capacitySat));
       withCln = await Promise.all(ordered.map(({ channelId }) => client.channel({ channel: channelId })));
       // Of two channels, lnd names the dearer one. Core Lightning names the larger one.
       await client.setpolicy({ channel: withCln[0]!.channelId, feeBaseMsat: 1_001n });
       for (const { shortChannelId } of withCln)
-        await expect.poll(() => lnd.policiesOf(shortChannelId!), PATIENCE).toBe(2);
+        await eventually(async () => expect(await lnd.policiesOf(shortChannelId!)).toBe(2));
     }, TIMEOUT_MS);
 
     /** Makes the payments, and checks that no attempt failed although some named the drained channel. */

@@ -39,6 +39,9 @@ export async function launchCln(place: Place): Promise<Launch> {
       // This is the value for mainnet. lnd does not forward to a payee that asks for only 10 blocks, as on regtest.
       '--cltv-final=18',
       '--dev-fast-reconnect',
+      // With an offset, Core Lightning answers the `shutdown` of an unused channel with `update_fee`, and then refuses
+      // the peer's `commitment_signed`. Runnel closes all the same, but a close with lnd never ends.
+      '--commit-feerate-offset=0',
     ],
     driver: new ClnDriver(clnSocket(place.dataDir)),
     commandLine: ['lightning-cli', `--lightning-dir=${place.dataDir}`, '--network=regtest'],
