@@ -37,7 +37,7 @@ describe.skipIf(!isThere)('lnd and Core Lightning at their defaults', { timeout:
   let lnd: Lnd;
   let cln: CoreLightning;
   let between: NodeProcess;
-  let withLnd: RunnelChannel[];
+  let drainedToLnd: RunnelChannel;
 
   beforeAll(async () => {
     world = await ForeignWorld.start(programs.lnd);
@@ -92,35 +92,36 @@ describe.skipIf(!isThere)('lnd and Core Lightning at their defaults', { timeout:
     await Promise.all([hidden.stop(), between.stop()]);
   });
 
-  it("nodes that are connected to lnd alone learn Runnel's policies", async () => {
-    withLnd = [
-      await world.open('foreign', DRAINED),
-      await world.open('runnel', { fundingSat: FULL_SAT, pushMsat: 0n }),
-    ];
+  it("nodes that are connected to lnd alone learn Runnel's policy", async () => {
+    drainedToLnd = await world.open('foreign', DRAINED);
     const observer = await world.startRunnel('observer');
     await observer.client.connect({ nodeId: lnd.nodeId, address: lnd.address });
     await cln.connect(lnd.nodeId, lnd.address);
     const heard = async () => (await observer.client.graph()).channels.filter((each) => each.policy1 && each.policy2);
-    await expect.poll(heard, PATIENCE).toHaveLength(2);
-    for (const { shortChannelId } of withLnd)
-      await expect.poll(() => cln.policiesOf(shortChannelId!), PATIENCE).toBe(2);
+    await expect.poll(heard, PATIENCE).toHaveLength(1);
+    await expect.poll(() => cln.policiesOf(drainedToLnd.shortChannelId!), PATIENCE).toBe(2);
     expect((await observer.client.peers()).peers.map(({ nodeId }) => nodeId)).toEqual([lnd.nodeId]);
     await observer.stop();
   });
 
   describe('with a drained channel beside a full one', () => {
+    let withLnd: RunnelChannel[];
     let withCln: RunnelChannel[];
 
     beforeAll(async () => {
       const { client, id } = world.runnel;
       await client.connect({ nodeId: cln.nodeId, address: cln.address });
+      // Core Lightning cannot know this channel, so it names the drained one.
+      const { fundingTxid } = await client.open({ nodeId: lnd.nodeId, amountSat: FULL_SAT, private: true });
+      await confirm(fundingTxid, 1);
       await confirm(await cln.open({ nodeId: id, ...DRAINED }), 1);
       await confirm((await client.open({ nodeId: cln.nodeId, amountSat: FULL_SAT })).fundingTxid, 6);
+      withLnd = [drainedToLnd, await world.usable(fundingTxid)];
       const channels = async () => (await client.channels({ nodeId: cln.nodeId })).channels;
       await eventually(async () => expect(await channels()).toMatchObject([{ state: 'normal' }, { state: 'normal' }]));
       const ordered = (await channels()).sort((a, b) => Number(b.capacitySat - a.capacitySat));
       withCln = await Promise.all(ordered.map(({ channelId }) => client.channel({ channel: channelId })));
-      // Of two channels, lnd names the dearer one. Core Lightning names the larger one.
+      // Of two channels, lnd names the dearer one.
       await client.setpolicy({ channel: withCln[0]!.channelId, feeBaseMsat: 1_001n });
       for (const { shortChannelId } of withCln)
         await eventually(async () => expect(await lnd.policiesOf(shortChannelId!)).toBe(2));
