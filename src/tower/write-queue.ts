@@ -27,6 +27,11 @@ export class WriteQueue {
     this.#options = options;
   }
 
+  /** Whether so many writes wait that each client has to wait for its own before it is read again. */
+  get isFull(): boolean {
+    return this.#waiting.length >= MAX_WRITES_AT_ONCE;
+  }
+
   /**
    * Runs `work` in a coming transaction, in the order of the calls, and resolves with its result once that is on disk.
    * A `TowerError` of `work` rejects this call alone, and what `work` wrote before it stays.

@@ -102,7 +102,7 @@ export class GuestConnection implements ConnectionHandlers {
         // A write that fails ends the whole tower.
         () => this.close(),
       );
-    if (this.#unanswered >= MAX_PIPELINED) return answered;
+    if (this.#unanswered >= MAX_PIPELINED || this.#options.writes.isFull) return answered;
   }
 
   #write(request: Request, isFirst: boolean): GuestReply | undefined {

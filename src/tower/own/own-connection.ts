@@ -108,15 +108,17 @@ export class OwnConnection implements ConnectionHandlers {
     const { channels, writes, follower, drill, onEndingChanged } = this.#options;
     switch (message.type) {
       case 'watch':
-      case 'forget':
+      case 'forget': {
         // These have no answer, so the next message need not wait: a node's first batch shares few commits.
-        writes
+        const written = writes
           .write(() => (message.type === 'watch' ? this.#watch(ownNodeId, message) : this.#forget(ownNodeId, message)))
           .then(
             (hasEnded) => hasEnded && onEndingChanged(),
             (error: unknown) => (error instanceof TowerError ? this.#refuse(error) : this.close()),
           );
+        if (writes.isFull) await written;
         return;
+      }
       case 'cover': {
         const ended = await writes.write(() => message.channels.map((each) => channels.cover(ownNodeId, each)));
         if (message.isLast) this.#send({ type: 'covered', height: follower.tip?.height ?? 0 });
