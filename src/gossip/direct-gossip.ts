@@ -14,6 +14,9 @@ export interface DirectGossipOptions {
   readonly onLie: (peer: NodeId) => void;
 }
 
+/** While so many messages of all peers wait, each peer may have only a few. */
+const CROWDED = { all: 4_096, each: 16 };
+
 /** Holds the messages of one peer that are not judged yet. */
 interface Queue {
   length: number;
@@ -32,6 +35,7 @@ interface Queue {
 export class DirectGossip {
   readonly #options: DirectGossipOptions;
   readonly #queues = new Map<NodeId, Queue>();
+  #waiting = 0;
 
   constructor(options: DirectGossipOptions) {
     this.#options = options;
@@ -41,8 +45,10 @@ export class DirectGossip {
   hear(message: Uint8Array, peer: NodeId): boolean {
     const { limits, mayForward } = this.#options;
     const queue = this.#queues.get(peer) ?? { length: 0, last: Promise.resolve(), isForgotten: false };
-    if (message.length > limits.maxMessageBytes || queue.length >= limits.maxDirectPerPeer || !mayForward(peer))
-      return false;
+    const isFull =
+      queue.length >= limits.maxDirectPerPeer || (this.#waiting >= CROWDED.all && queue.length >= CROWDED.each);
+    if (message.length > limits.maxMessageBytes || isFull || !mayForward(peer)) return false;
+    this.#waiting++;
     this.#queues.set(peer, queue);
     queue.length++;
     queue.last = queue.last.then(() => this.#judge(message, peer, queue));
@@ -57,6 +63,7 @@ export class DirectGossip {
 
   async #judge(message: Uint8Array, peer: NodeId, queue: Queue): Promise<void> {
     const verdict = queue.isForgotten ? 'ignore' : await this.#options.judge(message, peer);
+    this.#waiting--;
     if (--queue.length === 0) this.#queues.delete(peer);
     // gossipsub passes on and counts its own messages, so this is only for those that came over a link.
     if (verdict === 'accept') this.#options.onTrue(message);
