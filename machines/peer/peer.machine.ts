@@ -45,6 +45,8 @@ export interface PeerContext extends PeerInput {
 export type PeerEvent =
   | { readonly type: 'linkUp' }
   | { readonly type: 'linkDown' }
+  /** A message of the peer has arrived while others wait in one direction of the link. */
+  | { readonly type: 'linkBusy' }
   | { readonly type: 'connectFailed' }
   /** This node wants the connection: it has a channel with the peer, or the user asked. */
   | { readonly type: 'want' }
@@ -294,7 +296,17 @@ export const peerMachine = peerSetup.createMachine({
                 '(BOLT 1, "The ping and pong Messages")',
               on: {
                 message: { guard: 'isAwaitedPong', target: 'answered' },
+                linkBusy: 'delayed',
                 timer: { actions: 'dropSilent' },
+              },
+            },
+            delayed: {
+              description:
+                'The peer is alive, but the ping or its pong may wait behind other messages. The peer gets more time. ' +
+                '(BOLT 1, "The ping and pong Messages")',
+              on: {
+                message: { guard: 'isAwaitedPong', target: 'answered' },
+                timer: { target: 'pinged', actions: 'schedulePongTimeout' },
               },
             },
             answered: {

@@ -72,6 +72,7 @@ const paths = {
   'up.fresh': [{ type: 'linkUp' }, init()],
   'up.heard': [{ type: 'linkUp' }, init(), { type: 'timer' }],
   'up.pinged': [{ type: 'linkUp' }, init(), { type: 'timer' }, { type: 'timer' }],
+  'up.delayed': [{ type: 'linkUp' }, init(), { type: 'timer' }, { type: 'timer' }, { type: 'linkBusy' }],
   'up.answered': [{ type: 'linkUp' }, init(), { type: 'timer' }, { type: 'timer' }, pong(16)],
 } satisfies Record<string, PeerEvent[]>;
 
@@ -89,6 +90,7 @@ const name = ({ link }: Machine): string => (typeof link === 'string' ? link : `
 const events: Record<string, PeerEvent> = {
   linkUp: { type: 'linkUp' },
   linkDown: { type: 'linkDown' },
+  linkBusy: { type: 'linkBusy' },
   connectFailed: { type: 'connectFailed' },
   want: { type: 'want' },
   unwant: { type: 'unwant' },
@@ -150,6 +152,15 @@ const table: Record<State, Record<string, readonly [next: string, ...effects: st
     ping: ['up.pinged', 'send pong'],
     pong: ['up.answered'],
     update: ['up.pinged', 'deliver update_fee'],
+    linkBusy: ['up.delayed'],
+  },
+  'up.delayed': {
+    linkUp: ['initializing', 'peerDown', ...up],
+    linkDown: ['down', 'peerDown'],
+    timer: ['up.pinged', 'timer 30000'],
+    ping: ['up.delayed', 'send pong'],
+    pong: ['up.answered'],
+    update: ['up.delayed', 'deliver update_fee'],
   },
   'up.answered': {
     linkUp: ['initializing', 'peerDown', ...up],
