@@ -1,6 +1,8 @@
 import { encodeJson } from '../../protocols/json.ts';
 import type { NodeEvent } from '../api/events.ts';
 import type { Logger } from '../logging.ts';
+import { systemClock } from '../runtime/clock.ts';
+import { RateLimiter } from '../runtime/rate-limiter.ts';
 
 /** These events come often, and so are logged at level `debug` only. The event `payment` has what a purchase cost. */
 const DETAILS: ReadonlySet<NodeEvent['type']> = new Set(['block', 'htlc', 'message', 'purchase', 'sale']);
@@ -13,6 +15,9 @@ function isRoutine(event: NodeEvent): boolean {
   return event.type === 'invoice' && (event.status === 'open' || event.status === 'paid');
 }
 
+/** Anybody can connect and leave. So many of these events are logged at `info`. */
+const PEER_EVENTS = { burst: 1_000, perSecond: 1 };
+
 /** Logs the API's events. Changes of balances are details too. */
 export function eventLog(logger: Logger): (event: NodeEvent) => void {
   const states = new Map<string, string>();
@@ -24,7 +29,9 @@ export function eventLog(logger: Logger): (event: NodeEvent) => void {
       logger.info('the other payments and invoices that go well in this second are logged at level debug');
     return routine.count > ROUTINE_EVENTS_A_SECOND;
   };
+  const peerEvents = new RateLimiter(systemClock, PEER_EVENTS, 1);
   const isDetail = (event: NodeEvent): boolean => {
+    if (event.type === 'peer') return !peerEvents.take('all');
     if (isRoutine(event)) return isOneTooMany(event);
     if (event.type !== 'channel') return DETAILS.has(event.type);
     const { channelId, state, stateValue, connection, shortChannelId, error } = event;

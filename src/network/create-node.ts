@@ -14,6 +14,8 @@ import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import type { NodeId } from '../../protocols/units.ts';
 import { systemClock, type Clock } from '../runtime/clock.ts';
+import { Budget } from './budget.ts';
+import { guardConnection } from './connection-guard.ts';
 import { detouredTcp } from './detoured-tcp.ts';
 import type { Detours } from './detours.ts';
 import { dhtService } from './dht.ts';
@@ -65,12 +67,12 @@ const MAX_PENDING_INBOUND = 64;
  * @throws NetworkError `invalid_config`
  */
 export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<NodeServices>> {
-  const { limits, privateKey, liars } = options;
+  const { limits, privateKey, liars, clock = systemClock } = options;
   const isRefused = (peer: PeerId): boolean => {
     const nodeId = nodeIdOf(peer.toString());
     return nodeId === undefined || liars.isRefused(nodeId);
   };
-  const rate = new InboundRate(options.clock ?? systemClock, limits);
+  const rate = new InboundRate(clock, limits);
   const listen = options.listen.map(configuredAddress);
   const announce = options.announce.map(configuredAddress);
   const node: Libp2p<NodeServices> = await createLibp2p({
@@ -122,7 +124,30 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
       pubsub: gossipService(options.topic, liars, limits),
     },
   });
+  const budget = new Budget(limits);
+  node.addEventListener('connection:open', ({ detail: connection }) => {
+    const nodeId = nodeIdOf(connection.remotePeer.toString()) ?? '';
+    guardConnection(connection, { budget, clock, isKept: () => options.isKept(nodeId) });
+  });
+  forgetOldPeers(node, limits);
   return node;
+}
+
+/** Deletes the records that changed longest ago, except those of connected peers. */
+function forgetOldPeers(node: Libp2p, { maxKnownPeers }: NetworkLimits): void {
+  const known = new Map<string, PeerId>();
+  node.addEventListener('peer:update', ({ detail: { peer } }) => {
+    known.delete(peer.id.toString());
+    known.set(peer.id.toString(), peer.id);
+    for (const [key, peerId] of known) {
+      if (known.size <= maxKnownPeers) return;
+      if (node.getConnections(peerId).length > 0) continue;
+      known.delete(key);
+      node.peerStore.delete(peerId).catch(() => {
+        // The store is in memory, so it fails only while the node stops.
+      });
+    }
+  });
 }
 
 /** Whether a peer that dialled this node can stay. If all places are taken, another peer may have to leave for it. */

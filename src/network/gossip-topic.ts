@@ -11,9 +11,15 @@ import type { NetworkLimits } from './limits.ts';
 import type { GossipVerdict } from './network.ts';
 import { nodeIdOf } from './node-ids.ts';
 
+export const GOSSIP_PROTOCOL_PREFIX = '/meshsub/';
+
 /** The largest size of one RPC of gossipsub, and of everything that waits to be sent to one peer. */
 const MAX_RPC_BYTES = 4 * 1024 * 1024;
 const MAX_OUTBOUND_BYTES = 8 * 1024 * 1024;
+/** A message that waits for its verdict keeps its whole RPC in memory. All such RPCs together may have this size. */
+const MAX_WAITING_BYTES = 32 * 1024 * 1024;
+/** gossipsub remembers each message for two minutes, also a worthless one. Beyond this number it forgets them all. */
+export const MAX_REMEMBERED = 50_000;
 /** BOLT 1, "Lightning Message Format": every message starts with its 2-byte type. */
 const MIN_MESSAGE_BYTES = 2;
 /** The decay of peer scores, which gossipsub applies once per second. Its counters halve in a minute. */
@@ -87,6 +93,7 @@ export interface GossipTopicOptions {
   readonly topic: string;
   readonly limits: NetworkLimits;
   readonly liars: Pick<Liars, 'lied' | 'isDistrusted'>;
+  isKept(nodeId: NodeId): boolean;
   onGossip(message: Uint8Array, from: NodeId): Promise<GossipVerdict>;
 }
 
@@ -94,6 +101,7 @@ export interface GossipTopicOptions {
 interface InsideGossipsub {
   readonly seenCache: { readonly entries: Map<string, unknown> };
   readonly fastMsgIdCache: { readonly entries: Map<string, unknown> };
+  readonly score: { readonly deliveryRecords: { readonly records: Map<string, unknown>; clear(): void } };
 }
 
 /**
@@ -107,6 +115,9 @@ export class GossipTopic {
   readonly #options: GossipTopicOptions;
   readonly #turns: (() => void)[] = [];
   readonly #pendingOf = new Map<NodeId, number>();
+  /** The number of waiting messages in each RPC. */
+  readonly #pendingIn = new Map<ArrayBufferLike, number>();
+  #pendingBytes = 0;
   #pending = 0;
   #running = 0;
 
@@ -117,6 +128,7 @@ export class GossipTopic {
   start(): void {
     const { pubsub, topic, liars } = this.#options;
     pubsub.topicValidators.set(topic, async (peer, { data }) => {
+      this.#limitMemory();
       const from = nodeIdOf(peer.toString());
       if (from === undefined) return TopicValidatorResult.Reject;
       const verdict = await this.#validate(data, from);
@@ -145,6 +157,21 @@ export class GossipTopic {
     for (const { entries } of [seenCache, fastMsgIdCache]) entries.delete(id);
   }
 
+  /** A true message that comes again after this is judged again, and goes no further, since the node knows it. */
+  #limitMemory(): void {
+    const { seenCache, fastMsgIdCache, score } = this.#inside;
+    if (Math.max(seenCache.entries.size, score.deliveryRecords.records.size) < MAX_REMEMBERED) return;
+    for (const memory of [seenCache.entries, fastMsgIdCache.entries, score.deliveryRecords]) memory.clear();
+  }
+
+  /** Strangers get no more room once half of it is taken. */
+  #hasRoom(from: NodeId): boolean {
+    const { limits, isKept } = this.#options;
+    if ((this.#pendingOf.get(from) ?? 0) >= limits.maxGossipQueuePerPeer) return false;
+    const taken = Math.max(this.#pending / limits.maxGossipQueue, this.#pendingBytes / MAX_WAITING_BYTES);
+    return taken < 0.5 || (taken < 1 && isKept(from));
+  }
+
   get #inside(): InsideGossipsub {
     return this.#options.pubsub as unknown as InsideGossipsub;
   }
@@ -154,10 +181,8 @@ export class GossipTopic {
     if (this.#options.liars.isDistrusted(from)) return 'later';
     if (message.length < MIN_MESSAGE_BYTES || message.length > MAX_BOLT_MESSAGE_BYTES) return 'reject';
     const { limits, liars, onGossip } = this.#options;
-    const pendingOfPeer = this.#pendingOf.get(from) ?? 0;
-    if (pendingOfPeer >= limits.maxGossipQueuePerPeer || this.#pending >= limits.maxGossipQueue) return 'later';
-    this.#pendingOf.set(from, pendingOfPeer + 1);
-    this.#pending += 1;
+    if (!this.#hasRoom(from)) return 'later';
+    this.#count(from, message, 1);
     if (this.#running < limits.gossipConcurrency) {
       this.#running += 1;
     } else {
@@ -170,21 +195,28 @@ export class GossipTopic {
       // An earlier message may have shown meanwhile that the peer lies.
       if (liars.isDistrusted(from)) return 'later';
       // The message is copied, since the data is a view into the buffer that it arrived in.
-      return await onGossip(message.slice(), from);
+      return await onGossip(new Uint8Array(message), from);
     } finally {
-      this.#done(from);
+      this.#count(from, message, -1);
       const next = this.#turns.shift();
       if (next === undefined) this.#running -= 1;
       else next();
     }
   }
 
-  #done(from: NodeId): void {
-    this.#pending -= 1;
-    const left = (this.#pendingOf.get(from) ?? 1) - 1;
-    if (left === 0) this.#pendingOf.delete(from);
-    else this.#pendingOf.set(from, left);
+  #count(from: NodeId, { buffer }: Uint8Array, change: 1 | -1): void {
+    this.#pending += change;
+    addTo(this.#pendingOf, from, change);
+    if (this.#pendingIn.has(buffer)) this.#pendingBytes -= buffer.byteLength;
+    addTo(this.#pendingIn, buffer, change);
+    if (this.#pendingIn.has(buffer)) this.#pendingBytes += buffer.byteLength;
   }
+}
+
+function addTo<Key>(counts: Map<Key, number>, key: Key, change: number): void {
+  const count = (counts.get(key) ?? 0) + change;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
 }
 
 const verdicts: Record<GossipVerdict, TopicValidatorResult> = {

@@ -13,7 +13,7 @@ import { deadline } from './deadline.ts';
 import type { Detours } from './detours.ts';
 import { dialPeer } from './dial-peer.ts';
 import { NetworkError } from './errors.ts';
-import { GossipTopic } from './gossip-topic.ts';
+import { GOSSIP_PROTOCOL_PREFIX, GossipTopic } from './gossip-topic.ts';
 import { abortConnection, closeConnections } from './hang-up.ts';
 import { Liars } from './liars.ts';
 import { defaultMeshLimits } from './limits.ts';
@@ -48,7 +48,6 @@ const MAX_CHANNEL_STREAMS = 2;
 const MAX_SYNC_STREAMS_PER_PEER = 2;
 /** The number of attempts within one connect, if the connection ends before the link is up. */
 const MAX_LINK_ATTEMPTS = 3;
-const GOSSIP_PROTOCOL_PREFIX = '/meshsub/';
 
 /**
  * Makes the mesh over libp2p. Its peer ids are the node ids, and its channel streams carry BOLT messages.
@@ -135,6 +134,7 @@ class Libp2pNetwork implements Network {
       topic,
       limits,
       liars: this.#liars,
+      isKept,
       onGossip: (message, from) => handlers.onGossip(message, from),
     });
     const running: Running = { node, links, gossip, handlers };
@@ -260,7 +260,8 @@ class Libp2pNetwork implements Network {
     const nodeId = nodeIdOf(connection.remotePeer.toString());
     if (nodeId === undefined || links.connection(nodeId) === undefined) {
       stream.abort(new Error('only peers with a link may sync'));
-    } else if (this.#syncStreams >= this.#limits.maxSyncStreams) {
+    } else if (this.#syncStreams >= this.#limits.maxSyncStreams * (handlers.isKept(nodeId) ? 2 : 1)) {
+      // Strangers cannot take the places of peers with channels.
       stream.abort(new Error('too many are syncing'));
     } else {
       this.#syncStreams += 1;

@@ -6,6 +6,8 @@ export interface NetworkLimits {
   readonly maxConnections: number;
   /** The connections of one peer: two after simultaneous dials, and one more while a dead one is not yet noticed. */
   readonly maxConnectionsPerPeer: number;
+  /** The peers whose records libp2p keeps. It would keep all that it has ever heard of, and node ids cost nothing. */
+  readonly maxKnownPeers: number;
   /** New inbound connections per second from this machine, which all nodes of a cluster share. */
   readonly maxInboundPerSecond: number;
   /**
@@ -17,6 +19,12 @@ export interface NetworkLimits {
   readonly inboundPerHost: Rate;
   /** The bytes that may be queued for one peer before it is disconnected. */
   readonly maxQueuedBytes: number;
+  /**
+   * The bytes that may be queued for all peers with channels, and for all others. Beyond a sum, the peer with the most is
+   * disconnected. The buffers of libp2p below the links have the same sums again.
+   */
+  readonly maxHeldForKept: number;
+  readonly maxHeldForStrangers: number;
   /** The time that a connect may take in all, and the part of it for finding the peer's addresses. */
   readonly connectTimeoutMs: number;
   readonly lookupTimeoutMs: number;
@@ -54,11 +62,14 @@ export interface NetworkLimits {
 export const defaultNetworkLimits: NetworkLimits = {
   maxConnections: 300,
   maxConnectionsPerPeer: 4,
+  maxKnownPeers: 2_000,
   maxInboundPerSecond: 64,
   inboundPerNeighbour: { burst: 64, perSecond: 16 },
   inboundPerHost: { burst: 64, perSecond: 8 },
   maxGossipPeersPerHost: 64,
   maxQueuedBytes: 8 * 1024 * 1024,
+  maxHeldForKept: 128 * 1024 * 1024,
+  maxHeldForStrangers: 32 * 1024 * 1024,
   connectTimeoutMs: 10_000,
   lookupTimeoutMs: 5_000,
   handshakeTimeoutMs: 5_000,

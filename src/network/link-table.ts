@@ -3,6 +3,7 @@ import { CODE_P2P } from '@multiformats/multiaddr';
 import { CHANNEL_PROTOCOL } from '../../protocols/ids.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import type { Clock } from '../runtime/clock.ts';
+import { Budget } from './budget.ts';
 import { NetworkError, messageOf } from './errors.ts';
 import { FrameCodec } from './framing.ts';
 import { abortConnection } from './hang-up.ts';
@@ -51,11 +52,13 @@ interface Peer {
 export class LinkTable {
   readonly #options: LinkTableOptions;
   readonly #peers = new Map<NodeId, Peer>();
+  readonly #budget: Budget;
   #lastSequence = 0n;
   #stopped = false;
 
   constructor(options: LinkTableOptions) {
     this.#options = options;
+    this.#budget = new Budget(options.limits);
   }
 
   /** Returns the connection of the link to a peer, or undefined if there is no link. */
@@ -79,7 +82,7 @@ export class LinkTable {
   /** Takes a channel stream that a peer has opened. */
   accept(nodeId: NodeId, stream: Stream, connection: Connection): void {
     const { clock, limits } = this.#options;
-    const link = this.#newLink(stream);
+    const link = this.#newLink(nodeId, stream);
     const cancel = clock.setTimer(limits.handshakeTimeoutMs, () => link.abort('no hello in time'));
     link.onEnd = cancel;
     link.onMessage = (hello) => {
@@ -134,10 +137,13 @@ export class LinkTable {
     await Promise.all(this.linked().map((nodeId) => this.close(nodeId, 'stopped')));
   }
 
-  #newLink(stream: Stream): PeerLink {
-    const { maxQueuedBytes } = this.#options.limits;
+  #newLink(nodeId: NodeId, stream: Stream): PeerLink {
+    const { limits, handlers } = this.#options;
     return new PeerLink(new StreamPipe(stream), new FrameCodec(), {
-      maxQueuedBytes,
+      maxQueuedBytes: limits.maxQueuedBytes,
+      budget: this.#budget,
+      isKept: () => handlers.isKept(nodeId),
+      inbound: stream.direction === 'inbound',
       onMessage: () => {},
       onEnd: () => {},
     });
@@ -152,7 +158,7 @@ export class LinkTable {
         stream.abort(new Error('the pair has a link'));
         return;
       }
-      const link = this.#newLink(stream);
+      const link = this.#newLink(nodeId, stream);
       own.link = link;
       link.onMessage = (answer) => this.#onAnswer(nodeId, peer, link, connection, answer);
       link.onEnd = (code, detail) => {

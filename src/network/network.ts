@@ -56,7 +56,7 @@ export interface NetworkHandlers {
    * other reasons. If not, its connection is closed, and it is refused for that time.
    */
   onGossipDistrusted(nodeId: NodeId): boolean;
-  /** Whether the node has a channel with the peer. Such a peer always gets a place. */
+  /** Whether the node has a channel with the peer. Such a peer always gets a place, and shares no limit with strangers. */
   isKept(nodeId: NodeId): boolean;
   /** Answers a peer's query or `gossip_timestamp_filter` with a stream of BOLT 7 messages. */
   onSyncRequest(from: NodeId, request: Uint8Array): AsyncIterable<Uint8Array>;

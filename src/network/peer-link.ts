@@ -1,10 +1,17 @@
 import { concat } from 'uint8arrays/concat';
+import { Budget, type Spender } from './budget.ts';
 import type { BytePipe } from './byte-pipe.ts';
 import { messageOf } from './errors.ts';
 import type { MessageCodec } from './message-codec.ts';
 
-/** The number of messages that are delivered at once, before other peers, timers and the disk have time. */
-const MESSAGES_PER_TURN = 256;
+/**
+ * A stranger that dialled this node is not read while more bytes than this wait for it, so it cannot ask for more.
+ * Gossip and onion messages stop below this size. The side that dialled always reads on, since two sides that both
+ * waited would wait forever.
+ */
+export const MAX_UNREAD_BYTES = 512 * 1024;
+/** So many waiting writes are joined into one, since each takes more memory than a short message has bytes. */
+const MAX_WAITING_WRITES = 256;
 /** The time that a peer has to accept everything that was sent to it when we hang up. */
 const CLOSE_TIMEOUT_MS = 2_000;
 
@@ -27,6 +34,12 @@ export type LinkEndCode =
 
 export interface PeerLinkOptions {
   readonly maxQueuedBytes: number;
+  /** The budget that the link shares with the others of its network. By default it has one of its own. */
+  readonly budget?: Budget;
+  /** Whether the node has a channel with the peer. */
+  readonly isKept?: () => boolean;
+  /** Whether the peer dialled. */
+  readonly inbound?: boolean;
   /**
    * Takes one message. The next one waits while the returned promise is pending. This handler may be replaced at any
    * time.
@@ -42,8 +55,8 @@ export interface PeerLinkOptions {
  * Carries BOLT messages in both directions over one pipe, in the form of its codec.
  *
  * Outgoing messages of one turn leave in one write. While the pipe is full, they wait here, up to a limit. Incoming
- * messages are delivered in order, some at a time. While the receiver is busy the pipe is paused, so the peer slows
- * down and little waits here. What arrived before the peer closed is still delivered, and then the end is reported.
+ * messages are delivered in order, as many at a time as the budget allows. While the receiver is busy the pipe is
+ * paused, so the peer slows down and little waits here. What arrived before the peer closed is still delivered, and then the end is reported.
  */
 export class PeerLink {
   onMessage: PeerLinkOptions['onMessage'];
@@ -51,11 +64,16 @@ export class PeerLink {
   readonly #pipe: BytePipe;
   readonly #codec: MessageCodec;
   readonly #maxQueuedBytes: number;
+  readonly #budget: Budget;
+  readonly #spender: Spender;
+  readonly #inbound: boolean;
   #outgoing: Uint8Array[] = [];
   #outgoingBytes = 0;
   #flushScheduled = false;
   /** Whether the receiver is busy, or other peers have their turn. */
   #waiting = false;
+  /** Ends the wait for a stranger that does not read. */
+  #wake = (): void => {};
   /** Set when the peer has ended the stream. What it sent before is still being delivered. */
   #peerEnded: { readonly code: LinkEndCode; readonly detail: string } | undefined;
   #ended = false;
@@ -64,10 +82,20 @@ export class PeerLink {
     this.#pipe = pipe;
     this.#codec = codec;
     this.#maxQueuedBytes = options.maxQueuedBytes;
+    this.#budget = options.budget ?? new Budget();
+    this.#inbound = options.inbound ?? false;
+    this.#spender = {
+      isKept: options.isKept ?? (() => false),
+      heldBytes: () => this.queuedBytes,
+      drop: (detail) => this.#failSending('outgoing_queue_full', detail),
+    };
     this.onMessage = (message) => options.onMessage(message);
     this.onEnd = (code, detail) => options.onEnd(code, detail);
     pipe.listen({
-      onDrain: () => this.#flush(),
+      onDrain: () => {
+        this.#flush();
+        this.#wake();
+      },
       onRemoteClose: () => this.#peerEnds('closed_by_peer', 'the peer closed the stream'),
       onEnd: (detail) => this.#peerEnds('connection_lost', detail),
       onData: (chunk) => {
@@ -118,27 +146,32 @@ export class PeerLink {
     this.#ended = true;
     try {
       this.#write();
+      // A paused pipe would not notice that the peer has closed its side.
+      this.#pipe.resume();
       await this.#pipe.close(CLOSE_TIMEOUT_MS);
     } catch {
       // The peer did not take it in time, or the connection is gone. The link ends either way.
     }
-    this.#pipe.abort('closed');
+    this.abort('closed');
   }
 
   /** Ends the link at once. Messages that have not left are lost, nothing more is delivered, and no end is reported. */
   abort(reason: string): void {
     this.#ended = true;
     this.#outgoing = [];
+    this.#outgoingBytes = 0;
+    this.#budget.release(this.#spender);
     this.#pipe.abort(reason);
   }
 
   #flush(): void {
-    if (this.#ended || this.#pipe.isFull) return;
+    if (this.#ended) return;
     try {
-      this.#write();
+      if (!this.#pipe.isFull || this.#outgoing.length >= MAX_WAITING_WRITES) this.#write();
     } catch (error) {
       this.#peerEnds('connection_lost', messageOf(error));
     }
+    if (!this.#ended) this.#budget.hold(this.#spender);
   }
 
   #write(): void {
@@ -151,7 +184,11 @@ export class PeerLink {
   }
 
   #handOn(): void {
-    for (let count = 0; !this.#ended && !this.#waiting; count++) {
+    while (!this.#ended && !this.#waiting) {
+      if (this.#isUnread) {
+        this.#waitFor(this.#drained());
+        return;
+      }
       let message: Uint8Array | undefined;
       try {
         message = this.#codec.next();
@@ -164,13 +201,28 @@ export class PeerLink {
         return;
       }
       try {
+        const before = this.#outgoingBytes;
         const busy = this.onMessage(message);
-        if (busy instanceof Promise) this.#waitFor(busy);
-        else if (count >= MESSAGES_PER_TURN) this.#waitFor(nextTurn());
+        // A short ping may cost a long pong.
+        const spent = this.#budget.spend(this.#spender, message.length + Math.max(0, this.#outgoingBytes - before));
+        if (busy instanceof Promise) this.#waitFor(busy.then(() => spent));
+        else if (spent !== undefined) this.#waitFor(spent);
       } catch (error) {
         this.#fail('handler_failed', error);
       }
     }
+  }
+
+  /** Whether the peer has to take what waits for it before it is read again: see `MAX_UNREAD_BYTES`. */
+  get #isUnread(): boolean {
+    if (!this.#inbound || this.#peerEnded !== undefined) return false;
+    return this.queuedBytes > MAX_UNREAD_BYTES && !this.#spender.isKept();
+  }
+
+  /** Resolves when the peer has taken enough. A pipe writes some time after its event, hence the turn in between. */
+  async #drained(): Promise<void> {
+    for (await nextTurn(); !this.#ended && this.#isUnread; await nextTurn())
+      await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 
   #waitFor(busy: Promise<void>): void {
@@ -199,13 +251,15 @@ export class PeerLink {
   #peerEnds(code: LinkEndCode, detail: string): void {
     if (this.#ended || this.#peerEnded !== undefined) return;
     this.#peerEnded = { code, detail };
+    this.#wake();
     if (!this.#waiting) this.#handOn();
   }
 
   /** The end is reported later, since handlers never run inside a call to the network. */
   #failSending(code: LinkEndCode, detail: string): void {
+    const wasClosed = this.#ended;
     this.abort(`${code}: ${detail}`);
-    queueMicrotask(() => this.onEnd(code, detail));
+    if (!wasClosed) queueMicrotask(() => this.onEnd(code, detail));
   }
 
   #fail(code: LinkEndCode, error: unknown): void {

@@ -38,7 +38,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
   return {
     send: (nodeId, messages) => peers.send(nodeId, messages),
     disconnect(nodeId, reason) {
-      options.logger.warn({ peer: nodeId }, `closing the connection: ${reason}`);
+      parts.peerLog(nodeId)?.warn({ peer: nodeId }, `closing the connection: ${reason}`);
       void peers.disconnect(nodeId, reason);
       // If a channel refused the peer's feerate by an old estimate, it takes it on the next connection.
       parts.feeEstimate.refresh();
@@ -179,15 +179,14 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
 
 /** Passes on what peers send, and that they come and go. */
 export function peerHandlers(parts: NodeParts): PeerHandlers {
-  const { channels, dispatcher, opener, accepter, peers, peerStreams, gossip, updates, backups, options } = parts;
-  const { clock, logger, events } = options;
+  const { channels, backlog, peerLog, opener, accepter, peers, peerStreams, gossip, updates, backups } = parts;
+  const { clock, events } = parts.options;
   return new PeerRouter({
     channels,
-    dispatcher,
+    backlog,
+    peerLog,
     opener,
     accepter,
-    clock,
-    logger,
     featuresWith: (nodeId) => peers.channelFeatures(nodeId),
     send: (nodeId, messages) => peers.send(nodeId, messages),
     // A Lightning peer sends all of its gossip over this link. Any peer sends its `channel_update` of a private channel
@@ -211,15 +210,21 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
 
 /** Passes on what the network reports to the parts that it concerns. */
 export function networkHandlers(parts: NodeParts): NetworkHandlers {
-  const { peers, gossip } = parts;
+  const { peers, gossip, backlog, isKept } = parts;
   return {
     onPeerConnected: (nodeId, info) => peers.linkUp(nodeId, info),
     onPeerAddress: (nodeId, address) => peers.addressSaid(nodeId, address),
     onPeerDisconnected: (nodeId, reason) => peers.linkDown(nodeId, reason),
-    onMessage: (nodeId, bytes) => peers.message(nodeId, bytes),
+    onMessage(nodeId, bytes) {
+      peers.message(nodeId, bytes);
+      const pause = backlog.waitFor(nodeId);
+      // While the link is paused, a pong waits behind the peer's messages. A ping may wait behind those of this node.
+      if (pause !== undefined || parts.options.network.queuedBytes(nodeId) > 0) peers.linkBusy(nodeId);
+      return pause;
+    },
     onGossip: (message, from) => gossip.onGossip(message, from),
     onGossipDistrusted: (nodeId) => keepsLiar(parts, nodeId),
-    isKept: (nodeId) => peers.isWanted(nodeId),
+    isKept,
     onSyncRequest: (from, request) => gossip.onSyncRequest(from, request),
   };
 }
@@ -228,9 +233,9 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
  * BOLT 7 lets a node close the connection to a peer that sends forged gossip. A peer with a channel is kept, since
  * money is at stake in the channel.
  */
-function keepsLiar({ gossip, channels, options: { logger } }: NodeParts, nodeId: NodeId): boolean {
+function keepsLiar({ gossip, channels, peerLog }: NodeParts, nodeId: NodeId): boolean {
   gossip.peerDistrusted(nodeId);
   const isKept = [...channels.all()].some(({ data }) => hexOf(data.remoteNodeId) === nodeId);
-  if (!isKept) logger.warn({ nodeId }, 'closing the connection to a peer that sent forged gossip');
+  if (!isKept) peerLog(nodeId)?.warn({ nodeId }, 'closing the connection to a peer that sent forged gossip');
   return isKept;
 }

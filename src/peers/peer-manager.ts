@@ -10,9 +10,11 @@ import {
   WireError,
   type Message,
 } from '../../protocols/wire/messages.ts';
+import type { PeerLog } from './peer-log.ts';
 import { Peer, type PeerHandlers, type PeerInfo, type PeerOptions } from './peer.ts';
 
 export interface PeerManagerOptions extends PeerOptions {
+  readonly peerLog: PeerLog;
   /** Called when the manager forgets a peer that nothing needs any more. */
   readonly onForgotten?: (nodeId: NodeId) => void;
 }
@@ -159,6 +161,11 @@ export class PeerManager {
     this.#forgetIfIdle(peer);
   }
 
+  /** Notes that the peer's messages arrive, but that others wait in one direction of the link. */
+  linkBusy(nodeId: NodeId): void {
+    this.#peers.get(nodeId)?.linkBusy();
+  }
+
   message(nodeId: NodeId, bytes: Uint8Array): void {
     const peer = this.#peers.get(nodeId);
     if (peer === undefined) return;
@@ -185,8 +192,8 @@ export class PeerManager {
   #refuse(nodeId: NodeId, error: unknown): void {
     if (error instanceof UnknownMessageError && error.ignorable) return;
     if (!(error instanceof WireError)) throw error;
-    const { logger, network } = this.#options;
-    logger.warn({ peer: nodeId, code: error.code }, `closing the connection: ${error.message}`);
+    const { peerLog, network } = this.#options;
+    peerLog(nodeId)?.warn({ peer: nodeId, code: error.code }, `closing the connection: ${error.message}`);
     const data = fromString(error.message.replace(/[^\x20-\x7e]/g, '?').slice(0, MAX_WARNING_BYTES), 'ascii');
     network.send(nodeId, [encodeMessage({ type: 'warning', channelId: ALL_CHANNELS, data })]);
     void this.disconnect(nodeId, error.message);

@@ -175,6 +175,12 @@ export class Peer {
     this.#send({ type: 'linkDown' });
   }
 
+  linkBusy(): void {
+    // This is called for many messages, and concerns one state only.
+    const { link } = this.#actor.getSnapshot().value;
+    if (typeof link === 'object' && link.up === 'pinged') this.#send({ type: 'linkBusy' });
+  }
+
   addressSaid(address: string): void {
     this.addresses.noteSaid(address);
     this.#saveAddresses();

@@ -39,6 +39,9 @@ interface Work {
   readonly discarded?: (error: unknown) => void;
   readonly isRetry?: boolean;
   readonly mayWait?: boolean;
+  readonly isUrgent?: boolean;
+  /** Urgent work does not pass this event. It may say that a channel must not broadcast its commitment. */
+  readonly isBarrier?: boolean;
 }
 
 /** This limit bounds how long a commit is delayed while peers keep sending. */
@@ -80,7 +83,7 @@ export class Dispatcher {
   }
 
   submit(event: TurnEvent): void {
-    this.#enqueue({ run: (turn) => turn.dispatch(event) });
+    this.#enqueue({ run: (turn) => turn.dispatch(event), isBarrier: true });
   }
 
   /** Queues work that decides within the turn which events to dispatch. */
@@ -94,8 +97,11 @@ export class Dispatcher {
    * `work` must throw before it changes anything.
    *
    * Requests that `mayWait` keep their order among themselves. In a burst of them, other events go first.
+   *
+   * Work that `isUrgent`, such as a block, goes first if the next turn is full without it. It passes the messages of
+   * peers, as it would if the network were slower, but no event of `submit` and no other urgent work.
    */
-  inTurn<T>(work: (turn: Turn) => T, { mayWait = false } = {}): Promise<T> {
+  inTurn<T>(work: (turn: Turn) => T, { mayWait = false, isUrgent = false } = {}): Promise<T> {
     return new Promise((resolve, reject) => {
       const run = (turn: Turn): void => {
         let result: T;
@@ -108,7 +114,7 @@ export class Dispatcher {
         }
         turn.afterCommit(() => resolve(result));
       };
-      this.#enqueue({ run, mayWait, discarded: (error) => reject(new TurnDiscardedError(error)) });
+      this.#enqueue({ run, mayWait, isUrgent, discarded: (error) => reject(new TurnDiscardedError(error)) });
     });
   }
 
@@ -125,7 +131,14 @@ export class Dispatcher {
       work.discarded?.(new RunnelError('node_stopping', 'the node is stopping'));
       return;
     }
-    this.#queue.push(work);
+    if (work.isUrgent === true && this.#queue.length >= MAX_EVENTS_PER_TURN) {
+      const last = this.#queue.findLastIndex(({ isBarrier, isRetry, isUrgent }) =>
+        [isBarrier, isRetry, isUrgent].includes(true),
+      );
+      this.#queue.splice(last + 1, 0, work);
+    } else {
+      this.#queue.push(work);
+    }
     this.#scheduleDrain();
   }
 

@@ -20,11 +20,17 @@ const MAX_UNTOLD = 10_000;
  * nodes drop the update of an unknown channel, and lnd does not ask for the updates of a known one.
  */
 export class GossipOutbox {
+  readonly #mayHold: (count: number) => boolean;
   #hasOwn = false;
   #filter: { readonly first: number; readonly end: number } | undefined;
   readonly #waiting = new Map<string, Uint8Array>();
   /** Channels whose announcement the peer did not get, since it did not want it then or there was no room. */
   readonly #untold = new Set<bigint>();
+
+  /** `mayHold` says whether so many messages may wait, considering the outboxes of other peers. */
+  constructor(mayHold: (count: number) => boolean = () => true) {
+    this.#mayHold = mayHold;
+  }
 
   /** BOLT 7, "The `gossip_timestamp_filter` Message": a new filter replaces the earlier one. */
   setFilter({ firstTimestamp, timestampRange }: MessageOf<'gossip_timestamp_filter'>): void {
@@ -97,7 +103,8 @@ export class GossipOutbox {
   /** Adds all messages or none, and returns whether it did. There is always room for this node's own messages. */
   #put(messages: readonly Gossip[], isOwn: boolean): boolean {
     const added = messages.filter((gossip) => !this.#waiting.has(subjectOf(gossip)));
-    if (!isOwn && this.#waiting.size + added.length > MAX_WAITING) return false;
+    const count = this.#waiting.size + added.length;
+    if (!isOwn && added.length > 0 && (count > MAX_WAITING || !this.#mayHold(count))) return false;
     for (const gossip of messages) this.#putOne(gossip);
     return true;
   }

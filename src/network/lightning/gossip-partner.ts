@@ -19,6 +19,8 @@ export interface GossipPartnerOptions {
   readonly chainHash: Uint8Array;
   /** Whether the peer's gossip is believed. */
   readonly isHeard: () => boolean;
+  /** Whether so many news may wait for the peer. */
+  readonly mayHold?: (count: number) => boolean;
   /** Resolves when this partner may send its next batch. Partners take turns. */
   readonly turn: () => Promise<void>;
   /** Answers a query as `NetworkHandlers.onSyncRequest` does. */
@@ -27,7 +29,7 @@ export interface GossipPartnerOptions {
 
 /** The bytes that are sent to one peer at once, and that may wait before them. Channel messages use the same link. */
 const BATCH_BYTES = 32 * 1024;
-const HIGH_WATER_BYTES = 256 * 1024;
+const HIGH_WATER_BYTES = 64 * 1024;
 const ROOM_INTERVAL_MS = 20;
 /**
  * The number of a peer's queries that may wait for their answers. BOLT 7 lets a peer send one query at a time, and
@@ -50,7 +52,7 @@ const requests = new Set<number>([
  */
 export class GossipPartner {
   readonly #options: GossipPartnerOptions;
-  readonly #outbox = new GossipOutbox();
+  readonly #outbox: GossipOutbox;
   /** The latest question. Its answers may still arrive when nobody waits for them any more. */
   #question: GossipQuestion | undefined;
   /** Resolves when the question before has ended. BOLT 7 lets a node ask only one at a time. */
@@ -62,6 +64,7 @@ export class GossipPartner {
 
   constructor(options: GossipPartnerOptions) {
     this.#options = options;
+    this.#outbox = new GossipOutbox(options.mayHold);
   }
 
   /**

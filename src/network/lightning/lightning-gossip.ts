@@ -15,8 +15,11 @@ export interface LightningGossipOptions {
   readonly clock: Clock;
   readonly limits: NetworkLimits;
   readonly liars: Liars;
-  readonly handlers: Pick<NetworkHandlers, 'onSyncRequest'>;
+  readonly handlers: Pick<NetworkHandlers, 'onSyncRequest' | 'isKept'>;
 }
+
+/** So many news may wait for all strangers together. Each has an equal part. */
+const MAX_WAITING_FOR_STRANGERS = 300_000;
 
 /**
  * Gossip over Lightning links (BOLT 7): filters and queries in both directions, and news that are passed on in flushes.
@@ -44,6 +47,7 @@ export class LightningGossip {
       limits,
       chainHash,
       isHeard: () => !liars.isDistrusted(nodeId),
+      mayHold: (count) => count * this.#partners.size <= MAX_WAITING_FOR_STRANGERS || handlers.isKept(nodeId),
       turn: () => this.#turns.next(),
       answer: (request) => handlers.onSyncRequest(nodeId, request),
     });

@@ -6,6 +6,7 @@ import { bytesOf } from '../../../protocols/hex.ts';
 import type { StaticKey } from '../../../protocols/noise/handshake.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import { Budget } from '../budget.ts';
 import { deadline } from '../deadline.ts';
 import type { Detours } from '../detours.ts';
 import { messageOf, NetworkError } from '../errors.ts';
@@ -51,12 +52,14 @@ export class LightningLinks {
   readonly #dials = new Map<NodeId, Promise<void>>();
   readonly #servers: Server[] = [];
   readonly #strangers: Strangers;
+  readonly #budget: Budget;
   readonly #stopping = new AbortController();
 
   constructor(options: LightningLinksOptions) {
     const { clock, limits } = options;
     this.#options = options;
     this.#strangers = new Strangers(new InboundRate(clock, limits));
+    this.#budget = new Budget(limits);
     setMaxListeners(0, this.#stopping.signal);
   }
 
@@ -174,6 +177,9 @@ export class LightningLinks {
     this.#reportLeft(nodeId);
     const link = new PeerLink(pipe, codec, {
       maxQueuedBytes: limits.maxQueuedBytes,
+      budget: this.#budget,
+      isKept: () => handlers.isKept(nodeId),
+      inbound,
       onMessage: (message) => handlers.onMessage(nodeId, message),
       onEnd: (code, detail) => this.#onLinkEnd(nodeId, link, code, detail),
     });

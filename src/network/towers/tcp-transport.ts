@@ -5,6 +5,7 @@ import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import type { StaticKey } from '../../../protocols/noise/handshake.ts';
 import type { TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import { Budget } from '../budget.ts';
 import { deadline } from '../deadline.ts';
 import { messageOf, NetworkError } from '../errors.ts';
 import { InboundRate } from '../inbound-rate.ts';
@@ -12,7 +13,7 @@ import { acceptWithAny, dial, type SecureSocket } from '../lightning/secure-sock
 import { Strangers } from '../lightning/strangers.ts';
 import { addressOf, listenAt } from '../lightning/tcp-server.ts';
 import { defaultNetworkLimits as limits } from '../limits.ts';
-import { PeerLink } from '../peer-link.ts';
+import { PeerLink, type PeerLinkOptions } from '../peer-link.ts';
 import type { ConnectionTaker, ListenOptions, TowerConnection, TowerListener, TowerTransport } from './transport.ts';
 
 /** Connects towers and their clients by BOLT 8 over TCP. Strangers meet the same limits as at a node's port. */
@@ -46,6 +47,7 @@ export class TcpTowerTransport implements TowerTransport {
     const strangers = new Strangers(new InboundRate(this.#clock, limits));
     const stopping = new AbortController();
     setMaxListeners(0, stopping.signal);
+    const shared = { budget: new Budget(), inbound: true };
     const connections = new Set<TowerConnection>();
     const admit = async (socket: Socket): Promise<void> => {
       socket.on('error', () => {});
@@ -56,7 +58,8 @@ export class TcpTowerTransport implements TowerTransport {
       limit.clear();
       strangers.leaves(socket);
       if (secure === undefined || stopping.signal.aborted) return void socket.destroy();
-      const connection = connect(secure, (each) => options.onConnection(each, secure.key, bytesOf(secure.nodeId)));
+      const take: ConnectionTaker = (each) => options.onConnection(each, secure.key, bytesOf(secure.nodeId));
+      const connection = connect(secure, take, shared);
       connections.add(connection);
       socket.on('close', () => connections.delete(connection));
     };
@@ -73,8 +76,13 @@ export class TcpTowerTransport implements TowerTransport {
   }
 }
 
-function connect({ pipe, codec }: SecureSocket, take: ConnectionTaker): TowerConnection {
+function connect(
+  { pipe, codec }: SecureSocket,
+  take: ConnectionTaker,
+  shared: Pick<PeerLinkOptions, 'budget' | 'inbound'> = {},
+): TowerConnection {
   const link: PeerLink = new PeerLink(pipe, codec, {
+    ...shared,
     maxQueuedBytes: limits.maxQueuedBytes,
     onMessage: (message) => handlers.onMessage(message),
     onEnd: (code, detail) => handlers.onEnd(code === 'closed_by_peer' ? 'it hung up' : detail),

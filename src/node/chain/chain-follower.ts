@@ -114,7 +114,7 @@ export class ChainFollower {
   async #inLastingTurn(work: (turn: Turn) => void): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#options.dispatcher.inTurn(work);
+        await this.#options.dispatcher.inTurn(work, { isUrgent: true });
         return;
       } catch (error) {
         if (!(error instanceof TurnDiscardedError) || attempt === MAX_ATTEMPTS) throw error;

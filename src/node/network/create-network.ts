@@ -1,6 +1,9 @@
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Announcer } from '../../gossip/announcer.ts';
 import { GossipService } from '../../gossip/gossip-service.ts';
+import { Backlog } from '../../peers/backlog.ts';
+import { peerLog, type PeerLog } from '../../peers/peer-log.ts';
 import { PeerManager } from '../../peers/peer-manager.ts';
 import { PeerStore } from '../../peers/peer-store.ts';
 import { ChannelGraph } from '../../routing/graph/channel-graph.ts';
@@ -27,6 +30,10 @@ import { OwnAnnouncements } from './own-announcements.ts';
 /** The node's peers, the network as gossip describes it, and what the node announces of itself. */
 export interface NetworkParts {
   readonly peers: PeerManager;
+  /** Whether the node has a channel with the peer that cost somebody money. All other peers are strangers. */
+  readonly isKept: (nodeId: NodeId) => boolean;
+  readonly backlog: Backlog;
+  readonly peerLog: PeerLog;
   /** The peers that the user connected to by their full id. The network also dials peers that nobody chose. */
   readonly chosenPeers: Set<NodeId>;
   readonly opener: ChannelOpener;
@@ -53,7 +60,15 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   const onStorageError = (error: StorageError): void =>
     logger.warn({ err: error }, 'data about the network could not be saved');
   const chosenPeers = new Set<NodeId>();
-  const peers = new PeerManager({
+  const isKept = (nodeId: NodeId): boolean => {
+    if (!peers.isWanted(nodeId)) return false;
+    // A peer that is wanted and has no channel is paid through a stream channel.
+    const theirs = channels.ofPeer(nodeId);
+    return theirs.length === 0 || theirs.some(({ data }) => hasStake(data));
+  };
+  const log = peerLog(logger, clock, isKept);
+  const peers: PeerManager = new PeerManager({
+    peerLog: log,
     network,
     clock,
     logger,
@@ -106,6 +121,9 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   };
   return {
     peers,
+    isKept,
+    backlog: new Backlog(dispatcher, isKept),
+    peerLog: log,
     chosenPeers,
     opener: new ChannelOpener({
       ...opening,
@@ -145,6 +163,10 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     }),
   };
 }
+
+/** Anybody can open a channel for nothing, by naming a funding that does not exist. */
+const hasStake = ({ isOpener, isZeroConf, shortChannelId }: ChannelData): boolean =>
+  isOpener || isZeroConf === true || shortChannelId !== undefined;
 
 function createGossip(
   { chain, gossipChain, chainHash, database, network, clock, signatures, logger }: NodeOptions,

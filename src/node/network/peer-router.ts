@@ -6,11 +6,9 @@ import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, type Message, type MessageOf, type StreamMessage } from '../../../protocols/wire/messages.ts';
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { Logger } from '../../logging.ts';
+import type { Backlog } from '../../peers/backlog.ts';
+import type { PeerLog } from '../../peers/peer-log.ts';
 import type { PeerHandlers } from '../../peers/peer.ts';
-import type { Clock } from '../../runtime/clock.ts';
-import type { Dispatcher } from '../../runtime/dispatcher.ts';
-import { RateLimiter } from '../../runtime/rate-limiter.ts';
 import type { Turn } from '../../runtime/turn.ts';
 import type { PeerStorage } from '../backup/peer-storage.ts';
 import type { ChannelAccepter } from '../channels/channel-accepter.ts';
@@ -18,11 +16,10 @@ import type { ChannelOpener } from '../channels/channel-opener.ts';
 
 export interface PeerRouterOptions {
   readonly channels: ChannelManager;
-  readonly dispatcher: Dispatcher;
+  readonly backlog: Pick<Backlog, 'run'>;
   readonly opener: Pick<ChannelOpener, 'signed'>;
   readonly accepter: Pick<ChannelAccepter, 'accept'>;
-  readonly clock: Clock;
-  readonly logger: Logger;
+  readonly peerLog: PeerLog;
   /** Returns the features of channels that are negotiated with a connected peer. */
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
@@ -34,33 +31,27 @@ export interface PeerRouterOptions {
   readonly onPeer: (nodeId: NodeId, isUp: boolean) => void;
 }
 
-/** The limit for logged errors and warnings of one peer, which may send any number of them. */
-const LOGGED = { burst: 20, perSecond: 1 / 60 };
-const MAX_LOGGED_PEERS = 1_000;
-
 /**
  * Passes each message of a peer to the part that it concerns: the channel that it names, all channels with that peer,
  * or gossip.
  */
 export class PeerRouter implements PeerHandlers {
   readonly #options: PeerRouterOptions;
-  readonly #logged: RateLimiter;
 
   constructor(options: PeerRouterOptions) {
     this.#options = options;
-    this.#logged = new RateLimiter(options.clock, LOGGED, MAX_LOGGED_PEERS);
   }
 
   onPeerUp(nodeId: NodeId): void {
     const features = this.#options.featuresWith(nodeId);
-    this.#options.dispatcher.run((turn) => this.#tellChannels(nodeId, { type: 'connected', features }, turn));
+    this.#options.backlog.run(nodeId, 0, (turn) => this.#tellChannels(nodeId, { type: 'connected', features }, turn));
     this.#options.onPeer(nodeId, true);
   }
 
   onPeerDown(nodeId: NodeId): void {
-    const { channels, dispatcher } = this.#options;
+    const { channels, backlog } = this.#options;
     const sendAgain = channels.linkEnded(nodeId);
-    dispatcher.run((turn) => {
+    backlog.run(nodeId, 0, (turn) => {
       sendAgain();
       this.#tellChannels(nodeId, { type: 'disconnected' }, turn);
     });
@@ -89,9 +80,13 @@ export class PeerRouter implements PeerHandlers {
       case 'offer_stream':
       case 'stream_payment':
       case 'close_stream':
-      case 'stream_total':
       case 'stream_refused':
         this.#options.onStream(nodeId, message);
+        return;
+      case 'stream_total':
+        this.#options.onStream(nodeId, message);
+        // The payer queues work of its own for each total. This entry follows that work, and counts in its place.
+        this.#options.backlog.run(nodeId, bytes.length, () => {});
         return;
       case 'onion_message':
         this.#options.onOnionMessage(nodeId, message);
@@ -101,7 +96,9 @@ export class PeerRouter implements PeerHandlers {
         this.#options.storage.message(nodeId, message);
         return;
       case 'open_channel':
-        this.#options.dispatcher.run((turn) => this.#options.accepter.accept(nodeId, message, bytes, turn));
+        this.#options.backlog.run(nodeId, bytes.length, (turn) =>
+          this.#options.accepter.accept(nodeId, message, bytes, turn),
+        );
         return;
       case 'accept_channel':
       case 'funding_created':
@@ -117,14 +114,13 @@ export class PeerRouter implements PeerHandlers {
   }
 
   #toChannel(nodeId: NodeId, channelId: Uint8Array, message: Message, bytes: Uint8Array): void {
-    const { channels, dispatcher, opener, logger } = this.#options;
-    dispatcher.run((turn) => {
+    const { channels, backlog, opener, peerLog } = this.#options;
+    backlog.run(nodeId, bytes.length, (turn) => {
       if (message.type === 'error' || message.type === 'warning') {
-        if (this.#logged.take(nodeId))
-          logger.warn(
-            { peer: nodeId, text: printableText(message.data) },
-            `the peer sent ${message.type === 'error' ? 'an error' : 'a warning'}`,
-          );
+        peerLog(nodeId)?.warn(
+          { peer: nodeId, text: printableText(message.data) },
+          `the peer sent ${message.type === 'error' ? 'an error' : 'a warning'}`,
+        );
         if (equals(channelId, ALL_CHANNELS)) {
           for (const { index } of channels.ofPeer(nodeId))
             turn.dispatch({ to: 'channel', channelIndex: index, event: { type: 'message', message }, bytes });

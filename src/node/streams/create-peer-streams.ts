@@ -20,13 +20,13 @@ export interface PeerStreamParts {
 type Earlier = { readonly dispatcher: Dispatcher } & StreamParts &
   Pick<ChannelParts, 'channels'> &
   Pick<ChainParts, 'feed'> &
-  Pick<NetworkParts, 'peers'>;
+  Pick<NetworkParts, 'peers' | 'peerLog'>;
 
 export function createPeerStreams(
   { signer, clock, logger, randomBytes, events }: NodeOptions,
-  { streams, streamFunder, streamAccepter, streamReports, dispatcher, channels, feed, peers }: Earlier,
+  { streams, streamFunder, streamAccepter, streamReports, dispatcher, channels, feed, peers, peerLog }: Earlier,
 ): PeerStreamParts {
-  const common = { streams, signer: signer.streams, link: new PeerLink(peers), clock, logger };
+  const common = { streams, signer: signer.streams, link: new PeerLink(peers), clock, peerLog };
   const peerPayer = new PeerPayer({ ...common, funder: streamFunder, dispatcher });
   const payee = new PeerPayee({
     ...common,

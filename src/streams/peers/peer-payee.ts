@@ -4,7 +4,7 @@ import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { STREAM_STATUS } from '../../../protocols/wire/streams.ts';
 import type { StreamSigner } from '../../keys/signer-api.ts';
-import type { Logger } from '../../logging.ts';
+import type { PeerLog } from '../../peers/peer-log.ts';
 import type { Clock, RandomBytes } from '../../runtime/clock.ts';
 import { RateLimiter } from '../../runtime/rate-limiter.ts';
 import { outpointKey } from '../../sweep/sweep.ts';
@@ -33,7 +33,7 @@ export interface PeerPayeeOptions {
   readonly signer: Pick<StreamSigner, 'payeePoint'>;
   readonly link: PeerLink;
   readonly clock: Clock;
-  readonly logger: Logger;
+  readonly peerLog: PeerLog;
   readonly randomBytes: RandomBytes;
   readonly blockHeight: () => number;
   /** Called once a payment is on disk. After a crash in between it is not called: the total in the row counts. */
@@ -71,7 +71,7 @@ export class PeerPayee {
 
   /** Takes a channel, or says what this node has on disk of one that it knows. */
   async takeOffer(nodeId: NodeId, { outpoint, payeeSalt, ...offer }: MessageOf<'offer_stream'>) {
-    const { streams, accepter, link, logger } = this.#options;
+    const { streams, accepter, link, peerLog } = this.#options;
     const channel = outpointKey(outpoint);
     const known = streams.payeeOf(channel);
     if (known?.shop === nodeId) return this.tellTotal(known);
@@ -91,7 +91,7 @@ export class PeerPayee {
       else link.refuse(nodeId, outpoint, 'another payer has offered this channel');
     } catch (error) {
       if (!(error instanceof RunnelError)) throw error;
-      logger.info({ peer: nodeId, channel, code: error.code }, 'a stream channel was refused');
+      peerLog(nodeId)?.info({ peer: nodeId, channel, code: error.code }, 'a stream channel was refused');
       const reason = error instanceof StreamError ? error.message : 'it cannot be checked now';
       link.refuse(nodeId, outpoint, reason);
     } finally {
@@ -132,7 +132,7 @@ export class PeerPayee {
 
   /** Takes payments that came together. Only the highest total counts, and its signature stands for all of them. */
   async #take(channel: string, nodeId: NodeId, batch: readonly Arrived[]): Promise<void> {
-    const { streams, reports, link, logger } = this.#options;
+    const { streams, reports, link, peerLog } = this.#options;
     const before = streams.payeeOf(channel);
     if (before === undefined) return;
     const close = batch.some((payment) => payment.close);
@@ -151,7 +151,10 @@ export class PeerPayee {
       this.tellTotal(streams.payeeOf(channel) ?? after);
     } catch (error) {
       // Nothing of it is on disk. The payer sends it again after the next connection, or more with the next payment.
-      logger.warn({ peer: nodeId, channel, err: error }, 'payments over a stream channel could not be written');
+      peerLog(nodeId)?.warn(
+        { peer: nodeId, channel, err: error },
+        'payments over a stream channel could not be written',
+      );
     }
   }
 

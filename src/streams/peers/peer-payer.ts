@@ -6,8 +6,8 @@ import { printableText } from '../../../protocols/wire/text.ts';
 import { formatMsat } from '../../amounts.ts';
 import { peersWords } from '../../channels/entry-words.ts';
 import type { StreamSigner } from '../../keys/signer-api.ts';
-import type { Logger } from '../../logging.ts';
 import { PeerError } from '../../peers/errors.ts';
+import type { PeerLog } from '../../peers/peer-log.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import { outpointKey } from '../../sweep/sweep.ts';
@@ -28,7 +28,7 @@ export interface PeerPayerOptions {
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly link: PeerLink;
   readonly clock: Clock;
-  readonly logger: Logger;
+  readonly peerLog: PeerLog;
 }
 
 export interface PeerStreamRequest {
@@ -148,14 +148,14 @@ export class PeerPayer {
    */
   async takeTotal(nodeId: NodeId, message: MessageOf<'stream_total'>): Promise<void> {
     const { outpoint, status, totalMsat } = message;
-    const { streams, dispatcher, logger } = this.#options;
+    const { streams, dispatcher, peerLog } = this.#options;
     const channel = this.#channelWith(nodeId, outpoint);
     const known = channel && streams.get(channel.channelIndex);
     if (channel === undefined || known?.role !== 'payer') return;
     const isHigher = toSatCeil(totalMsat) > toSatCeil(paidMsat(known));
     const isLast = status !== STREAM_STATUS.waiting && status !== STREAM_STATUS.open;
     if ((isHigher || isLast) && !channel.hasSigned(message)) {
-      logger.warn({ peer: nodeId, totalMsat }, 'a peer claims a payment that this node has not signed');
+      peerLog(nodeId)?.warn({ peer: nodeId, totalMsat }, 'a peer claims a payment that this node has not signed');
       channel.refused('it claims a payment that this node has not signed');
       return;
     }

@@ -16,6 +16,7 @@ import { newAlias } from '../../../src/node/channels/aliases.ts';
 import { ChannelAccepter } from '../../../src/node/channels/channel-accepter.ts';
 import { ChannelOpener } from '../../../src/node/channels/channel-opener.ts';
 import { PeerRouter } from '../../../src/node/network/peer-router.ts';
+import { Backlog } from '../../../src/peers/backlog.ts';
 import { Dispatcher } from '../../../src/runtime/dispatcher.ts';
 import type { PaymentsEvent, Turn } from '../../../src/runtime/turn.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
@@ -127,11 +128,10 @@ export class Bench {
     this.router = new PeerRouter({
       storage: { message: () => {}, mayBeLost: () => false },
       channels: this.channels,
-      dispatcher: this.dispatcher,
+      backlog: new Backlog(this.dispatcher, () => true),
       opener: this.opener,
       accepter: this.accepter,
-      clock: this.clock,
-      logger: silentLog,
+      peerLog: () => silentLog,
       featuresWith: opening.featuresWith,
       send,
       onGossip: (nodeId) => void this.left.push(`gossip of ${nodeId}`),

@@ -42,6 +42,7 @@ function setUp(database = openDatabase({ path: ':memory:' })) {
     network,
     clock,
     logger,
+    peerLog: () => logger,
     store,
     features: initFeatures,
     chainHash: REGTEST_CHAIN_HASH,
@@ -98,6 +99,20 @@ describe('a connection', () => {
     manager.send(bob, [Uint8Array.of(2), Uint8Array.of(3)]);
     manager.send(bob, []);
     expect(network.sent.map(({ bytes }) => [...bytes])).toEqual([[2], [3]]);
+  });
+
+  it('outlasts a late pong while the link is busy, and no longer', () => {
+    const { manager, network, clock, meet } = setUp();
+    const { lastingMs, pingIntervalMs, pongTimeoutMs } = defaultPeerTiming;
+    meet(bob);
+    clock.advance(lastingMs + pingIntervalMs);
+    for (let round = 0; round < 5; round++) {
+      manager.linkBusy(bob);
+      clock.advance(pongTimeoutMs);
+    }
+    expect(network.disconnects).toEqual([]);
+    clock.advance(pongTimeoutMs);
+    expect(network.disconnects).toEqual([{ nodeId: bob, reason: 'the peer did not answer a ping' }]);
   });
 
   it('ends when init does not come in time, or a ping is not answered', () => {

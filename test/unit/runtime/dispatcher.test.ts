@@ -191,3 +191,30 @@ it('takes a burst of requests in several turns and in order, and lets other even
   expect(rows()).toEqual([-1, ...ids]);
   expect(log.filter((line) => /^release \d/.test(line))).toEqual(ids.map((id) => `release ${id}`));
 });
+
+describe('urgent work', () => {
+  /** Queues other work before urgent work, and returns the places at which the urgent work ran. */
+  function places(...queue: (number | 'submit' | 'urgent')[]): number[] {
+    const order: string[] = [];
+    const { dispatcher, turn } = setUp(() => void order.push('submit'));
+    for (const each of queue) {
+      if (each === 'submit') dispatcher.submit(event(1));
+      else if (each === 'urgent') void dispatcher.inTurn(() => order.push('urgent'), { isUrgent: true });
+      else for (let i = 0; i < each; i++) dispatcher.run(() => void order.push('other'));
+    }
+    for (let i = 0; i < 10; i++) turn();
+    return order.flatMap((name, place) => (name === 'urgent' ? [place] : []));
+  }
+
+  it('goes first if it would miss the next turn', () => {
+    expect(places(1_000, 'urgent', 10, 'urgent')).toEqual([0, 1]);
+  });
+
+  it('keeps its place within the next turn', () => {
+    expect(places(255, 'urgent')).toEqual([255]);
+  });
+
+  it('does not pass what the node itself tells a channel', () => {
+    expect(places(5, 'submit', 1_000, 'urgent')).toEqual([6]);
+  });
+});

@@ -52,6 +52,7 @@ beforeEach(() => {
     limits: defaultNetworkLimits,
     liars: new Liars({ clock, onDistrusted: () => {} }),
     handlers: {
+      isKept: () => false,
       async *onSyncRequest() {
         yield* answer;
       },
