@@ -89,6 +89,13 @@ describe('a stranger', () => {
     await until(() => expect(isOpen(socket)).toBe(false));
   });
 
+  it('whose handshake came in time gets its link, although the node was too busy to read it', async () => {
+    const node = await victim({ handshakeTimeoutMs: 1_000 });
+    const peer = await raw(node);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100);
+    await until(() => expect(node.events).toEqual([`+${peer.id} in`]));
+  });
+
   it('that says no more after its handshake has a link no longer than that', async () => {
     const node = await victim();
     const socket = await open(node);

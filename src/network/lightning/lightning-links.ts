@@ -217,7 +217,7 @@ export class LightningLinks {
   }
 
   async #inTime<T>(delayMs: number, action: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const limit = deadline(this.#options.clock, delayMs, this.#stopping.signal);
+    const limit = deadline(afterReading(this.#options.clock), delayMs, this.#stopping.signal);
     try {
       return await action(limit.signal);
     } catch (error) {
@@ -226,6 +226,24 @@ export class LightningLinks {
       limit.clear();
     }
   }
+}
+
+/**
+ * Returns a clock whose timers end only after the sockets were read once more. Timers come first in the event loop, so a
+ * process that was busy would give up a handshake whose last act has long arrived.
+ */
+function afterReading(clock: Clock): Clock {
+  return {
+    now: () => clock.now(),
+    setTimer(delayMs, callback) {
+      let last: NodeJS.Immediate | undefined;
+      const cancel = clock.setTimer(delayMs, () => (last = setImmediate(callback)));
+      return () => {
+        cancel();
+        clearImmediate(last);
+      };
+    },
+  };
 }
 
 /** @throws NetworkError `invalid_address` if the node id is not a public key in lower-case hex */
