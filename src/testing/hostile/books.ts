@@ -80,7 +80,11 @@ export class Books {
   get balancesSat(): Sat {
     const open = this.#tactics.filter(({ closing }) => closing === undefined);
     const channels = open.flatMap(({ peer }) => this.#victim.node.channels.ofPeer(peer.nodeId));
-    return toSatFloor(sum(channels.map(({ data }) => data.toLocalMsat)));
+    // An HTLC leaves the balance only when both commitments have dropped it.
+    const paid = channels
+      .flatMap(({ htlcs }) => [...htlcs.rows()])
+      .filter(({ details, removal }) => details.direction === 'offered' && removal?.kind === 'fulfilled');
+    return toSatFloor(sum(channels.map(({ data }) => data.toLocalMsat)) - sum(paid.map(({ details }) => details.amountMsat)));
   }
 
   /** Lists the unspent outputs that are the victim's. When a life is over, the neighbours have taken what they can. */

@@ -97,6 +97,7 @@ class Life {
       payments,
       isVictims: (txid: string) => victim.broadcasts.has(txid),
       numRevoked: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.data.remoteRevocations ?? 0,
+      victimsHtlcs: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.htlcs.rows() ?? [],
       tell: (line: string) => mesh.trace(() => line),
     };
     this.#tactics = [...opening.channels].map(([name, snapshot]) => {
@@ -202,11 +203,7 @@ class Life {
   async #nextBlocks(most: number): Promise<number> {
     const numMined = this.#blocks.mined.length;
     let count = 0;
-    for (
-      ;
-      count < most && this.#blocks.mined.length === numMined && (count === 0 || this.#blocks.isMempoolEmpty);
-      count++
-    ) {
+    for (; count < most && this.#blocks.mined.length === numMined; count++) {
       for (const each of this.#tactics) each.beforeBlock();
       this.#mine(this.#market.next());
       for (const each of this.#tactics) each.blockMined();

@@ -134,7 +134,7 @@ class MoveDice {
     const random = this.#random;
     const [from = 'alice', to = 'carol'] = random.shuffled(NEIGHBOURS);
     const kind = random.pick(['forward', 'forward', 'forward', 'receive', 'receive', 'send'] as const);
-    const expiry = random.between(kind === 'forward' ? 14 : 22, 30);
+    const expiry = kind === 'forward' ? random.between(14, 22) : random.between(24, 28);
     const amounts = this.#amounts();
     const answer = this.#answer(to, expiry);
     if (kind === 'forward') this.#add(block, { kind, from, to, ...amounts, expiry, ...answer });
@@ -144,7 +144,7 @@ class MoveDice {
     const incoming = block + expiry + (kind === 'forward' ? USUAL_DELTA : 0);
     this.#moments.push(block, block + expiry, incoming - 18);
     // A payer who goes at once leaves the victim with an HTLC that only the chain can settle.
-    if (kind !== 'send' && random.chance(35)) this.#silence(from, block, kind === 'receive');
+    if (kind !== 'send' && random.chance(kind === 'receive' ? 60 : 40)) this.#silence(from, block, kind === 'receive');
   }
 
   trouble(): void {

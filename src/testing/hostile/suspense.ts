@@ -7,6 +7,8 @@ import type { Leg, Payment, Payments } from './payments.ts';
 import type { Tactics } from './tactics.ts';
 
 const MAX_QUIET_BLOCKS = 24;
+/** Fewer blocks come together while a transaction waits, since the victim raises its fee only between them. */
+const MAX_WAITING_BLOCKS = 6;
 /** Blocks come one by one from so many before a deadline. */
 const MARGIN_BLOCKS = 2;
 
@@ -35,11 +37,10 @@ export class Suspense {
     );
   }
 
-  /** Returns how many blocks may come before the victim sees them: none of them has anything to act on. */
+  /** Returns how many blocks may come before the victim sees them: none of them is near a deadline. */
   get quietBlocks(): number {
     const { height, isMempoolEmpty } = this.#blocks;
-    const isFailed = [...this.#victim.node.channels.all()].some(({ lifecycle }) => lifecycle === 'failed');
-    if (!isMempoolEmpty || isFailed || this.#tactics.some(({ isBusy }) => isBusy)) return 1;
+    if (this.#tactics.some(({ isBusy }) => isBusy)) return 1;
     const dueHeights = this.#payments.all.flatMap((payment) => {
       const { incoming, outgoing, answer } = payment;
       const isPending = (leg: Leg | undefined): leg is Leg => leg !== undefined && this.#isPending(payment, leg);
@@ -51,12 +52,15 @@ export class Suspense {
           : []),
       ];
     });
-    return Math.max(1, Math.min(MAX_QUIET_BLOCKS, ...dueHeights.map((due) => due - height)));
+    const lootHeights = this.#tactics.flatMap(({ loot }) => loot.map((each) => each.height - MAX_QUIET_BLOCKS));
+    const most = isMempoolEmpty ? MAX_QUIET_BLOCKS : MAX_WAITING_BLOCKS;
+    return Math.max(1, Math.min(most, ...[...dueHeights, ...lootHeights].map((due) => due - height)));
   }
 
   #canLose(payment: Payment): boolean {
     const { incoming, outgoing, kind } = payment;
-    if (outgoing !== undefined && this.#isPending(payment, outgoing)) return this.#of(outgoing).wouldClaim(payment);
+    const isKnown = outgoing?.removal === 'fulfilled' && incoming?.removal === 'fulfilled';
+    if (outgoing !== undefined && !isKnown && this.#isPending(payment, outgoing)) return this.#of(outgoing).wouldClaim(payment);
     if (incoming === undefined || !this.#isPending(payment, incoming)) return false;
     return kind === 'receive' || (outgoing !== undefined && this.#isPaidOut(payment, outgoing));
   }

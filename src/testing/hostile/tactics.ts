@@ -3,6 +3,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { GRACE_BLOCKS } from '../../../machines/channel/deadlines.ts';
 import type { HtlcOutput } from '../../../machines/commitment/commitment-transaction.ts';
+import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { Claim, Outpoint } from '../../../machines/onchain/claim.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { txidOf } from '../../../protocols/hex.ts';
@@ -37,6 +38,7 @@ export interface Arena {
   readonly isVictims: (txid: string) => boolean;
   /** Returns how many of its commitments a neighbour has revoked, as far as the victim has heard. */
   readonly numRevoked: (peer: Neighbour) => number;
+  readonly victimsHtlcs: (peer: Neighbour) => Iterable<HtlcRow>;
   readonly tell: (line: string) => void;
 }
 
@@ -84,11 +86,11 @@ export class Tactics {
     return this.#published !== undefined && this.closing === undefined;
   }
 
-  /** Tells whether the next block may make either side act on chain. */
+  /** Tells whether a block has ended the channel, and either side can take one of its HTLCs now. */
   get isBusy(): boolean {
     const { closing } = this;
-    if (closing === undefined) return this.hasPublished;
-    return this.isCheating || this.#unspentHtlcs(closing).some(({ htlc }) => this.#isLive(closing, htlc));
+    if (closing === undefined) return false;
+    return this.#unspentHtlcs(closing).some(({ htlc }) => closing.isRevoked || this.#isLive(closing, htlc));
   }
 
   /** Tells whether the neighbour would take the HTLC of this payment that the victim offered. */
@@ -106,12 +108,13 @@ export class Tactics {
     const { blocks, isVictims } = this.#arena;
     if (this.closing?.isRevoked !== true) return [];
     const { commitment, mined } = this.closing;
+    const { toSelfDelay } = commitment.request.parameters;
     const all = commitment.built.outputs.flatMap(({ kind, index, amountSat }): Loot[] => {
       const outpoint = commitment.outpoint({ index });
-      if (kind === 'to_local') return [{ outpoint, amountSat, height: mined.height }];
+      if (kind === 'to_local') return [{ outpoint, amountSat, height: mined.height + toSelfDelay }];
       const second = kind === 'htlc' ? blocks.spender(outpoint) : undefined;
       if (second === undefined || isVictims(second.txid)) return [];
-      return [{ outpoint: { txid: txidOf(second.txid), outputIndex: 0 }, amountSat, height: second.height }];
+      return [{ outpoint: { txid: txidOf(second.txid), outputIndex: 0 }, amountSat, height: second.height + toSelfDelay }];
     });
     return all.filter(({ outpoint }) => blocks.spender(outpoint) === undefined);
   }
@@ -169,14 +172,15 @@ export class Tactics {
 
   /** Tells whether an HTLC makes it worth the neighbour's while to have a commitment in the next block. */
   #needsChain(): boolean {
-    const { blocks, payments } = this.#arena;
+    const { blocks, payments, victimsHtlcs } = this.#arena;
     const { peer } = this;
-    return [...peer.context.htlcs.rows()].some(({ details }) => {
-      if (details.direction === 'offered')
-        return blocks.height >= details.cltvExpiry + (peer.isHonest ? GRACE_BLOCKS : -1);
-      const payment = payments.outgoing(peer, details);
+    // After a stall the two ends may disagree about which HTLCs are left.
+    return [...peer.context.htlcs.rows(), ...victimsHtlcs(peer)].some(({ details }) => {
+      const payment = payments.of(details);
+      if (payment?.incoming?.peer === peer) return blocks.height >= details.cltvExpiry + (peer.isHonest ? GRACE_BLOCKS : -1);
       if (payment === undefined) return false;
-      const isClaiming = peer.isHonest && this.#preimageOf(details) !== undefined;
+      payments.outgoing(peer, details);
+      const isClaiming = peer.isHonest && this.wouldClaim(payment);
       return (isClaiming && blocks.height >= details.cltvExpiry - 2) || this.#isLastMoment(payment);
     });
   }
@@ -295,7 +299,7 @@ export class Tactics {
     });
     for (const claim of claims.slice(0, 1)) blocks.favour(this.#spend(claim));
     for (const { outpoint, amountSat, height } of this.loot) {
-      if (blocks.height + 1 >= height + commitment.request.parameters.toSelfDelay)
+      if (blocks.height + 1 >= height)
         blocks.favour(this.#spend(commitment.delayedClaim(outpoint, amountSat)));
     }
   }
@@ -303,7 +307,8 @@ export class Tactics {
   /** Tells whether the preimage comes too late for the victim from now on, or is no secret any more. */
   #isLastMoment({ incoming, outgoing }: Payment): boolean {
     const lastHeight = incoming?.expiry ?? (outgoing?.expiry ?? 0) + PATIENCE_BLOCKS;
-    return this.#arena.blocks.height >= lastHeight || (!this.peer.isHonest && incoming?.removal !== undefined);
+    const isSettled = incoming?.removal !== undefined && outgoing?.removal === undefined;
+    return this.#arena.blocks.height >= lastHeight || (!this.peer.isHonest && isSettled);
   }
 
   /** Returns the preimage of an HTLC that the victim offered, if this neighbour would use it. */
