@@ -4,7 +4,7 @@ import { equals } from 'uint8arrays';
 import type { CommitmentOutput } from '../../../machines/commitment/commitment-transaction.ts';
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import { txidOf } from '../../../protocols/hex.ts';
-import { toSatFloor, type Sat } from '../../../protocols/units.ts';
+import { sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import type { MeshChain } from '../simulated/chain.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import { keyOf, type Blocks, type Mined } from './blocks.ts';
@@ -23,8 +23,6 @@ export interface Stake {
   readonly kind: CommitmentOutput['kind'] | 'second_stage';
   readonly closing: Closing;
 }
-
-export const sum = (values: readonly bigint[]): bigint => values.reduce((total, value) => total + value, 0n);
 
 export class Books {
   /** The outputs of the ended channels, by their keys. */
@@ -62,7 +60,7 @@ export class Books {
   }
 
   get withdrawnSat(): Sat {
-    return sum(this.own.map(({ transaction }) => withdrawnBy(transaction)));
+    return sumOf(this.own.map(({ transaction }) => withdrawnBy(transaction)));
   }
 
   get walletSat(): Sat {
@@ -73,7 +71,7 @@ export class Books {
           script.length === 22 && wallet.owns(script) && !this.#blocks.spender({ txid: txidOf(txid), outputIndex }),
       ),
     );
-    return sum(coins.map(({ value }) => value));
+    return sumOf(coins.map(({ value }) => value));
   }
 
   /** The victim's balances in the channels that no block has ended. */
@@ -84,7 +82,9 @@ export class Books {
     const paid = channels
       .flatMap(({ htlcs }) => [...htlcs.rows()])
       .filter(({ details, removal }) => details.direction === 'offered' && removal?.kind === 'fulfilled');
-    return toSatFloor(sum(channels.map(({ data }) => data.toLocalMsat)) - sum(paid.map(({ details }) => details.amountMsat)));
+    return toSatFloor(
+      sumOf(channels.map(({ data }) => data.toLocalMsat)) - sumOf(paid.map(({ details }) => details.amountMsat)),
+    );
   }
 
   /** Lists the unspent outputs that are the victim's. When a life is over, the neighbours have taken what they can. */
@@ -126,4 +126,4 @@ export class Books {
 }
 
 export const withdrawnBy = ({ outs }: Transaction): Sat =>
-  sum(outs.filter(({ script }) => equals(script, ELSEWHERE)).map(({ value }) => value));
+  sumOf(outs.filter(({ script }) => equals(script, ELSEWHERE)).map(({ value }) => value));

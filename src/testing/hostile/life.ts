@@ -1,14 +1,14 @@
 /** Plays one life: a whole node with a daemon's default settings, its three neighbours, and a fee market. */
 import { RunnelError } from '../../../protocols/errors.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
-import { toMsat, toSatFloor, type Sat } from '../../../protocols/units.ts';
+import { sumOf, toMsat, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import { walletApi } from '../../node/api/wallet-api.ts';
 import type { Outcome, PlayOptions } from '../scenarios/play.ts';
 import { stepText, type Step } from '../scenarios/step.ts';
 import { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import { Blocks } from './blocks.ts';
-import { Books, sum, withdrawnBy } from './books.ts';
+import { Books, withdrawnBy } from './books.ts';
 import { Chronicle } from './chronicle.ts';
 import {
   ELSEWHERE_ADDRESS,
@@ -89,7 +89,7 @@ class Life {
     const purse = (this.#purse = new Purse(blocks));
     for (const { transaction } of mesh.chain.confirmed) purse.collect(transaction);
     const payments = (this.#payments = new Payments(mesh, victim));
-    this.#coinsSat = sum(plan.coinsSat.map(BigInt));
+    this.#coinsSat = sumOf(plan.coinsSat.map(BigInt));
     const arena = {
       blocks,
       market,
@@ -167,7 +167,7 @@ class Life {
     this.#noteWeather(this.#market.askedPerKw());
     await this.#start();
     const { channels } = victim.node;
-    const startSat = this.#coinsSat + toSatFloor(sum([...channels.all()].map(({ data }) => data.toLocalMsat)));
+    const startSat = this.#coinsSat + toSatFloor(sumOf([...channels.all()].map(({ data }) => data.toLocalMsat)));
     await mesh.runFor(1_000);
     const lowestPerKw = Math.max(this.#market.floorPerKw + 10, FLOOR_FEERATE_PER_KW);
     if (plan.isChangeUnconfirmed) await this.#refusable('the withdrawal', () => this.#withdraw(1_000n, lowestPerKw));

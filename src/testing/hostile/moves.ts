@@ -1,4 +1,5 @@
 /** Draws a life from its seed: the victim's circumstances, and the moves of its neighbours, its owner and the market. */
+import { FULFILMENT_BLOCKS } from '../../../machines/channel/deadlines.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { Seeded } from '../seeded.ts';
 import { channelsOf, MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, type NeighbourName } from './layouts.ts';
@@ -106,7 +107,7 @@ function circumstancesOf(random: Seeded): Circumstances {
   const coinSat = (): number => (wallet === 'few' ? scaled(random, 5_000, 200_000) : scaled(random, 30_000, 3_000_000));
   return {
     layout: random.between(0, NUM_LAYOUTS - 1),
-    dishonest: random.shuffled(NEIGHBOURS).slice(0, random.pick([0, 1, 1, 2, 2, 3])),
+    dishonest: random.shuffled(NEIGHBOURS).slice(0, random.pick([0, 1, 1, 2, 2, 2, 3])),
     coinsSat: Array.from({ length: numCoins }, coinSat),
     isChangeUnconfirmed: wallet === 'change',
     climate: {
@@ -122,8 +123,7 @@ class MoveDice {
   readonly moves: Move[] = [];
   readonly #random: Seeded;
   readonly #circumstances: Circumstances;
-  readonly #moments: number[] = [];
-  readonly #busy: NeighbourName[] = [];
+  readonly #moments: { readonly block: number; readonly peer: NeighbourName }[] = [];
 
   constructor(random: Seeded, circumstances: Circumstances) {
     this.#random = random;
@@ -134,15 +134,17 @@ class MoveDice {
     const random = this.#random;
     const [from = 'alice', to = 'carol'] = random.shuffled(NEIGHBOURS);
     const kind = random.pick(['forward', 'forward', 'forward', 'receive', 'receive', 'send'] as const);
-    const expiry = kind === 'forward' ? random.between(14, 22) : random.between(24, 28);
+    const expiry = kind === 'forward' ? random.between(14, 22) : random.between(26, 30);
     const amounts = this.#amounts();
     const answer = this.#answer(to, expiry);
     if (kind === 'forward') this.#add(block, { kind, from, to, ...amounts, expiry, ...answer });
     if (kind === 'receive') this.#add(block, { kind, from, ...amounts, expiry });
     if (kind === 'send') this.#add(block, { kind, to, sat: amounts.sat, ...answer });
-    this.#busy.push(...(kind === 'send' ? [] : [from]), ...(kind === 'receive' ? [] : [to]));
     const incoming = block + expiry + (kind === 'forward' ? USUAL_DELTA : 0);
-    this.#moments.push(block, block + expiry, incoming - 18);
+    this.#moments.push({ block, peer: random.pick([from, to]) });
+    if (kind !== 'receive')
+      this.#moments.push({ block: block + expiry, peer: to }, { block: block + expiry, peer: to });
+    if (kind !== 'send') this.#moments.push({ block: incoming - FULFILMENT_BLOCKS, peer: from });
     // A payer who goes at once leaves the victim with an HTLC that only the chain can settle.
     if (kind !== 'send' && random.chance(kind === 'receive' ? 60 : 40)) this.#silence(from, block, kind === 'receive');
   }
@@ -150,17 +152,10 @@ class MoveDice {
   trouble(): void {
     const random = this.#random;
     const { dishonest, layout } = this.#circumstances;
-    const block = Math.max(
-      0,
-      random.pick(this.#moments) + (random.chance(80) ? random.between(-3, 3) : random.between(-15, 30)),
-    );
+    const { peer, ...moment } = random.pick(this.#moments);
+    const block = Math.max(0, moment.block + (random.chance(80) ? random.between(-4, 2) : random.between(-15, 30)));
     const anybody = random.pick(NEIGHBOURS);
-    const peer = random.pick([...this.#busy, ...dishonest, anybody]);
-    const villain = random.pick([
-      ...this.#busy.filter((name) => dishonest.includes(name)),
-      ...dishonest,
-      ...(dishonest.length > 0 ? [] : [peer]),
-    ]);
+    const villain = dishonest.includes(peer) || dishonest.length === 0 ? peer : random.pick(dishonest);
     const malice = Math.min(dishonest.length, 1);
     const opener = channelsOf(layout).find(({ name, isOpener }) => isOpener && dishonest.includes(name))?.name;
     const add = (deed: Deed) => (): void => this.#add(block, deed);
@@ -181,7 +176,7 @@ class MoveDice {
       [2, add({ kind: 'restart' })],
       [5, () => this.payment(Math.min(block, 10))],
       [3, () => this.#broadcast(peer, block)],
-      [14 * malice, () => this.#broadcast(villain, block)],
+      [(villain === peer ? 24 : 8) * malice, () => this.#broadcast(villain, block)],
       [6 * malice, add({ kind: 'pin', peer: villain, pin: random.pick(PINS) })],
       [2 * malice, add({ kind: 'cycle', peer: villain })],
       [opener === undefined ? 0 : 12, () => this.#feerate(opener ?? villain)],

@@ -9,7 +9,7 @@ import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { decodeFinalPayload, encodePayload, type HopPayload } from '../../../protocols/onion/payload.ts';
 import { createOnion, peelOnion } from '../../../protocols/onion/sphinx.ts';
-import type { Msat } from '../../../protocols/units.ts';
+import { minOf, type Msat } from '../../../protocols/units.ts';
 import type { Seeded } from '../seeded.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
@@ -37,8 +37,6 @@ export interface Payment {
   outgoing?: Leg;
 }
 
-const least = (...amounts: readonly bigint[]): bigint => amounts.reduce((a, b) => (a < b ? a : b));
-
 export class Payments {
   readonly #byHash = new Map<string, Payment>();
   readonly #mesh: Mesh;
@@ -63,7 +61,7 @@ export class Payments {
     if (!from.isUsable) return;
     const policy = this.#victim.node.options.forwardingPolicy;
     const shortChannelId = to.context.data.remoteAlias ?? 0n;
-    const amountMsat = least(wantedMsat, (least(from.spendableMsat, this.#sendableMsat(to)) * 99n) / 100n);
+    const amountMsat = minOf(wantedMsat, (minOf(from.spendableMsat, this.#sendableMsat(to)) * 99n) / 100n);
     const expiry = this.#mesh.chain.height + blocks;
     const payload = { amtToForwardMsat: amountMsat, outgoingCltvValue: expiry };
     const incoming = {
@@ -81,7 +79,7 @@ export class Payments {
   }
 
   async receive(from: Neighbour, wantedMsat: Msat, count: number, blocks: number): Promise<void> {
-    const amountMsat = least(wantedMsat, from.spendableMsat);
+    const amountMsat = minOf(wantedMsat, from.spendableMsat);
     if (!from.isUsable || amountMsat <= 0n) return;
     const { payments } = this.#victim.node;
     const made = Array.from({ length: count }, () => payments.createInvoice({ amountMsat, description: 'goods' }));
@@ -97,7 +95,7 @@ export class Payments {
   }
 
   async send(to: Neighbour, wantedMsat: Msat, answer: Answer): Promise<void> {
-    const amountMsat = least(wantedMsat, (this.#sendableMsat(to) * 99n) / 100n);
+    const amountMsat = minOf(wantedMsat, (this.#sendableMsat(to) * 99n) / 100n);
     if (amountMsat <= 0n) return;
     const begun = this.#victim.node.payments.keysend({ nodeId: to.nodeId, amountMsat });
     this.#note('send', (await this.#mesh.outcome(begun)).paymentHash, answer);

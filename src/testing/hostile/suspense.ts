@@ -60,7 +60,8 @@ export class Suspense {
   #canLose(payment: Payment): boolean {
     const { incoming, outgoing, kind } = payment;
     const isKnown = outgoing?.removal === 'fulfilled' && incoming?.removal === 'fulfilled';
-    if (outgoing !== undefined && !isKnown && this.#isPending(payment, outgoing)) return this.#of(outgoing).wouldClaim(payment);
+    if (outgoing !== undefined && !isKnown && this.#isPending(payment, outgoing))
+      return this.#of(outgoing).wouldClaim(payment);
     if (incoming === undefined || !this.#isPending(payment, incoming)) return false;
     return kind === 'receive' || (outgoing !== undefined && this.#isPaidOut(payment, outgoing));
   }

@@ -114,7 +114,9 @@ export class Tactics {
       if (kind === 'to_local') return [{ outpoint, amountSat, height: mined.height + toSelfDelay }];
       const second = kind === 'htlc' ? blocks.spender(outpoint) : undefined;
       if (second === undefined || isVictims(second.txid)) return [];
-      return [{ outpoint: { txid: txidOf(second.txid), outputIndex: 0 }, amountSat, height: second.height + toSelfDelay }];
+      return [
+        { outpoint: { txid: txidOf(second.txid), outputIndex: 0 }, amountSat, height: second.height + toSelfDelay },
+      ];
     });
     return all.filter(({ outpoint }) => blocks.spender(outpoint) === undefined);
   }
@@ -177,7 +179,8 @@ export class Tactics {
     // After a stall the two ends may disagree about which HTLCs are left.
     return [...peer.context.htlcs.rows(), ...victimsHtlcs(peer)].some(({ details }) => {
       const payment = payments.of(details);
-      if (payment?.incoming?.peer === peer) return blocks.height >= details.cltvExpiry + (peer.isHonest ? GRACE_BLOCKS : -1);
+      if (payment?.incoming?.peer === peer)
+        return blocks.height >= details.cltvExpiry + (peer.isHonest ? GRACE_BLOCKS : -1);
       if (payment === undefined) return false;
       payments.outgoing(peer, details);
       const isClaiming = peer.isHonest && this.wouldClaim(payment);
@@ -299,8 +302,7 @@ export class Tactics {
     });
     for (const claim of claims.slice(0, 1)) blocks.favour(this.#spend(claim));
     for (const { outpoint, amountSat, height } of this.loot) {
-      if (blocks.height + 1 >= height)
-        blocks.favour(this.#spend(commitment.delayedClaim(outpoint, amountSat)));
+      if (blocks.height + 1 >= height) blocks.favour(this.#spend(commitment.delayedClaim(outpoint, amountSat)));
     }
   }
 

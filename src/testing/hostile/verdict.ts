@@ -1,11 +1,11 @@
 /** Judges a life: the victim has lost nothing but fees within its budgets, and what `bounds.ts` allows. */
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
-import { toSatFloor, type Sat } from '../../../protocols/units.ts';
+import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import { feeOf } from '../../sweep/fee-policy.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import type { Blocks, Mined } from './blocks.ts';
-import { sum, withdrawnBy, type Books, type Stake } from './books.ts';
+import { withdrawnBy, type Books, type Stake } from './books.ts';
 import * as bounds from './bounds.ts';
 import { VICTIM } from './layouts.ts';
 import type { Payment } from './payments.ts';
@@ -67,14 +67,19 @@ class Judge {
     const { books, payments, startSat, isPlayedOut } = this.#evidence;
     const losses = [
       ...payments.flatMap((payment) => this.#lossOf(payment) ?? []),
-      ...books.closings.flatMap((closing) => this.#lossesByCheat(closing)),
+      ...books.closings.flatMap((closing) => this.#lootOf(closing)),
     ];
-    const feesSat = sum([...books.own.map((each) => books.feeSat(each)), ...books.closings.map(closingCostSat)]);
-    const dueSat = startSat - books.withdrawnSat + sum(payments.map((payment) => this.#dueSat(payment)));
-    const ownedSat = books.walletSat + books.balancesSat + sum(books.unswept.map(({ amountSat }) => amountSat));
+    const feesSat = sumOf([...books.own.map((each) => books.feeSat(each)), ...books.closings.map(closingCostSat)]);
+    const dueSat = startSat - books.withdrawnSat + sumOf(payments.map((payment) => this.#dueSat(payment)));
+    const ownedSat = books.walletSat + books.balancesSat + sumOf(books.unswept.map(({ amountSat }) => amountSat));
     // Each HTLC and each balance is rounded down to a satoshi.
     const roundingSat = BigInt(2 * payments.length + 4);
-    const missingSat = dueSat - feesSat - sum(losses.map(({ amountSat }) => amountSat)) - ownedSat;
+    const shortSat = dueSat - feesSat - sumOf(losses.map(({ amountSat }) => amountSat)) - ownedSat;
+    // No penalty reaches the fee of a revoked commitment. The cheater's own balance mostly makes up for it.
+    const burntSat = minOf(shortSat, sumOf(books.closings.filter(({ isRevoked }) => isRevoked).map(burntBy)));
+    if (burntSat > roundingSat)
+      losses.push({ what: 'as the fee of a revoked commitment', amountSat: burntSat, excuse: 'fee exposure' });
+    const missingSat = shortSat - maxOf(burntSat, 0n);
     const left = isPlayedOut ? books.unswept.filter(({ amountSat }) => amountSat >= SWEEPABLE_SAT) : [];
     const faults = [
       ...losses.flatMap(({ what, amountSat, excuse }) => (excuse ? [] : [`${VICTIM} lost ${amountSat} sat ${what}`])),
@@ -135,7 +140,7 @@ class Judge {
     const weight = bounds.HTLC_CLAIM_WEIGHT + Math.max(0, ...closings.map(shareOf));
     const isInBudget = (height: number): boolean => this.#priceSat(weight, height) <= amountSat / 2n;
     if (bounds.wasOutOfReach(incoming.expiry, isInBudget)) return 'over budget';
-    const cyclingSat = sum(tactics.filter(({ peer }) => peers.includes(peer)).map((each) => each.cyclingSat));
+    const cyclingSat = sumOf(tactics.filter(({ peer }) => peers.includes(peer)).map((each) => each.cyclingSat));
     if (cyclingSat >= amountSat) return 'cycled';
     // The same coins must pay for all channels that have HTLCs to enforce.
     const pressing = books.closings.filter(({ commitment }) => commitment.built.htlcs.length > 0);
@@ -159,20 +164,17 @@ class Judge {
     return this.#unenforcedSat <= bounds.UNENFORCED_SAT ? 'without coins' : undefined;
   }
 
-  /** A penalty takes neither the fee of a revoked commitment, nor an output that costs more than it brings. */
-  #lossesByCheat(closing: Closing): Loss[] {
+  /** Lists the outputs that a cheater got away with. No penalty takes one that costs more than it brings. */
+  #lootOf(closing: Closing): Loss[] {
     const { books, blocks, victim } = this.#evidence;
-    const { commitment, isRevoked } = closing;
-    if (!isRevoked) return [];
-    const looted = [...books.stakes.values()].flatMap(({ closing: its, kind, outpoint, amountSat }): Loss[] => {
+    if (!closing.isRevoked) return [];
+    return [...books.stakes.values()].flatMap(({ closing: its, kind, outpoint, amountSat }): Loss[] => {
       const taker = its === closing && kind !== 'htlc' ? blocks.spender(outpoint) : undefined;
       if (taker === undefined || victim.broadcasts.has(taker.txid)) return [];
       const isWorthIt = (height: number): boolean => this.#priceSat(bounds.PENALTY_WEIGHT, height) + 330n <= amountSat;
       const excuse = bounds.wasOutOfReach(taker.height - 1, isWorthIt) ? 'over budget' : undefined;
       return [{ what: `of a revoked commitment: the cheater took its ${kind}`, amountSat, excuse }];
     });
-    const amountSat = commitment.built.feeSatoshis + 2n * ANCHOR_SAT - closingCostSat(closing);
-    return [...looted, { what: 'at most, as the fee of a revoked commitment', amountSat, excuse: 'fee exposure' }];
   }
 
   /** Checks what a commitment has left to the miner at the victim's expense. */
@@ -185,7 +187,9 @@ class Judge {
         built.trimmedHtlcs.some(({ paymentHash }) => Buffer.compare(paymentHash, payment.hash) === 0) &&
         this.#lossOf(payment)?.excuse === 'dust',
     );
-    const dustSat = sum(lostDust.map(({ incoming, outgoing }) => toSatFloor((outgoing ?? incoming)?.amountMsat ?? 0n)));
+    const dustSat = sumOf(
+      lostDust.map(({ incoming, outgoing }) => toSatFloor((outgoing ?? incoming)?.amountMsat ?? 0n)),
+    );
     const { feeratePerKw } = request.spec;
     const isTooDear =
       built.feeSatoshis > bounds.feeExposureSat(estimatePerKw) ||
@@ -201,9 +205,9 @@ class Judge {
     const { books, payments } = this.#evidence;
     if (withdrawnBy(mined.transaction) > 0n) return [];
     const stakes = mined.spends.flatMap((key) => books.stakes.get(key) ?? []);
-    const inFlightMsat = sum(payments.map(({ incoming, outgoing }) => (incoming ?? outgoing)?.amountMsat ?? 0n));
+    const inFlightMsat = sumOf(payments.map(({ incoming, outgoing }) => (incoming ?? outgoing)?.amountMsat ?? 0n));
     // A transaction without a claim frees a coin for one, and may pay a quarter of what is at stake.
-    const budgetSat = stakes.length > 0 ? sum(stakes.map(budgetOf)) : toSatFloor(inFlightMsat) / 4n;
+    const budgetSat = stakes.length > 0 ? sumOf(stakes.map(budgetOf)) : toSatFloor(inFlightMsat) / 4n;
     const feeSat = books.feeSat(mined);
     // At the lowest feerate a node takes even the smallest output, so that its channel can end.
     if (feeSat <= budgetSat || feeSat <= feeOf(mined.weight + 40, 2 * FLOOR_FEERATE_PER_KW)) return [];
@@ -229,8 +233,11 @@ class Judge {
 function budgetOf({ kind, amountSat, closing: { commitment, isRevoked } }: Stake): Sat {
   if (!kind.endsWith('anchor')) return isRevoked && kind !== 'to_remote' ? amountSat : amountSat / 2n;
   const peers = isRevoked ? undefined : commitment.isVictims ? 'to_remote' : 'to_local';
-  return ANCHOR_SAT + sum(commitment.built.outputs.map((each) => (each.kind === peers ? 0n : each.amountSat))) / 2n;
+  return ANCHOR_SAT + sumOf(commitment.built.outputs.map((each) => (each.kind === peers ? 0n : each.amountSat))) / 2n;
 }
+
+const burntBy = (closing: Closing): Sat =>
+  closing.commitment.built.feeSatoshis + 2n * ANCHOR_SAT - closingCostSat(closing);
 
 /** Returns what a commitment costs the victim: the opener's fee and anchors, and a balance too small for an output. */
 function closingCostSat({ commitment }: Closing): Sat {
