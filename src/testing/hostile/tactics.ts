@@ -244,7 +244,9 @@ export class Tactics {
 
   #descend(parent: Transaction, [ballast, ...others]: readonly number[]): void {
     if (ballast === undefined) return;
-    const child = spend({ coin: restOf(parent), ballast, feeratePerKw: this.#lowestPerKw });
+    // A replacement must pay all fees of a large descendant, so that pays as much as it can without getting mined.
+    const feeratePerKw = Math.max(this.#lowestPerKw, ballast > 0 ? Math.floor(this.#arena.market.askedPerKw() / 2) : 0);
+    const child = spend({ coin: restOf(parent), ballast, feeratePerKw });
     if (this.#arena.blocks.offer(child)) this.#descend(child, others);
   }
 
