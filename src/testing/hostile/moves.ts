@@ -242,6 +242,7 @@ class MoveDice {
       'previous',
       'richest',
       'dearest',
+      'dearest',
       random.between(0, 99),
     ] as const);
     const pin = random.chance(60) ? random.pick(PINS) : undefined;
@@ -261,6 +262,7 @@ class MoveDice {
       block: random.between(0, 1),
       pauseMs: 500,
     };
+    this.#moments.push({ block: move.block + 4, peer });
     this.moves.splice(random.between(0, this.moves.length), 0, move);
   }
 }

@@ -2,7 +2,7 @@
  * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
  * of a node, does nothing by itself, and keeps every commitment that it ever had.
  */
-import { affordableMsat } from '../../../machines/channel/balances.ts';
+import { affordableMsat, FORMAT } from '../../../machines/channel/balances.ts';
 import { restoreChannel, type ChannelActor, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { negotiated, type ChannelContext } from '../../../machines/channel/context.ts';
 import type { ChannelEffect, HtlcNotice } from '../../../machines/channel/effects.ts';
@@ -10,6 +10,7 @@ import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { negotiatedFeatures } from '../../../machines/channel/features.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { fundingOf, localCommitment, remoteCommitment } from '../../../machines/channel/requests.ts';
+import { commitmentWeight } from '../../../machines/commitment/fees.ts';
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
@@ -134,8 +135,15 @@ export class Neighbour {
     this.#passesLeft = passed;
   }
 
-  setFeerate(feeratePerKw: number): void {
-    if (this.isUsable && this.context.data.isOpener) this.tell({ type: 'setFeerate', feeratePerKw });
+  /** Proposes this feerate, or the highest that the neighbour can pay. */
+  setFeerate(wantedPerKw: number): void {
+    const { data, htlcs } = this.context;
+    const weight = commitmentWeight(FORMAT, htlcs.size);
+    const feeratePerKw = Math.min(
+      wantedPerKw,
+      Math.max(data.feeratePerKw, Math.floor(Number(this.spendableMsat) / weight)),
+    );
+    if (this.isUsable && data.isOpener) this.tell({ type: 'setFeerate', feeratePerKw });
   }
 
   /** Keeps the commitments of a channel that it opened above the mempool's floor, as lnd and eclair do. */

@@ -137,7 +137,8 @@ class Judge {
     const closings = peers.flatMap((peer) => (peer && books.closingOf(peer)) ?? []);
     const shareOf = ({ commitment, mined }: Closing): number =>
       Math.ceil((mined.weight + bounds.CHILD_WEIGHT) / Math.max(commitment.built.htlcs.length, 1));
-    const weight = bounds.HTLC_CLAIM_WEIGHT + Math.max(0, ...closings.map(shareOf));
+    // The claim and the commitment's child each have a budget of their own.
+    const weight = Math.max(bounds.HTLC_CLAIM_WEIGHT, ...closings.map(shareOf));
     const isInBudget = (height: number): boolean => this.#priceSat(weight, height) <= amountSat / 2n;
     if (bounds.wasOutOfReach(incoming.expiry, isInBudget)) return 'over budget';
     const cyclingSat = sumOf(tactics.filter(({ peer }) => peers.includes(peer)).map((each) => each.cyclingSat));
@@ -150,9 +151,12 @@ class Judge {
       0,
     );
     const reservePerKw = bounds.reserveFeeratePerKw(this.#weatherAt(payment.height).soonPerKw);
+    // A node that took the HTLC without the coins for it cannot blame a spike.
+    const neededSat = minOf(feeOf(bounds.HTLC_CLAIM_WEIGHT + bounds.CHILD_WEIGHT, reservePerKw), amountSat);
+    const hadReserve = this.#weatherAt(payment.height).coinsSat >= neededSat;
     const isInReserve = (height: number): boolean => {
       const { askedPerKw, coinsSat } = this.#weatherAt(height);
-      return askedPerKw <= reservePerKw || this.#priceSat(allWeight, height) <= coinsSat;
+      return !hadReserve || askedPerKw <= reservePerKw || this.#priceSat(allWeight, height) <= coinsSat;
     };
     if (bounds.wasOutOfReach(incoming.expiry, (height) => isInBudget(height) && isInReserve(height)))
       return 'over reserve';
