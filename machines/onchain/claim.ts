@@ -109,5 +109,7 @@ export interface CommitmentBump {
   readonly ownSat: Sat;
   /** This amount is lost if the commitment confirms after the deadline. Haste may cost a part of it. */
   readonly valueAtStakeSat: Sat;
+  /** So many HTLC transactions with a deadline follow the commitment, and the wallet must pay for them too. */
+  readonly numHtlcTransactions: number;
   readonly deadline: number | undefined;
 }

@@ -46,6 +46,7 @@ export function bumpOf(
   const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
   const deadlines = htlcs.map((htlc) => commitmentDeadline(context, htlc, upstreamExpiryOf));
   const known = deadlines.filter((deadline) => deadline !== undefined);
+  const isOurs = commitment.getId() === own.getId();
   return {
     commitment,
     isInMempool: commitment.getId() === inMempool?.getId(),
@@ -54,6 +55,7 @@ export function bumpOf(
     anchor: theirAnchor ?? anchorIn(own, witnessScript),
     ownSat: sumOf(htlcs) + (toLocal?.amountSat ?? 0n),
     valueAtStakeSat: sumOf(htlcs.filter((_, index) => deadlines[index] !== undefined)),
+    numHtlcTransactions: isOurs ? known.length : 0,
     deadline: known.length === 0 ? undefined : Math.min(...known),
   };
 }

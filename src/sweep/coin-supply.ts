@@ -3,7 +3,7 @@ import type { Logger } from '../logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import { BudgetExceededError } from './errors.ts';
-import { blocksLeft, estimateFor, MAX_FEERATE_PER_KW, replacementFee } from './fee-policy.ts';
+import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
 import { costSat, type Job } from './job.ts';
 import { byPriority, jobOfSweep, type Round } from './round.ts';
@@ -37,6 +37,17 @@ const PIECE_MARGIN = 4n;
 const LAST_BLOCKS = 2;
 /** The feerate of a split grows by this factor with each block that leaves it out. */
 const GROWTH = 1.25;
+/** The weight of a split into one piece. */
+const SPLIT_WEIGHT = 440;
+
+function isInLastBlocks({ deadline }: Job, height: number): boolean {
+  const left = blocksLeft({ deadline, height }) ?? Infinity;
+  return left >= 1 && left <= LAST_BLOCKS;
+}
+
+/** Tells whether two jobs may be parts of one group. Taking the coin from one would then bring the same shortage back. */
+const wouldJoin = ({ claims: [a] }: Job, { claims: [b] }: Job): boolean =>
+  a?.channelIndex === b?.channelIndex && a?.claim.lockTime === b?.claim.lockTime;
 
 /**
  * Gets coins for urgent jobs when other transactions hold them all. It makes a split: a transaction that divides one coin
@@ -64,7 +75,10 @@ export class CoinSupply {
     // This is a quarter of what is at stake.
     const budgetSat = sumOf(urgent.map(({ job }) => job.hasteBudgetSat)) / 2n;
     const estimate = estimateFor(estimates, 1);
-    const { split } = this.#options.book;
+    const { book, wallet } = this.#options;
+    // A replacement would cancel what the owner has built on the split. Its other outputs are ordinary change from now on.
+    if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
+    const { split } = book;
     if (split === undefined) {
       for (const source of this.#sources(first, shortages.length, round))
         if (this.#split(source, estimate, budgetSat, height)) return;
@@ -85,15 +99,24 @@ export class CoinSupply {
       const pieces = Math.min(Number(wallet.coinSat(coin) / pieceSat), numJobs + 2, MAX_PIECES);
       return { coin, pieces: Math.max(pieces, 1), holder };
     };
+    const { height, estimates } = round;
+    // A coin that cannot get the job into a block must stay where it is. A split would only burn it.
+    const estimate = Math.min(feeratePerKw, estimateFor(estimates, blocksLeft({ deadline: job.deadline, height })));
+    const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat;
+    const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
+    const helps = ({ coin, holder }: Source): boolean =>
+      wallet.coinSat(coin) > maxOf(missingSat, 0n) + splitSat + (holder?.feeSat ?? 0n);
     const held = book.active().flatMap((holder) => {
       const other = jobOfSweep(holder, round);
-      const isLesser = byPriority(job, other, round.height) < 0;
-      const left = blocksLeft({ deadline: other.deadline, height: round.height }) ?? Infinity;
-      const canShare = left < 1 || left > LAST_BLOCKS;
+      const outranks = byPriority(job, other, height) < 0 && !wouldJoin(job, other);
+      if (isInLastBlocks(other, height) && !(outranks && isInLastBlocks(job, height))) return [];
       const sources = coinsOf(holder).map((coin) => sourceOf(coin, holder));
-      return sources.filter(({ pieces }) => isLesser || (canShare && pieces > 1));
+      return sources.filter((source) => source.pieces > 1 || (outranks && helps(source)));
     });
-    const change = wallet.ownChange().map((coin) => sourceOf(coin, undefined));
+    const change = wallet
+      .ownChange()
+      .map((coin) => sourceOf(coin, undefined))
+      .filter(helps);
     return [...change, ...held].sort((a, b) => Number(wallet.coinSat(b.coin) - wallet.coinSat(a.coin)));
   }
 
@@ -111,8 +134,10 @@ export class CoinSupply {
       logger.info({ txid, feeSat, pieces, replaces: holder?.txid }, 'split a coin for the fees of closed channels');
       return true;
     } catch (error) {
-      if (error instanceof BudgetExceededError || error instanceof WalletError) return false;
-      throw error;
+      // No fault here may keep the round's other transactions from being broadcast.
+      if (!(error instanceof BudgetExceededError || error instanceof WalletError))
+        logger.error({ err: error }, 'could not split a coin for the fees of closed channels');
+      return false;
     }
   }
 }

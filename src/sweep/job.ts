@@ -27,6 +27,8 @@ export interface Job {
 
 /** The weight of a P2WPKH coin as an input. */
 const COIN_WEIGHT = 272;
+/** The weight of an HTLC-success transaction with a coin and its change. */
+const HTLC_TRANSACTION_WEIGHT = 1_102;
 /** This is the floor of feerates, with room for rounding. At this feerate even the smallest output pays for its claim. */
 const LEAST_BUDGET_PER_KW = 300;
 
@@ -42,6 +44,13 @@ export function claimJob(claims: readonly ChannelClaim[]): Job {
     isFunded: claims.some(({ claim }) => isFundedByWallet(claim)),
   };
   return all.every(holdsUpClose) ? withLeastBudget(job) : job;
+}
+
+/** Returns the job that takes the more valuable half of a job's claims. */
+export function largerHalf({ claims }: Job): Job {
+  const byValue = claims.toSorted((a, b) => Number(valueSat(b.claim) - valueSat(a.claim)));
+  const half = new Set(byValue.slice(0, Math.ceil(claims.length / 2)));
+  return claimJob(claims.filter((each) => half.has(each)));
 }
 
 /**
@@ -78,6 +87,10 @@ function jobWeight({ claims, isFunded }: Job): number {
   const scripts = [...pairedOutputs(all).map(({ script }) => script), PAYOUT];
   return claimTransactionWeight(all, scripts) + (isFunded ? COIN_WEIGHT : 0);
 }
+
+/** Returns what the HTLC transactions after a commitment would cost at the feerate of its child, within their budgets. */
+export const followingSat = ({ parent, hasteBudgetSat }: Job, feeratePerKw: number): Sat =>
+  minOf(feeOf((parent?.numHtlcTransactions ?? 0) * HTLC_TRANSACTION_WEIGHT, feeratePerKw), hasteBudgetSat);
 
 /** Returns about what the job's transaction costs at a feerate. */
 export const costSat = (job: Job, feeratePerKw: number): Sat =>

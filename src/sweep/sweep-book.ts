@@ -2,7 +2,7 @@ import { rehearse, type Database } from '../storage/database.ts';
 import type { BuiltSweep } from './sweep-builder.ts';
 import { SweepStore } from './sweep-store.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
-import type { Sweep } from './sweep.ts';
+import { coinsOf, type Sweep } from './sweep.ts';
 
 /**
  * The number of blocks for which a transaction is remembered after its claims are gone. A reorg may bring them back.
@@ -74,6 +74,12 @@ export class SweepBook {
     });
   }
 
+  /** Leaves a split to the wallet, which goes on broadcasting it. */
+  release(sweep: Sweep): void {
+    this.#database.transaction(() => this.#store.remove(sweep.txid));
+    this.#forget(sweep);
+  }
+
   /** Drops a transaction, so that its coins are free again. */
   drop(sweep: Sweep): void {
     this.#database.transaction(() => this.#erase(sweep));
@@ -97,7 +103,7 @@ export class SweepBook {
         // If only some of its claims or coins are gone, another transaction has taken them, and this one can never be in
         // a block.
         if (wanted === 0) this.#setEnded(sweep, height);
-        else if (!isWhole || this.#wallet?.conflictHeight(sweep.txid) !== undefined) this.drop(sweep);
+        else if (!isWhole || this.#hasLostCoins(sweep)) this.drop(sweep);
       } else if (isWhole && !sweep.claimed.some(({ key }) => this.#takers.has(key))) {
         this.#setEnded(sweep, undefined);
       } else if (height >= endedHeight + ENDED_BLOCKS) {
@@ -107,6 +113,15 @@ export class SweepBook {
         this.#wallet?.abandonUnlessSpent(sweep.txid);
       }
     }
+  }
+
+  /** A block has spent a coin otherwise, or the transaction that made the coin was replaced after a reorg. */
+  #hasLostCoins(sweep: Sweep): boolean {
+    const wallet = this.#wallet;
+    if (wallet === undefined) return false;
+    return (
+      wallet.conflictHeight(sweep.txid) !== undefined || coinsOf(sweep).some((coin) => wallet.coinSat(coin) === 0n)
+    );
   }
 
   #setEnded(sweep: Sweep, endedHeight: number | undefined): void {

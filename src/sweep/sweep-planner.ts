@@ -13,16 +13,15 @@ import {
   feerateOf,
   isWorthReplacing,
   leastFeerate,
-  replacementFee,
   wantedFeerate,
 } from './fee-policy.ts';
 import { byHaste, groupClaims, hasOnlyAllies, isUrgent, mayStayTogether, type Situation } from './grouping.ts';
-import { anchorJob, budgetFeerates, claimJob, effectiveFeerate, type Job, worthSat } from './job.ts';
+import { anchorJob, budgetFeerates, claimJob, effectiveFeerate, type Job, largerHalf, worthSat } from './job.ts';
 import { byPriority, jobOf, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
-import type { SweepBuilder } from './sweep-builder.ts';
+import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
 import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
-import { isEconomical } from './worth.ts';
+import { isEconomical, isOutpaid } from './worth.ts';
 
 export interface SweepPlannerOptions {
   readonly book: SweepBook;
@@ -56,25 +55,11 @@ export interface RaisedFee {
 }
 
 /** What it would cost to raise the fee of a transaction, and for what amount. */
-export interface RaiseEstimate {
-  readonly feeSat: Sat;
+export interface RaiseEstimate extends BuiltSweep {
   readonly amountSat: Sat;
 }
 
 type Outcome = 'made' | 'no_coins' | 'too_expensive' | 'failed';
-
-/**
- * Whether stream channels were paid more since the transaction was made, and that is worth the fee of a replacement. The
- * output of each channel's payer has the index of its claim.
- */
-function isOutpaid({ transaction, feeSat }: Sweep, claims: readonly ChannelClaim[]): boolean {
-  const addedSat = claims.reduce((sum, { claim: { pairedOutput } }, index) => {
-    const before = transaction.outs[index]?.value ?? 0n;
-    return pairedOutput === undefined ? sum : sum + before - pairedOutput.amountSat;
-  }, 0n);
-  const weight = transaction.weight();
-  return addedSat > replacementFee({ feeSat, weight }, weight) - feeSat;
-}
 
 /** Decides in each round which transactions there should be, and builds, replaces and drops them accordingly. */
 export class SweepPlanner {
@@ -86,9 +71,7 @@ export class SweepPlanner {
    * transaction, which made that transaction invalid.
    */
   readonly #most = new Map<string, number>();
-  /**
-   * The height since which each claim, or each commitment by its anchor, has been broadcast, in whatever transaction.
-   */
+  /** The height since which each claim or commitment has been broadcast, in whatever transaction. */
   readonly #since = new Map<string, number>();
   /** The jobs of this round that lack coins, by their first claims. */
   readonly #shortages = new Map<ChannelClaim | undefined, Shortage>();
@@ -131,7 +114,8 @@ export class SweepPlanner {
     this.#postponed = new Set();
     this.#shortages.clear();
     for (const key of this.#apart) if (!claims.has(key)) this.#apart.delete(key);
-    for (const key of this.#since.keys()) if (!claims.has(key)) this.#since.delete(key);
+    const names = new Set([...claims.keys()].map((key) => this.#nameOf(key)));
+    for (const name of this.#since.keys()) if (!names.has(name)) this.#since.delete(name);
     this.#divideBroken(claims);
     book.settle((key) => claims.has(key), height);
     for (const key of parents.keys()) this.#sentAt(key, height);
@@ -168,8 +152,8 @@ export class SweepPlanner {
     if (raising === undefined) return undefined;
     const { job, replaced } = raising;
     const { book, builder } = this.#options;
-    const { feeSat } = book.rehearse(replaced, () => builder.build(job, feeratePerKw, replaced));
-    return { feeSat, amountSat: worthSat(job) };
+    const built = book.rehearse(replaced, () => builder.build(job, feeratePerKw, replaced));
+    return { ...built, amountSat: worthSat(job) };
   }
 
   /** Returns the job that a higher fee at the owner's request is for. */
@@ -260,9 +244,8 @@ export class SweepPlanner {
       return;
     }
     const outcome = this.#make(job, wanted, round, undefined);
-    if (outcome === 'made' || outcome === 'too_expensive' || job.claims.length === 1) return;
-    // The claims could not share a transaction, for lack of coins or because one of them cannot be signed. Some may
-    // work alone.
+    if (outcome !== 'failed' || job.claims.length === 1) return;
+    // One of the claims cannot be signed. The others may work alone.
     for (const each of job.claims) {
       if (this.#make(claimJob([each]), wanted, round, undefined) === 'no_coins') return;
     }
@@ -276,11 +259,19 @@ export class SweepPlanner {
   }
 
   #sentAt(key: string, height: number): void {
-    if (!this.#since.has(key)) this.#since.set(key, height);
+    if (!this.#since.has(this.#nameOf(key))) this.#since.set(this.#nameOf(key), height);
+  }
+
+  /** All commitments of a channel have one name, so that a peer cannot set the fee back by swapping them. */
+  #nameOf(key: string): string {
+    return this.#round?.parents.get(key)?.ownTxid ?? key;
   }
 
   #sinceHeight(claims: readonly ChannelClaim[], height: number): number {
-    return Math.min(height, ...claims.map(({ claim }) => this.#since.get(outpointKey(claim.outpoint)) ?? height));
+    return Math.min(
+      height,
+      ...claims.map(({ claim }) => this.#since.get(this.#nameOf(outpointKey(claim.outpoint))) ?? height),
+    );
   }
 
   /**
@@ -291,7 +282,15 @@ export class SweepPlanner {
     const floor = replaced?.feeratePerKw ?? leastFeerate(round.estimates);
     const isShort = (outcome: Outcome): boolean => outcome === 'no_coins' || outcome === 'too_expensive';
     let outcome = this.#try(job, feeratePerKw, round, replaced);
-    if (outcome === 'no_coins') this.#shortages.set(job.claims[0], { job, feeratePerKw });
+    if (outcome === 'no_coins') {
+      this.#shortages.set(job.claims[0], { job, feeratePerKw });
+      const estimate = Math.min(feeratePerKw, estimateFor(round.estimates, blocksLeft({ ...round, ...job })));
+      // Some claims in a block are better than all of them in the mempool.
+      if (job.claims.length > 1 && (replaced?.feeratePerKw ?? 0) < estimate) {
+        outcome = this.#try(job, estimate, round, replaced);
+        if (outcome === 'no_coins') return this.#make(largerHalf(job), estimate, round, replaced);
+      }
+    }
     for (let over = (feeratePerKw - floor) >> 1; isShort(outcome) && over > 0; over >>= 1) {
       outcome = this.#try(job, floor + over, round, replaced);
     }

@@ -77,10 +77,13 @@ export interface SweepWallet {
   addFunds(request: FundsRequest): FundedInputs;
   /** Returns the signed transaction. Throws `WalletError` `insufficient_funds` if its outputs would be dust. */
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
+  balance(): { readonly confirmedSat: Sat };
   /** Returns the unconfirmed coins that nobody else can take back. */
   ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
   /** Returns the amount of an output that pays the wallet, spent or not; 0 for any other output. */
   coinSat(outpoint: Outpoint): Sat;
+  /** Whether another transaction spends an output of this one, or is about to. */
+  isBuiltOn(txid: DisplayTxid): boolean;
   /** Whether the wallet counts on the outputs of an unconfirmed transaction. */
   expects(txid: DisplayTxid): boolean;
   /** Returns the height of the block that has spent the coins of an unconfirmed transaction otherwise. */

@@ -49,6 +49,8 @@ const PATIENCE_BLOCKS = 6;
 const URGENT_PATIENCE_BLOCKS = 2;
 /** The number of blocks until an alarm: two days. A transaction without a deadline pays for a block within one day. */
 const CONFIRMATION_BLOCKS = 288;
+/** Bitcoin Core 31 has no CPFP carve-out, and gives this reason for a child that exceeds the limits of a cluster. */
+const FULL_CLUSTER = 'too-large-cluster';
 
 /**
  * Turns claims into transactions and gets these into blocks (BOLT 5). With each block it groups, funds, signs, stores
@@ -64,6 +66,8 @@ export class Sweeper {
   readonly #planner: SweepPlanner;
   readonly #broadcaster: Broadcaster;
   readonly #alarms: RoundAlarms;
+  /** The commitment of each channel that the mempool holds with as many descendants as it allows. */
+  readonly #full = new Map<number, DisplayTxid>();
   #next: SweepRequest | undefined;
   /**
    * The request of the last round, once its transactions are made. An older request may name outputs that a block has
@@ -134,6 +138,11 @@ export class Sweeper {
     return { txid, feeratePerKw, feeSat, firstHeight };
   }
 
+  /** Whether the mempool takes no child of ours for this commitment. Only a rival commitment can then help. */
+  isFull(channelIndex: number, txid: DisplayTxid): boolean {
+    return this.#full.get(channelIndex) === txid;
+  }
+
   /** Whether the output is not taken for now, since that would cost more than it is worth. */
   isPostponed(outpoint: Outpoint): boolean {
     return this.#planner.isPostponed(outpointKey(outpoint));
@@ -186,6 +195,11 @@ export class Sweeper {
     for (const { channelIndex, transactions, isUrgent } of offers) {
       if (this.#isStopped || !(await this.#broadcaster.offer(transactions, height))) return false;
       for (const { name } of transactions) this.#alarm(name, channelIndex, height, isUrgent);
+    }
+    for (const { channelIndex, bump } of bumps) {
+      const rejection = bump.anchor && this.#broadcaster.rejectionOf(outpointKey(bump.anchor.outpoint));
+      const txid = bump.commitment.getId();
+      if (txid !== bump.ownTxid && rejection?.reason.includes(FULL_CLUSTER)) this.#full.set(channelIndex, txid);
     }
     return true;
   }

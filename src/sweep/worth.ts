@@ -2,7 +2,8 @@ import { claimInputWeight, claimTransactionWeight, outputWeight } from '../../ma
 import { remainderSat, type Claim } from '../../machines/onchain/claim.ts';
 import type { Sat } from '../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
-import { budgetSat, feeOf } from './fee-policy.ts';
+import { budgetSat, feeOf, replacementFee } from './fee-policy.ts';
+import type { ChannelClaim, Sweep } from './sweep.ts';
 
 /** An example of the script to which sweeps pay (P2WPKH), for its length. */
 export const PAYOUT = Uint8Array.of(0, 20, ...new Uint8Array(20));
@@ -47,4 +48,17 @@ export function isEconomical(claim: Claim, feeratePerKw: number): boolean {
 /** Whether the claim is worth a transaction of its own. */
 export function isWorthAlone(claim: Claim, feeratePerKw: number): boolean {
   return feeOf(claimTransactionWeight([claim], [PAYOUT]), feeratePerKw) <= claimsBudgetSat([claim]);
+}
+
+/**
+ * Whether stream channels were paid more since the transaction was made, and that is worth the fee of a replacement. The
+ * output of each channel's payer has the index of its claim.
+ */
+export function isOutpaid({ transaction, feeSat }: Sweep, claims: readonly ChannelClaim[]): boolean {
+  const addedSat = claims.reduce((sum, { claim: { pairedOutput } }, index) => {
+    const before = transaction.outs[index]?.value ?? 0n;
+    return pairedOutput === undefined ? sum : sum + before - pairedOutput.amountSat;
+  }, 0n);
+  const weight = transaction.weight();
+  return addedSat > replacementFee({ feeSat, weight }, weight) - feeSat;
 }

@@ -1,8 +1,9 @@
 import { maxOf, minOf, type Sat } from '../../protocols/units.ts';
+import { feeFor, INPUT_WEIGHT, sumOf } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
 import type { FeeReserve } from './types.ts';
 
-const RESERVE_PER_CHANNEL_SAT = 10_000n;
+export const RESERVE_PER_CHANNEL_SAT = 10_000n;
 const MAX_RESERVE_SAT = 100_000n;
 /** The wallet wants this many coins, and a coin that it makes for the reserve has this amount if the change allows it. */
 const RESERVE_COINS = 3;
@@ -16,6 +17,16 @@ const USUAL_COIN_SAT = 50_000n;
 export function feeReserveSat(anchorChannels: number): Sat {
   const wantedSat = RESERVE_PER_CHANNEL_SAT * BigInt(anchorChannels);
   return wantedSat < MAX_RESERVE_SAT ? wantedSat : MAX_RESERVE_SAT;
+}
+
+/**
+ * Returns how much these coins can pay in fees. The reserve allows for the inputs of a few coins, and each further one pays
+ * for its own. So the tiny coins that anybody can send add next to nothing.
+ */
+export function worthForFees(coins: readonly { readonly amountSat: Sat }[], feeratePerKw: number): Sat {
+  const inputSat = feeFor(INPUT_WEIGHT, feeratePerKw);
+  const worthy = coins.filter(({ amountSat }) => amountSat > inputSat);
+  return sumOf(worthy) - inputSat * BigInt(Math.max(worthy.length - RESERVE_COINS, 0));
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Sat } from '../../protocols/units.ts';
+import type { FundedInputs, FundsRequest } from '../sweep/sweep-wallet.ts';
 import {
   CHANGE_DUST_SAT,
   INPUT_WEIGHT,
@@ -12,6 +13,7 @@ import {
 } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
 import type { Coin } from './records.ts';
+import { REPLACEABLE, unsignedTransaction } from './transaction-builder.ts';
 
 /** A transaction that needs coins to pay its fee. */
 export interface Shortage {
@@ -25,6 +27,28 @@ export interface Shortage {
 
 /** `weight` is the largest weight of the signed transaction. */
 export type AddedFunds = Selection & { readonly weight: number };
+
+/** Makes a transaction that coins of `confirmed` pay for: see `SweepWallet.addFunds`. */
+export function withFunds(
+  { inputs, outputs, lockTime, feeratePerKw, extraFeeSat, keep }: FundsRequest,
+  confirmed: readonly Coin[],
+  changeScript: () => Uint8Array,
+): FundedInputs {
+  const kept = keep.flatMap(
+    ({ txid, outputIndex }) => confirmed.find((coin) => coin.txid === txid && coin.outputIndex === outputIndex) ?? [],
+  );
+  const others = confirmed.filter((coin) => !kept.includes(coin));
+  const { coins, feeSat, changeSat, weight } = selectFunds(
+    { inputs, outputs, feeratePerKw, extraFeeSat },
+    kept,
+    others,
+  );
+  const change = changeSat === 0n ? [] : [{ script: changeScript(), amountSat: changeSat }];
+  const added = coins.map(({ txid, outputIndex }) => ({ txid, outputIndex }));
+  const allInputs = [...inputs, ...added.map((coin) => ({ ...coin, sequence: REPLACEABLE }))];
+  const transaction = unsignedTransaction(allInputs, [...outputs, ...change], lockTime);
+  return { transaction, feeSat, weight, coins: added };
+}
 
 /**
  * Chooses coins to add, or none if the inputs suffice.

@@ -20,7 +20,7 @@ import {
 } from './coin-selection.ts';
 import type { Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
-import { reserveCoins, reserveError } from './fee-reserve.ts';
+import { RESERVE_PER_CHANNEL_SAT, reserveCoins, reserveError, worthForFees } from './fee-reserve.ts';
 import { selectMerge, withSendable } from './many-coins.ts';
 import type { Coin } from './records.ts';
 import type { ReservationStore } from './reservation-store.ts';
@@ -35,6 +35,7 @@ export interface SpenderOptions {
   readonly addresses: AddressBook;
   readonly signer: OnchainSigner;
   readonly reserveSat: () => Sat;
+  readonly reserveFeeratePerKw: () => number;
 }
 
 /** Makes the payments of users and the fundings of channels. It runs within the caller's database transaction. */
@@ -66,7 +67,7 @@ export class Spender {
     this.#check([], feeratePerKw, reference);
     const { coins, reserveSat } = this.#options;
     const confirmed = coins.confirmed();
-    const missingSat = reserveSat() - sumOf(coins.ownChange());
+    const missingSat = reserveSat() - this.#worth(coins.ownChange());
     const keptSat = missingSat <= 0n ? 0n : missingSat < CHANGE_DUST_SAT ? CHANGE_DUST_SAT : missingSat;
     const selection = this.#namingSendable([script], feeratePerKw, () =>
       this.#selectAll(confirmed, script, feeratePerKw, keptSat),
@@ -131,11 +132,12 @@ export class Spender {
     const confirmed = this.#options.coins.confirmed();
     const reserveSat = this.#options.reserveSat();
     const usual = this.#select(confirmed, outputs, feeratePerKw);
-    if (sumOf(without(confirmed, usual.coins)) >= reserveSat) return usual;
-    const spendable = largestFirst(confirmed);
-    for (let keptSat = 0n; keptSat < reserveSat && spendable.length > 0;) keptSat += spendable.pop()?.amountSat ?? 0n;
+    if (this.#worth(without(confirmed, usual.coins)) >= reserveSat) return usual;
+    const kept: Coin[] = [];
+    for (const coin of largestFirst(confirmed).reverse())
+      if (coin.amountSat >= RESERVE_PER_CHANNEL_SAT && this.#worth(kept) < reserveSat) kept.push(coin);
     try {
-      return this.#select(spendable, outputs, feeratePerKw);
+      return this.#select(without(confirmed, kept), outputs, feeratePerKw);
     } catch (error) {
       if (error instanceof WalletError) return usual;
       throw error;
@@ -167,7 +169,11 @@ export class Spender {
   }
 
   #leftSat(selection: Selection): Sat {
-    return sumOf(this.#untouched(selection)) + selection.changeSat;
+    return this.#worth([...this.#untouched(selection), { amountSat: selection.changeSat }]);
+  }
+
+  #worth(coins: readonly { readonly amountSat: Sat }[]): Sat {
+    return worthForFees(coins, this.#options.reserveFeeratePerKw());
   }
 
   /** Returns the coins for the reserve that are to be cut from the change, and what their outputs add to the fee. */

@@ -19,7 +19,7 @@ export interface WalletBalance {
 /** The amount that is kept for the fees of channels that end on chain. */
 export interface FeeReserve {
   readonly neededSat: Sat;
-  /** The free confirmed coins that are worth more than their own fee. They can pay fees now. */
+  /** What the free confirmed coins can pay in fees now: see `worthForFees`. */
   readonly availableSat: Sat;
 }
 

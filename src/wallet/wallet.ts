@@ -9,17 +9,17 @@ import { AddressBook, type WalletAddress } from './address-book.ts';
 import { AddressStore } from './address-store.ts';
 import { addressToScript, bitcoinNetwork } from './address.ts';
 import { BumpStore } from './bump-store.ts';
-import { sumOf, worthyCoins } from './coin-selection.ts';
 import { Coins } from './coins.ts';
 import { FeeBumper } from './fee-bumper.ts';
-import { selectFunds } from './funds.ts';
+import { worthForFees } from './fee-reserve.ts';
+import { withFunds } from './funds.ts';
 import { WalletHistory } from './history.ts';
 import { Ledger } from './ledger.ts';
 import type { Coin, HistoryEntry, Outpoint, Replaceable } from './records.ts';
 import { ReservationStore } from './reservation-store.ts';
 import { checkFeerate, Spender } from './spender.ts';
 import { WalletStore } from './store.ts';
-import { REPLACEABLE, signInputs, unsignedTransaction } from './transaction-builder.ts';
+import { signInputs } from './transaction-builder.ts';
 import type {
   FeeBump,
   FeeReserve,
@@ -92,7 +92,7 @@ export class Wallet implements SweepWallet {
     this.#reserveSat = reserveSat;
     this.#reserveFeeratePerKw = reserveFeeratePerKw;
     const parts = { store: this.#store, coins: this.#coins, addresses: this.#addresses, signer };
-    this.#spender = new Spender({ ...parts, reservations: this.#reservations, reserveSat });
+    this.#spender = new Spender({ ...parts, reservations: this.#reservations, reserveSat, reserveFeeratePerKw });
     this.#waitingClose = (txid) => waitingCloses().find(({ transaction }) => transaction.getId() === txid);
     this.#bumper = new FeeBumper({
       ...parts,
@@ -193,7 +193,7 @@ export class Wallet implements SweepWallet {
   availableForFeesSat(): Sat {
     const feeratePerKw = this.#reserveFeeratePerKw();
     if (this.#available?.feeratePerKw !== feeratePerKw)
-      this.#available = { feeratePerKw, amountSat: sumOf(worthyCoins(this.#coins.confirmed(), feeratePerKw)) };
+      this.#available = { feeratePerKw, amountSat: worthForFees(this.#coins.confirmed(), feeratePerKw) };
     return this.#available.amountSat;
   }
 
@@ -269,27 +269,18 @@ export class Wallet implements SweepWallet {
     return close === undefined && toOthersSat > 0n ? toOthersSat : paidSat(true);
   }
 
-  addFunds({ inputs, outputs, lockTime, feeratePerKw, extraFeeSat, keep }: FundsRequest): FundedInputs {
-    checkFeerate(feeratePerKw);
-    const confirmed = this.#coins.confirmed();
-    const kept = keep.flatMap(
-      ({ txid, outputIndex }) => confirmed.find((coin) => coin.txid === txid && coin.outputIndex === outputIndex) ?? [],
-    );
-    const others = confirmed.filter((coin) => !kept.includes(coin));
-    const { coins, feeSat, changeSat, weight } = selectFunds(
-      { inputs, outputs, feeratePerKw, extraFeeSat },
-      kept,
-      others,
-    );
-    const change = changeSat === 0n ? [] : [{ script: this.payoutScript(), amountSat: changeSat }];
-    const added = coins.map(({ txid, outputIndex }) => ({ txid, outputIndex }));
-    const allInputs = [...inputs, ...added.map((coin) => ({ ...coin, sequence: REPLACEABLE }))];
-    const transaction = unsignedTransaction(allInputs, [...outputs, ...change], lockTime);
-    return { transaction, feeSat, weight, coins: added };
+  addFunds(request: FundsRequest): FundedInputs {
+    checkFeerate(request.feeratePerKw);
+    return withFunds(request, this.#coins.confirmed(), () => this.payoutScript());
   }
 
   buildSplit(request: SplitRequest): PaidTransaction {
     return this.#bumper.split(request);
+  }
+
+  isBuiltOn(txid: DisplayTxid): boolean {
+    const isReserved = this.#coins.all().some((coin) => coin.txid === txid && coin.reference !== undefined);
+    return isReserved || this.#store.descendants(txid).length > 0;
   }
 
   ownChange(): Coin[] {

@@ -1,5 +1,7 @@
 /** A downstream peer keeps a forwarder's transactions out of blocks until the HTLC upstream has expired. */
+import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
+import { BroadcastRejectedError } from '../../src/chain/errors.ts';
 import { nodeApi } from '../../src/node/api/node-api.ts';
 import { expiryOf, learn } from '../harness/crashes/flows.ts';
 import { channelOf, isClosed, quiet, tell } from '../harness/endings/endings.ts';
@@ -49,6 +51,19 @@ describe('a forwarder', () => {
       expect(mesh.chain.height).toBeLessThan(upstreamExpiry - 3);
     },
   );
+
+  it("replaces the peer's commitment if a mempool without the carve-out takes no child for it", async () => {
+    const { mesh, forwarder, payee, isIn, block } = await pinned(1);
+    const { chain } = forwarder.node.options;
+    const broadcast = chain.broadcast.bind(chain);
+    const isChild = ({ ins }: Transaction) => ins.some(({ hash }) => !mesh.chain.has(hash));
+    chain.broadcast = (transaction) =>
+      isChild(transaction)
+        ? Promise.reject(new BroadcastRejectedError(transaction.getId(), 'too-large-cluster'))
+        : broadcast(transaction);
+    await mineUntil(mesh, 'a commitment is in a block', isIn, block);
+    expect(channelOf(forwarder, payee).value.lifecycle).toEqual({ closing: 'local' });
+  });
 
   it("lets its owner pay more for the peer's commitment, under the txid of its own", async () => {
     const { mesh, forwarder, payee, isIn, block } = await pinned(2);

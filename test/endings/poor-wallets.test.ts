@@ -113,6 +113,39 @@ describe('a forwarder', () => {
     expect(walletSat(forwarder)).toBeGreaterThan(1_950_000n);
   });
 
+  it('keeps coins for the HTLC transaction while a spike holds up the commitment', async () => {
+    const held = await line('spike first', 400_000_000n, withCoins(60_000n));
+    const { mesh, payer, forwarder, holder, hash, upstreamExpiry } = held;
+    mesh.cut(payer, forwarder);
+    await holder.answer(mesh, hash);
+    const hasPassed = (height: number) => () => mesh.chain.height >= height;
+    await mineUntil(mesh, 'the deadline nears', hasPassed(upstreamExpiry - 19));
+    await mineUntil(mesh, 'the spike ends', hasPassed(upstreamExpiry - 7), () => mineAbove(mesh, 100_000));
+    await mineCongested(mesh, upstreamExpiry + 10);
+    expect(statuses(payer)).toEqual(['400000000 succeeded']);
+  });
+
+  it('claims as many HTLCs as its coins pay for in a spike above its reserve', async () => {
+    const { mesh, payer, forwarder, payee, holder } = await openLine('above the reserve', withCoins(60_000n));
+    const hashes = await mesh.outcome(
+      Promise.all(Array.from({ length: 8 }, () => mesh.pay(payer, payee, 50_000_000n))),
+    );
+    await mesh.until('the HTLCs stand', () => hashes.every((hash) => holder.holds(hash)));
+    await settled(mesh, forwarder, payee);
+    const expiry = expiryOf(payer, forwarder);
+    mesh.cut(payer, forwarder);
+    for (const hash of hashes) await holder.answer(mesh, hash);
+    await mesh.mine(expiry - 22 - mesh.chain.height);
+    await mesh.chain.setFees({ estimate: 8_000 });
+    await mineUntil(
+      mesh,
+      'they have expired',
+      () => mesh.chain.height >= expiry + 10,
+      () => mineAbove(mesh, 7_500),
+    );
+    expect(statuses(payer).filter((status) => status.endsWith('succeeded')).length).toBeGreaterThanOrEqual(4);
+  });
+
   it('warns its owner who spends its only coin, and gets the change confirmed when an HTLC needs it', async () => {
     const held = await line('only change', 400_000_000n, withCoins(2_000_000n));
     const { mesh, payer, forwarder, other, holder, hash, alarms, upstreamExpiry } = held;
@@ -134,6 +167,16 @@ describe('a forwarder', () => {
 });
 
 describe('the fee reserve', () => {
+  it('does not consist of the tiny coins that a stranger sends', async () => {
+    const { mesh, forwarder, other } = await openLine('tiny coins', withCoins(1_000_000n));
+    const { script } = forwarder.node.wallet.newAddress();
+    mesh.chain.fund(Array.from({ length: 60 }, () => ({ script, amountSat: 700n })));
+    await mesh.everybodySees();
+    const withdrawal = nodeApi(forwarder.node).withdraw({ address: addressOf(other), amountSat: 999_000n });
+    await expect(mesh.outcome(withdrawal)).rejects.toMatchObject({ code: 'fee_reserve' });
+    expect(forwarder.node.wallet.feeReserve().availableSat).toBeLessThan(1_005_000n);
+  });
+
   it('comes to lie in several coins, and stays confirmed through the next withdrawal', async () => {
     const { mesh, forwarder, other } = await openLine('several', withCoins(2_000_000n));
     const api = nodeApi(forwarder.node);

@@ -22,7 +22,10 @@ import { WITHDRAW_TARGET_BLOCKS } from './wallet-api.ts';
 export interface FeeEstimatesParts extends CloseParts {
   readonly sweeper: CloseParts['sweeper'] & Pick<Sweeper, 'estimateRaise'>;
   readonly wallet: CloseParts['wallet'] &
-    Pick<Wallet, 'rehearse' | 'buildSend' | 'buildMerge' | 'fundTransaction' | 'bumpTransaction' | 'amountOf'>;
+    Pick<
+      Wallet,
+      'rehearse' | 'buildSend' | 'buildMerge' | 'fundTransaction' | 'bumpTransaction' | 'amountOf' | 'recordTransaction'
+    >;
 }
 
 type Estimate = Output<'estimatefee'>;
@@ -84,7 +87,12 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(BUMP_TARGET_BLOCKS));
     checkFeerate(feerate);
     const sweep = await sweeper.estimateRaise(txid, feerate);
-    if (sweep !== undefined) return sweep;
+    if (sweep !== undefined) {
+      return rehearsed(() => {
+        wallet.recordTransaction(sweep.transaction);
+        return { feeSat: sweep.feeSat, amountSat: sweep.amountSat };
+      });
+    }
     const amountSat = wallet.amountOf(txid);
     const replacement = replacementOf(node, txid, feerate);
     if (replacement !== undefined)

@@ -8,12 +8,13 @@ import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel
 import { hexOf } from '../../../protocols/hex.ts';
 import type { AlarmCode, AlarmDetails, Alarms } from '../../alarms/alarms.ts';
 import type { Chain } from '../../chain/chain.ts';
+import { ChainUnavailableError } from '../../chain/errors.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { Logger } from '../../logging.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { outpointKey } from '../../sweep/sweep.ts';
-import type { ChannelBump, ChannelClaim, SweepRequest } from '../../sweep/sweeper.ts';
+import type { ChannelBump, ChannelClaim, Sweeper, SweepRequest } from '../../sweep/sweeper.ts';
 import { isPenalty } from '../../sweep/worth.ts';
 import { MempoolView, watchedInMempool } from './mempool-view.ts';
 
@@ -38,7 +39,7 @@ export interface EndingsOptions {
   readonly streamClaims: () => readonly ChannelClaim[];
   /** Returns the script to which a channel's penalties pay. */
   readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
-  readonly sweeper: { update(request: SweepRequest): Promise<void> };
+  readonly sweeper: Pick<Sweeper, 'update' | 'isFull'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
   readonly blockHeight: () => number;
@@ -143,7 +144,11 @@ export class Endings {
     try {
       if (watched.length > 0) mempool = await MempoolView.of(chain, watched);
     } catch (error) {
-      logger.debug({ err: error }, 'the mempool could not be read: the claims go on without it');
+      if (!(error instanceof ChainUnavailableError))
+        logger.warn(
+          { err: error },
+          'the mempool could not be read, so a peer can pin claims: allow gettxspendingprevout in bitcoind',
+        );
     }
     if (this.#isStopped) return;
     for (const channel of this.#ending()) {
@@ -178,7 +183,9 @@ export class Endings {
           .claimsBeside(upstreamExpiryOf)
           .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
         claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
-        const bump = channel.bumpBeside(mempool.fundingSpend(channel), upstreamExpiryOf);
+        const waiting = mempool.fundingSpend(channel);
+        const isFull = waiting !== undefined && this.#options.sweeper.isFull(channelIndex, waiting.getId());
+        const bump = channel.bumpBeside(isFull ? undefined : waiting, upstreamExpiryOf);
         if (bump !== undefined) bumps.push({ channelIndex, bump });
       } catch (error) {
         // A fault in one channel must not keep the others from their money.

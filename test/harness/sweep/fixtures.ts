@@ -440,6 +440,7 @@ export function bumpOf(closing: Closing, overrides: Partial<CommitmentBump> = {}
     anchor: anchor(closing).claim,
     ownSat: 500_000n,
     valueAtStakeSat: 0n,
+    numHtlcTransactions: 0,
     deadline: undefined,
   };
   return { channelIndex, bump: { ...bump, ...overrides } };
