@@ -1,4 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { runCommandLine } from '../../src/cli/main.ts';
+import { FeeReserve } from '../../src/node/fees/fee-reserve.ts';
 import { playLife } from '../../src/testing/hostile/life.ts';
 import { FeeMarket } from '../../src/testing/hostile/market.ts';
 import { Seeded } from '../../src/testing/seeded.ts';
@@ -17,6 +19,22 @@ describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
       expect(faults, story).toEqual([]);
     },
   );
+
+  it('names each seed in which a node loses a forward that it took without coins', async () => {
+    const careless = vi.spyOn(FeeReserve.prototype, 'admits').mockReturnValue(true);
+    onTestFinished(() => careless.mockRestore());
+    const printed = { out: '', err: '' };
+    const status = await runCommandLine(['simulate', 'hostile', '--seed', '40', '--seeds', '2', '--keep-going'], {
+      environment: {},
+      out: (text) => void (printed.out += String(text)),
+      err: (text) => void (printed.err += text),
+    });
+    expect(status).toBe(1);
+    expect(printed.err).toMatch(/^seed 40 fails: bob lost [0-9]+ sat of a forward/m);
+    expect(printed.out).toContain('1 seed passed');
+    expect(printed.out).toContain('These seeds failed: 40\n');
+    expect(printed.out).toMatch(/runnel simulate hostile --seed 40 --steps [0-9]/);
+  });
 
   it('tells the same story for the same seed', async () => {
     const [first, again] = [await playLife(3, { tellsStory: true }), await playLife(3, { tellsStory: true })];

@@ -11,7 +11,8 @@ import type { Tactics } from './tactics.ts';
 import type { Verdict } from './verdict.ts';
 
 /** These lines of the mesh's story are many, and say little. */
-const ROUTINE = /^\w+ (debug:|sends (?!error|warning|update_)|sends (error|warning)( to \w+)?$|starts its process 1$)/;
+const ROUTINE =
+  /^\w+ (debug:|warn: the chain refused a transaction|sends (?!error|warning|update_)|sends (error|warning)( to \w+)?$|starts its process 1$)/;
 const BLOCK = /^block ([0-9]+)$/;
 /** A block without transactions is told if it asks this much more or less than the last one that was. */
 const NOTABLE_CHANGE = 1.5;
@@ -69,7 +70,9 @@ export class Chronicle {
   text(): string {
     let block = '0';
     let last = '';
-    const lines = this.#mesh.story().split('\n');
+    const named = (story: string, { peer }: Tactics): string =>
+      story.replaceAll(peer.nodeId, peer.name).replaceAll(` to ${peer.nodeId.slice(0, 6)}`, ` to ${peer.name}`);
+    const lines = this.#tactics.reduce(named, this.#mesh.story()).split('\n');
     return lines
       .flatMap((timed) => {
         const line = timed.replace(/^[0-9.]+s /, '');
