@@ -132,11 +132,6 @@ export class EmbeddedChain {
     );
   }
 
-  /** Mines a block of these transactions, which need not be in the mempool, and pays their fees to nobody. */
-  generateOf(transactions: readonly ChainTransaction[], script: Uint8Array): void {
-    this.#write(() => this.#add(mineBlock(this.state, { transactions, feesSat: 0n }, script, this.nowS)));
-  }
-
   /** Mines a block of exactly these transactions. Adds it to the chain if `submit` is set. Throws `RejectedError`. */
   generateBlock(transactions: readonly ChainTransaction[], script: Uint8Array, submit: boolean): ChainBlock {
     const block = mineBlock(this.state, { transactions, feesSat: 0n }, script, this.nowS);

@@ -184,7 +184,7 @@ export class MeshChain {
     mempool.removeWithDescendants(rivals);
     const { transactions } = selectTransactions(mempool, 4n * BigInt(feeratePerKw));
     const others = transactions.filter(({ txid }) => favoured.every((each) => each.txid !== txid));
-    this.#chain.generateOf([...favoured, ...others], minerOutput);
+    this.#chain.generateBlock([...favoured, ...others], minerOutput, true);
   }
 
   /** What a newcomer to the mempool has to pay by weight, and what the chain says that a block takes; 0 for none. */
