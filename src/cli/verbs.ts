@@ -158,7 +158,8 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
     return { waiting, attribute: option.attributeName() };
   });
 
-  if (payingVerbs.has(name)) command.option('--yes', 'Do not ask about a fee above a tenth of the amount');
+  if (payingVerbs.has(name))
+    command.option('--yes', 'Do not ask about a fee above a tenth of the amount, or about the fee reserve');
   if (name === 'offer') command.option('--description <description>', 'The same as the argument');
   if (name === 'addtower') command.option('--yes', 'Do not ask whether the tower is really yours');
   if (canPrintCsv(name)) command.option('--csv', 'Print all entries as CSV, for spreadsheets and bookkeeping');

@@ -23,7 +23,9 @@ export function renderBalance({ onchain, channels }: Output<'balance'>): string 
     '',
   );
   if (onchain.warning === undefined) return balances;
-  return `${balances}\n\nWarning: ${onchain.warning}. Deposit more at an address of \`runnel newaddress\`.`;
+  const advice =
+    onchain.unconfirmedSat > 0n ? 'Unconfirmed coins do not count: wait for a block, or deposit' : 'Deposit';
+  return `${balances}\n\nWarning: ${onchain.warning}. ${advice} more at an address of \`runnel newaddress\`.`;
 }
 
 export function renderUtxos({ utxos }: Output<'utxos'>): string {

@@ -8,6 +8,7 @@ import type { Alarms } from '../../alarms/alarms.ts';
 import type { Chain } from '../../chain/chain.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { Logger } from '../../logging.ts';
 import { feeOf } from '../../sweep/fee-policy.ts';
 import { feeReserveSat, feeReserveWarning } from '../../wallet/fee-reserve.ts';
 import type { Wallet } from '../../wallet/wallet.ts';
@@ -40,6 +41,7 @@ export interface FeeReserveOptions {
   readonly wallet: () => Pick<Wallet, 'feeReserve' | 'availableForFeesSat'>;
   readonly chain: Pick<Chain, 'feeratePerKw'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly logger: Pick<Logger, 'info'>;
   readonly maxUnbackedSat: Sat;
 }
 
@@ -57,6 +59,8 @@ interface InFlight {
 export class FeeReserve {
   readonly #options: FeeReserveOptions;
   #feeratePerKw = LEAST_FEERATE_PER_KW;
+  /** A peer can cause refusals at will, so only the first one after each block is logged. */
+  #hasRefused = false;
 
   constructor(options: FeeReserveOptions) {
     this.#options = options;
@@ -117,12 +121,19 @@ export class FeeReserve {
       others.amountMsat -= details.amountMsat;
       others.weight -= RECEIVED_WEIGHT;
     }
-    return this.#admits(all, others, isForward);
+    if (this.#admits(all, others, isForward)) return true;
+    if (!this.#hasRefused) {
+      const details = { amountMsat: htlc.amountMsat, isForward };
+      this.#options.logger.info(details, 'refused an HTLC, since the wallet has too few confirmed coins to claim it');
+    }
+    this.#hasRefused = true;
+    return false;
   }
 
   /** Takes the chain's present estimate, and raises or clears the alarm about a short reserve. */
   async update(): Promise<void> {
     const { chain, alarms, wallet } = this.#options;
+    this.#hasRefused = false;
     if (this.neededSat() > 0n) {
       // While the chain has no estimate, the last one counts.
       const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);

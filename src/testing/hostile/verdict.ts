@@ -89,11 +89,13 @@ class Judge {
       ...left.map(({ kind, amountSat }) => `${VICTIM} never swept its ${kind} of ${amountSat} sat`),
     ];
     const numPaid = payments.filter((payment) => this.#isPaid(payment)).length;
+    const lostSat = sumOf(losses.map(({ amountSat }) => amountSat));
+    const outcome = lostSat === 0n ? 'he lost nothing but fees' : `he lost ${lostSat} sat within the documented bounds`;
     return {
       faults,
       losses,
       numPaid,
-      summary: `${VICTIM} is due ${dueSat} sat, paid ${feesSat} in fees, and has ${ownedSat}`,
+      summary: `${VICTIM} is due ${dueSat} sat, paid ${feesSat} in fees, and has ${ownedSat}${faults.length === 0 ? `: ${outcome}` : ''}`,
     };
   }
 
