@@ -98,20 +98,14 @@ export const channelSummary = z
     state: channelState,
     stateValue,
     connection: connectionState,
-    paused: z
-      .boolean()
-      .optional()
-      .meta({
-        description:
-          'True while the channel waits for its funding, or for a minute at most while it is quiescent; else absent',
-      }),
-    waitsForFunding: z
-      .boolean()
-      .optional()
-      .meta({
-        description:
-          'True while an open channel takes no payments because no commitment could spend its funding, as after a reorg; else absent',
-      }),
+    paused: z.boolean().optional().meta({
+      description:
+        'True while the channel waits for its funding, or for a minute at most while it is quiescent; else absent',
+    }),
+    waitsForFunding: z.boolean().optional().meta({
+      description:
+        'True while an open channel takes no payments because no commitment could spend its funding, as after a reorg; else absent',
+    }),
     opener: z.enum(['local', 'remote']),
     announced: z.boolean().meta({ description: 'Whether the network learns of the channel; false for a private one' }),
     capacitySat: sat,

@@ -130,12 +130,10 @@ export const pendingTotals = z
   .object({
     limboSat: sat.meta({ description: 'Amount due to us, not yet in the wallet' }),
     recoveredSat: sat.meta({ description: 'Amount paid to us by transactions in blocks, before `sweepFeesSat`' }),
-    sweepFeesSat: sat
-      .optional()
-      .meta({
-        description:
-          'Fees of our transactions that spend the closing transaction, by which the wallet got less than `recoveredSat`; absent if 0',
-      }),
+    sweepFeesSat: sat.optional().meta({
+      description:
+        'Fees of our transactions that spend the closing transaction, by which the wallet got less than `recoveredSat`; absent if 0',
+    }),
     lostSat: sat.meta({ description: 'Amount that was due to us and went to the peer or to miners' }),
     feesSat: sat.meta({ description: 'Fees that we paid for transactions in blocks, without the value of anchors' }),
   })
