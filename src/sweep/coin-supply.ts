@@ -3,13 +3,14 @@ import type { Logger } from '../logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import { BudgetExceededError } from './errors.ts';
-import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee } from './fee-policy.ts';
+import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee, URGENT_BLOCKS } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
 import { costSat, type Job } from './job.ts';
 import { byPriority, jobOfSweep, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
-import { coinsOf, type Sweep } from './sweep.ts';
+import { coinsOf, outpointKey, type Sweep } from './sweep.ts';
+import { isFundedByWallet } from './worth.ts';
 
 /** A job for which the free coins cannot pay this feerate. */
 export interface Shortage {
@@ -90,6 +91,26 @@ export class CoinSupply {
     this.#split({ coin, pieces: split.transaction.outs.length, holder: split }, raised, budgetSat, height);
   }
 
+  /**
+   * Tells whether a job without a deadline must leave the wallet alone. It must while the free coins are less than what
+   * urgent jobs have at stake: fees that it has offered are lost to them, since a replacement has to pay those too.
+   */
+  mustWait(job: Job, { claims, parents, height }: Round): boolean {
+    if (!job.isFunded || job.deadline !== undefined) return false;
+    const stakes = [...claims].map(([key, { claim }]) => {
+      const left = blocksLeft({ deadline: claim.deadline, height }) ?? Infinity;
+      // A claim that is long overdue must not hold up the others for ever.
+      if (Math.abs(left) > URGENT_BLOCKS) return 0n;
+      return parents.get(key)?.valueAtStakeSat ?? (isFundedByWallet(claim) ? claim.amountSat : 0n);
+    });
+    const stakeSat = sumOf(stakes);
+    return stakeSat > 0n && this.#options.wallet.balance().confirmedSat < stakeSat;
+  }
+
+  #heldSat(sweep: Sweep | undefined): Sat {
+    return sweep === undefined ? 0n : sumOf(coinsOf(sweep).map((coin) => this.#options.wallet.coinSat(coin)));
+  }
+
   /** Returns the coins that may be split for the most important job, the largest first. */
   #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
     const { book, wallet } = this.#options;
@@ -102,10 +123,15 @@ export class CoinSupply {
     const { height, estimates } = round;
     // A coin that cannot get the job into a block must stay where it is. A split would only burn it.
     const estimate = Math.min(feeratePerKw, estimateFor(estimates, blocksLeft({ deadline: job.deadline, height })));
-    const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat;
+    const own = book.takerOf(job.claims[0] === undefined ? '' : outpointKey(job.claims[0].claim.outpoint));
+    const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
     const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
-    const helps = ({ coin, holder }: Source): boolean =>
-      wallet.coinSat(coin) > maxOf(missingSat, 0n) + splitSat + (holder?.feeSat ?? 0n);
+    const helps = ({ coin, holder }: Source): boolean => {
+      // A split frees all coins of the sweep that it replaces, and confirms all change of the transaction that it pays for.
+      const siblings = wallet.ownChange().filter(({ txid }) => txid === coin.txid);
+      const freedSat = this.#heldSat(holder) + sumOf(siblings.map(({ amountSat }) => amountSat));
+      return freedSat > maxOf(missingSat, 0n) + maxOf(splitSat, holder?.feeSat ?? 0n);
+    };
     const held = book.active().flatMap((holder) => {
       const other = jobOfSweep(holder, round);
       const outranks = byPriority(job, other, height) < 0 && !wouldJoin(job, other);

@@ -279,6 +279,7 @@ export class SweepPlanner {
    * they allow.
    */
   #make(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
+    if (this.#options.supply?.mustWait(job, round) === true) return 'no_coins';
     const floor = replaced?.feeratePerKw ?? leastFeerate(round.estimates);
     const isShort = (outcome: Outcome): boolean => outcome === 'no_coins' || outcome === 'too_expensive';
     let outcome = this.#try(job, feeratePerKw, round, replaced);

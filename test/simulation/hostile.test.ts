@@ -7,12 +7,14 @@ import { Seeded } from '../../src/testing/seeded.ts';
 import { effort } from '../harness/effort.ts';
 
 const LIVES = effort('RUNNEL_HOSTILE_LIVES', { quick: 12, thorough: 500 });
+/** In these lives a close without a deadline competes for a poor wallet's coins, or the reserve is unconfirmed change in pieces. */
+const SHORT_OF_COINS = [5_565, 8_545, 9_848];
 const TIMEOUT_MS = 120_000;
 
 const calmMarket = (): FeeMarket => new FeeMarket({ usualPerKw: 1_000, floorPercent: 50 }, new Seeded('market'));
 
 describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
-  it.each(Array.from({ length: LIVES }, (_, index) => index + 1))(
+  it.each([...Array.from({ length: LIVES }, (_, index) => index + 1), ...SHORT_OF_COINS])(
     'takes nothing from the node in life %d',
     async (seed) => {
       const { faults, story } = await playLife(seed, {});
