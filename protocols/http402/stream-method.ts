@@ -3,6 +3,7 @@
  * is no registered method. Amounts are decimal texts, keys and signatures are in hex.
  */
 import * as z from 'zod/mini';
+import { hash256 } from '../crypto/hash.ts';
 import { check, readJson } from './payment-scheme.ts';
 
 export const STREAM_METHOD = 'runnel';
@@ -40,10 +41,21 @@ const streamRequest = z.object({
 
 const payment = { channel, totalMsat: amount, signature: hex(64) };
 
+/**
+ * A signed total does not show who sends it: the proof of a channel has one too. So a payer also sends its signature
+ * over `keyProofHash`, which the server keeps to itself.
+ */
+const signed = { ...payment, keyProof: z.optional(hex(64)) };
+/** With `ahead`, the request only brings a higher total for an answer that flows. No handler sees it. */
+const paying = { ...signed, ahead: z.optional(z.boolean()) };
+
+/** Returns what the payer of a channel signs to show that it has the key. No transaction has this hash. */
+export const keyProofHash = (name: string): Uint8Array => hash256(new TextEncoder().encode(`runnel key proof ${name}`));
+
 const streamPayload = z.discriminatedUnion('action', [
   z.object({
     action: z.literal('open'),
-    ...payment,
+    ...paying,
     capacitySat: amount,
     expiryHeight: height,
     payerKey: publicKey,
@@ -51,9 +63,9 @@ const streamPayload = z.discriminatedUnion('action', [
     payeeSalt: hex(16),
   }),
   /** Pays for the request that carries it. */
-  z.object({ action: z.literal('voucher'), ...payment }),
+  z.object({ action: z.literal('voucher'), ...paying }),
   /** The payee is to close with this total, which is what the payer has spent. */
-  z.object({ action: z.literal('close'), ...payment }),
+  z.object({ action: z.literal('close'), ...signed }),
 ]);
 
 /**

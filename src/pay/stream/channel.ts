@@ -1,7 +1,8 @@
 import { spendableMsat } from '../../../machines/stream/terms.ts';
+import { portable as secp256k1 } from '../../../protocols/crypto/portable.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { credentialWriter, type PaymentChallenge } from '../../../protocols/http402/payment-scheme.ts';
-import type { StreamPayload } from '../../../protocols/http402/stream-method.ts';
+import { keyProofHash, type StreamPayload } from '../../../protocols/http402/stream-method.ts';
 import type { PurseContent } from '../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { termsOfPurse } from '../../stream-objects/purse-terms.ts';
@@ -23,6 +24,7 @@ export class Channel {
   readonly prices = new Map<string, Price>();
   readonly #content: PurseContent;
   readonly #signer: VoucherSigner;
+  readonly #keyProof: string;
   /** Writes credentials for the server's latest challenge, which each payment sends back. */
   #write: ((payload: StreamPayload) => string) | undefined;
   /** True once the server has taken the channel in this program. Until then each payment carries its terms. */
@@ -37,6 +39,7 @@ export class Channel {
     this.meter = new ChannelMeter(spendableMsat(terms));
     this.#content = content;
     this.#signer = new VoucherSigner(terms, content.payerSecret);
+    this.#keyProof = hexOf(secp256k1.sign(keyProofHash(content.channel), content.payerSecret));
   }
 
   /** Says why the channel pays nothing now. Undefined if it can pay. */
@@ -51,10 +54,13 @@ export class Channel {
     this.prices.set(route, price);
   }
 
-  /** Writes the `Authorization` that allows the server to take all that is spent and reserved now. */
-  authorization(): string {
+  /**
+   * Writes the `Authorization` that allows the server to take all that is spent and reserved now. With `ahead`, the
+   * request that carries it buys nothing itself.
+   */
+  authorization(purpose: { readonly ahead?: true } = {}): string {
     const { channel, capacitySat, expiryHeight, refundKey, payeeSalt } = this.#content;
-    const payment = this.#payment(this.meter.totalMsat);
+    const payment = Object.assign(this.#payment(this.meter.totalMsat), purpose);
     return this.#credential(
       this.#isOpen
         ? { action: 'voucher', channel, ...payment }
@@ -131,8 +137,9 @@ export class Channel {
     this.#refusedBecause = { reason, untilMs };
   }
 
-  #payment(totalMsat: Msat): { readonly totalMsat: string; readonly signature: string } {
-    return { totalMsat: String(totalMsat), signature: hexOf(this.#signer.sign(totalMsat).signature) };
+  #payment(totalMsat: Msat): Pick<StreamPayload, 'totalMsat' | 'signature' | 'keyProof'> {
+    const signature = hexOf(this.#signer.sign(totalMsat).signature);
+    return { totalMsat: String(totalMsat), signature, keyProof: this.#keyProof };
   }
 
   #credential(payload: StreamPayload): string {

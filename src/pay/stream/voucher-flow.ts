@@ -77,7 +77,7 @@ export class VoucherFlow implements Flow {
     }
     let isTaken = false;
     try {
-      const response = await show(request.url.href, () => channel.authorization(), limits);
+      const response = await show(request.url.href, () => channel.authorization({ ahead: true }), limits);
       void response.body?.cancel();
       isTaken = response.ok;
       if (response.ok) {
@@ -102,7 +102,7 @@ export class VoucherFlow implements Flow {
     let sentMsat: Msat = 0n;
     const authorization = (): string => {
       sentMsat = meter.totalMsat;
-      return channel.authorization();
+      return channel.authorization({ ahead: true });
     };
     const response = await show(request.url.href, authorization, limits).catch(() => undefined);
     void response?.body?.cancel();

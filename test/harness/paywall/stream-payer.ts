@@ -9,7 +9,7 @@ import {
   type PaymentChallenge,
 } from '../../../protocols/http402/payment-scheme.ts';
 import { problemNameOf } from '../../../protocols/http402/problems.ts';
-import { readStreamRequest, STREAM_METHOD } from '../../../protocols/http402/stream-method.ts';
+import { keyProofHash, readStreamRequest, STREAM_METHOD } from '../../../protocols/http402/stream-method.ts';
 import { challengesOf, invoiceOf, type Ask } from './shop.ts';
 
 /** The challenge for a stream channel in a 402. */
@@ -24,6 +24,8 @@ export class StreamPayer {
   readonly #salt: string;
   readonly #secret = randomBytes(32);
   readonly #hashes: VoucherHashes;
+  /** Undefined for a payer of the first release, which sends none. */
+  keyProof: string | undefined;
 
   /** Opens a channel as a 402 asks for it. */
   constructor(refused: Response, capacitySat = 20_000n, salt?: string, payeeKey?: Uint8Array) {
@@ -43,6 +45,7 @@ export class StreamPayer {
       refundKey: secp256k1.publicKey(randomBytes(32)),
     };
     this.#hashes = new VoucherHashes(this.terms);
+    this.keyProof = hexOf(secp256k1.sign(keyProofHash(this.channel), this.#secret));
   }
 
   sign(totalMsat: bigint): Voucher {
@@ -62,8 +65,8 @@ export class StreamPayer {
   }
 
   /** Pays this much in all. */
-  pay(totalMsat: bigint): string {
-    return this.present(this.sign(totalMsat));
+  pay(totalMsat: bigint, more: object = {}): string {
+    return this.#send('voucher', this.sign(totalMsat), more);
   }
 
   close(totalMsat: bigint): string {
@@ -76,7 +79,8 @@ export class StreamPayer {
   }
 
   #send(action: string, { totalMsat, signature }: Voucher, more: object = {}): string {
-    const payment = { channel: this.channel, totalMsat: String(totalMsat), signature: hexOf(signature) };
+    const { channel, keyProof } = this;
+    const payment = { channel, totalMsat: String(totalMsat), signature: hexOf(signature), keyProof };
     return formatPaymentCredential({ challenge: this.#challenge, payload: { action, ...payment, ...more } });
   }
 }
