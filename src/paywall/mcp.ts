@@ -95,13 +95,16 @@ class ToolCall implements PaidRequest {
     this.#proxies = proxies;
   }
 
+  get host(): string {
+    return this.#info?.url?.host ?? '';
+  }
+
   header(name: string): string | undefined {
     return this.#headers.get(name) ?? undefined;
   }
 
   get address(): string | undefined {
-    const { url, headers } = this.#info ?? {};
-    return url && this.#proxies.addressOf(connectionOf(url), textOf(headers?.['x-forwarded-for']));
+    return this.#proxies.addressOf(undefined, textOf(this.#info?.headers['x-forwarded-for']));
   }
 
   /** Without an address, the server is a process that its client has started. Nobody is between the two. */

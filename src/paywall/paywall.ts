@@ -46,8 +46,14 @@ export type { Meter } from './visit/visit.ts';
 
 /** Charges for requests to one app. */
 export interface Paywall {
-  /** Makes a handler for frameworks that use the standard's `Request` and `Response`. It serves paid requests only. */
-  fetch(price: PriceOf<Request>, handler: FetchHandler): (request: Request) => Promise<Response>;
+  /**
+   * Makes a handler for frameworks that use the standard's `Request` and `Response`. It serves paid requests only.
+   * Its second argument is passed on, and tells the client's address: that of Bun, Deno or Hono, or `{ clientAddress }`.
+   */
+  fetch<Context = unknown>(
+    price: PriceOf<Request>,
+    handler: FetchHandler<Context>,
+  ): (request: Request, context?: Context) => Promise<Response>;
   /** Makes the handler of a Fastify route. It serves paid requests only. */
   fastify<Route extends RouteGenericInterface = RouteGenericInterface>(
     price: PriceOf<FastifyRequest<Route>>,

@@ -4,26 +4,33 @@ import { MAX_KEPT_BYTES } from '../credit/kept-answers.ts';
 import { tariffFinder, type PriceOf } from '../prices.ts';
 import { Served } from '../visit/served.ts';
 import type { Meter } from '../visit/visit.ts';
+import { clientAddressOf } from './client-address.ts';
 import type { Gate } from './gate.ts';
 import { corsHeaders, paidHeaders } from './headers.ts';
 import { PaidBody } from './paid-body.ts';
 import { connectionOf, takesBody, type PaidRequest, type Proxies } from './paid-request.ts';
 
-export type FetchHandler = (request: Request, meter: Meter) => Response | Promise<Response>;
+/** `context` is what the framework passed beside the request, such as the `params` of Next.js. */
+export type FetchHandler<Context = unknown> = (
+  request: Request,
+  meter: Meter,
+  context: Context,
+) => Response | Promise<Response>;
 
 /** Makes a handler that serves paid requests only. */
-export function paidFetch(
+export function paidFetch<Context>(
   { cashier, proxies }: Gate,
   price: PriceOf<Request>,
-  handler: FetchHandler,
-): (request: Request) => Promise<Response> {
+  handler: FetchHandler<Context>,
+): (request: Request, context?: Context) => Promise<Response> {
   const findTariff = tariffFinder(price);
-  return async (request) => {
-    const served = await cashier.admit(new FetchRequest(request, proxies), await findTariff(request));
+  return async (request, context) => {
+    const paid = new FetchRequest(request, proxies, clientAddressOf(request, context));
+    const served = await cashier.admit(paid, await findTariff(request));
     if (!(served instanceof Served)) return responseOf(served);
     let response: Response;
     try {
-      response = await handler(request, served.meter);
+      response = await handler(request, served.meter, context as Context);
     } catch (error) {
       served.cancel();
       throw error;
@@ -109,8 +116,11 @@ class FetchRequest implements PaidRequest {
   readonly #request: Request;
   readonly #url: URL;
   readonly #proxies: Proxies;
+  readonly #peer: string | undefined;
 
-  constructor(request: Request, proxies: Proxies) {
+  /** `peer` is the address at the other end of the connection, if the runtime tells it. */
+  constructor(request: Request, proxies: Proxies, peer: string | undefined) {
+    this.#peer = peer;
     this.#request = request;
     this.#url = new URL(request.url);
     this.#proxies = proxies;
@@ -118,6 +128,10 @@ class FetchRequest implements PaidRequest {
 
   get method(): string {
     return this.#request.method;
+  }
+
+  get host(): string {
+    return this.#url.host;
   }
 
   get target(): string {
@@ -137,7 +151,7 @@ class FetchRequest implements PaidRequest {
   }
 
   get address(): string | undefined {
-    return this.#proxies.addressOf(connectionOf(this.#url), this.header('x-forwarded-for'));
+    return this.#proxies.addressOf(this.#peer, this.header('x-forwarded-for'));
   }
 
   get isSecure(): boolean {

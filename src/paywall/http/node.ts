@@ -124,8 +124,14 @@ export class NodeRequest implements PaidRequest {
     return this.#request.method ?? 'GET';
   }
 
+  get host(): string {
+    return (this.header(':authority') ?? this.header('host') ?? '').toLowerCase();
+  }
+
+  /** Express takes a router's prefix off `url`, and Fastify's `rewriteUrl` replaces it. Both keep `originalUrl`. */
   get target(): string {
-    return this.#request.url ?? '/';
+    const { originalUrl, url }: IncomingMessage & { readonly originalUrl?: string } = this.#request;
+    return originalUrl ?? url ?? '/';
   }
 
   get mayHaveBody(): boolean {
@@ -138,7 +144,7 @@ export class NodeRequest implements PaidRequest {
   }
 
   get address(): string | undefined {
-    return this.#proxies.addressOf(this.#connection, this.header('x-forwarded-for'));
+    return this.#proxies.addressOf(this.#request.socket.remoteAddress, this.header('x-forwarded-for'));
   }
 
   get isSecure(): boolean {

@@ -3,7 +3,9 @@ import { isThisMachine } from '../../network/inbound-rate.ts';
 /** What the paywall reads of a request, whichever framework took it. */
 export interface PaidRequest {
   readonly method: string;
-  /** The path with its query. */
+  /** The host that the request names, in lower case and with its port. Empty if it names none. */
+  readonly host: string;
+  /** The whole path with its query, as the client sent it. */
   readonly target: string;
   /** True if a body, which the paywall does not read, may say what is asked for. */
   readonly mayHaveBody: boolean;
@@ -36,7 +38,7 @@ export class Proxies {
   }
 
   /** Each proxy adds the address that it sees at the end of the header. What stands before them, anybody can write. */
-  addressOf({ address }: Connection, forwardedFor: string | undefined): string | undefined {
+  addressOf(address: string | undefined, forwardedFor: string | undefined): string | undefined {
     if (this.#count === 0) return address;
     return forwardedFor?.split(',').at(-this.#count)?.trim() ?? address;
   }
@@ -50,8 +52,8 @@ export class Proxies {
 }
 
 /**
- * Says what the address of a request shows of its connection. It does not say who sent the request, but whether that was
- * this machine.
+ * Says what the URL of a request shows of its connection. The client writes the URL's host, so this serves only to
+ * protect the client's own credential, and never to tell who the client is.
  */
 export function connectionOf({ protocol, hostname }: URL): Connection {
   const isLocal = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
