@@ -45,6 +45,9 @@ export interface Receipt {
   readonly leftMsat?: string | undefined;
   /** Of a stream channel: the highest total that the payer has signed. It is what was spent in all, and what is left. */
   readonly authorizedMsat?: string | undefined;
+  /** Of an answer that costs more while it flows: its price, as in the challenge. `spentMsat` is its cost so far. */
+  readonly unitType?: string | undefined;
+  readonly rateMsat?: string | undefined;
   /** Only the receipt of a closed session has these two (draft-lightning-session-00, "Receipt"). */
   readonly refundSats?: number | undefined;
   readonly refundStatus?: 'succeeded' | 'failed' | 'skipped' | undefined;
@@ -81,6 +84,8 @@ const receiptSchema = z.object({
   spentMsat: msat,
   leftMsat: msat,
   authorizedMsat: msat,
+  unitType: text,
+  rateMsat: msat,
   refundSats: z.optional(z.number()),
   refundStatus: z.optional(z.enum(['succeeded', 'failed', 'skipped'])),
 });

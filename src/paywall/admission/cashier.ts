@@ -1,4 +1,5 @@
 import { Http402Error } from '../../../protocols/http402/errors.ts';
+import type { Receipt } from '../../../protocols/http402/payment-scheme.ts';
 import { maxOf, minOf, type Msat } from '../../../protocols/units.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { KeptAnswers, PaidBefore } from '../credit/kept-answers.ts';
@@ -25,8 +26,6 @@ import { RepeatedRequests } from './repeated-requests.ts';
 /** A request is served, or the paywall answers it by itself. */
 export type Admission = Served | Answer;
 
-/** The node takes no longer names of routes. */
-const MAX_ROUTE_LENGTH = 256;
 const LOST_SECONDS = 10n;
 
 export interface CashierOptions {
@@ -48,6 +47,8 @@ interface ServedFor {
   readonly holder?: Holder;
   readonly run?: KeyedRun | undefined;
   readonly isKept?: boolean;
+  /** What the receipt says of a price that is not fixed. */
+  readonly price?: Pick<Receipt, 'unitType' | 'rateMsat'> | undefined;
 }
 
 /** Decides for each request whether a credit pays for it. */
@@ -64,15 +65,18 @@ export class Cashier {
     if (request.method === 'OPTIONS') return preflight;
     if (tariff.rateMsat === 0n) return this.#served(new FreeVisit(0n, 0n));
     if (!request.isSecure) return insecure;
+    let customer: string | undefined;
     try {
       const search = this.#searchFor(request.header('authorization'));
       let holder = search();
       for (; holder instanceof Promise; holder = search()) await holder;
       if (holder === undefined) throw new Refusal('payment-required', 'This request costs money.');
-      if (holder.hasPaid) this.#options.rate.paid(request.address);
+      const { account, pays } = holder;
+      if (pays === 'now') this.#options.rate.paid(request.address, account.id);
+      if (pays !== 'whenSpent' || account.spentMsat > 0n) customer = account.id;
       return await (holder.answer(request, tariff) ?? this.#serve(request, tariff, holder));
     } catch (error) {
-      return this.#options.challenger.refuse(request, tariff, refusalOf(error));
+      return this.#options.challenger.refuse(request, tariff, refusalOf(error), customer);
     }
   }
 
@@ -93,12 +97,14 @@ export class Cashier {
     const repetition = await this.#repeated.enter(account.id, key, request, tariff).finally(() => account.leave());
     if (repetition.type === 'answered') return this.#withReceipt(repetition.answer, holder, repetition.before);
     const { run } = repetition;
-    if (run.before === undefined || tariff.unit !== 'request') return this.#sell(request, tariff, holder, run);
-    return this.#served(new FreeVisit(account.leftMsat, run.before.spentMsat), { holder, run });
+    const paidMsat = run.before?.spentMsat ?? 0n;
+    // The price may depend on more than the address. A repeated request pays what exceeds the first payment.
+    if (tariff.unit !== 'request' || paidMsat < tariff.rateMsat) return this.#sell(request, tariff, holder, run);
+    return this.#served(new FreeVisit(account.leftMsat, paidMsat), { holder, run });
   }
 
   #sell(request: PaidRequest, tariff: Tariff, holder: Holder, run?: KeyedRun): Served {
-    const { ledger } = this.#options;
+    const { ledger, rate } = this.#options;
     const { account } = holder;
     const coveredMsat = coveredOf(tariff, run);
     const reservedMsat = maxOf(0n, tariff.entryMsat - coveredMsat);
@@ -106,12 +112,13 @@ export class Cashier {
       run?.end();
       throw holder.insufficient();
     }
-    const route = request.route.slice(0, MAX_ROUTE_LENGTH);
     const onDebit = run && ((chargedMsat: Msat) => run.write(chargedMsat));
-    const bill = new Bill({ ledger, account, route, reservedMsat, coveredMsat, onDebit });
+    const onSpent = holder.pays === 'whenSpent' ? () => rate.paid(request.address, account.id) : undefined;
+    const bill = new Bill({ ledger, account, request, reservedMsat, coveredMsat, onDebit, onSpent });
     // Other answers are only begun when they are kept, and not paid for.
     const isKept = run !== undefined && (tariff.unit === 'request' || tariff.unit === 'maximum');
-    return this.#served(this.#visitFor(tariff, bill), { holder, run, isKept });
+    const price = tariff.unit === 'request' ? undefined : { unitType: tariff.unit, rateMsat: String(tariff.rateMsat) };
+    return this.#served(this.#visitFor(tariff, bill), { holder, run, isKept, price });
   }
 
   #visitFor({ unit, rateMsat }: Tariff, bill: Bill): Visit {
@@ -120,13 +127,13 @@ export class Cashier {
     return new (unit === 'second' ? BySecondVisit : ByByteVisit)(bill, rateMsat, this.#options);
   }
 
-  #served(visit: Visit, { holder, run, isKept = false }: ServedFor = {}): Served {
+  #served(visit: Visit, { holder, run, isKept = false, price }: ServedFor = {}): Served {
     const { clock, onProblem } = this.#options;
     return new Served({
       visit,
       run,
       isKept,
-      receipt: () => holder && receiptOf(holder, clock, visit.meter.chargedMsat),
+      receipt: () => holder && receiptOf(holder, clock, visit.meter.chargedMsat, price),
       pauseNotice: (missingMsat) => holder?.pauseNotice(missingMsat),
       onProblem,
     });

@@ -33,10 +33,15 @@ export class Challenger {
   }
 
   /** Answers 402 with the ways to pay, 429 to a client that asks too often, or 503 while the node is away. */
-  async refuse(request: PaidRequest, tariff: Tariff, { problem, message: detail, options }: Refusal): Promise<Answer> {
+  async refuse(
+    request: PaidRequest,
+    tariff: Tariff,
+    { problem, message: detail, options }: Refusal,
+    customer: string | undefined,
+  ): Promise<Answer> {
     const { rate, seller, name, streamTerms } = this.#options;
     const { account, more, retrySeconds } = options;
-    if (!rate.admits(request.address)) return tooMany;
+    if (!rate.admits(request.address, customer)) return tooMany;
     const amountMsat = this.#amountFor(request, tariff, account);
     const invoice = await seller.invoice(amountMsat, tariff.description ?? name);
     if (invoice === undefined) return unavailable;

@@ -75,13 +75,13 @@ const notFound = (): Refusal => new Refusal('lightning/session-not-found', 'noth
 
 class CreditHolder implements Holder {
   readonly account: CreditAccount;
-  readonly hasPaid: boolean;
+  readonly pays: Holder['pays'];
   readonly #proof: Proof;
   readonly #actions: SessionActionsOptions;
 
   constructor(account: CreditAccount, proof: Proof, hasPaid: boolean, actions: SessionActionsOptions) {
     this.account = account;
-    this.hasPaid = hasPaid;
+    this.pays = hasPaid ? 'now' : 'never';
     this.#proof = proof;
     this.#actions = actions;
   }

@@ -15,8 +15,11 @@ export interface PauseNotice {
 /** Who sent a valid credential, and for which account. */
 export interface Holder {
   readonly account: Account;
-  /** True if the credential brought money that was not known before. */
-  readonly hasPaid: boolean;
+  /**
+   * When the seller gains money that it did not have: `now` with a Lightning payment that was not known before, and
+   * `whenSpent` through a stream channel, whose payer gets back what it has only signed.
+   */
+  readonly pays: 'now' | 'whenSpent' | 'never';
   /** What all receipts for this credential say. */
   readonly receipt: Pick<Receipt, 'method' | 'reference' | 'challengeId' | 'authorizedMsat'>;
   /** Answers a request that is about the money itself. Returns undefined if the app is to answer. */

@@ -20,7 +20,8 @@ export class KeyedRun {
   readonly #options: KeyedRunOptions;
   #isWritten: boolean;
   #hasWholeAnswer = false;
-  #wholeAnswer = (): Answer | undefined => undefined;
+  #isRedirect = false;
+  #wholeAnswer: (() => Answer | undefined) | undefined;
   #stop: (() => Promise<unknown>) | undefined;
   #resolveDecided = (): void => {};
   /** Resolves when it is sure what the request costs, or that this depends on how long its answer flows. */
@@ -32,8 +33,9 @@ export class KeyedRun {
     this.#isWritten = options.before !== undefined;
   }
 
-  /** Says where the answer is found when the first debit is written. Without this call, no answer is kept. */
-  keep(wholeAnswer: () => Answer | undefined): void {
+  /** Notes the status of the answer, and where it is found at the first debit if it is to be kept. */
+  begin(status: number, wholeAnswer: (() => Answer | undefined) | undefined): void {
+    this.#isRedirect = status >= 300 && status !== 304;
     this.#wholeAnswer = wholeAnswer;
   }
 
@@ -45,9 +47,9 @@ export class KeyedRun {
       return;
     }
     this.#isWritten = true;
-    const answer = this.#wholeAnswer();
+    const answer = this.#wholeAnswer?.();
     this.#hasWholeAnswer = answer !== undefined;
-    answers.add(key, spentMsat, answer);
+    answers.add(key, spentMsat, answer, this.#isRedirect);
   }
 
   /** The answer has begun, and costs more while it flows, unless all of it was there. `stop` ends it. */

@@ -17,7 +17,7 @@ export function receiptOf(
   { account, receipt: { method, reference, challengeId, authorizedMsat } }: Pick<Holder, 'account' | 'receipt'>,
   clock: Pick<Clock, 'now'>,
   spentMsat: Msat,
-  more: Pick<Receipt, 'refundSats' | 'refundStatus'> = {},
+  more: Pick<Receipt, 'unitType' | 'rateMsat' | 'refundSats' | 'refundStatus'> = {},
 ): string {
   const receipt: Receipt = {
     status: 'success',

@@ -1,4 +1,6 @@
+import { equals } from 'uint8arrays/equals';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { hexOf } from '../../../protocols/hex.ts';
 import type { KeptAnswers, PaidBefore } from '../credit/kept-answers.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import type { Tariff } from '../prices.ts';
@@ -30,18 +32,26 @@ export class RepeatedRequests {
   }
 
   /** While the handler is at work for the same request, this waits for its outcome. */
-  async enter(creditId: string, key: string, request: PaidRequest, { unit }: Tariff): Promise<Repetition> {
-    if (key.length > MAX_KEY_LENGTH) return { type: 'answered', answer: longKey };
+  async enter(creditId: string, given: string, request: PaidRequest, { unit }: Tariff): Promise<Repetition> {
+    if (given.length > MAX_KEY_LENGTH) return { type: 'answered', answer: longKey };
+    const { method, host, target } = request;
+    // A load balancer may name each process of the app by its port.
+    const requestHash = hashOf(`${method} ${host.replace(/:\d+$/, '')} ${target}`);
+    // Earlier versions wrote the hash without the host.
+    const isSame = (paid: PaidBefore): boolean =>
+      equals(paid.requestHash, requestHash) || equals(paid.requestHash, hashOf(`${method} ${target}`));
+    // A client that follows a redirect brings the same key to the next address, which is a request of its own.
+    const first = this.#answers.find({ creditId, key: given });
+    const key = first?.isRedirect === true && !isSame(first) ? `${given}\n${hexOf(requestHash)}` : given;
     const name = `${creditId} ${key}`;
     for (let other = this.#underWay.get(name); other !== undefined; other = this.#underWay.get(name)) {
       await other.decided;
       await other.stop();
     }
-    const requestHash = sha256(new TextEncoder().encode(`${request.method} ${request.target}`));
     const requestKey = { creditId, key, requestHash };
     const before = this.#answers.find(requestKey);
     if (before !== undefined) {
-      if (!before.isSameRequest) return { type: 'answered', answer: otherRequest };
+      if (!isSame(before)) return { type: 'answered', answer: otherRequest };
       if (before.answer !== undefined) return { type: 'answered', answer: before.answer, before };
       // With another body it would be another request, which nobody has paid for.
       if (request.mayHaveBody) return { type: 'answered', answer: notKept, before };
@@ -62,6 +72,8 @@ export class RepeatedRequests {
     return { type: 'run', run };
   }
 }
+
+const hashOf = (text: string): Uint8Array => sha256(Buffer.from(text));
 
 const longKey = problemAnswer(400, {
   title: 'Idempotency-Key too long',

@@ -1,4 +1,4 @@
-import { bytesOf, hexOf } from '../../../protocols/hex.ts';
+import { bytesOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { Database } from '../../storage/database.ts';
@@ -22,7 +22,8 @@ export interface RequestKey {
 
 /** What is known of a request that was paid for. */
 export interface PaidBefore {
-  readonly isSameRequest: boolean;
+  readonly requestHash: Uint8Array;
+  readonly isRedirect: boolean;
   readonly spentMsat: Msat;
   /** How often the handler ran again for it. */
   readonly repeats: number;
@@ -33,6 +34,7 @@ interface AnswerRow {
   readonly request_hash: Uint8Array;
   readonly spent_msat: Msat;
   readonly repeats: number;
+  readonly is_redirect: number;
   readonly head: string | null;
   readonly body: Uint8Array | null;
 }
@@ -57,10 +59,10 @@ export class KeptAnswers {
     this.#names = new Set(database.all<Named>(NAMES).map(({ name }) => name));
   }
 
-  find({ creditId, key, requestHash }: RequestKey): PaidBefore | undefined {
+  find({ creditId, key }: Pick<RequestKey, 'creditId' | 'key'>): PaidBefore | undefined {
     if (!this.#names.has(`${creditId} ${key}`)) return undefined;
     const row = this.#database.get<AnswerRow>(
-      `SELECT request_hash, spent_msat, repeats, head, body FROM answers
+      `SELECT request_hash, spent_msat, repeats, is_redirect, head, body FROM answers
        WHERE credit_id = ? AND key = ? AND paid_ms > ?`,
       bytesOf(creditId),
       key,
@@ -69,7 +71,8 @@ export class KeptAnswers {
     if (row === undefined) return undefined;
     const head = row.head === null ? undefined : (JSON.parse(row.head) as Omit<Answer, 'body'>);
     return {
-      isSameRequest: hexOf(row.request_hash) === hexOf(requestHash),
+      requestHash: row.request_hash,
+      isRedirect: row.is_redirect === 1,
       spentMsat: row.spent_msat,
       repeats: row.repeats,
       answer: head && { ...head, body: row.body ?? new Uint8Array() },
@@ -77,18 +80,24 @@ export class KeptAnswers {
   }
 
   /** Remembers a request. Must be called in the transaction of its debit. */
-  add({ creditId, key, requestHash }: RequestKey, spentMsat: Msat, answer: Answer | undefined): void {
+  add(
+    { creditId, key, requestHash }: RequestKey,
+    spentMsat: Msat,
+    answer: Answer | undefined,
+    isRedirect = false,
+  ): void {
     const now = this.#clock.now();
     const body = typeof answer?.body === 'string' ? new TextEncoder().encode(answer.body) : answer?.body;
     const isKept = answer !== undefined && body !== undefined && body.length <= MAX_KEPT_BYTES;
     this.#database.run(
-      `INSERT OR REPLACE INTO answers (credit_id, key, request_hash, paid_ms, spent_msat, repeats, head, body)
-       VALUES (?, ?, ?, ?, ?, 0, ?, ?)`,
+      `INSERT OR REPLACE INTO answers (credit_id, key, request_hash, paid_ms, spent_msat, repeats, is_redirect, head, body)
+       VALUES (?, ?, ?, ?, ?, 0, ?, ?, ?)`,
       bytesOf(creditId),
       key,
       requestHash,
       now,
       spentMsat,
+      Number(isRedirect),
       isKept ? JSON.stringify({ status: answer.status, headers: answer.headers }) : null,
       isKept ? body : null,
     );

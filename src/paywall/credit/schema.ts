@@ -89,4 +89,13 @@ export const paywallMigrations: readonly Migration[] = [
       ) STRICT, WITHOUT ROWID;
     `,
   },
+  {
+    name: 'key proofs and redirects',
+    sql: `
+      -- 1 once the payer has proven that it has the channel's key. From then on each credential must prove that.
+      ALTER TABLE streams ADD COLUMN needs_key_proof INTEGER NOT NULL DEFAULT 0;
+      -- 1 if the answer sent the client to another address, where it brings the same key.
+      ALTER TABLE answers ADD COLUMN is_redirect INTEGER NOT NULL DEFAULT 0;
+    `,
+  },
 ];

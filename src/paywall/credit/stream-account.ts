@@ -1,5 +1,8 @@
+import { timingSafeEqual } from 'node:crypto';
 import { spendableMsat, type StreamTerms, type Voucher } from '../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { keyProofHash } from '../../../protocols/http402/stream-method.ts';
 import { minOf, toSatCeil, type DisplayTxid, type Msat } from '../../../protocols/units.ts';
 import type { Database } from '../../storage/database.ts';
 import type { VoucherChecker } from '../streams/voucher-checker.ts';
@@ -25,6 +28,8 @@ export interface StreamRecord {
   readonly payeeSalt: Uint8Array;
   readonly voucher: Voucher;
   readonly spentMsat: Msat;
+  /** True once the payer has sent a key proof. Payers of the first release send none. */
+  readonly needsKeyProof: boolean;
 }
 
 /** A payer may sign so many totals ahead of what it spends before some of them are forgotten. */
@@ -36,6 +41,9 @@ export class StreamAccount extends Account {
   readonly terms: StreamTerms;
   readonly payeeSalt: Uint8Array;
   state: StreamState;
+  needsKeyProof: boolean;
+  /** True once a closing came with a signature over nothing, which no proof of a channel has. */
+  hasSignedNothing = false;
   /** When the node last said how the channel is, in milliseconds. 0 if it has not since the app started. */
   heardMs = 0;
   /** The transaction by which the node takes its money, if the node has said so. */
@@ -43,8 +51,10 @@ export class StreamAccount extends Account {
   readonly #hashes: VoucherHashes;
   /** The lowest total that covers what is spent, and the higher ones. */
   #signed: Voucher[];
+  /** The last key proof that was right. A payer sends the same one with each request. */
+  #keyProof: Buffer | undefined;
 
-  constructor({ channel, state, terms, payeeSalt, voucher, spentMsat }: StreamRecord) {
+  constructor({ channel, state, terms, payeeSalt, voucher, spentMsat, needsKeyProof }: StreamRecord) {
     const [txid = '', outputIndex] = channel.split(':');
     super(txid + Number(outputIndex).toString(16).padStart(4, '0'), {
       authorizedMsat: voucher.totalMsat,
@@ -53,6 +63,7 @@ export class StreamAccount extends Account {
     });
     this.channel = channel;
     this.state = state;
+    this.needsKeyProof = needsKeyProof;
     this.terms = terms;
     this.payeeSalt = payeeSalt;
     this.#hashes = new VoucherHashes(terms);
@@ -82,16 +93,20 @@ export class StreamAccount extends Account {
     return checker.isValid({ field: 'signature', signature: voucher.signature, hash, key: this.terms.payerKey });
   }
 
-  /**
-   * Lets the payer spend what it has signed for. Totals may come late and out of order. Returns true if this one is the
-   * highest so far.
-   */
-  accept(voucher: Voucher): boolean {
-    if (voucher.totalMsat <= this.latest.totalMsat) return false;
+  /** Tells whether the channel's payer has made this key proof, which has 64 bytes. */
+  isKeyProof(proof: Buffer): boolean {
+    if (this.#keyProof !== undefined && timingSafeEqual(proof, this.#keyProof)) return true;
+    if (!secp256k1.verify(proof, keyProofHash(this.channel), this.terms.payerKey)) return false;
+    this.#keyProof = proof;
+    return true;
+  }
+
+  /** Lets the payer spend what it has signed for. Totals may come late and out of order. */
+  accept(voucher: Voucher): void {
+    if (voucher.totalMsat <= this.latest.totalMsat) return;
     if (this.#signed.length >= MAX_SIGNED) this.#signed.pop();
     this.#signed.push(voucher);
     this.authorize(voucher.totalMsat);
-    return true;
   }
 
   /** Nothing more can be spent while the channel does not pay, whatever its payer has signed ahead. */

@@ -17,6 +17,7 @@ interface StreamRow {
   readonly total_msat: Msat;
   readonly signature: Uint8Array;
   readonly spent_msat: Msat;
+  readonly needs_key_proof: number;
 }
 
 /** Keeps the stream channels that pay this shop, until they have ended. */
@@ -47,7 +48,7 @@ export class StreamAccounts {
     const { capacitySat, expiryHeight, payeeKey, payerKey, refundKey } = record.terms;
     this.#database.run(
       `INSERT INTO streams (channel, state, capacity_sat, expiry_height, payee_key, payee_salt, payer_key, refund_key,
-         total_msat, signature, spent_msat) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+         total_msat, signature, spent_msat, needs_key_proof) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       record.channel,
       record.state,
       capacitySat,
@@ -59,8 +60,16 @@ export class StreamAccounts {
       record.voucher.totalMsat,
       record.voucher.signature,
       record.spentMsat,
+      Number(record.needsKeyProof),
     );
     return this.#accounts.keep(record.channel, new StreamAccount(record));
+  }
+
+  /** Refuses credentials without a key proof from now on. */
+  demandKeyProof(account: StreamAccount): void {
+    if (account.needsKeyProof) return;
+    this.#database.run('UPDATE streams SET needs_key_proof = 1 WHERE channel = ?', account.channel);
+    account.needsKeyProof = true;
   }
 
   note(account: StreamAccount, state: StreamState): void {
@@ -118,5 +127,6 @@ function recordOf(row: StreamRow): StreamRecord {
     payeeSalt: row.payee_salt,
     voucher: { totalMsat: row.total_msat, signature: row.signature },
     spentMsat: row.spent_msat,
+    needsKeyProof: row.needs_key_proof === 1,
   };
 }

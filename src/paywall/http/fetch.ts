@@ -40,7 +40,7 @@ export function paidFetch<Context>(
       return response;
     }
     const answer = served.isKept ? await wholeAnswer(response) : undefined;
-    const begun = await served.begin(() => answer);
+    const begun = await served.begin(() => answer, response.status);
     if ('answer' in begun) return responseOf(begun.answer);
     // The headers of some responses cannot be changed, such as those that `fetch` returned.
     const headers = new Headers(response.headers);

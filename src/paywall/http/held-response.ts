@@ -112,7 +112,7 @@ class HeldResponse {
 
   async #debit(): Promise<void> {
     const response = this.#response;
-    const begun = await this.#served.begin(() => this.#wholeAnswer());
+    const begun = await this.#served.begin(() => this.#wholeAnswer(), response.statusCode);
     if ('answer' in begun) {
       const { status, headers, body } = begun.answer;
       for (const name of response.getHeaderNames()) response.removeHeader(name);

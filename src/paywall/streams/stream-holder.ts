@@ -1,5 +1,5 @@
 import type { Voucher } from '../../../machines/stream/terms.ts';
-import { STREAM_METHOD } from '../../../protocols/http402/stream-method.ts';
+import { STREAM_METHOD, type StreamPayload } from '../../../protocols/http402/stream-method.ts';
 import { maxOf, toMsat, toSatCeil, type Msat } from '../../../protocols/units.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { problemAnswer, type Answer } from '../admission/answer.ts';
@@ -24,13 +24,14 @@ export interface StreamHolderOptions {
 export interface StreamProof {
   readonly account: StreamAccount;
   readonly challengeId: string;
-  readonly hasPaid: boolean;
-  /** The total with which the payer wants to close the channel. */
-  readonly closing?: Voucher;
+  readonly payload: StreamPayload;
+  /** The payload's total and signature. */
+  readonly voucher: Voucher;
 }
 
 /** The payer of a stream channel, who has proven that by a signature. */
 export class StreamHolder implements Holder {
+  readonly pays = 'whenSpent';
   readonly #proof: StreamProof;
   readonly #options: StreamHolderOptions;
 
@@ -43,20 +44,17 @@ export class StreamHolder implements Holder {
     return this.#proof.account;
   }
 
-  get hasPaid(): boolean {
-    return this.#proof.hasPaid;
-  }
-
   get receipt(): Holder['receipt'] {
     const { channel, authorizedMsat } = this.account;
     const { challengeId } = this.#proof;
     return { method: STREAM_METHOD, reference: channel, challengeId, authorizedMsat: String(authorizedMsat) };
   }
 
-  answer({ method }: PaidRequest, { unit }: Tariff): Promise<Answer> | undefined {
-    if (this.#proof.closing !== undefined) return this.#close(this.#proof.closing);
-    // While an answer flows, its payer signs ahead in requests like this one. They cost nothing themselves.
-    return method === 'HEAD' && (unit === 'second' || unit === 'byte') ? Promise.resolve(this.#answer('')) : undefined;
+  answer(request: PaidRequest, tariff: Tariff): Promise<Answer> | undefined {
+    const { payload, voucher } = this.#proof;
+    if (payload.action === 'close') return this.#close(voucher);
+    const isAhead = payload.ahead ?? looksAhead(request, tariff, payload);
+    return isAhead ? Promise.resolve(this.#answer('')) : undefined;
   }
 
   insufficient(): Refusal {
@@ -103,6 +101,17 @@ export class StreamHolder implements Holder {
       body,
     };
   }
+}
+
+/**
+ * Payers of the first release do not say that a request only signs ahead. They send HEAD for that, or an empty POST
+ * where a route takes nothing else. What they buy always has an idempotency key.
+ */
+function looksAhead(request: PaidRequest, { unit }: Tariff, { keyProof }: StreamPayload): boolean {
+  if (unit !== 'second' && unit !== 'byte') return false;
+  if (request.method === 'HEAD') return true;
+  const isEmptyPost = request.method === 'POST' && request.header('content-length') === '0';
+  return isEmptyPost && keyProof === undefined && request.header('idempotency-key') === undefined;
 }
 
 const busy = problemAnswer(

@@ -1,11 +1,12 @@
 import type { Voucher } from '../../../machines/stream/terms.ts';
+import type { StreamPayload } from '../../../protocols/http402/stream-method.ts';
 import type { HolderSearch } from '../admission/holder.ts';
 import type { StreamAccount } from '../credit/stream-account.ts';
 import type { NodeTerms } from './node-terms.ts';
 import { readStreamCredential, type StreamCredential } from './stream-credential.ts';
 import { StreamHolder, type StreamHolderOptions } from './stream-holder.ts';
 import type { StreamOpener } from './stream-opener.ts';
-import { closes, unconfirmed, unknownChannel, wrongSignature } from './stream-refusals.ts';
+import { closes, notThePayer, unconfirmed, unknownChannel, wrongSignature } from './stream-refusals.ts';
 import type { VoucherChecker } from './voucher-checker.ts';
 
 /** While the node is away, its last word on a channel is good for this long: it may close the channel meanwhile. */
@@ -56,14 +57,30 @@ export class StreamHolders {
     { payload, challengeId }: StreamCredential,
   ): StreamHolder | Promise<void> {
     const { reporter } = this.#options;
+    this.#expectPayer(account, voucher, payload);
     if (reporter.mustAsk(account)) return reporter.refresh(account);
-    if (payload.action === 'close') {
-      return new StreamHolder({ account, challengeId, hasPaid: false, closing: voucher }, this.#options);
+    if (payload.action !== 'close') {
+      this.#expectOpen(account);
+      account.accept(voucher);
+      reporter.note(account);
     }
-    this.#expectOpen(account);
-    const hasPaid = account.accept(voucher);
-    reporter.note(account);
-    return new StreamHolder({ account, challengeId, hasPaid }, this.#options);
+    return new StreamHolder({ account, challengeId, payload, voucher }, this.#options);
+  }
+
+  /**
+   * Whoever has the proof of a channel has a signed total, and must neither spend nor close with it. Payers of the first
+   * release send no key proof, so they are served until one that does has used the channel.
+   */
+  #expectPayer(account: StreamAccount, { totalMsat }: Voucher, { action, keyProof }: StreamPayload): void {
+    if (keyProof !== undefined) {
+      if (!account.isKeyProof(Buffer.from(keyProof, 'hex'))) throw notThePayer();
+      return this.#options.accounts.demandKeyProof(account);
+    }
+    if (account.needsKeyProof) throw notThePayer();
+    if (action !== 'close') return;
+    // Such a payer begins each closing with a total of 0, to hear what was spent.
+    account.hasSignedNothing ||= totalMsat === 0n;
+    if (!account.hasSignedNothing) throw notThePayer();
   }
 
   #expectOpen(account: StreamAccount): void {

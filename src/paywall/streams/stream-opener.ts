@@ -99,5 +99,6 @@ function recordOf(opening: Opening, voucher: Voucher, { payeePoint }: StreamOffe
     payeeSalt,
     voucher,
     spentMsat: 0n,
+    needsKeyProof: false,
   };
 }

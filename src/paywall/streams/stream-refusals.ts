@@ -15,6 +15,12 @@ export const wrongSignature = (): Refusal =>
     'This is no signature of the channel’s payer over this total, or the channel has less money.',
   );
 
+export const notThePayer = (): Refusal =>
+  new Refusal(
+    'verification-failed',
+    'Only the payer of this channel may use it, and the credential has no keyProof of that payer. Upgrade the program that pays.',
+  );
+
 /** `offer` says on which chain the funding waits. Blocks of a test chain come when somebody asks for them. */
 export const unconfirmed = (offer: StreamOffer | undefined): Refusal =>
   new Refusal(

@@ -1,26 +1,33 @@
 import { maxOf, minOf, type Msat } from '../../../protocols/units.ts';
 import type { Account } from '../credit/account.ts';
 import type { Ledger } from '../credit/ledger.ts';
+import type { PaidRequest } from '../http/paid-request.ts';
+
+/** The node takes no longer names of routes. */
+const MAX_ROUTE_LENGTH = 256;
 
 export interface BillOptions {
   readonly ledger: Ledger;
   readonly account: Account;
-  /** What sales are counted by. */
-  readonly route: string;
+  /** Sales are counted by its route, which a framework may know only once the answer begins. */
+  readonly request: Pick<PaidRequest, 'route'>;
   /** What the account has already reserved for this request. */
   readonly reservedMsat: Msat;
   /** What an earlier answer to the same request has cost. It is not charged again. */
   readonly coveredMsat?: Msat | undefined;
   /** Writes what belongs to each debit, in its transaction. It hears what the request has cost until then. */
   readonly onDebit?: ((chargedMsat: Msat) => void) | undefined;
+  /** Called once, when the request first takes something from the account. */
+  readonly onSpent?: (() => void) | undefined;
 }
 
 /** What one request takes from its account: first reserved, then charged for work that was done, then on disk. */
 export class Bill {
   readonly account: Account;
   readonly #ledger: Ledger;
-  readonly #route: string;
+  readonly #request: BillOptions['request'];
   readonly #onDebit: BillOptions['onDebit'];
+  readonly #onSpent: BillOptions['onSpent'];
   /** What is left of the covered amount, and what was charged to it. */
   #coveredMsat: Msat;
   #coverUsedMsat: Msat = 0n;
@@ -30,13 +37,14 @@ export class Bill {
   #requests: 0 | 1 = 1;
   #isOpen = true;
 
-  constructor({ ledger, account, route, reservedMsat, coveredMsat = 0n, onDebit }: BillOptions) {
+  constructor({ ledger, account, request, reservedMsat, coveredMsat = 0n, onDebit, onSpent }: BillOptions) {
     this.#ledger = ledger;
     this.account = account;
-    this.#route = route;
+    this.#request = request;
     this.#reservedMsat = reservedMsat;
     this.#coveredMsat = coveredMsat;
     this.#onDebit = onDebit;
+    this.#onSpent = onSpent;
     account.enter();
   }
 
@@ -80,6 +88,7 @@ export class Bill {
   async debit(): Promise<void> {
     const spentMsat = this.#dueMsat;
     const requests = this.#requests;
+    if (spentMsat > 0n && this.#debitedMsat === 0n) this.#onSpent?.();
     this.#dueMsat = 0n;
     this.#debitedMsat += spentMsat;
     this.#reservedMsat -= spentMsat;
@@ -88,7 +97,8 @@ export class Bill {
     const onDebit = this.#onDebit;
     const chargedMsat = this.chargedMsat;
     const also = onDebit && (() => onDebit(chargedMsat));
-    await this.#ledger.spend({ account, reservedMsat: spentMsat, spentMsat, route: this.#route, requests, also });
+    const route = this.#request.route.slice(0, MAX_ROUTE_LENGTH);
+    await this.#ledger.spend({ account, reservedMsat: spentMsat, spentMsat, route, requests, also });
   }
 
   /** Forgets what was charged since the last debit. */

@@ -46,9 +46,10 @@ export class Served {
    */
   async begin(
     wholeAnswer: () => Answer | undefined,
+    status = 200,
   ): Promise<{ readonly receipt: string | undefined } | { readonly answer: Answer }> {
     const { visit, receipt, run, isKept, onProblem } = this.#options;
-    if (isKept) run?.keep(wholeAnswer);
+    run?.begin(status, isKept ? wholeAnswer : undefined);
     try {
       await visit.begin();
     } catch (error) {

@@ -114,6 +114,8 @@ export class BySecondVisit extends StreamedVisit {
   #secondBeganMs: number;
   #stopTimer: () => void;
   #hasBegun = false;
+  #resolveBegun = (): void => {};
+  readonly #begun = new Promise<void>((resolve) => (this.#resolveBegun = resolve));
   /** Resolves when the answer goes on, with false if it does not. Undefined unless it is paused. */
   #pause: Promise<boolean> | undefined;
 
@@ -126,6 +128,7 @@ export class BySecondVisit extends StreamedVisit {
 
   begin(): Promise<void> {
     this.#hasBegun = true;
+    this.#resolveBegun();
     return this.bill.debit();
   }
 
@@ -164,13 +167,14 @@ export class BySecondVisit extends StreamedVisit {
   }
 
   async #waitForMore(): Promise<boolean> {
+    // The payer cannot know that it must pay more before the answer begins, so the time for that counts from then.
+    if (!this.#hasBegun) await this.#begun;
     const untilMs = this.endOfPause();
-    while (await this.more(untilMs)) {
-      if (!this.bill.reserveFor(this.rateMsat)) continue;
-      this.#beginSecond();
-      return true;
+    while (!this.bill.reserveFor(this.rateMsat)) {
+      if (!this.bill.isOpen || !(await this.more(untilMs))) return false;
     }
-    return false;
+    this.#beginSecond();
+    return true;
   }
 
   /** The disk refuses, so nothing more is sold. */

@@ -19,7 +19,7 @@ beforeEach(() => {
 
 function visit(): BySecondVisit {
   account.reserve(1_000n);
-  const bill = new Bill({ ledger, account, route: 'GET /radio', reservedMsat: 1_000n });
+  const bill = new Bill({ ledger, account, request: { route: 'GET /radio' }, reservedMsat: 1_000n });
   return new BySecondVisit(bill, 1_000n, { clock, pauseMs: 60_000 });
 }
 
@@ -67,6 +67,17 @@ describe('a stream that is paid by the second', () => {
     expect(await next).toBe(0);
     await radio.finish();
     expect([account.spentMsat, account.freeMsat, account.isInUse]).toEqual([3_000n, 500n, false]);
+  });
+
+  it('gives the payer the whole pause after a first byte that came when the credit was long used up', async () => {
+    const radio = visit();
+    for (let second = 0; second < 3; second++) await pass(1_000);
+    await pass(90_000);
+    await radio.begin();
+    const next = radio.pass(100, () => undefined);
+    await pass(59_000);
+    ledger.topUp({ creditId: CREDIT, paymentHash: 'bb'.repeat(32), amountMsat: 2_000n });
+    expect([await next, account.spentMsat]).toEqual([100, 3_000n]);
   });
 
   it('costs nothing if its handler fails after some seconds', async () => {
