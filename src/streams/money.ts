@@ -1,15 +1,25 @@
 import { spendableMsat } from '../../machines/stream/terms.ts';
-import { sumOf, toMsat, type Msat, type Sat } from '../../protocols/units.ts';
+import { minOf, sumOf, toMsat, type Msat, type Sat } from '../../protocols/units.ts';
 import type { PayeeStream, PayerStream, Stream } from './stream.ts';
 
 /**
  * Returns what was paid. What servers get, programs sign: the payer's node learns of it only when the server closes.
  */
 export function paidMsat(stream: Stream): Msat {
-  if (stream.role === 'payee') return stream.voucher.totalMsat;
+  if (stream.role === 'payee') return receivedMsat(stream);
   if (stream.spend === undefined) return stream.signedMsat ?? 0n;
   return toMsat(stream.terms.capacitySat - stream.spend.returnedSat);
 }
+
+/** Once a block has the closing transaction, no total counts that it has not taken. */
+function receivedMsat({ terms, voucher, lateMsat = 0n, spend }: PayeeStream): Msat {
+  const takenSat = terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
+  return takenSat > 0n ? minOf(voucher.totalMsat, toMsat(takenSat)) : voucher.totalMsat - lateMsat;
+}
+
+/** Returns what this node has earned in a channel and not taken yet. */
+export const owedMsat = (stream: Stream): Msat =>
+  stream.role === 'payee' && stream.wasOpen && stream.spend === undefined ? paidMsat(stream) : 0n;
 
 /** Returns what can still be paid. */
 export function leftMsat(stream: Stream): Msat {
@@ -33,11 +43,10 @@ function lockedSat({ terms, spend, sweptHeight, state }: PayerStream): Sat {
 export function streamTotals(streams: readonly Stream[]) {
   const paying = streams.filter((stream): stream is PayerStream => stream.role === 'payer');
   const paid = streams.filter((stream): stream is PayeeStream => stream.role === 'payee');
-  const isOwed = ({ state, spend }: PayeeStream): boolean => spend === undefined && state !== 'lost';
   return {
     numPaying: paying.length,
     lockedSat: sumOf(paying.map(lockedSat)),
     numPaid: paid.length,
-    earnedMsat: sumOf(paid.filter(isOwed).map(({ voucher }) => voucher.totalMsat)),
+    earnedMsat: sumOf(paid.map(owedMsat)),
   };
 }

@@ -1,7 +1,7 @@
 import { stepStreamPayee, type ClosingReason, type StreamPayeeEvent } from '../../machines/stream/stream-payee.ts';
-import { spendableMsat } from '../../machines/stream/terms.ts';
+import { spendableMsat, type Voucher } from '../../machines/stream/terms.ts';
 import type { StreamNews } from './block-news.ts';
-import { leftMsat } from './money.ts';
+import { leftMsat, paidMsat } from './money.ts';
 import type { Steps } from './steps.ts';
 import type { PayeeStream } from './stream.ts';
 
@@ -60,6 +60,27 @@ const confirmed = (stream: PayeeStream, steps: Steps): PayeeStream => ({
   ...stepPayee(stream, { type: 'confirmed' }, steps),
   wasOpen: true,
 });
+
+/** Notes that the payer or the owner asks for the end of a channel. */
+export function askedToClose(stream: PayeeStream, steps: Steps): PayeeStream {
+  const isClosable = stream.state === 'open' || stream.state === 'funding';
+  return isClosable ? stepPayee(stream, { type: 'close', reason: 'asked' }, steps) : stream;
+}
+
+/** Takes a higher total of an open channel. The caller has checked its signature. */
+export const raised = (stream: PayeeStream, voucher: Voucher, height: number, steps: Steps): PayeeStream =>
+  closedIfDue({ ...stream, voucher, paidAtHeight: height }, height, steps);
+
+/** Whether a total was paid without this node's knowledge, as before it got an old copy of its data, and can be taken. */
+export const lacksTotal = ({ wasOpen, spend, voucher }: PayeeStream, { totalMsat }: Voucher): boolean =>
+  wasOpen && spend === undefined && totalMsat > voucher.totalMsat;
+
+/** Takes such a total. The caller has checked its signature. */
+export function recovered(stream: PayeeStream, voucher: Voucher, height: number, steps: Steps): PayeeStream {
+  if (!lacksTotal(stream, voucher)) return stream;
+  if (stream.state === 'open') return raised(stream, voucher, height, steps);
+  return { ...stream, voucher, lateMsat: voucher.totalMsat - paidMsat(stream) };
+}
 
 /** Closes a channel if there is a reason for it. */
 export function closedIfDue(stream: PayeeStream, height: number, steps: Steps): PayeeStream {

@@ -12,7 +12,8 @@ import type { Clock } from '../runtime/clock.ts';
 import type { Dispatcher } from '../runtime/dispatcher.ts';
 import { outpointKey } from '../sweep/sweep.ts';
 import { StreamError } from './errors.ts';
-import { opened, stepPayee } from './payee-steps.ts';
+import { lacksTotal, opened, recovered, stepPayee } from './payee-steps.ts';
+import { isNodeId } from './peers/peer-link.ts';
 import type { PayeeStream } from './stream.ts';
 import type { Streams } from './streams.ts';
 import { isSigned } from './vouchers.ts';
@@ -22,8 +23,9 @@ export interface StreamOffer {
   readonly terms: Omit<StreamTerms, 'payeeKey'>;
   readonly payeeSalt: Uint8Array;
   readonly voucher: Voucher;
+  /** The shop that is paid for, or the id of the node that pays. */
   readonly shop: string;
-  /** Whether the paywall has served for this channel already, which this node has forgotten since. */
+  /** Whether the channel is said to have paid already, which this node has forgotten since. */
   readonly isServed?: boolean;
 }
 
@@ -49,7 +51,7 @@ const MAX_CHANNELS = 10_000;
 const TRIES = 5;
 const RETRY_MS = 500;
 
-/** Takes the stream channels that customers of paywalls open, once all that the payee relies on is checked. */
+/** Takes the stream channels that peers and customers of paywalls open, once all that the payee relies on is checked. */
 export class StreamAccepter {
   readonly #options: StreamAccepterOptions;
 
@@ -58,7 +60,30 @@ export class StreamAccepter {
   }
 
   /** Returns the channel, which may be known already. Rejects with `StreamError` and the errors of the chain. */
-  async accept({ terms: offered, payeeSalt, voucher, shop, isServed = false }: StreamOffer): Promise<PayeeStream> {
+  async accept(offer: StreamOffer): Promise<PayeeStream> {
+    const stream = await this.#findOrAdd(offer);
+    if (stream.shop === offer.shop) return stream;
+    // Each shop counts for itself what was spent, so one total would pay twice. A paywall may have served for a peer's
+    // channel all the same, while this node had forgotten whose it is. It must stop, but what it has earned is kept.
+    if (offer.isServed === true && isNodeId(stream.shop) && !isNodeId(offer.shop))
+      await this.recover(stream, offer.voucher);
+    throw new StreamError('stream_terms', 'the stream channel already pays for something else here: open a new one');
+  }
+
+  /** Keeps a signed total that a known channel has paid without this node's knowledge. Returns the channel as it is then. */
+  async recover(known: PayeeStream, voucher: Voucher): Promise<PayeeStream> {
+    const { streams, dispatcher, tip } = this.#options;
+    if (!lacksTotal(known, voucher) || !isSigned(known.terms, voucher)) return known;
+    return dispatcher.inTurn(() => {
+      const stream = streams.get(known.channelIndex);
+      if (stream?.role !== 'payee') return known;
+      const after = recovered(stream, voucher, tip()?.height ?? 0, streams.steps);
+      streams.put(after);
+      return after;
+    });
+  }
+
+  async #findOrAdd({ terms: offered, payeeSalt, voucher, shop, isServed = false }: StreamOffer): Promise<PayeeStream> {
     const { streams, signer, chain, dispatcher, clock, tip } = this.#options;
     const terms = { ...offered, payeeKey: derivePublicKey(signer.payeePoint, payeeSalt) };
     const known = streams.payeeOf(outpointKey(terms.outpoint));
@@ -76,7 +101,7 @@ export class StreamAccepter {
       }
       const accepted = await dispatcher.inTurn(() =>
         tip()?.hash === output.tipHash
-          ? this.#add({ terms, payeeSalt, voucher, shop }, output.confirmations)
+          ? this.#add({ terms, payeeSalt, voucher, shop }, output.confirmations, isServed)
           : undefined,
       );
       if (accepted !== undefined) return accepted;
@@ -89,12 +114,8 @@ export class StreamAccepter {
     const { streams, tip } = this.#options;
     const { minCapacitySat, leastBlocks, mostBlocks } = streams.steps.margins;
     const { capacitySat, expiryHeight, payerKey, refundKey } = terms;
-    const refuse = (expected: string, got: unknown): never => {
-      throw new StreamError('stream_terms', `expected a stream channel ${expected}, got ${String(got)}`);
-    };
     if (capacitySat < minCapacitySat) refuse(`of at least ${minCapacitySat} sat`, capacitySat);
     const blocks = expiryHeight - (tip()?.height ?? 0);
-    // Money that is earned already can be taken however little time is left.
     if (!isServed && (blocks < leastBlocks || blocks > mostBlocks))
       refuse(`that lasts ${leastBlocks} to ${mostBlocks} blocks more`, blocks);
     if (![payerKey, refundKey].every((key) => secp256k1.isPublicKey(key))) refuse('with public keys', 'something else');
@@ -102,13 +123,29 @@ export class StreamAccepter {
       throw new StreamError('stream_signature', 'the payer has not signed for this total of this stream channel');
   }
 
+  /**
+   * Money that is earned already can be taken however little time is left. The paywall is believed that it has earned
+   * some. A peer is believed only if this node could have taken the channel earlier, and been paid through it.
+   */
+  #checkForgotten({ terms, shop }: StreamOffer, height: number, confirmations: number): void {
+    const { leastBlocks, mostBlocks, confirmations: depth } = this.#options.streams.steps.margins;
+    const blocks = terms.expiryHeight - height;
+    if (blocks > mostBlocks) refuse(`that lasts at most ${mostBlocks} blocks more`, blocks);
+    if (!isNodeId(shop)) return;
+    if (confirmations < depth) refuse(`with ${depth} confirmations before its first payment`, confirmations);
+    const lifeBlocks = blocks + confirmations - 1;
+    if (lifeBlocks < leastBlocks) refuse(`that lasts at least ${leastBlocks} blocks from its funding`, lifeBlocks);
+  }
+
   /** Must be called within a turn. */
-  #add(offer: StreamOffer & { readonly terms: StreamTerms }, confirmations: number): PayeeStream {
+  #add(offer: StreamOffer & { readonly terms: StreamTerms }, confirmations: number, isServed: boolean): PayeeStream {
     const { streams, channels, clock, tip } = this.#options;
     const known = streams.payeeOf(outpointKey(offer.terms.outpoint));
     if (known !== undefined) return known;
-    this.#makeRoom();
     const height = tip()?.height ?? 0;
+    if (isServed) this.#checkForgotten(offer, height, confirmations);
+    this.#makeRoom();
+    const isLate = isNodeId(offer.shop) && height >= offer.terms.expiryHeight - streams.steps.margins.closingBlocks;
     const stream: PayeeStream = {
       role: 'payee',
       channelIndex: channels.takeIndex(),
@@ -122,6 +159,7 @@ export class StreamAccepter {
       paidAtHeight: height,
       wasOpen: false,
       isAgreed: false,
+      ...(isLate && { lateMsat: offer.voucher.totalMsat }),
     };
     const added = opened(stream, height, streams.steps);
     streams.put(added);
@@ -139,6 +177,10 @@ export class StreamAccepter {
     if (oldest !== undefined && others.length + 1 >= MAX_UNCONFIRMED)
       streams.put(stepPayee(oldest, { type: 'timedOut' }, streams.steps));
   }
+}
+
+function refuse(expected: string, got: unknown): never {
+  throw new StreamError('stream_terms', `expected a stream channel ${expected}, got ${String(got)}`);
 }
 
 const isSame = (a: StreamTerms, b: StreamTerms): boolean =>

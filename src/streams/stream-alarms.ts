@@ -2,6 +2,7 @@ import { toSatFloor, type Sat } from '../../protocols/units.ts';
 import type { Alarms } from '../alarms/alarms.ts';
 import { RoundAlarms } from '../alarms/round-alarms.ts';
 import { outpointKey } from '../sweep/sweep.ts';
+import { paidMsat } from './money.ts';
 import type { Streams } from './streams.ts';
 
 /** To take less than this would hardly be worth its fee. */
@@ -22,9 +23,9 @@ export class StreamAlarms {
     // The payee has used three quarters of its time by then.
     const lateBlocks = this.#streams.steps.margins.closingBlocks / 4;
     for (const stream of this.#streams.all()) {
-      if (stream.role !== 'payee' || stream.voucher.totalMsat < LEAST_ALARMING_SAT * 1_000n) continue;
-      const { channelIndex, state, data, terms, voucher, shop } = stream;
-      const what = `${toSatFloor(voucher.totalMsat)} sat of ${shop} in stream channel ${outpointKey(terms.outpoint)}`;
+      if (stream.role !== 'payee' || paidMsat(stream) < LEAST_ALARMING_SAT * 1_000n) continue;
+      const { channelIndex, state, data, terms, shop } = stream;
+      const what = `${toSatFloor(paidMsat(stream))} sat of ${shop} in stream channel ${outpointKey(terms.outpoint)}`;
       const leftBlocks = terms.expiryHeight - height;
       if (state === 'lost')
         this.#alarms.raise('stream_lost', channelIndex, `lost ${what}: the payer took all back after the expiry`);

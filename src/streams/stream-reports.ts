@@ -2,8 +2,9 @@ import { spendableMsat, type Voucher } from '../../machines/stream/terms.ts';
 import { maxOf, minOf, type Msat } from '../../protocols/units.ts';
 import type { Dispatcher } from '../runtime/dispatcher.ts';
 import { StreamError } from './errors.ts';
-import { closedIfDue, stepPayee } from './payee-steps.ts';
+import { askedToClose, closedIfDue } from './payee-steps.ts';
 import { payerAnnounced } from './payer-steps.ts';
+import { isNodeId } from './peers/peer-link.ts';
 import type { PayeeStream, PayerStream } from './stream.ts';
 import type { Streams } from './streams.ts';
 import { isSigned } from './vouchers.ts';
@@ -38,13 +39,13 @@ export class StreamReports {
     this.#options = options;
   }
 
-  /** Returns those of the channels that this node knows, as they are then. */
+  /** Returns those of the channels that pay a shop of this node, as they are then. */
   async take(reports: readonly StreamReport[]): Promise<PayeeStream[]> {
     const { streams, dispatcher, schedule } = this.#options;
     const good: StreamReport[] = [];
     let checks = 0;
     for (const report of reports) {
-      const stream = streams.payeeOf(report.channel);
+      const stream = this.#ofShop(report.channel);
       if (stream === undefined) continue;
       if (isNews(stream, report)) {
         if (++checks % CHECKS_AT_ONCE === 0) await new Promise<void>((resolve) => schedule(resolve));
@@ -54,7 +55,7 @@ export class StreamReports {
     }
     return dispatcher.inTurn(() => {
       for (const report of good) this.#apply(report);
-      return reports.flatMap(({ channel }) => streams.payeeOf(channel) ?? []);
+      return reports.flatMap(({ channel }) => this.#ofShop(channel) ?? []);
     });
   }
 
@@ -82,9 +83,15 @@ export class StreamReports {
     });
   }
 
+  /** What a peer pays the node is no business of a paywall. */
+  #ofShop(channel: string): PayeeStream | undefined {
+    const stream = this.#options.streams.payeeOf(channel);
+    return stream === undefined || isNodeId(stream.shop) ? undefined : stream;
+  }
+
   #apply(report: StreamReport): void {
     const { streams, blockHeight } = this.#options;
-    const stream = streams.payeeOf(report.channel);
+    const stream = this.#ofShop(report.channel);
     if (stream === undefined || !isNews(stream, report)) return;
     const { close } = report;
     // A paywall with an old folder may agree to close with less than it has served for.
@@ -104,8 +111,7 @@ export class StreamReports {
 
   #close(stream: PayeeStream): PayeeStream {
     const { streams } = this.#options;
-    const isClosable = stream.state === 'open' || stream.state === 'funding';
-    const closed = isClosable ? stepPayee(stream, { type: 'close', reason: 'asked' }, streams.steps) : stream;
+    const closed = askedToClose(stream, streams.steps);
     streams.put(closed);
     return closed;
   }

@@ -47,8 +47,13 @@ export interface PayeeStream extends CommonStream {
   readonly data: StreamPayeeData;
   /** The shop that is paid for, or the id of the node that pays. */
   readonly shop: string;
-  /** The highest total that the payer has signed, as far as the paywall has reported it. */
+  /** The highest total that the payer has signed, as far as the paywall or the paying node has told it. */
   readonly voucher: Voucher;
+  /**
+   * The part of the total that a peer showed when the closing was already due. The node tries to take it, but the payer
+   * may be faster. So it counts as paid only once a block has the closing.
+   */
+  readonly lateMsat?: Msat;
   /** What the paywall has served for, as far as it has reported. The payer may have signed for more. */
   readonly spentMsat?: Msat;
   /** The chain's height when the total last grew. */

@@ -93,9 +93,10 @@ export class Streams {
 
   /** Returns what this node may take on chain now. */
   claims(): ChannelClaim[] {
-    return this.all().flatMap((stream) =>
-      claimsOf(stream).map((claim) => ({ channelIndex: stream.channelIndex, claim })),
-    );
+    return this.all().flatMap((stream) => {
+      const isApart = stream.role === 'payee' && stream.lateMsat !== undefined;
+      return claimsOf(stream).map((claim) => ({ channelIndex: stream.channelIndex, claim, isApart }));
+    });
   }
 
   /** Returns what a token has locked since then, less what came back. */

@@ -50,7 +50,7 @@ export interface Situation {
  *
  * - Claims that nobody else can ever take go together, whatever their channel.
  * - The closings of stream channels go together, whatever their channel, until their payer could soon take the money
- *   back.
+ *   back. One whose total came late goes alone from the start.
  * - HTLC transactions go together by channel and by lock time, which the peer's signatures cover. Those with a near
  *   deadline are apart from the others. They are not alone, since each would need a coin of its own for its fee.
  * - Claims that the peer can take, now or after a deadline, go together by channel and by how the peer can contest
@@ -80,11 +80,11 @@ export function byHaste(a: ChannelClaim, b: ChannelClaim): number {
   return outpointKey(a.claim.outpoint) < outpointKey(b.claim.outpoint) ? -1 : 1;
 }
 
-function groupOf({ channelIndex, claim }: ChannelClaim, { height, apart, feeratePerKw }: Situation): string {
+function groupOf({ channelIndex, claim, isApart }: ChannelClaim, { height, apart, feeratePerKw }: Situation): string {
   const key = outpointKey(claim.outpoint);
   const { deadline, isContested } = claim;
   const urgent = isUrgent(deadline, height);
-  if (apart.has(key)) return `alone ${key}`;
+  if (isApart === true || apart.has(key)) return `alone ${key}`;
   if (claim.witness.kind === 'stream_closing') {
     const isDue = (blocksLeft({ deadline, height }) ?? Infinity) <= LAST_BLOCKS;
     return isDue && isWorthAlone(claim, feeratePerKw) ? `alone ${key}` : 'stream closings';

@@ -12,6 +12,8 @@ export interface ChannelClaim {
    * transaction with the claims of other channels.
    */
   readonly payoutScript?: Uint8Array;
+  /** True if the claim must share no transaction, since a stranger could spend its output at a time of its choice. */
+  readonly isApart?: boolean;
 }
 
 export interface ChannelBump {

@@ -256,7 +256,9 @@ export const streamsMethods = {
   }),
   acceptstream: methodForPrograms({
     summary: 'Take a stream channel that a customer of a paywall has opened',
-    description: 'Repeating the call changes nothing. While the funding is not deep enough, the state is `funding`.',
+    description:
+      'Repeating the call changes nothing. While the funding is not deep enough, the state is `funding`. A channel that ' +
+      'pays another shop, or that a peer has offered to the node, is refused.',
     http: { method: 'POST', path: '/v1/streams/accept' },
     needs: ['invoice'],
     input: z.strictObject({
@@ -298,7 +300,8 @@ export const streamsMethods = {
     summary: 'Tell the node what stream channels have paid, and hear which of them are closing',
     description:
       'A lower total than the node knows changes nothing. `close` has the node close a channel with this total, which is ' +
-      'then what the payer has spent. Channels that the node does not know, or that have ended, are left out of the answer.',
+      'then what the payer has spent. Channels that the node does not know, that have ended, or that a peer has offered ' +
+      'to the node are left out of the answer and do not change.',
     http: { method: 'POST', path: '/v1/streams/report' },
     needs: ['invoice'],
     input: z.strictObject({

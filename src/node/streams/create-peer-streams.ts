@@ -23,17 +23,19 @@ type Earlier = { readonly dispatcher: Dispatcher } & StreamParts &
   Pick<NetworkParts, 'peers' | 'peerLog'>;
 
 export function createPeerStreams(
-  { signer, clock, logger, randomBytes, events }: NodeOptions,
-  { streams, streamFunder, streamAccepter, streamReports, dispatcher, channels, feed, peers, peerLog }: Earlier,
+  options: NodeOptions,
+  { streams, streamFunder, streamAccepter, dispatcher, channels, feed, peers, peerLog }: Earlier,
 ): PeerStreamParts {
+  const { signer, clock, logger, randomBytes, events } = options;
   const common = { streams, signer: signer.streams, link: new PeerLink(peers), clock, peerLog };
   const peerPayer = new PeerPayer({ ...common, funder: streamFunder, dispatcher });
   const payee = new PeerPayee({
     ...common,
     accepter: streamAccepter,
-    reports: streamReports,
+    dispatcher,
     randomBytes,
     blockHeight: () => feed.height,
+    isChainOld: () => options.isChainOld?.() ?? false,
     onPayment: (payment) => events.publish(paymentEvent(payment, clock.now())),
   });
   const peerStreams = new PeerStreams({

@@ -69,7 +69,10 @@ export class PaidChannel {
     if (this.#status === 'closing') throw closing(this.nodeId);
     if (this.#refusal !== undefined) throw this.#refusal;
     if (this.#status === 'waiting')
-      throw new StreamError('stream_waiting', `${this.nodeId} wants more confirmations of the stream channel`);
+      throw new StreamError(
+        'stream_waiting',
+        `${this.nodeId} wants more confirmations of the stream channel, or lacks the latest blocks`,
+      );
     if (this.#status !== 'open')
       throw new StreamError('stream_waiting', `${this.nodeId} has not taken the stream channel yet`);
     if (this.#unanswered.length >= MAX_UNANSWERED)

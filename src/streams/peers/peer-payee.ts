@@ -6,13 +6,15 @@ import { STREAM_STATUS } from '../../../protocols/wire/streams.ts';
 import type { StreamSigner } from '../../keys/signer-api.ts';
 import type { PeerLog } from '../../peers/peer-log.ts';
 import type { Clock, RandomBytes } from '../../runtime/clock.ts';
+import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import { RateLimiter } from '../../runtime/rate-limiter.ts';
 import { outpointKey } from '../../sweep/sweep.ts';
 import { StreamError } from '../errors.ts';
+import { askedToClose, raised } from '../payee-steps.ts';
 import type { StreamAccepter } from '../stream-accepter.ts';
-import type { StreamReports } from '../stream-reports.ts';
 import type { PayeeStream } from '../stream.ts';
 import type { Streams } from '../streams.ts';
+import { isSigned } from '../vouchers.ts';
 import { PaymentInbox, type Arrived } from './payment-inbox.ts';
 import { NO_CHANNEL, type PeerLink } from './peer-link.ts';
 
@@ -28,14 +30,16 @@ export interface PeerPayment {
 
 export interface PeerPayeeOptions {
   readonly streams: Streams;
-  readonly accepter: Pick<StreamAccepter, 'accept'>;
-  readonly reports: Pick<StreamReports, 'take'>;
+  readonly accepter: Pick<StreamAccepter, 'accept' | 'recover'>;
+  readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly signer: Pick<StreamSigner, 'payeePoint'>;
   readonly link: PeerLink;
   readonly clock: Clock;
   readonly peerLog: PeerLog;
   readonly randomBytes: RandomBytes;
   readonly blockHeight: () => number;
+  /** Whether blocks are missing, in which any channel may have expired. */
+  readonly isChainOld: () => boolean;
   /** Called once a payment is on disk. After a crash in between it is not called: the total in the row counts. */
   readonly onPayment: (payment: PeerPayment) => void;
 }
@@ -74,21 +78,26 @@ export class PeerPayee {
     const { streams, accepter, link, peerLog } = this.#options;
     const channel = outpointKey(outpoint);
     const known = streams.payeeOf(channel);
-    if (known?.shop === nodeId) return this.tellTotal(known);
+    const { capacitySatoshis: capacitySat, expiryHeight, payerKey, refundKey, totalMsat, signature } = offer;
+    const voucher = { totalMsat, signature };
+    if (known?.shop === nodeId) {
+      // While the channel takes payments, the payer sends those again that this node lacks, with their texts.
+      const isBehind = this.#statusOf(known) === 'closing' && totalMsat > known.voucher.totalMsat;
+      // Each late total can cost the fee of a new closing transaction, so a peer may show only one.
+      if (!isBehind || known.lateMsat !== undefined) return this.tellTotal(known);
+      if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_QUESTIONS);
+      return this.tellTotal(await accepter.recover(known, voucher));
+    }
     if (this.#offered.has(channel)) return;
     if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_QUESTIONS);
     if (this.#channelsOf(nodeId) >= MAX_CHANNELS_OF_PEER)
       return link.refuse(nodeId, outpoint, `expected at most ${MAX_CHANNELS_OF_PEER} channels of one peer`);
     this.#offered.set(channel, nodeId);
     try {
-      const { capacitySatoshis: capacitySat, expiryHeight, payerKey, refundKey, totalMsat, signature } = offer;
       const terms = { outpoint, capacitySat, expiryHeight, payerKey, refundKey };
-      const voucher = { totalMsat, signature };
       // Only a channel that this node has forgotten was paid through before its offer.
       const isServed = totalMsat > 0n;
-      const accepted = await accepter.accept({ terms, payeeSalt, voucher, shop: nodeId, isServed });
-      if (accepted.shop === nodeId) this.tellTotal(accepted);
-      else link.refuse(nodeId, outpoint, 'another payer has offered this channel');
+      this.tellTotal(await accepter.accept({ terms, payeeSalt, voucher, shop: nodeId, isServed }));
     } catch (error) {
       if (!(error instanceof RunnelError)) throw error;
       peerLog(nodeId)?.info({ peer: nodeId, channel, code: error.code }, 'a stream channel was refused');
@@ -132,21 +141,32 @@ export class PeerPayee {
 
   /** Takes payments that came together. Only the highest total counts, and its signature stands for all of them. */
   async #take(channel: string, nodeId: NodeId, batch: readonly Arrived[]): Promise<void> {
-    const { streams, reports, link, peerLog } = this.#options;
+    const { streams, dispatcher, link, peerLog, blockHeight } = this.#options;
     const before = streams.payeeOf(channel);
     if (before === undefined) return;
     const close = batch.some((payment) => payment.close);
-    const highest = batch.reduce((a, b) => (b.totalMsat > a.totalMsat ? b : a));
-    if (this.#statusOf(before) !== 'open' && !close) return this.tellTotal(before);
-    // A payer that closes with a lower total would take back what it has paid.
-    const isHigher = highest.totalMsat > before.voucher.totalMsat;
-    const { totalMsat, signature } = isHigher ? highest : before.voucher;
+    const { totalMsat, signature } = batch.reduce((a, b) => (b.totalMsat > a.totalMsat ? b : a));
+    const voucher = { totalMsat, signature };
+    // The wish to close is a payment like any other: it lowers no total, and raises only one that this node can collect.
+    const pays = (stream: PayeeStream): boolean =>
+      this.#statusOf(stream) === 'open' && totalMsat > stream.voucher.totalMsat;
+    const isPayment = pays(before);
+    if (!isPayment && !close) return this.tellTotal(before);
+    if (isPayment && !isSigned(before.terms, voucher))
+      return link.refuse(nodeId, before.terms.outpoint, `the signature is not that of a total of ${totalMsat} msat`);
     try {
-      const [after] = await reports.take([{ channel, voucher: { totalMsat, signature }, close }]);
+      const { after, raisedFromMsat } = await dispatcher.inTurn(() => {
+        // A block or the owner may have closed the channel meanwhile.
+        const stream = streams.payeeOf(channel);
+        if (stream?.shop !== nodeId) return {};
+        const isPaid = isPayment && pays(stream);
+        const paid = isPaid ? raised(stream, voucher, blockHeight(), streams.steps) : stream;
+        const next = close ? askedToClose(paid, streams.steps) : paid;
+        streams.put(next);
+        return { after: next, raisedFromMsat: isPaid ? stream.voucher.totalMsat : undefined };
+      });
       if (after === undefined) return;
-      if (after.voucher.totalMsat < totalMsat)
-        return link.refuse(nodeId, after.terms.outpoint, `the signature is not that of a total of ${totalMsat} msat`);
-      this.#announce(channel, nodeId, batch, before.voucher.totalMsat);
+      if (raisedFromMsat !== undefined) this.#announce(channel, nodeId, batch, raisedFromMsat);
       // Another part of the node may have closed the channel in the same turn.
       this.tellTotal(streams.payeeOf(channel) ?? after);
     } catch (error) {
@@ -168,10 +188,11 @@ export class PeerPayee {
   }
 
   #statusOf({ state, terms }: PayeeStream): keyof typeof STREAM_STATUS {
-    const { streams, blockHeight } = this.#options;
+    const { streams, blockHeight, isChainOld } = this.#options;
     if (state === 'funding') return 'waiting';
     const isServed = blockHeight() < terms.expiryHeight - streams.steps.margins.serviceEndsBlocks;
-    return state === 'open' && isServed ? 'open' : 'closing';
+    if (state !== 'open' || !isServed) return 'closing';
+    return isChainOld() ? 'waiting' : 'open';
   }
 
   #channelsOf(nodeId: NodeId): number {

@@ -22,7 +22,10 @@ const offered = {
 const voucher = { totalMsat: 1_000n, signature: new Uint8Array(64) };
 
 it('returns a known channel only for its own keys, whoever names it', async () => {
-  const known = { terms: { ...offered, payeeKey: derivePublicKey(payeePoint, payeeSalt) } } as PayeeStream;
+  const known = {
+    terms: { ...offered, payeeKey: derivePublicKey(payeePoint, payeeSalt) },
+    shop: 'radio',
+  } as PayeeStream;
   const margins = { minCapacitySat: 20_000n, leastBlocks: 60, mostBlocks: 2_100 };
   const accepter = new StreamAccepter({
     streams: { payeeOf: () => known, steps: { margins } },

@@ -46,7 +46,8 @@ export function paywallView(
 ): Output<'acceptstream'> {
   const { terms, voucher, spentMsat = 0n } = stream;
   const isBehind = shown !== undefined && shown.totalMsat < voucher.totalMsat && isSigned(terms, shown);
-  return { spentMsat, ...(isBehind && { signature: hexOf(voucher.signature) }), ...streamView(parts, stream) };
+  const view = { spentMsat, ...streamView(parts, stream) };
+  return isBehind ? { ...view, paidMsat: voucher.totalMsat, signature: hexOf(voucher.signature) } : view;
 }
 
 /** Returns what another wallet needs for the refund of a channel whose coins are still there. */
