@@ -1,7 +1,7 @@
 /** Charge for HTTP requests: `import { paywall } from 'runnel/paywall'`. */
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { FastifyReply, FastifyRequest, RouteGenericInterface } from 'fastify';
+import type { FastifyPluginAsync, FastifyReply, FastifyRequest, RouteGenericInterface } from 'fastify';
 import { createClient } from '../api/client.ts';
 import { systemClock } from '../runtime/clock.ts';
 import { Cashier } from './admission/cashier.ts';
@@ -17,8 +17,10 @@ import { Ledger } from './credit/ledger.ts';
 import { RefundRecords } from './credit/refund-records.ts';
 import { Sales } from './credit/sales.ts';
 import { PaywallError } from './errors.ts';
-import { paidFastify, type FastifyHandler } from './http/fastify.ts';
+import { meterOf } from './http/admitted.ts';
+import { paidFastify, paywallPlugin, type FastifyHandler, type FastifyPluginOptions } from './http/fastify.ts';
 import { paidFetch, type FetchHandler } from './http/fetch.ts';
+import { paidHono, type HonoContextLike } from './http/hono.ts';
 import {
   paidExpress,
   paidHttp,
@@ -29,14 +31,17 @@ import {
   type HttpHandler,
 } from './http/node.ts';
 import { Proxies } from './http/paid-request.ts';
+import { RouteNames } from './http/route-names.ts';
 import { paidTool, type ToolExtra, type ToolHandler, type ToolPriceOf, type ToolResult } from './mcp.ts';
 import { checkOptions, type PaywallOptions } from './options.ts';
 import type { PriceOf } from './prices.ts';
 import { Streams } from './streams/streams.ts';
 import { VoucherChecker } from './streams/voucher-checker.ts';
+import type { Meter } from './visit/visit.ts';
 
 export { PaywallError, type PaywallErrorCode } from './errors.ts';
-export type { FastifyHandler } from './http/fastify.ts';
+export type { FastifyHandler, FastifyPluginOptions } from './http/fastify.ts';
+export type { HonoContextLike } from './http/hono.ts';
 export type { FetchHandler } from './http/fetch.ts';
 export type { ExpressHandler, ExpressNext, ExpressRequestLike, ExpressResponseLike, HttpHandler } from './http/node.ts';
 export type { ToolExtra, ToolHandler, ToolPrice, ToolPriceOf, ToolResult } from './mcp.ts';
@@ -59,13 +64,21 @@ export interface Paywall {
     price: PriceOf<FastifyRequest<Route>>,
     handler: FastifyHandler<Route>,
   ): (request: FastifyRequest<Route>, reply: FastifyReply<Route>) => Promise<unknown>;
-  /** Makes a handler or middleware for Express 4 or 5. It serves paid requests only. */
+  /** The plugin for Fastify. It charges for routes with `config: { price }`, and for all if it is given a `price`. */
+  readonly fastifyPlugin: FastifyPluginAsync<FastifyPluginOptions>;
+  /** Makes a middleware for Hono. It lets only paid requests go on. */
+  hono<Context extends HonoContextLike = HonoContextLike>(
+    price: PriceOf<Context>,
+  ): (context: Context, next: () => Promise<void>) => Promise<void>;
+  /** Returns the meter behind a middleware or the plugin, given the request, or Hono's context. Throws `PaywallError` if no price applies. */
+  meter(request: object): Meter;
+  /** Makes a middleware for Express 4 or 5 that lets only paid requests go on, to `handler` if one is given. */
   express<
     Request extends ExpressRequestLike = ExpressRequestLike,
     Response extends ExpressResponseLike = ExpressResponseLike,
   >(
     price: PriceOf<Request>,
-    handler: ExpressHandler<Request, Response>,
+    handler?: ExpressHandler<Request, Response>,
   ): (request: Request, response: Response, next: ExpressNext) => Promise<void>;
   /** Makes a listener for `createServer` of node:http. It serves paid requests only. */
   http(
@@ -135,10 +148,13 @@ export function paywall(options: PaywallOptions): Paywall {
     clock,
     onProblem: onDiskProblem,
   });
-  const gate = { cashier, proxies: new Proxies(proxies) };
+  const gate = { cashier, proxies: new Proxies(proxies), routes: new RouteNames() };
   return {
     fetch: (price, handler) => paidFetch(gate, price, handler),
     fastify: (price, handler) => paidFastify(gate, price, handler),
+    fastifyPlugin: paywallPlugin(gate),
+    hono: (price) => paidHono(gate, price),
+    meter: meterOf,
     express: (price, handler) => paidExpress(gate, price, handler),
     http: (price, handler) => paidHttp(gate, price, handler),
     tool: (name, price, handler) => paidTool(gate, name, price, handler),

@@ -1,3 +1,5 @@
+import { corsHeaders } from '../http/headers.ts';
+
 /** An answer that the paywall gives by itself. */
 export interface Answer {
   readonly status: number;
@@ -35,3 +37,9 @@ export const preflight: Answer = {
   },
   body: '',
 };
+
+/** Returns the headers with which an answer leaves. Those for CORS that the app has set, which `own` returns, stay. */
+export function headersOf({ headers }: Answer, own: Parameters<typeof corsHeaders>[0]): Answer['headers'] {
+  const ours = Object.entries(headers).filter(([name]) => !(name.startsWith('access-control-') && own(name)));
+  return { ...Object.fromEntries(ours), ...corsHeaders(own) };
+}

@@ -1,14 +1,15 @@
 /** Paid requests with the standard's `Request` and `Response`, which many frameworks and runtimes have. */
-import type { Answer } from '../admission/answer.ts';
+import { headersOf, preflight, type Answer } from '../admission/answer.ts';
 import { MAX_KEPT_BYTES } from '../credit/kept-answers.ts';
-import { tariffFinder, type PriceOf } from '../prices.ts';
+import { tariffFinder, type PriceOf, type Tariff } from '../prices.ts';
 import { Served } from '../visit/served.ts';
 import type { Meter } from '../visit/visit.ts';
+import { admittedBefore, markAdmitted, type Admitted } from './admitted.ts';
 import { clientAddressOf } from './client-address.ts';
 import type { Gate } from './gate.ts';
 import { corsHeaders, paidHeaders } from './headers.ts';
 import { PaidBody } from './paid-body.ts';
-import { connectionOf, takesBody, type PaidRequest, type Proxies } from './paid-request.ts';
+import { connectionOf, takesBody, type PaidRequest } from './paid-request.ts';
 
 /** `context` is what the framework passed beside the request, such as the `params` of Next.js. */
 export type FetchHandler<Context = unknown> = (
@@ -19,42 +20,73 @@ export type FetchHandler<Context = unknown> = (
 
 /** Makes a handler that serves paid requests only. */
 export function paidFetch<Context>(
-  { cashier, proxies }: Gate,
+  gate: Gate,
   price: PriceOf<Request>,
   handler: FetchHandler<Context>,
 ): (request: Request, context?: Context) => Promise<Response> {
   const findTariff = tariffFinder(price);
   return async (request, context) => {
-    const paid = new FetchRequest(request, proxies, clientAddressOf(request, context));
-    const served = await cashier.admit(paid, await findTariff(request));
-    if (!(served instanceof Served)) return responseOf(served);
-    let response: Response;
-    try {
-      response = await handler(request, served.meter, context as Context);
-    } catch (error) {
-      served.cancel();
-      throw error;
-    }
-    if (response.status >= 400) {
-      served.cancel();
-      return response;
-    }
-    const answer = served.isKept ? await wholeAnswer(response) : undefined;
-    const begun = await served.begin(() => answer, response.status);
-    if ('answer' in begun) return responseOf(begun.answer);
-    // The headers of some responses cannot be changed, such as those that `fetch` returned.
-    const headers = new Headers(response.headers);
-    if (begun.receipt !== undefined) {
-      const added = paidHeaders(begun.receipt, (name) => headers.get(name));
-      for (const [name, value] of Object.entries(added)) headers.set(name, value);
-    }
-    const { status, statusText } = response;
-    return new Response(served.isMetered ? await paidBody(response, served) : response.body, {
-      status,
-      statusText,
-      headers,
+    if (request.method === 'OPTIONS') return responseOf(preflight);
+    return serveFetch(gate, {
+      request,
+      context,
+      tariff: await findTariff(request),
+      handler: ({ meter }) => handler(request, meter, context as Context),
     });
   };
+}
+
+/** A request, and what its framework knows beside it. */
+interface FetchCall {
+  readonly request: Request;
+  /** What the runtime passed with the request. */
+  readonly context: unknown;
+  readonly tariff: Tariff;
+  /** Names the route once the handler has answered. By default the path does. */
+  readonly route?: () => string;
+  /** Returns the headers that earlier middleware has set. */
+  readonly own?: () => Headers;
+  readonly handler: (admitted: Admitted) => Response | Promise<Response>;
+}
+
+/** Returns the handler's response to a request that is paid for, and the paywall's own to all others. */
+export async function serveFetch(gate: Gate, call: FetchCall): Promise<Response> {
+  const { request, context, tariff, handler } = call;
+  // Middleware of Hono may replace the request, but the context stays.
+  const before = admittedBefore(request, tariff) ?? admittedBefore(context ?? request, tariff);
+  if (before !== undefined) return handler(before);
+  const served = await gate.cashier.admit(new FetchRequest(gate, call), tariff);
+  if (!(served instanceof Served)) return responseOf(served, call.own?.());
+  const admitted = { tariff, meter: served.meter };
+  let response: Response;
+  markAdmitted(request, admitted);
+  try {
+    response = await handler(admitted);
+  } catch (error) {
+    served.cancel();
+    throw error;
+  } finally {
+    // An app may pass the same `Request` again, which is then another sale.
+    markAdmitted(request, undefined);
+  }
+  if (tariff.rateMsat === 0n) return response;
+  const own = (name: string): string | null => response.headers.get(name);
+  if (response.status >= 400) {
+    served.cancel();
+    return changed(response, corsHeaders(own), response.body);
+  }
+  const answer = served.isKept ? await wholeAnswer(response) : undefined;
+  const begun = await served.begin(() => answer, response.status);
+  if ('answer' in begun) return responseOf(begun.answer);
+  const added = begun.receipt === undefined ? {} : paidHeaders(begun.receipt, own);
+  return changed(response, added, served.isMetered ? await paidBody(request, response, served) : response.body);
+}
+
+/** Makes a new response, since the headers of some cannot be changed, such as those that `fetch` returned. */
+function changed(response: Response, added: Readonly<Record<string, string>>, body: Response['body']): Response {
+  const headers = new Headers(response.headers);
+  for (const [name, value] of Object.entries(added)) headers.set(name, value);
+  return new Response(body, { status: response.status, statusText: response.statusText, headers });
 }
 
 /** Returns the answer if all of its body is there at once, and small enough to be kept. A stream is not waited for. */
@@ -78,8 +110,14 @@ async function wholeAnswer(response: Response): Promise<Answer | undefined> {
 }
 
 /** Lets a metered body leave as it is paid for. The end waits until all of its cost is on disk. */
-async function paidBody(response: Response, served: Served): Promise<ReadableStream<Uint8Array> | null> {
-  if (response.body === null) {
+async function paidBody(
+  { method }: Request,
+  response: Response,
+  served: Served,
+): Promise<ReadableStream<Uint8Array> | null> {
+  // Frameworks drop the body of an answer to HEAD unread, so nothing would ever end it.
+  if (response.body === null || method === 'HEAD') {
+    void response.body?.cancel().catch(() => {});
     await served.finish();
     return null;
   }
@@ -115,15 +153,14 @@ async function paidBody(response: Response, served: Served): Promise<ReadableStr
 class FetchRequest implements PaidRequest {
   readonly #request: Request;
   readonly #url: URL;
-  readonly #proxies: Proxies;
-  readonly #peer: string | undefined;
+  readonly #gate: Gate;
+  readonly #call: FetchCall;
 
-  /** `peer` is the address at the other end of the connection, if the runtime tells it. */
-  constructor(request: Request, proxies: Proxies, peer: string | undefined) {
-    this.#peer = peer;
-    this.#request = request;
-    this.#url = new URL(request.url);
-    this.#proxies = proxies;
+  constructor(gate: Gate, call: FetchCall) {
+    this.#request = call.request;
+    this.#url = new URL(call.request.url);
+    this.#gate = gate;
+    this.#call = call;
   }
 
   get method(): string {
@@ -143,7 +180,7 @@ class FetchRequest implements PaidRequest {
   }
 
   get route(): string {
-    return `${this.method} ${this.#url.pathname}`;
+    return this.#call.route?.() ?? this.#gate.routes.of(this.method, this.#url.pathname);
   }
 
   header(name: string): string | undefined {
@@ -151,17 +188,21 @@ class FetchRequest implements PaidRequest {
   }
 
   get address(): string | undefined {
-    return this.#proxies.addressOf(this.#peer, this.header('x-forwarded-for'));
+    const peer = clientAddressOf(this.#request, this.#call.context);
+    return this.#gate.proxies.addressOf(peer, this.header('x-forwarded-for'));
   }
 
   get isSecure(): boolean {
-    return this.#proxies.isSecure(connectionOf(this.#url), this.header('x-forwarded-proto'));
+    return this.#gate.proxies.isSecure(connectionOf(this.#url), this.header('x-forwarded-proto'));
   }
 }
 
-function responseOf({ status, headers, body }: Answer): Response {
-  const response = new Response(status === 204 ? null : body, { status });
-  for (const [name, values] of Object.entries({ ...headers, ...corsHeaders(() => undefined) })) {
+/** Makes the response for an answer of the paywall. It has the headers `own` too, which earlier middleware has set. */
+export function responseOf(answer: Answer, own?: Headers): Response {
+  const { status, body } = answer;
+  const response = new Response(status === 204 ? null : body, { status, ...(own && { headers: own }) });
+  for (const [name, values] of Object.entries(headersOf(answer, (other) => own?.get(other)))) {
+    response.headers.delete(name);
     for (const value of typeof values === 'string' ? [values] : values) response.headers.append(name, value);
   }
   return response;

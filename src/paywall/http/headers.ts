@@ -11,7 +11,9 @@ const EXPOSED = 'WWW-Authenticate, Payment-Receipt';
  */
 export function corsHeaders(own: Own, headers: Record<string, string> = {}): Record<string, string> {
   const exposed = own('access-control-expose-headers');
-  if (!own('access-control-allow-origin')) headers['access-control-allow-origin'] = '*';
+  // CORS middleware that refuses a page says only that its answer depends on the origin.
+  const isDecided = own('access-control-allow-origin') || /(^|,)\s*origin\s*(,|$)/i.test(String(own('vary') ?? ''));
+  if (!isDecided) headers['access-control-allow-origin'] = '*';
   headers['access-control-expose-headers'] = exposed ? `${String(exposed)}, ${EXPOSED}` : EXPOSED;
   return headers;
 }

@@ -1,7 +1,7 @@
 import { OutgoingMessage, type OutgoingHttpHeader, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
 import type { Answer } from '../admission/answer.ts';
 import type { Served } from '../visit/served.ts';
-import { paidHeaders } from './headers.ts';
+import { corsHeaders, paidHeaders } from './headers.ts';
 import { PaidBody } from './paid-body.ts';
 
 /** A handler whose client has gone may still end its work, and is paid for it then. After this time it is given up. */
@@ -94,6 +94,9 @@ class HeldResponse {
       if (this.#response.statusCode >= 400) {
         this.#served.cancel();
         this.#state = 'free';
+        // A page could not tell an error without these headers from a lost answer.
+        const added = corsHeaders((header) => this.#headers[header] ?? this.#response.getHeader(header));
+        for (const header in added) this.#response.setHeader(header, added[header] ?? '');
       } else {
         this.#state = 'debiting';
         void this.#debit();

@@ -1,10 +1,11 @@
 /** Paid requests with node:http, and with Express and other frameworks that keep its types. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { headersOf, preflight, type Answer } from '../admission/answer.ts';
 import { tariffFinder, type PriceOf, type Tariff } from '../prices.ts';
 import { Served } from '../visit/served.ts';
 import type { Meter } from '../visit/visit.ts';
+import { admittedBefore, markAdmitted } from './admitted.ts';
 import type { Gate } from './gate.ts';
-import { corsHeaders } from './headers.ts';
 import { holdResponse } from './held-response.ts';
 import { takesBody, type Connection, type PaidRequest, type Proxies } from './paid-request.ts';
 
@@ -48,14 +49,10 @@ export function paidHttp(
   const findTariff = tariffFinder(price);
   return async (request, response) => {
     try {
-      const path = request.url?.split('?', 1)[0] ?? '/';
-      const meter = await serve(
-        gate,
-        new NodeRequest(request, gate.proxies, path),
-        await findTariff(request),
-        response,
-      );
-      if (meter !== undefined) await handler(request, response, meter);
+      const route = (): string => gate.routes.of(request.method ?? 'GET', request.url?.split('?', 1)[0] ?? '/');
+      const meter = await admitNode(gate, request, response, () => findTariff(request), route);
+      if (isAnswer(meter)) sendAnswer(response, meter);
+      else await handler(request, response, meter);
     } catch (error) {
       // Nobody else would end the answer. As a status above 400, this also releases what was reserved.
       if (response.headersSent) response.destroy();
@@ -65,24 +62,24 @@ export function paidHttp(
   };
 }
 
-/** Makes a handler or middleware for Express that serves paid requests only. */
+/** Makes a handler for Express that serves paid requests only. Without `handler`, they go on to the next one. */
 export function paidExpress<Request extends ExpressRequestLike, Response extends ExpressResponseLike>(
   gate: Gate,
   price: PriceOf<Request>,
-  handler: ExpressHandler<Request, Response>,
+  handler: ExpressHandler<Request, Response> = (_request, _response, next) => next(),
 ): (request: Request, response: Response, next: ExpressNext) => Promise<void> {
   const findTariff = tariffFinder(price);
   return async (request, response, next) => {
     try {
-      const { baseUrl, route } = request;
-      const path = `${baseUrl}${typeof route?.path === 'string' ? route.path : ''}` || '/';
-      const meter = await serve(
+      const meter = await admitNode(
         gate,
-        new NodeRequest(request, gate.proxies, path),
-        await findTariff(request),
+        request,
         response,
+        () => findTariff(request),
+        () => expressRoute(gate, request),
       );
-      if (meter !== undefined) await handler(request, response, next, meter);
+      if (isAnswer(meter)) sendAnswer(response, meter);
+      else await handler(request, response, next, meter);
     } catch (error) {
       // Express 4 does not see that a promise rejects.
       next(error);
@@ -90,34 +87,61 @@ export function paidExpress<Request extends ExpressRequestLike, Response extends
   };
 }
 
-/** Lets a request that is paid for go on to its handler. Answers all others, and returns undefined. */
-async function serve(
-  { cashier }: Gate,
-  request: PaidRequest,
-  tariff: Tariff,
+/** Express knows the pattern of a route. Of the routers above it, it tells only the part of the path that they took. */
+function expressRoute({ routes }: Gate, { method = 'GET', baseUrl, route }: ExpressRequestLike): string {
+  const pattern = route?.path === undefined ? '' : String(route.path);
+  return baseUrl === '' ? `${method} ${pattern || '/'}` : routes.of(method, baseUrl + pattern);
+}
+
+/**
+ * Returns the meter of a request that is paid for, and holds its response. For all others, returns the answer to send.
+ * `route` is called when the answer begins.
+ */
+export async function admitNode(
+  { cashier, proxies }: Gate,
+  request: IncomingMessage,
   response: ServerResponse,
-): Promise<Meter | undefined> {
-  const served = await cashier.admit(request, tariff);
-  if (served instanceof Served) {
-    holdResponse(response, served);
-    return served.meter;
-  }
-  const { status, headers, body } = served;
-  response.writeHead(status, { ...headers, ...corsHeaders((name) => response.getHeader(name)) }).end(body);
-  return undefined;
+  findTariff: () => Tariff | Promise<Tariff>,
+  route: () => string,
+): Promise<Meter | Answer> {
+  // A preflight has nothing from which a function could find a price. No handler may see it, since it pays nothing.
+  if (request.method === 'OPTIONS') return preflight;
+  const tariff = await findTariff();
+  const before = admittedBefore(request, tariff);
+  if (before !== undefined) return before.meter;
+  const served = await cashier.admit(new NodeRequest(request, proxies, route), tariff);
+  if (!(served instanceof Served)) return served;
+  // A free request has nothing to wait for, and a later price may have to hold its response.
+  if (tariff.rateMsat > 0n) holdResponse(response, served);
+  markAdmitted(request, { tariff, meter: served.meter });
+  return served.meter;
+}
+
+export const isAnswer = (admission: Meter | Answer): admission is Answer => 'status' in admission;
+
+export function sendAnswer(response: ServerResponse, answer: Answer): void {
+  response
+    .writeHead(
+      answer.status,
+      headersOf(answer, (name) => response.getHeader(name)),
+    )
+    .end(answer.body);
 }
 
 /** A request of node:http, as the paywall reads it. */
-export class NodeRequest implements PaidRequest {
+class NodeRequest implements PaidRequest {
   readonly #request: IncomingMessage;
   readonly #proxies: Proxies;
-  readonly route: string;
+  readonly #route: () => string;
 
-  /** `path` is that of the route, where a framework knows it. Sales are counted by it. */
-  constructor(request: IncomingMessage, proxies: Proxies, path: string) {
+  constructor(request: IncomingMessage, proxies: Proxies, route: () => string) {
     this.#request = request;
     this.#proxies = proxies;
-    this.route = `${this.method} ${path}`;
+    this.#route = route;
+  }
+
+  get route(): string {
+    return this.#route();
   }
 
   get method(): string {

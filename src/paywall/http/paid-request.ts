@@ -9,7 +9,7 @@ export interface PaidRequest {
   readonly target: string;
   /** True if a body, which the paywall does not read, may say what is asked for. */
   readonly mayHaveBody: boolean;
-  /** What sales are counted by, such as `GET /quote/:symbol`. */
+  /** What sales are counted by, such as `GET /quote/:symbol`. It is known only when the answer begins. */
   readonly route: string;
   /** Returns a header by its name in lower case. Several lines are joined by commas. */
   header(name: string): string | undefined;

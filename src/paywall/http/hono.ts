@@ -1,0 +1,57 @@
+import { preflight } from '../admission/answer.ts';
+/** Paid routes of Hono 4, of which nothing is imported. */
+import { tariffFinder, type PriceOf } from '../prices.ts';
+import { markAdmitted } from './admitted.ts';
+import { responseOf, serveFetch } from './fetch.ts';
+import type { Gate } from './gate.ts';
+
+/** What the middleware and most price functions use of Hono's context. Others name Hono's own type in their argument. */
+export interface HonoContextLike {
+  readonly req: {
+    readonly raw: Request;
+    readonly method: string;
+    readonly path: string;
+    readonly routePath: string;
+    query(name: string): string | undefined;
+    header(name: string): string | undefined;
+  };
+  get res(): Response;
+  set res(response: Response | undefined);
+  readonly finalized: boolean;
+}
+
+/** Makes a middleware that lets only paid requests go on. */
+export function paidHono<Context extends HonoContextLike>(
+  gate: Gate,
+  price: PriceOf<Context>,
+): (context: Context, next: () => Promise<void>) => Promise<void> {
+  const findTariff = tariffFinder(price);
+  return async (context, next) => {
+    const { req } = context;
+    const { raw } = req;
+    // Earlier middleware, such as that for CORS, has put its headers here.
+    const own = (): Headers => context.res.headers;
+    // Once the handler has run, `routePath` is its pattern.
+    const route = (): string => `${raw.method} ${req.routePath}`;
+    const response =
+      raw.method === 'OPTIONS'
+        ? responseOf(preflight, own())
+        : await serveFetch(gate, {
+            request: raw,
+            context,
+            route,
+            tariff: await findTariff(context),
+            own,
+            async handler(admitted) {
+              markAdmitted(context, admitted);
+              await next();
+              if (!context.finalized) throw new Error('no handler has answered: return a Response, or `await next()`');
+              return context.res;
+            },
+          });
+    if (context.finalized && context.res === response) return;
+    // Otherwise Hono would copy the headers of the handler's response over those of the paywall.
+    context.res = undefined;
+    context.res = response;
+  };
+}
