@@ -13,7 +13,7 @@ RUN groupadd --gid 9735 runnel && useradd --uid 9735 --gid runnel --home-dir /va
 
 FROM system AS bitcoind-files
 RUN apt-get update && apt-get install --yes --no-install-recommends gpgv
-COPY scripts/install-bitcoind /opt/scripts/
+COPY scripts/install-bitcoind scripts/debian-package.sh /opt/scripts/
 RUN /opt/scripts/install-bitcoind
 
 
