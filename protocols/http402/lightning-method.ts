@@ -23,7 +23,7 @@ const sessionRequest = z.object({
   amount: positive,
   currency: z.literal('sat'),
   description: text,
-  /** The seller's reference, which a charge has too. A paywall puts the id of the credit here. */
+  /** The seller's reference, which a charge has too. A paywall names the credit here that is topped up. */
   externalId: text,
   unitType: text,
   depositInvoice: z.optional(filled),

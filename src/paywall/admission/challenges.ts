@@ -6,6 +6,7 @@ import type { Tariff } from '../prices.ts';
 import type { NodeTerms } from '../streams/node-terms.ts';
 import { problemAnswer, type Answer } from './answer.ts';
 import type { ChallengeRate } from './challenge-rate.ts';
+import { Descriptions } from './descriptions.ts';
 import { writeChallenges } from './offers.ts';
 import type { Refusal } from './refusal.ts';
 import type { Seller } from './seller.ts';
@@ -27,6 +28,7 @@ export interface ChallengerOptions {
  */
 export class Challenger {
   readonly #options: ChallengerOptions;
+  readonly #descriptions = new Descriptions();
 
   constructor(options: ChallengerOptions) {
     this.#options = options;
@@ -39,20 +41,18 @@ export class Challenger {
     { problem, message: detail, options }: Refusal,
     customer: string | undefined,
   ): Promise<Answer> {
-    const { rate, seller, name, streamTerms } = this.#options;
+    const { rate } = this.#options;
     const { account, more, retrySeconds } = options;
     if (!rate.admits(request.address, customer)) return tooMany;
     const amountMsat = this.#amountFor(request, tariff, account);
-    const invoice = await seller.invoice(amountMsat, tariff.description ?? name);
-    if (invoice === undefined) return unavailable;
-    await streamTerms?.ready;
-    // The payment that begins a credit gives it its id (`CreditHolders`).
-    const creditId = account?.id ?? invoice.paymentHash;
+    const challenges = await this.#write(request, tariff, amountMsat, account);
+    if (challenges === undefined) return unavailable;
     return problemAnswer(
       402,
       {
         ...problemOf(problem),
         detail,
+        description: tariff.description,
         priceMsat: String(tariff.rateMsat),
         per: tariff.unit,
         creditMsat: String(amountMsat),
@@ -60,14 +60,34 @@ export class Challenger {
         ...more,
       },
       {
-        'www-authenticate': writeChallenges(
-          { ...this.#options, tariff, stream: streamTerms?.latest },
-          { ...invoice, creditId, amountMsat },
-          request.header('accept-payment'),
-        ),
+        'www-authenticate': challenges,
         ...(retrySeconds !== undefined && { 'retry-after': String(retrySeconds) }),
       },
     );
+  }
+
+  /** Has the node make an invoice, and writes the challenges for it. Returns undefined while the node is away. */
+  async #write(
+    request: PaidRequest,
+    tariff: Tariff,
+    amountMsat: Msat,
+    account: CreditAccount | undefined,
+  ): Promise<string[] | undefined> {
+    const { rootKey, seller, name, streamTerms } = this.#options;
+    for (;;) {
+      const description = this.#descriptions.cut(tariff.description ?? name);
+      const invoice = await seller.invoice(amountMsat, description);
+      if (invoice === undefined) return undefined;
+      await streamTerms?.ready;
+      // The payment that begins a credit gives it its id (`CreditHolders`).
+      const creditId = account?.id ?? invoice.paymentHash;
+      const { headers, excess } = writeChallenges(
+        { rootKey, name, tariff, stream: streamTerms?.latest },
+        { ...invoice, creditId, amountMsat },
+        request.header('accept-payment'),
+      );
+      if (!this.#descriptions.shorten(description, excess)) return headers;
+    }
   }
 
   /** All of a payment becomes credit. It is a whole number of satoshis, since many wallets send nothing else. */

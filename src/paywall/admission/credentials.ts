@@ -69,13 +69,13 @@ function proofOfMacaroon(rootKey: Uint8Array, text: string, preimage: Uint8Array
 function proofOfChallenge(rootKey: Uint8Array, { challenge, payload }: PaymentCredential): Proof {
   if (challenge.method !== 'lightning' || !isChallengeOf(rootKey, challenge)) throw foreign('challenge');
   if (challenge.intent === 'session') return proofOfSession(challenge, payload);
-  const { amount, externalId = '', methodDetails } = readChargeRequest(challenge.request);
+  const { amount, externalId, methodDetails } = readChargeRequest(challenge.request);
   const { preimage } = readChargePayload(payload);
   const { paymentHash = '' } = methodDetails;
   expectPreimage(preimage, paymentHash);
   return {
     action: 'spend',
-    creditId: externalId,
+    creditId: externalId ?? paymentHash,
     paymentHash,
     amountMsat: toMsat(BigInt(amount)),
     challengeId: challenge.id,
@@ -84,7 +84,7 @@ function proofOfChallenge(rootKey: Uint8Array, { challenge, payload }: PaymentCr
 
 /** Reads the actions of draft-lightning-session-00, "Credential Schema". */
 function proofOfSession(challenge: PaymentChallenge, payload: unknown): Proof {
-  const { paymentHash, depositAmount = '0', externalId = '' } = readSessionRequest(challenge.request);
+  const { paymentHash, depositAmount = '0', externalId = paymentHash } = readSessionRequest(challenge.request);
   const asked = readSessionPayload(payload);
   const made = { creditId: externalId, amountMsat: toMsat(BigInt(depositAmount)), challengeId: challenge.id };
   if (asked.action === 'topUp') {

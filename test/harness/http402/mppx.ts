@@ -19,7 +19,7 @@ const charge = Method.from({
 });
 
 /** Pays for each request. */
-export const lightningCharge = (wallet: CountingWallet) =>
+export const lightningCharge = (wallet: Pick<CountingWallet, 'pay'>) =>
   Method.toClient(charge, {
     createCredential: async ({ challenge }) => {
       const preimage = await wallet.pay(challenge.request.methodDetails?.invoice ?? '');

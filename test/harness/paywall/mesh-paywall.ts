@@ -1,0 +1,17 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { paywall, type Paywall, type PaywallOptions } from '../../../src/paywall/paywall.ts';
+import type { TestNode } from '../../../src/testing/testing.ts';
+
+/** Opens a paywall before a node of a mesh. It closes with the test. */
+export function paywallFor({ url, token }: TestNode, options: Partial<PaywallOptions> = {}): Paywall {
+  const folder = mkdtempSync(join(tmpdir(), 'runnel-paywall-'));
+  const pay = paywall({ node: url, token, folder, ...options });
+  onTestFinished(async () => {
+    await pay.close();
+    rmSync(folder, { recursive: true, force: true });
+  });
+  return pay;
+}
