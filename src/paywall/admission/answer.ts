@@ -1,4 +1,4 @@
-import { corsHeaders } from '../http/headers.ts';
+import { commonHeaders, isCdnRule } from '../http/headers.ts';
 
 /** An answer that the paywall gives by itself. */
 export interface Answer {
@@ -39,7 +39,12 @@ export const preflight: Answer = {
 };
 
 /** Returns the headers with which an answer leaves. Those for CORS that the app has set, which `own` returns, stay. */
-export function headersOf({ headers }: Answer, own: Parameters<typeof corsHeaders>[0]): Answer['headers'] {
-  const ours = Object.entries(headers).filter(([name]) => !(name.startsWith('access-control-') && own(name)));
-  return { ...Object.fromEntries(ours), ...corsHeaders(own) };
+export function headersOf({ headers }: Answer, own: Parameters<typeof commonHeaders>[0]): Answer['headers'] {
+  const ours = Object.entries(headers).filter(
+    ([name]) => !isCdnRule(name) && !(name.startsWith('access-control-') && own(name)),
+  );
+  return {
+    ...Object.fromEntries(ours),
+    ...commonHeaders((name) => (name === 'vary' ? (own(name) ?? headers[name]) : own(name))),
+  };
 }

@@ -4,6 +4,7 @@ import { headersOf, preflight, type Answer } from '../admission/answer.ts';
 import { tariffFinder, tariffOf, type PriceOf, type Tariff } from '../prices.ts';
 import type { Meter } from '../visit/visit.ts';
 import type { Gate } from './gate.ts';
+import { removeCdnRules } from './headers.ts';
 import { admitNode, isAnswer } from './node.ts';
 
 declare module 'fastify' {
@@ -114,8 +115,10 @@ const admit = (
   admitNode(gate, raw, reply.raw, findTariff, () => `${raw.method} ${routeOptions.url ?? '/'}`);
 
 /** Sends an answer of the paywall through Fastify, so that the app's hooks see it. */
-const send = (reply: FastifyReply, answer: Answer): FastifyReply =>
-  reply
+const send = (reply: FastifyReply, answer: Answer): FastifyReply => {
+  removeCdnRules(reply);
+  return reply
     .code(answer.status)
     .headers(headersOf(answer, (name) => reply.getHeader(name)))
     .send(answer.body);
+};

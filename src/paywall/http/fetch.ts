@@ -7,7 +7,7 @@ import type { Meter } from '../visit/visit.ts';
 import { admittedBefore, markAdmitted, type Admitted } from './admitted.ts';
 import { clientAddressOf } from './client-address.ts';
 import type { Gate } from './gate.ts';
-import { corsHeaders, paidHeaders } from './headers.ts';
+import { corsHeaders, isCdnRule, paidHeaders } from './headers.ts';
 import { PaidBody } from './paid-body.ts';
 import { connectionOf, takesBody, type PaidRequest } from './paid-request.ts';
 
@@ -78,16 +78,18 @@ export async function serveFetch(gate: Gate, call: FetchCall): Promise<Response>
   const answer = served.isKept ? await wholeAnswer(response) : undefined;
   const begun = await served.begin(() => answer, response.status);
   if ('answer' in begun) return responseOf(begun.answer);
-  const added = begun.receipt === undefined ? {} : paidHeaders(begun.receipt, own);
+  const added = begun.receipt === undefined ? {} : paidHeaders(begun.receipt, own, served.isMetered);
   return changed(response, added, served.isMetered ? await paidBody(request, response, served) : response.body);
 }
 
 /** Makes a new response, since the headers of some cannot be changed, such as those that `fetch` returned. */
 function changed(response: Response, added: Readonly<Record<string, string>>, body: Response['body']): Response {
-  const headers = new Headers(response.headers);
+  const headers = withoutCdnRules(response.headers);
   for (const [name, value] of Object.entries(added)) headers.set(name, value);
   return new Response(body, { status: response.status, statusText: response.statusText, headers });
 }
+
+const withoutCdnRules = (headers: Headers): Headers => new Headers([...headers].filter(([name]) => !isCdnRule(name)));
 
 /** Returns the answer if all of its body is there at once, and small enough to be kept. A stream is not waited for. */
 async function wholeAnswer(response: Response): Promise<Answer | undefined> {
@@ -200,7 +202,10 @@ class FetchRequest implements PaidRequest {
 /** Makes the response for an answer of the paywall. It has the headers `own` too, which earlier middleware has set. */
 export function responseOf(answer: Answer, own?: Headers): Response {
   const { status, body } = answer;
-  const response = new Response(status === 204 ? null : body, { status, ...(own && { headers: own }) });
+  const response = new Response(status === 204 ? null : body, {
+    status,
+    ...(own && { headers: withoutCdnRules(own) }),
+  });
   for (const [name, values] of Object.entries(headersOf(answer, (other) => own?.get(other)))) {
     response.headers.delete(name);
     for (const value of typeof values === 'string' ? [values] : values) response.headers.append(name, value);

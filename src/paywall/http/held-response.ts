@@ -1,11 +1,15 @@
-import { OutgoingMessage, type OutgoingHttpHeader, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
-import type { Answer } from '../admission/answer.ts';
+import type { OutgoingHttpHeader, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { headersOf, type Answer } from '../admission/answer.ts';
 import type { Served } from '../visit/served.ts';
-import { corsHeaders, paidHeaders } from './headers.ts';
+import { showCuts } from './cut.ts';
+import { corsHeaders, isCdnRule, paidHeaders, removeCdnRules } from './headers.ts';
 import { PaidBody } from './paid-body.ts';
 
 /** A handler whose client has gone may still end its work, and is paid for it then. After this time it is given up. */
 const ABANDONED_MS = 60_000;
+/** Before an answer is cut, what was paid for has this time to leave. */
+const LEAVING_MS = 10_000;
 
 /** What handlers call to send an answer. */
 const SENDERS = ['writeHead', 'flushHeaders', 'write', 'end'] as const;
@@ -17,7 +21,7 @@ interface Call {
 }
 
 /**
- * Holds back an answer of node:http until its cost is on disk. The handler writes as ever, and what it calls is done
+ * Holds back an answer of node:http, or of the compatibility API of node:http2, until its cost is on disk. The handler writes as ever, and what it calls is done
  * later in the same order. So the frameworks on top of node:http notice nothing.
  *
  * Nothing is charged if the status is 400 or more.
@@ -36,7 +40,9 @@ const HELD = Symbol('held');
 const headersSent = {
   configurable: true,
   get(this: ServerResponse & { readonly [HELD]: HeldResponse }): boolean {
-    return this[HELD].isDebiting || (Reflect.get(OutgoingMessage.prototype, 'headersSent', this) as boolean);
+    return (
+      this[HELD].isDebiting || (Reflect.get(Object.getPrototypeOf(this) as object, 'headersSent', this) as boolean)
+    );
   },
 };
 
@@ -52,12 +58,17 @@ class HeldResponse {
   #body: PaidBody | undefined;
   /** Resolves when all of a metered body that was written so far has left. */
   #sent = Promise.resolve();
+  /** Resolves when the system has taken the last bytes that were paid for. */
+  #written: Promise<unknown> = Promise.resolve();
+  /** A response of node:http2 has no `destroyed`. */
+  #isClosed: boolean;
 
   constructor(response: ServerResponse, served: Served) {
     this.#response = response;
     this.#served = served;
     const { writeHead, flushHeaders, write, end } = response;
     this.#before = { writeHead, flushHeaders, write, end };
+    this.#isClosed = response.req.socket.destroyed;
   }
 
   /** True while an answer waits for its debit. */
@@ -68,6 +79,9 @@ class HeldResponse {
   hold(): void {
     const response = this.#response;
     Object.defineProperty(Object.assign(response, { [HELD]: this }), 'headersSent', headersSent);
+    showCuts(response);
+    // Middleware between the paywall and the handler would compress before it sees `no-transform`.
+    if (this.#served.isMetered) response.req.headers['accept-encoding'] = 'identity';
     response.writeHead = (status: number, ...rest: unknown[]) => {
       if (this.#state === 'handling') {
         response.statusCode = status;
@@ -83,6 +97,7 @@ class HeldResponse {
       return response;
     };
     response.on('close', () => {
+      this.#isClosed = true;
       if (this.#state === 'handling') setTimeout(() => this.#abandon(), ABANDONED_MS).unref();
       if (this.#state === 'metered') void this.#served.finish();
     });
@@ -117,10 +132,10 @@ class HeldResponse {
     const response = this.#response;
     const begun = await this.#served.begin(() => this.#wholeAnswer(), response.statusCode);
     if ('answer' in begun) {
-      const { status, headers, body } = begun.answer;
+      const { status, body } = begun.answer;
       for (const name of response.getHeaderNames()) response.removeHeader(name);
       this.#calls = [
-        { name: 'writeHead', args: [status, headers] },
+        { name: 'writeHead', args: [status, headersOf(begun.answer, () => undefined)] },
         { name: 'end', args: [body] },
       ];
       this.#release('free');
@@ -133,20 +148,25 @@ class HeldResponse {
     }
     const contentType = this.#headers['content-type'] ?? response.getHeader('content-type');
     this.#body = new PaidBody(this.#served, contentType, (bytes) => {
-      Reflect.apply(this.#before.write, response, [bytes]);
+      this.#written = new Promise((resolve) => Reflect.apply(this.#before.write, response, [bytes, resolve]));
     });
-    if (response.destroyed) void this.#served.finish();
+    if (this.#isClosed) void this.#served.finish();
+    // The payer pays on only once it has the receipt, and the body may be paused from its first byte.
+    else this.#calls.push({ name: 'flushHeaders', args: [] });
     this.#release('metered');
   }
 
   #addHeaders(receipt: string): void {
     const response = this.#response;
-    const added = paidHeaders(receipt, (name) => this.#headers[name] ?? response.getHeader(name));
+    const own = (name: string): OutgoingHttpHeader | undefined => this.#headers[name] ?? response.getHeader(name);
+    const added = paidHeaders(receipt, own, this.#served.isMetered);
+    removeCdnRules(response);
     const [first] = this.#calls;
     if (first?.name === 'writeHead') {
       // One call with all headers takes a fraction of the time that it takes to set each.
       const [status, message] = first.args;
       const headers = Object.assign(this.#headers, added);
+      for (const name in headers) if (isCdnRule(name)) delete headers[name];
       this.#calls[0] = {
         name: 'writeHead',
         args: typeof message === 'string' ? [status, message, headers] : [status, headers],
@@ -178,7 +198,7 @@ class HeldResponse {
       // The body of an answer to HEAD does not leave, and costs nothing.
       const isPaid = response.req.method === 'HEAD' || (await this.#body?.write(bytesOfCall(args)));
       if (!isPaid || (name === 'end' && !(await this.#served.finish()))) {
-        response.destroy();
+        await this.#cut();
         return;
       }
       if (name === 'end') Reflect.apply(this.#before.end, response, [callback]);
@@ -190,6 +210,14 @@ class HeldResponse {
     void last.then(() => {
       if (last === this.#sent) this.#askForMore();
     });
+  }
+
+  /** Ends an answer of which no more is paid for. */
+  async #cut(): Promise<void> {
+    await this.#served.finish();
+    if (!this.#isClosed) await Promise.race([this.#written, sleep(LEAVING_MS, undefined, { ref: false })]);
+    this.#isClosed = true;
+    this.#response.destroy();
   }
 
   /** A stream that is piped into the response waits for this, since `write` returned false. */

@@ -6,6 +6,7 @@ import { Served } from '../visit/served.ts';
 import type { Meter } from '../visit/visit.ts';
 import { admittedBefore, markAdmitted } from './admitted.ts';
 import type { Gate } from './gate.ts';
+import { removeCdnRules } from './headers.ts';
 import { holdResponse } from './held-response.ts';
 import { takesBody, type Connection, type PaidRequest, type Proxies } from './paid-request.ts';
 
@@ -120,6 +121,7 @@ export async function admitNode(
 export const isAnswer = (admission: Meter | Answer): admission is Answer => 'status' in admission;
 
 export function sendAnswer(response: ServerResponse, answer: Answer): void {
+  removeCdnRules(response);
   response
     .writeHead(
       answer.status,

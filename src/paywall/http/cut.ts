@@ -1,0 +1,23 @@
+/** Ends answers early in a way that neither a client nor a proxy takes for their end. */
+import type { ServerResponse } from 'node:http';
+
+/**
+ * Makes `destroy` of a response show that its body is not whole. HTTP/1.1 does so by itself, since the last chunk is
+ * missing.
+ */
+export function showCuts(response: ServerResponse): void {
+  const { httpVersion, socket } = response.req;
+  if (httpVersion === '1.1') return;
+  const { destroy } = response;
+  response.destroy = (error) => {
+    // Without an error, node:http2 ends the stream with the code NO_ERROR.
+    if (httpVersion === '2.0') return destroy.call(response, error ?? new Error('the answer was cut'));
+    // nginx speaks HTTP/1.0 by default, where closing the connection is how a whole body ends (RFC 9112, section 6.3).
+    try {
+      if (!response.writableEnded) socket.resetAndDestroy();
+    } catch {
+      // Only plain TCP can be reset.
+    }
+    return destroy.call(response, error);
+  };
+}
