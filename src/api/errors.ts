@@ -98,6 +98,11 @@ const known: readonly {
   { code: /^token_unknown$/, kind: 'notFound', hint: '`runnel token list` shows all tokens' },
   { code: /^token_name_taken$/, kind: 'conflict', hint: 'choose another name, or revoke the old token first' },
   {
+    code: /^invoice_of_another$/,
+    kind: 'forbidden',
+    hint: 'settle it with the token that made it, or with the full one',
+  },
+  {
     code: /^budget_exceeded$/,
     kind: 'forbidden',
     hint: 'a lower --max-fee needs less; the owner of the node can make a token with a larger budget',

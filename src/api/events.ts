@@ -188,7 +188,7 @@ export const heardBy: Readonly<Record<EventType, readonly Right[]>> = {
   payout: ['read', 'pay'],
   purchase: ['read', 'pay'],
   stream: ['read'],
-  streampayment: ['read', 'invoice'],
+  streampayment: ['read'],
   message: ['message'],
   sale: ['read', 'invoice'],
 };

@@ -24,6 +24,7 @@ import { RunnelError } from '../../protocols/errors.ts';
  * - `chain_old`: the chain has had no block for hours, so an HTLC may have expired
  * - `invoice_not_accepted`: no payment is held that the owner could take
  * - `invoice_not_open`: the invoice is paid, and so cannot be canceled
+ * - `invoice_of_another`: a token with limits may not settle a hold invoice that it has not made
  * - `invoice_not_paid`: the invoice received nothing that could be given back
  * - `invoice_settling`: the peer has not confirmed yet that it handed over the payment of the invoice
  * - `refund_exceeds`: the invoice received less, or other refunds have given it back
@@ -57,6 +58,7 @@ export type PaymentErrorCode =
   | 'chain_old'
   | 'invoice_not_accepted'
   | 'invoice_not_open'
+  | 'invoice_of_another'
   | 'invoice_not_paid'
   | 'invoice_settling'
   | 'refund_exceeds'

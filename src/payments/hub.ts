@@ -131,10 +131,12 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
 
   /**
    * Takes the payment that a hold invoice holds. The preimage may be left out if this node made it. Settling twice is
-   * the same as once. Rejects with `PaymentError`.
+   * the same as once. `tokenId` names the token with limits that asks. Rejects with `PaymentError`.
    */
-  settleInvoice(paymentHash: Uint8Array, preimage?: Uint8Array): Promise<InvoiceRecord> {
-    return this.#actors.command(() => this.completeInvoice(this.#actors.invoices.settle(paymentHash, preimage)));
+  settleInvoice(paymentHash: Uint8Array, preimage?: Uint8Array, tokenId?: number): Promise<InvoiceRecord> {
+    return this.#actors.command(() =>
+      this.completeInvoice(this.#actors.invoices.settle(paymentHash, preimage, tokenId)),
+    );
   }
 
   /**

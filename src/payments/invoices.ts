@@ -127,12 +127,15 @@ export class Invoices {
    * Takes the payment that a hold invoice holds. `given` is its preimage, unless this node has kept it back. Throws
    * `PaymentError` if that is not the preimage, or if the payment is not there, and then nobody learns the preimage.
    */
-  settle(paymentHash: Uint8Array, given: Uint8Array | undefined): InvoiceRecord {
+  settle(paymentHash: Uint8Array, given: Uint8Array | undefined, tokenId?: number): InvoiceRecord {
     const { clock, directory } = this.#options;
     const invoice = this.#known(paymentHash);
     const preimage = preimageFor(storedInvoice(invoice), given);
     if (!isPaid(invoice)) {
       if (invoice.actor.state !== 'held') throw notAccepted(storedInvoice(invoice));
+      // Settling reveals the preimage and binds the maker to deliver. Whoever has the preimage was given that choice.
+      if (tokenId !== undefined && given === undefined && storedInvoice(invoice).tokenId !== tokenId)
+        throw new PaymentError('invoice_of_another', 'this token has not made the hold invoice, and gives no preimage');
       if (directory.isChainOld()) throw chainOld();
       invoice.preimage = preimage;
       this.#send(invoice, { type: 'settle', blockHeight: directory.blockHeight(), nowMs: clock.now() });

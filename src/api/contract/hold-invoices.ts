@@ -36,7 +36,8 @@ export const holdInvoicesMethods = {
   }),
   settleinvoice: method({
     summary: 'Take the payment that a hold invoice holds',
-    description: 'Settling twice is the same as once.',
+    description:
+      'Settling twice is the same as once. A token with limits needs the preimage for an invoice that it has not made.',
     http: { method: 'POST', path: '/v1/invoices/{paymentHash}/settle' },
     needs: ['invoice'],
     input: z.strictObject({

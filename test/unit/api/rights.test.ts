@@ -32,6 +32,14 @@ const payment = (tokenId?: number): NodeEvent => ({
   attempt: 1,
   ...(tokenId !== undefined && { tokenId }),
 });
+const streamPayment: NodeEvent = {
+  type: 'streampayment',
+  ...time,
+  channel: `${hash}:0`,
+  nodeId: `02${hash}`,
+  amountMsat: 5n,
+  totalMsat: 5n,
+};
 const block: NodeEvent = { type: 'block', ...time, height: 7, hash };
 
 describe('a token with limits', () => {
@@ -86,7 +94,7 @@ describe('a token with limits', () => {
     const { secret } = await holding('invoice');
     const client = createClient({ url: server?.url ?? '', token: secret });
     const events = await client.events();
-    for (const event of [block, payment(), invoice]) fake.events.publish(event);
+    for (const event of [block, payment(), streamPayment, invoice]) fake.events.publish(event);
     expect((await events.next()).value).toEqual(invoice);
     events.close();
     await expect(client.events(['payment'])).rejects.toMatchObject({ kind: 'forbidden', code: 'right_missing' });

@@ -22,11 +22,12 @@ export const holdInvoicesApi = ({
       await payments.createInvoice({ ...defined(terms), ...defined({ tokenId: caller?.id }), hold }),
     );
   },
-  settleinvoice: async ({ paymentHash, preimage }) =>
+  settleinvoice: async ({ paymentHash, preimage }, caller) =>
     invoiceView(
       await payments.settleInvoice(
         findHash(payments, 'invoice', paymentHash),
         preimage === undefined ? undefined : bytesOf(preimage),
+        caller?.id,
       ),
     ),
   cancelinvoice: async ({ paymentHash }) =>

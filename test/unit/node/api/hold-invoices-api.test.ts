@@ -4,6 +4,7 @@ import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { contract, type Output } from '../../../../src/api/contract.ts';
 import { holdInvoicesApi } from '../../../../src/node/api/payments/hold-invoices-api.ts';
+import type { Token } from '../../../../src/tokens/token.ts';
 import { FakeNet, finish, quietly } from '../../../harness/payments/fixtures.ts';
 
 let net: FakeNet;
@@ -33,4 +34,24 @@ it('a hold invoice is made, settled and shown through the API', async () => {
   await after(net.node('alice').hub.pay({ invoice: made.invoice! }));
   const settled = await after(api.settleinvoice({ paymentHash, preimage }));
   expect(sent(settled)).toMatchObject({ status: 'paid', receivedMsat: '1000', preimage, label: 'order-17' });
+});
+
+it('a token with limits settles only its own hold invoices, or those whose preimage it has', async () => {
+  const api = holdInvoicesApi({ payments: net.node('bob').hub });
+  const [shop, other] = [{ id: 1 } as Token, { id: 2 } as Token];
+  const held = async (terms: { paymentHash?: string }, maker?: Token): Promise<string> => {
+    const { invoice, paymentHash } = await after(api.holdinvoice({ amountMsat: 1_000n, ...terms }, maker));
+    await after(net.node('alice').hub.pay({ invoice: invoice! }));
+    return paymentHash;
+  };
+  for (const maker of [shop, undefined]) {
+    const paymentHash = await held({}, maker);
+    await expect(after(api.settleinvoice({ paymentHash }, other))).rejects.toMatchObject({
+      code: 'invoice_of_another',
+    });
+    expect(await after(api.settleinvoice({ paymentHash }, maker))).toMatchObject({ status: 'paid' });
+  }
+  const paymentHash = await held({ paymentHash: hexOf(sha256(new Uint8Array(32).fill(7))) }, shop);
+  const settled = await after(api.settleinvoice({ paymentHash, preimage: '07'.repeat(32) }, other));
+  expect(settled).toMatchObject({ status: 'paid' });
 });
