@@ -1,6 +1,13 @@
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { TowerCheck } from './tower-store.ts';
 
+/**
+ * Whether the node has lost the latest states of a channel. It can give a tower none of them, and cannot tell whether a
+ * tower had them all.
+ */
+export const hasLostState = ({ data }: LiveChannel): boolean =>
+  data.isRecovered || data.failure?.code === 'fallen_behind';
+
 export interface LinkStatus {
   /** `connecting` lasts only until the first attempt has an outcome. */
   readonly state: 'connecting' | 'covering' | 'away' | 'refused';

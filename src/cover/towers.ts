@@ -9,7 +9,7 @@ import { LndLink } from './lnd/lnd-link.ts';
 import { RevokedStates } from './lnd/revoked-states.ts';
 import { OwnLink } from './own/own-link.ts';
 import { TowerAlarms } from './tower-alarms.ts';
-import type { LinkStatus, TowerGaps, TowerLink } from './tower-link.ts';
+import { hasLostState, type LinkStatus, type TowerGaps, type TowerLink } from './tower-link.ts';
 import { TowerStore, type TowerCheck, type TowerRecord } from './tower-store.ts';
 
 export const MAX_TOWERS = 16;
@@ -179,7 +179,7 @@ export class Towers {
       awaySinceMs: alarms.awaySinceMs,
       lastCheck: this.#store.lastCheck(tower.id),
       gaps: link.gaps,
-      covers: (channel) => link.covers(channel),
+      covers: (channel) => !hasLostState(channel) && link.covers(channel),
     };
   }
 }

@@ -1,6 +1,6 @@
 /** Methods by which a node uses watchtowers. `tower.ts` has those of a tower itself. */
 import { z } from 'zod';
-import { count, sat, unixMs } from '../fields.ts';
+import { blockHeight, count, sat, unixMs } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { BOB } from './examples.ts';
@@ -60,9 +60,22 @@ const tower = z
 
 export const cover = z
   .object({
-    covered: z.boolean().meta({ description: 'Whether a tower that is reached and works watches every channel' }),
+    covered: z
+      .boolean()
+      .meta({
+        description:
+          'Whether a tower that is reached and works watches every channel, and no stream channel has earnings',
+      }),
     text: z.string().meta({ description: 'The same in one line, for people' }),
     uncovered: uncovered.meta({ description: 'Channels that no such tower watches' }),
+    streams: z
+      .object({
+        numChannels: count,
+        earnedSat: sat,
+        onlineFromHeight: blockHeight.meta({ description: 'From this height on, the node must run to take the first' }),
+      })
+      .optional()
+      .meta({ description: 'Stream channels with earnings, which no tower can take. Missing if there are none' }),
   })
   .meta({ id: 'Cover', description: 'Whether the node may be away' });
 

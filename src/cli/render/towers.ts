@@ -30,7 +30,7 @@ function renderTower({
       problem,
       'last confirmed': coveredAtMs === undefined ? undefined : ago(Date.now() - coveredAtMs),
       'may lack':
-        uncovered.numChannels === 0 || (state === 'covering' && problem === undefined)
+        uncovered.numChannels === 0 || (!own && state === 'covering' && problem === undefined)
           ? undefined
           : `states of ${channels(uncovered.numChannels)} with ${uncovered.balanceSat} sat of ours`,
       'never covers': gapsOf(gaps).length === 0 ? undefined : [...gapsOf(gaps), GAP_MEANS],
@@ -60,11 +60,14 @@ export const OWN_TOWER_MEANS =
   'An own tower gets the revocation key of each channel, now and in future. Whoever controls the tower can take\n' +
   'the money of a channel together with its peer. Only closing the channel takes a key back.';
 
-export const renderAdded = ({ name, own, gaps, warning }: Output<'addtower'>): string =>
+export const renderAdded = ({ name, own, state, uncovered, gaps, warning }: Output<'addtower'>): string =>
   [
     `The tower ${harmless(name)} watches for this node. \`runnel tower check\` ${own ? 'has it prove that' : 'asks whether it still does'}.`,
     own ? OWN_TOWER_MEANS : OTHER_TOWER_MEANS,
     ...gapsOf(gaps).map((gap) => `Warning: it cannot cover ${gap}.\n${GAP_MEANS}`),
+    ...(own && state === 'covering' && uncovered.numChannels > 0
+      ? [`Warning: it cannot cover ${channels(uncovered.numChannels)} whose latest states this node has lost.`]
+      : []),
     ...(warning === undefined ? [] : [`Warning: ${warning}.`]),
   ].join('\n');
 

@@ -1,10 +1,13 @@
-import { sumOf, toSatFloor } from '../../../protocols/units.ts';
+import { sumOf, toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import { ago } from '../../ago.ts';
 import type { Output } from '../../api/contract.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
+import { hasLostState } from '../../cover/tower-link.ts';
 import type { Towers, TowerStanding } from '../../cover/towers.ts';
 import { localTime } from '../../local-time.ts';
+import { owedMsat } from '../../streams/money.ts';
+import type { Streams } from '../../streams/streams.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 type Cover = Output<'towers'>['cover'];
@@ -13,6 +16,7 @@ type Cover = Output<'towers'>['cover'];
 export interface CoverParts {
   readonly towers: Pick<Towers, 'list'>;
   readonly channels: Pick<ChannelManager, 'all'>;
+  readonly streams: Pick<Streams, 'all' | 'steps'>;
   readonly options: Pick<NodeOptions, 'clock'>;
 }
 
@@ -20,7 +24,10 @@ const DAY_MS = 86_400_000;
 
 /** Returns the channels in which a peer could still broadcast a revoked commitment. */
 export const exposedChannels = ({ channels }: Pick<CoverParts, 'channels'>): LiveChannel[] =>
-  [...channels.all()].filter(({ data }) => data.remoteRevocations > 0 && data.fundingSpend === undefined);
+  [...channels.all()].filter(
+    (channel) =>
+      channel.data.fundingSpend === undefined && (channel.data.remoteRevocations > 0 || hasLostState(channel)),
+  );
 
 export const totalOf = (channels: readonly LiveChannel[]): Cover['uncovered'] => ({
   numChannels: channels.length,
@@ -35,16 +42,41 @@ export function coverOf(node: CoverParts): Cover {
   const towers = node.towers.list();
   const working = towers.filter(isWorking);
   const exposed = exposedChannels(node);
-  const uncovered = totalOf(exposed.filter((channel) => !working.some(({ covers }) => covers(channel))));
-  const covered = working.length > 0 && uncovered.numChannels === 0;
+  const unwatched = exposed.filter((channel) => !working.some(({ covers }) => covers(channel)));
+  const uncovered = totalOf(unwatched);
+  const streams = streamEarnings(node);
+  if (working.length === 0 || unwatched.length > 0) {
+    const text = exposedText(towers, unwatched);
+    return {
+      covered: false,
+      uncovered,
+      ...(streams && { streams }),
+      text: streams ? `${text}. ${beBack(streams)}` : text,
+    };
+  }
+  const by = watchedBy(working, exposed, node.options.clock.now());
+  if (streams === undefined) return { covered: true, uncovered, text: `Covered while you are away ${by}` };
+  return { covered: false, uncovered, streams, text: `${beBack(streams)}. Lightning channels are watched ${by}` };
+}
+
+/** Only the node can take what it has earned in stream channels, and it must do so before their payers can. */
+function streamEarnings({ streams }: CoverParts): Cover['streams'] {
+  const earning = streams.all().filter((stream) => owedMsat(stream) > 0n);
+  if (earning.length === 0) return undefined;
+  const firstExpiry = Math.min(...earning.map(({ terms }) => terms.expiryHeight));
   return {
-    covered,
-    uncovered,
-    text: covered ? coveredText(working, exposed, node.options.clock.now()) : exposedText(towers, uncovered),
+    numChannels: earning.length,
+    earnedSat: sumOf(earning.map((stream) => toSatCeil(owedMsat(stream)))),
+    onlineFromHeight: firstExpiry - streams.steps.margins.closingBlocks,
   };
 }
 
-function coveredText(working: readonly TowerStanding[], exposed: readonly LiveChannel[], nowMs: number): string {
+const beBack = ({ numChannels, earnedSat, onlineFromHeight }: NonNullable<Cover['streams']>): string =>
+  `Be online from block ${onlineFromHeight} on: no tower can take the ${earnedSat} sat earned in ${counted(numChannels, 'stream channel')}`;
+
+const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+function watchedBy(working: readonly TowerStanding[], exposed: readonly LiveChannel[], nowMs: number): string {
   // Only a tower of the owner can take the HTLCs of a revoked commitment.
   const own = working.filter(({ isOwn }) => isOwn);
   const coversHtlcs = own.length > 0 && exposed.every((channel) => own.some(({ covers }) => covers(channel)));
@@ -56,19 +88,18 @@ function coveredText(working: readonly TowerStanding[], exposed: readonly LiveCh
     checkedAtMs === 0
       ? 'not checked yet'
       : `checked ${nowMs - checkedAtMs <= DAY_MS ? dayOf(checkedAtMs, nowMs) : ago(nowMs - checkedAtMs)}`;
-  return `Covered while you are away by ${names}${coversHtlcs ? '' : ', but for HTLCs'}, ${ago(nowMs - coveredAtMs)}; ${checked}`;
+  return `by ${names}${coversHtlcs ? '' : ', but for HTLCs'}, ${ago(nowMs - coveredAtMs)}; ${checked}`;
 }
 
 const dayOf = (atMs: number, nowMs: number): string =>
   new Date(atMs).getDate() === new Date(nowMs).getDate() ? 'today' : 'yesterday';
 
-function exposedText(towers: readonly TowerStanding[], { numChannels, balanceSat }: Cover['uncovered']): string {
+function exposedText(towers: readonly TowerStanding[], unwatched: readonly LiveChannel[]): string {
+  const { numChannels, balanceSat } = totalOf(unwatched);
   if (towers.length === 0)
     return 'No tower watches while you are away: keep this node online, or see `runnel tower --help`';
-  const channels =
-    numChannels === 0
-      ? 'for this node'
-      : `${numChannels} channel${numChannels === 1 ? '' : 's'} with ${balanceSat} sat of ours`;
+  const balance = unwatched.some(hasLostState) ? 'an unknown balance' : `${balanceSat} sat`;
+  const channels = numChannels === 0 ? 'for this node' : `${counted(numChannels, 'channel')} with ${balance} of ours`;
   const times = towers.flatMap(({ awaySinceMs }) => awaySinceMs ?? []);
   const since = times.length === towers.length ? `Since ${localTime(Math.max(...times))} no` : 'No';
   return `${since} tower is known to watch ${channels}: keep this node online`;

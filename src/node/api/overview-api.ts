@@ -22,7 +22,7 @@ const DAY_MS = 24 * 60 * 60 * 1_000;
 export interface OverviewApiParts extends ChannelMoney, RaisedAlarms {
   readonly nodeId: NodeId;
   readonly channels: OwnChannels['channels'];
-  readonly streams: Pick<Streams, 'all'>;
+  readonly streams: Pick<Streams, 'all' | 'steps'>;
   readonly towers: CoverParts['towers'];
   readonly peers: Pick<PeerManager, 'list'>;
   readonly payments: Pick<

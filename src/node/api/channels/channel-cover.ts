@@ -1,5 +1,6 @@
 import type { Output } from '../../../api/contract.ts';
 import type { LiveChannel } from '../../../channels/live-channel.ts';
+import { hasLostState } from '../../../cover/tower-link.ts';
 import type { TowerStanding } from '../../../cover/towers.ts';
 import { isWorking } from '../cover-view.ts';
 
@@ -19,8 +20,10 @@ function coveredText(towers: ChannelCover['towers']): string {
   return `Covered while you are away by ${names}${towers.some(({ own }) => own) ? '' : ', but for HTLCs'}`;
 }
 
-function exposedText(all: readonly TowerStanding[], { data }: LiveChannel): string {
+function exposedText(all: readonly TowerStanding[], channel: LiveChannel): string {
   const who = all.length === 0 ? 'No tower watches this channel' : 'No tower is known to watch this channel';
-  if (data.remoteRevocations === 0) return `${who}; the peer has not revoked a commitment yet`;
+  if (hasLostState(channel))
+    return `${who}, whose latest states this node has lost: keep this node online until the peer has closed it`;
+  if (channel.data.remoteRevocations === 0) return `${who}; the peer has not revoked a commitment yet`;
   return `${who}: keep this node online${all.length === 0 ? '' : ', and see `runnel towers`'}`;
 }
