@@ -16,7 +16,7 @@ import type { NodeParts } from './node-parts.ts';
 import { createOffers } from './payments/create-offers.ts';
 import { createPayments } from './payments/create-payments.ts';
 import { createPeerStreams } from './streams/create-peer-streams.ts';
-import { createStreams, loadStreams } from './streams/create-streams.ts';
+import { createStreams, loadStreams, type StreamRows } from './streams/create-streams.ts';
 
 /** A node: all its parts, and the methods that start and stop them together. */
 export type Node = NodeParts & NodeLifecycle;
@@ -32,7 +32,7 @@ export function createNode(options: NodeOptions): Node {
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
   const channels = createChannels(options);
-  const rows = loadStreams(options);
+  const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
   const chain = createChain(options, { ...channels, ...rows, dispatcher }, stopping.signal);
   const network = createNetwork(options, { nodeId, dispatcher, ...rows, ...channels, ...chain });
   const messenger = createMessenger(options, { nodeId, ...channels, ...network });

@@ -39,7 +39,7 @@ export interface BudgetsOptions {
   /** The payments in flight, and those that have ended in the present turn. */
   readonly live: () => Iterable<LivePayment>;
   readonly clock: Pick<Clock, 'now'>;
-  /** Returns what a token has locked in stream channels since then, less what came back. */
+  /** Returns what a token has locked in stream channels now, and what they have cost since then. */
   readonly lockedSince: (tokenId: number, sinceMs: number) => Msat;
 }
 

@@ -22,6 +22,8 @@ export interface StreamNews {
   spend?: StreamSpend;
   /** The transaction by which the payer has taken what the payee's closing transaction paid back. */
   sweepTxid?: Txid;
+  /** The payer's refund or sweep takes this output, and has so many inputs in all. */
+  taken?: { readonly outpoint: Outpoint; readonly numInputs: number };
 }
 
 /** Finds what the transactions of a block, in their order, mean for these channels. */
@@ -40,9 +42,13 @@ export function newsOf(streams: Iterable<Stream>, transactions: readonly Transac
   for (const transaction of transactions) {
     for (const [index, { hash, index: outputIndex }] of transaction.ins.entries()) {
       const key = keyOf({ txid: hash, outputIndex });
-      for (const stream of channels.get(key) ?? []) note(stream, { spend: spendOf(stream, transaction, index) });
+      const taken = { outpoint: { txid: hash, outputIndex }, numInputs: transaction.ins.length };
+      for (const stream of channels.get(key) ?? []) {
+        const spend = spendOf(stream, transaction, index);
+        note(stream, { spend, ...(spend.isRefund && { taken }) });
+      }
       const payer = returns.get(key);
-      if (payer !== undefined) note(payer, { sweepTxid: transaction.getHash() });
+      if (payer !== undefined) note(payer, { sweepTxid: transaction.getHash(), taken });
     }
     const txid = transaction.getHash();
     for (const outputIndex of transaction.outs.keys()) {

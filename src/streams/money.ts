@@ -27,15 +27,28 @@ export function leftMsat(stream: Stream): Msat {
   return isOpen ? spendableMsat(stream.terms) - paidMsat(stream) : 0n;
 }
 
-/** Returns what a channel takes from the budget of a token: all that it locks, until some of that comes back. */
-export function chargeOf({ state, terms, spend, funding }: PayerStream): Msat {
+/**
+ * Returns what a channel takes from the budget of a token, in a period that began at `sinceMs`. Coins count for as long
+ * as they are locked, since they can be paid at any time. What was paid counts from the closing on, and the fee of
+ * taking the rest back from the block that has it.
+ */
+export function chargeOf(stream: PayerStream, sinceMs: number): Msat {
+  const { state, spend, createdAtMs, spentAtMs = createdAtMs, returnFee } = stream;
   if (state === 'abandoned') return 0n;
-  return toMsat(terms.capacitySat - (spend?.returnedSat ?? 0n) + (funding?.feeSat ?? 0n));
+  const heldSat = lockedSat(stream);
+  const isCurrent = spend === undefined || spentAtMs >= sinceMs;
+  const feeSat = heldSat === 0n && returnFee !== undefined && returnFee.atMs >= sinceMs ? returnFee.feeSat : 0n;
+  return toMsat(heldSat + (isCurrent ? costSat(stream) : 0n) + feeSat);
 }
 
+/** Returns the fee of a channel's funding, and what its payee has taken. */
+export const costSat = ({ state, terms, spend, funding }: PayerStream): Sat =>
+  state === 'abandoned' ? 0n : (funding?.feeSat ?? 0n) + terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
+
 /** Returns what a channel holds of this node's coins, or owes them, and what is not in the wallet yet. */
-function lockedSat({ terms, spend, sweptHeight, state }: PayerStream): Sat {
-  if (state === 'refunding' && spend !== undefined) return 0n;
+function lockedSat({ terms, spend, sweptHeight, data }: PayerStream): Sat {
+  const isRefunded = spend !== undefined && data.returned === undefined;
+  if (isRefunded) return 0n;
   return sweptHeight === undefined ? (spend?.returnedSat ?? terms.capacitySat) : 0n;
 }
 

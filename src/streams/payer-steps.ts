@@ -1,5 +1,7 @@
+import type { Outpoint } from '../../machines/onchain/claim.ts';
 import { stepStreamPayer, type StreamPayerEvent } from '../../machines/stream/stream-payer.ts';
-import type { Msat } from '../../protocols/units.ts';
+import type { Msat, Sat } from '../../protocols/units.ts';
+import { budgetSat } from '../sweep/fee-policy.ts';
 import type { StreamNews } from './block-news.ts';
 import type { Steps } from './steps.ts';
 import type { PayerStream } from './stream.ts';
@@ -38,6 +40,28 @@ export function payerConnected(before: PayerStream, height: number, news: Stream
   const { sweepTxid } = news;
   if (sweepTxid !== undefined) stream = { ...stream, sweepTxid, sweptHeight: stream.sweptHeight ?? height };
   return afterBlock(stream, height, steps);
+}
+
+/** What a block does not say about the costs of a channel. */
+export interface Costs {
+  readonly nowMs: () => number;
+  /** Returns the fee of this node's latest transaction that spends an output. */
+  readonly feeSatOf: (outpoint: Outpoint) => Sat | undefined;
+}
+
+/** Notes what a block has cost the payer, and when, for the budget of the token that locked the coins. */
+export function withCosts(before: PayerStream, after: PayerStream, { taken }: StreamNews, costs: Costs): PayerStream {
+  if (after.tokenId === undefined || after.spend === undefined) return after;
+  const stream = before.spend === undefined ? { ...after, spentAtMs: costs.nowMs() } : after;
+  if (taken === undefined) return stream;
+  const wholeSat = costs.feeSatOf(taken.outpoint);
+  const shares = BigInt(taken.numInputs);
+  // A node with an old copy of its data does not know the transaction. It paid no more than its budget for it.
+  const feeSat =
+    wholeSat === undefined
+      ? (after.returnFee?.feeSat ?? budgetSat(after.spend.returnedSat, false))
+      : (wholeSat + shares - 1n) / shares;
+  return { ...stream, returnFee: { feeSat, atMs: costs.nowMs() } };
 }
 
 /** Takes back all that the blocks above `height` have done. */

@@ -1,10 +1,10 @@
 import type { Outpoint } from '../../machines/onchain/claim.ts';
 import { hexOf, txidOf } from '../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
-import type { DisplayTxid, Msat } from '../../protocols/units.ts';
+import { toMsat, type DisplayTxid, type Msat } from '../../protocols/units.ts';
 import type { Database, Migration } from '../storage/database.ts';
 import { outpointKey } from '../sweep/sweep.ts';
-import { chargeOf } from './money.ts';
+import { costSat } from './money.ts';
 import { isEnded, type Stream } from './stream.ts';
 
 export const streamMigrations: readonly Migration[] = [
@@ -26,6 +26,16 @@ export const streamMigrations: readonly Migration[] = [
           ) STRICT;
           CREATE INDEX streams_live ON streams (channel_index) WHERE ended = 0;
           CREATE INDEX streams_of_tokens ON streams (token, created_ms) WHERE token IS NOT NULL;
+        `,
+  },
+  {
+    name: 'when the costs of a stream channel count',
+    sql: `
+          -- Of a channel that has ended, charge_msat counts from spent_ms on, and the fee of its refund or sweep from
+          -- fee_ms on.
+          ALTER TABLE streams ADD COLUMN spent_ms INTEGER;
+          ALTER TABLE streams ADD COLUMN fee_msat INTEGER NOT NULL DEFAULT 0;
+          ALTER TABLE streams ADD COLUMN fee_ms INTEGER NOT NULL DEFAULT 0;
         `,
   },
 ];
@@ -85,17 +95,22 @@ export class StreamStore {
   }
 
   save(stream: Stream): void {
+    const payer = stream.role === 'payer' ? stream : undefined;
     this.#database.run(
-      `INSERT OR REPLACE INTO streams (channel_index, role, channel, ended, row, token, charge_msat, created_ms)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
+      `INSERT OR REPLACE INTO streams
+         (channel_index, role, channel, ended, row, token, charge_msat, created_ms, spent_ms, fee_msat, fee_ms)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       stream.channelIndex,
       stream.role,
       outpointKey(stream.terms.outpoint),
       isEnded(stream) ? 1 : 0,
       encodeJson(stream),
-      stream.role === 'payer' ? stream.tokenId : undefined,
-      stream.role === 'payer' ? chargeOf(stream) : 0n,
+      payer?.tokenId,
+      payer === undefined ? 0n : toMsat(costSat(payer)),
       stream.createdAtMs,
+      payer?.spentAtMs,
+      toMsat(payer?.returnFee?.feeSat ?? 0n),
+      payer?.returnFee?.atMs ?? 0,
     );
   }
 
@@ -103,12 +118,14 @@ export class StreamStore {
     this.#database.run('DELETE FROM streams WHERE channel_index = ?', channelIndex);
   }
 
-  /** Returns what a token has locked since then, less what came back. */
+  /** Adds up `chargeOf` for the channels of a token that have ended. */
   chargedSince(tokenId: number, sinceMs: number): Msat {
     const row = this.#database.get<{ sum_msat: Msat }>(
-      'SELECT COALESCE(SUM(charge_msat), 0) AS sum_msat FROM streams WHERE token = ? AND created_ms >= ?',
-      tokenId,
+      `SELECT COALESCE(SUM(charge_msat * (COALESCE(spent_ms, created_ms) >= ?) + fee_msat * (fee_ms >= ?)), 0)
+       AS sum_msat FROM streams WHERE token = ? AND ended = 1`,
       sinceMs,
+      sinceMs,
+      tokenId,
     );
     return row?.sum_msat ?? 0n;
   }

@@ -38,6 +38,10 @@ export interface PayerStream extends CommonStream {
   readonly sweptHeight: number | undefined;
   /** The transaction that took it. Rows of earlier versions lack this. */
   readonly sweepTxid?: Txid | undefined;
+  /** When this node saw the block that spends the channel. Rows of earlier versions lack this. */
+  readonly spentAtMs?: number;
+  /** The channel's share of the fee of its refund or sweep, and when this node saw the block with that transaction. */
+  readonly returnFee?: { readonly feeSat: Sat; readonly atMs: number };
 }
 
 /** A stream channel over which this node is paid. */

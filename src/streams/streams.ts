@@ -1,11 +1,11 @@
-import { sumOf, type Msat } from '../../protocols/units.ts';
+import type { Msat } from '../../protocols/units.ts';
 import type { Block } from '../chain/chain.ts';
 import { outpointKey, type ChannelClaim } from '../sweep/sweep.ts';
 import { newsOf } from './block-news.ts';
 import { claimsOf } from './claims.ts';
 import { chargeOf } from './money.ts';
 import { payeeConnected, payeeReverted } from './payee-steps.ts';
-import { payerConnected, payerReverted } from './payer-steps.ts';
+import { payerConnected, payerReverted, withCosts, type Costs } from './payer-steps.ts';
 import type { Steps } from './steps.ts';
 import type { StreamStore } from './stream-store.ts';
 import { isEnded, type PayeeStream, type Stream } from './stream.ts';
@@ -15,6 +15,7 @@ export type StreamListener = (stream: Stream, before: Stream | undefined) => voi
 
 export interface StreamsOptions extends Steps {
   readonly store: StreamStore;
+  readonly costs: Costs;
 }
 
 /**
@@ -77,7 +78,7 @@ export class Streams {
       const { steps } = this;
       this.put(
         stream.role === 'payer'
-          ? payerConnected(stream, height, its, steps)
+          ? withCosts(stream, payerConnected(stream, height, its, steps), its, this.#options.costs)
           : payeeConnected(stream, height, its, steps),
       );
     }
@@ -99,12 +100,12 @@ export class Streams {
     });
   }
 
-  /** Returns what a token has locked since then, less what came back. */
+  /** Returns what the channels of a token take from its budget, in a period that began at `sinceMs`. */
   lockedSince(tokenId: number, sinceMs: number): Msat {
-    const charge = (stream: Stream | undefined): Msat =>
-      stream?.role === 'payer' && stream.tokenId === tokenId && stream.createdAtMs >= sinceMs ? chargeOf(stream) : 0n;
-    const changes = [...this.#before].map(([index, before]) => charge(this.#live.get(index)) - charge(before));
-    return this.#options.store.chargedSince(tokenId, sinceMs) + sumOf(changes);
+    let chargedMsat = this.#options.store.chargedSince(tokenId, sinceMs);
+    for (const stream of this.#live.values())
+      if (stream.role === 'payer' && stream.tokenId === tokenId) chargedMsat += chargeOf(stream, sinceMs);
+    return chargedMsat;
   }
 
   persist(): void {

@@ -1,6 +1,7 @@
 import type { PaymentHub } from '../../payments/hub.ts';
 import type { Dispatcher } from '../../runtime/dispatcher.ts';
 import { marginsOf } from '../../streams/margins.ts';
+import type { Costs } from '../../streams/payer-steps.ts';
 import { StreamAccepter } from '../../streams/stream-accepter.ts';
 import { StreamAlarms } from '../../streams/stream-alarms.ts';
 import { StreamFunder } from '../../streams/stream-funder.ts';
@@ -26,17 +27,16 @@ export interface StreamParts extends StreamRows {
   readonly streamAlarms: StreamAlarms;
 }
 
-/** Loads the stream channels from disk. */
-export function loadStreams({
-  database,
-  chainName,
-  channelPolicy,
-  streamMargins,
-  logger,
-}: Pick<NodeOptions, 'database' | 'chainName' | 'channelPolicy' | 'streamMargins' | 'logger'>): StreamRows {
+/** Loads the stream channels from disk. `feeSatOf` is first called for a block. */
+export function loadStreams(
+  options: Pick<NodeOptions, 'database' | 'chainName' | 'channelPolicy' | 'streamMargins' | 'logger' | 'clock'>,
+  feeSatOf: Costs['feeSatOf'],
+): StreamRows {
+  const { database, chainName, channelPolicy, streamMargins, logger, clock } = options;
   const streamStore = new StreamStore(database);
   const streams = new Streams({
     store: streamStore,
+    costs: { nowMs: () => clock.now(), feeSatOf },
     margins: { ...marginsOf(chainName), ...streamMargins },
     irrevocableDepth: channelPolicy.irrevocableDepth,
     onUnexpected: ({ role, state, terms }, event) =>

@@ -3,7 +3,7 @@ import { ApiError } from '../../../api/errors.ts';
 import { leftMsat, paidMsat } from '../../../streams/money.ts';
 import { isNodeId } from '../../../streams/peers/peer-link.ts';
 import type { PeerPayer } from '../../../streams/peers/peer-payer.ts';
-import type { PayerStream } from '../../../streams/stream.ts';
+import type { PayerStream, Stream } from '../../../streams/stream.ts';
 import { outpointKey } from '../../../sweep/sweep.ts';
 import type { Token } from '../../../tokens/token.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
@@ -25,7 +25,8 @@ export function peerStreamsApi(node: PeerStreamsApiParts): Pick<NodeApi, 'openst
     },
     paystream: async ({ channel, amountMsat, message }, caller) => {
       const text = message === undefined ? undefined : new TextEncoder().encode(message);
-      const paid = await peerPayer.pay(payableBy(caller, findStream(node, 'payer', channel)), amountMsat, text);
+      const stream = findStream(node, 'payer', channel, (each) => isOf(caller, each));
+      const paid = await peerPayer.pay(payableBy(caller, stream), amountMsat, text);
       return {
         channel: outpointKey(paid.terms.outpoint),
         amountMsat,
@@ -36,9 +37,12 @@ export function peerStreamsApi(node: PeerStreamsApiParts): Pick<NodeApi, 'openst
   };
 }
 
+const isOf = (caller: Token | undefined, stream: Stream): boolean =>
+  caller === undefined || (stream.role === 'payer' && stream.tokenId === caller.id);
+
 /** A token with limits pays only through channels whose coins it has locked, since those count against its budget. */
 function payableBy(caller: Token | undefined, stream: PayerStream): PayerStream {
-  if (caller !== undefined && stream.tokenId !== caller.id)
+  if (!isOf(caller, stream))
     throw new ApiError('forbidden', 'stream_of_another', 'this token has not opened the stream channel', {
       hint: 'open one with this token: `runnel stream open`',
     });

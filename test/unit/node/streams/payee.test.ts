@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { nodeApi } from '../../../../src/node/api/node-api.ts';
-import { CAPACITY_SAT, signatureOf, StreamPair } from '../../../harness/streams/stream-pair.ts';
+import { CAPACITY_SAT, signatureOf, StreamPair, walletSat } from '../../../harness/streams/stream-pair.ts';
 
 const TOTAL_MSAT = 20_000_000n;
 
@@ -169,6 +169,7 @@ describe('the payer of a stream channel', () => {
       expiresAtMs: undefined,
     });
     const fund = async (): Promise<unknown> => its.mesh.outcome(nodeApi(node).fundstream(await its.request(), token));
+    const beforeSat = walletSat(its.payer);
     await fund();
     const spentMsat = node.payments.spentMsat(token);
     expect(spentMsat).toBeGreaterThan(CAPACITY_SAT * 1_000n);
@@ -177,6 +178,7 @@ describe('the payer of a stream channel', () => {
     await its.mesh.mine(70);
     await its.mesh.runFor(1_000);
     await its.mesh.mine(4);
-    expect(node.payments.spentMsat(token)).toBe(spentMsat - CAPACITY_SAT * 1_000n);
+    expect(node.payments.spentMsat(token)).toBeLessThan(2_000_000n);
+    expect(node.payments.spentMsat(token)).toBe((beforeSat - walletSat(its.payer)) * 1_000n);
   });
 });

@@ -2,13 +2,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { formatPaymentCredential } from '../../../../protocols/http402/payment-scheme.ts';
 import { parsePurse } from '../../../../protocols/stream/purse.ts';
 import { createClient } from '../../../../src/api/client.ts';
 import { fundingFor } from '../../../../src/pay/stream/funding.ts';
 import { streamOfferOf, type StreamOffer } from '../../../../src/pay/stream/stream-offer.ts';
 import { paywall, type Paywall } from '../../../../src/paywall/paywall.ts';
+import { StreamAccepter } from '../../../../src/streams/stream-accepter.ts';
 import { startMesh, type TestMesh, type TestNode } from '../../../../src/testing/testing.ts';
 import { offerOf, signatureOf } from '../../../harness/streams/stream-pair.ts';
 
@@ -18,12 +19,13 @@ let alice: TestNode;
 let bob: TestNode;
 let pay: Paywall;
 let folder: string;
+let token: string;
 
 beforeEach(async () => {
   mesh = await startMesh({ channels: [['alice', 'bob', 1_000_000n]] });
   [alice, bob] = [mesh.node('alice'), mesh.node('bob')];
   folder = mkdtempSync(join(tmpdir(), 'runnel-peers-'));
-  const { token } = await bob.createtoken({ can: ['invoice', 'refund'] });
+  ({ token } = await bob.createtoken({ can: ['invoice', 'refund'] }));
   pay = paywall({ node: bob.url, token, folder });
 });
 afterEach(async () => {
@@ -94,9 +96,33 @@ it('a peer cannot take back through the paywall what it has paid to the node', a
 
 it('a token that may invoice neither sees nor lowers what a peer has paid', async () => {
   const purse = await paidAsPeer(await sell(1_000n).offer());
-  const { token } = await bob.createtoken({ can: ['invoice'] });
+  const shop = await bob.createtoken({ can: ['invoice'] });
   const report = { channel: purse.channel, totalMsat: 0n, signature: signatureOf(purse, 0n), close: true };
-  const { streams } = await createClient({ url: bob.url, token }).reportstreams({ streams: [report] });
+  const { streams } = await createClient({ url: bob.url, token: shop.token }).reportstreams({ streams: [report] });
   const { paidMsat } = (await bob.streams({})).streams[0]!;
   expect({ shown: streams.length, paidMsat }).toEqual({ shown: 0, paidMsat: 30_000_000n });
+});
+
+it('a channel that an earlier version gave to both pays the node on, and the paywall no more', async () => {
+  const first = sell(35_000_000n);
+  const offered = await first.offer();
+  const purse = await paidAsPeer(offered);
+  const { channel } = purse;
+  // Earlier versions gave a known channel to whoever asked.
+  const spy = vi.spyOn(StreamAccepter.prototype, 'accept');
+  spy.mockImplementationOnce(function (this: StreamAccepter, offer) {
+    spy.mockRestore();
+    return this.accept({ ...offer, shop: alice.nodeId });
+  });
+  expect((await first.fetch(URL_OF_QUOTE, credential(offered, opening(purse, 35_000_000n)))).status).toBe(200);
+  await pay.close();
+  expect((await bob.streams({})).streams).toMatchObject([{ state: 'open', paidMsat: 35_000_000n }]);
+
+  pay = paywall({ node: bob.url, token, folder });
+  const voucher = { action: 'voucher', channel, totalMsat: '36000000', signature: signatureOf(purse, 36_000_000n) };
+  expect((await sell(1_000_000n).fetch(URL_OF_QUOTE, credential(offered, voucher))).status).toBe(402);
+  await alice.paystream({ channel, amountMsat: 10_000_000n });
+  await alice.closestream({ channel });
+  await mesh.mine(3);
+  expect((await bob.streams({ all: true })).streams).toMatchObject([{ paidMsat: 40_000_000n, returnedSat: 10_000n }]);
 });

@@ -153,3 +153,17 @@ it.each([
   expect(await pair.totals()).toEqual([30_000_000n, 30_000_000n]);
   expect(await pair.shown(payer)).toMatchObject({ returnedSat: 20_000n });
 });
+
+it('a payment is none while a reorg has removed the funding', async () => {
+  const { pair, mesh, payee, heardMsat, offer, send } = await connected('reorg');
+  const purse = await pair.fund();
+  await mesh.mine(1);
+  await offer(purse);
+  await send('stream_payment', purse, 2_000_000n);
+  await mesh.reorg(1);
+  await mesh.everybodySees();
+  for (const type of ['stream_payment', 'close_stream'] as const) await send(type, purse, 49_000_000n);
+  await offer(purse, 49_000_000n);
+  expect(heardMsat).toEqual([2_000_000n]);
+  expect(await pair.shown(payee, purse)).toMatchObject({ state: 'funding', paidMsat: 2_000_000n });
+});
