@@ -60,12 +60,10 @@ const tower = z
 
 export const cover = z
   .object({
-    covered: z
-      .boolean()
-      .meta({
-        description:
-          'Whether a tower that is reached and works watches every channel, and no stream channel has earnings',
-      }),
+    covered: z.boolean().meta({
+      description:
+        'Whether a tower that is reached and works watches every channel, and no stream channel has earnings',
+    }),
     text: z.string().meta({ description: 'The same in one line, for people' }),
     uncovered: uncovered.meta({ description: 'Channels that no such tower watches' }),
     streams: z
