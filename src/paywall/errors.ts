@@ -6,7 +6,7 @@ import { RunnelError } from '../../protocols/errors.ts';
  * - `paywall_option`: an option of `paywall()` has no sense
  * - `paywall_price`: a price is no amount, such as a number where a bigint is expected
  * - `paywall_charge`: a handler charged more than the price's maximum, or a wrong amount
- * - `paywall_in_use`: another process, or another paywall of this one, uses the file
+ * - `paywall_in_use`: the process that keeps the folder has another shop or version, or does not answer
  * - `paywall_closed`: the paywall was closed
  * - `paywall_disk`: the disk refuses, so nothing can be sold
  * - `paywall_node`: the node does not answer, or refuses what the paywall asks

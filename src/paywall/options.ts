@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import type { Msat } from '../../protocols/units.ts';
 import { pastedId, pastedWord } from '../input/clean.ts';
 import type { ChallengeLimits } from './admission/challenge-rate.ts';
@@ -14,7 +15,10 @@ export interface PaywallOptions {
   readonly token: string | undefined;
   /** The fingerprint of the node's key, if the node runs on another machine: `runnel getinfo` shows it. */
   readonly fingerprint?: string;
-  /** The folder that holds the credits. The default is `paywall` in the folder where the app is started. */
+  /**
+   * The folder that holds the credits. The default is `paywall` in the folder where the app is started. All processes of
+   * an app share it.
+   */
   readonly folder?: string;
   /** Names the shop in invoices and in the node's list of sales. The default is `paywall`. */
   readonly name?: string;
@@ -86,7 +90,7 @@ export function checkOptions(options: PaywallOptions): CheckedOptions {
     url: checkedUrl(options.node),
     token: checkedToken(options.token),
     fingerprint: options.fingerprint,
-    folder: options.folder ?? 'paywall',
+    folder: resolve(options.folder ?? 'paywall'),
     name,
     creditMsat: creditMsat === undefined ? undefined : amountOf('creditMsat', creditMsat),
     maxCreditMsat: amountOf('maxCreditMsat', maxCreditMsat),

@@ -1,22 +1,6 @@
 /** Charge for HTTP requests: `import { paywall } from 'runnel/paywall'`. */
-import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { FastifyPluginAsync, FastifyReply, FastifyRequest, RouteGenericInterface } from 'fastify';
-import { createClient } from '../api/client.ts';
-import { systemClock } from '../runtime/clock.ts';
-import { Cashier } from './admission/cashier.ts';
-import { ChallengeRate } from './admission/challenge-rate.ts';
-import { Challenger } from './admission/challenges.ts';
-import { CreditHolders } from './admission/credit-holders.ts';
-import { Refunds } from './admission/refunds.ts';
-import { SalesReporter } from './admission/sales-reporter.ts';
-import { Seller } from './admission/seller.ts';
-import { openPaywallFolder } from './credit/folder.ts';
-import { KeptAnswers } from './credit/kept-answers.ts';
-import { Ledger } from './credit/ledger.ts';
-import { RefundRecords } from './credit/refund-records.ts';
-import { Sales } from './credit/sales.ts';
-import { PaywallError } from './errors.ts';
 import { meterOf } from './http/admitted.ts';
 import { paidFastify, paywallPlugin, type FastifyHandler, type FastifyPluginOptions } from './http/fastify.ts';
 import { paidFetch, type FetchHandler } from './http/fetch.ts';
@@ -35,8 +19,7 @@ import { RouteNames } from './http/route-names.ts';
 import { paidTool, type ToolExtra, type ToolHandler, type ToolPriceOf, type ToolResult } from './mcp.ts';
 import { checkOptions, type PaywallOptions } from './options.ts';
 import type { PriceOf } from './prices.ts';
-import { Streams } from './streams/streams.ts';
-import { VoucherChecker } from './streams/voucher-checker.ts';
+import { SharedCashier } from './processes/shared-cashier.ts';
 import type { Meter } from './visit/visit.ts';
 
 export { PaywallError, type PaywallErrorCode } from './errors.ts';
@@ -99,56 +82,13 @@ export interface Paywall {
 }
 
 /**
- * Makes a paywall. It asks the node for invoices, and keeps what clients paid ahead in a folder of its own. Make one for
- * each app: two cannot share a folder. Throws `PaywallError`, or `StorageError` for a folder that cannot be used.
+ * Makes a paywall. It asks the node for invoices, and keeps what clients paid ahead in a folder, which the processes of
+ * one app on one machine share. Throws `PaywallError`, or `StorageError` for a folder that cannot be used.
  */
 export function paywall(options: PaywallOptions): Paywall {
-  const { url, token, fingerprint, name, onProblem, proxies, challengesPerMinute, ...terms } = checkOptions(options);
-  const clock = systemClock;
-  const folder = openPaywallFolder(terms.folder, randomBytes);
-  const { database, rootKey, source } = folder;
-  const sales = new Sales(database, clock);
-  const client = createClient({ url, token, ...(fingerprint !== undefined && { fingerprint }) });
-  const seller = new Seller({ client, url, onProblem });
-  void seller.check();
-  const onDiskProblem = (error: unknown): void =>
-    onProblem(
-      error instanceof PaywallError ? error : new PaywallError('paywall_disk', String(error), { cause: error }),
-    );
-  const checker = new VoucherChecker(onDiskProblem);
-  const ledger = new Ledger({ database, sync: () => folder.sync(), sales, coming: () => checker.nextVerdict });
-  const reporter = new SalesReporter({ sales, seller, shop: name, source, clock, onProblem: onDiskProblem });
-  const refunds = new Refunds({
-    seller,
-    ledger,
-    records: new RefundRecords(database),
-    clock,
-    onProblem: onDiskProblem,
-  });
-  const streams = new Streams({
-    database,
-    ledger,
-    seller,
-    rootKey,
-    name,
-    clock,
-    checker,
-    takesNew: terms.streams,
-    onProblem: onDiskProblem,
-  });
-  const rate = new ChallengeRate(clock, challengesPerMinute);
-  const cashier = new Cashier({
-    pauseMs: terms.pauseMs,
-    credits: new CreditHolders({ rootKey, ledger, refunds, clock }),
-    streams: streams.holders,
-    ledger,
-    answers: new KeptAnswers(database, clock),
-    challenger: new Challenger({ ...terms, rootKey, name, seller, rate, streamTerms: streams.offer }),
-    rate,
-    clock,
-    onProblem: onDiskProblem,
-  });
-  const gate = { cashier, proxies: new Proxies(proxies), routes: new RouteNames() };
+  const checked = checkOptions(options);
+  const cashier = new SharedCashier(checked);
+  const gate = { cashier, proxies: new Proxies(checked.proxies), routes: new RouteNames() };
   return {
     fetch: (price, handler) => paidFetch(gate, price, handler),
     fastify: (price, handler) => paidFastify(gate, price, handler),
@@ -158,13 +98,6 @@ export function paywall(options: PaywallOptions): Paywall {
     express: (price, handler) => paidExpress(gate, price, handler),
     http: (price, handler) => paidHttp(gate, price, handler),
     tool: (name, price, handler) => paidTool(gate, name, price, handler),
-    async close() {
-      refunds.stop();
-      await checker.stop();
-      await ledger.idle();
-      await reporter.stop();
-      await streams.stop();
-      folder.close();
-    },
+    close: () => cashier.close(),
   };
 }

@@ -9,11 +9,12 @@ import type { PaidRequest } from '../http/paid-request.ts';
 import type { Tariff } from '../prices.ts';
 import type { StreamHolders } from '../streams/stream-holders.ts';
 import { Bill } from '../visit/bill.ts';
+import { LocalServed } from '../visit/local-served.ts';
 import { FixedPriceVisit, FreeVisit, OpenPriceVisit } from '../visit/priced.ts';
-import { Served } from '../visit/served.ts';
+import type { Served } from '../visit/served.ts';
 import { ByByteVisit, BySecondVisit } from '../visit/streamed.ts';
 import type { Visit } from '../visit/visit.ts';
-import { preflight, problemAnswer, type Answer } from './answer.ts';
+import type { Answer } from './answer.ts';
 import type { ChallengeRate } from './challenge-rate.ts';
 import type { Challenger } from './challenges.ts';
 import type { CreditHolders } from './credit-holders.ts';
@@ -42,9 +43,17 @@ export interface CashierOptions {
   readonly onProblem: (error: unknown) => void;
 }
 
-/** Whose request is served. Nobody's if it is free. */
+/** A request whose credential is valid. */
+interface Order {
+  readonly request: PaidRequest;
+  readonly tariff: Tariff;
+  readonly holder: Holder;
+  readonly resumedMsat: Msat | undefined;
+}
+
+/** Whose request is served. */
 interface ServedFor {
-  readonly holder?: Holder;
+  readonly holder: Holder;
   readonly run?: KeyedRun | undefined;
   readonly isKept?: boolean;
   /** What the receipt says of a price that is not fixed. */
@@ -61,10 +70,11 @@ export class Cashier {
     this.#repeated = new RepeatedRequests(options.answers);
   }
 
-  async admit(request: PaidRequest, tariff: Tariff): Promise<Admission> {
-    if (request.method === 'OPTIONS') return preflight;
-    if (tariff.rateMsat === 0n) return this.#served(new FreeVisit(0n, 0n));
-    if (!request.isSecure) return insecure;
+  /**
+   * `resumedMsat` is given for a request that another process had admitted before it ended: the request has paid at
+   * least so much there.
+   */
+  async admit(request: PaidRequest, tariff: Tariff, resumedMsat?: Msat): Promise<Admission> {
     let customer: string | undefined;
     try {
       const search = this.#searchFor(request.header('authorization'));
@@ -74,7 +84,7 @@ export class Cashier {
       const { account, pays } = holder;
       if (pays === 'now') this.#options.rate.paid(request.address, account.id);
       if (pays !== 'whenSpent' || account.spentMsat > 0n) customer = account.id;
-      return await (holder.answer(request, tariff) ?? this.#serve(request, tariff, holder));
+      return await (holder.answer(request, tariff) ?? this.#serve({ request, tariff, holder, resumedMsat }));
     } catch (error) {
       return this.#options.challenger.refuse(request, tariff, refusalOf(error), customer);
     }
@@ -88,26 +98,32 @@ export class Cashier {
     return streams.search(authorization) ?? (() => credits.find(authorization));
   }
 
-  async #serve(request: PaidRequest, tariff: Tariff, holder: Holder): Promise<Admission> {
+  async #serve(order: Order): Promise<Admission> {
+    const { request, tariff, holder, resumedMsat } = order;
     const key = request.header('idempotency-key');
-    if (key === undefined) return this.#sell(request, tariff, holder);
+    if (key === undefined) return this.#sell(order);
     const { account } = holder;
     // Meanwhile the account must stay in memory: a second copy could be spent again.
     account.enter();
-    const repetition = await this.#repeated.enter(account.id, key, request, tariff).finally(() => account.leave());
+    const repetition = await this.#repeated
+      .enter(account.id, key, request, tariff, resumedMsat !== undefined)
+      .finally(() => account.leave());
     if (repetition.type === 'answered') return this.#withReceipt(repetition.answer, holder, repetition.before);
     const { run } = repetition;
     const paidMsat = run.before?.spentMsat ?? 0n;
     // The price may depend on more than the address. A repeated request pays what exceeds the first payment.
-    if (tariff.unit !== 'request' || paidMsat < tariff.rateMsat) return this.#sell(request, tariff, holder, run);
+    if (tariff.unit !== 'request' || paidMsat < tariff.rateMsat) return this.#sell(order, run);
     return this.#served(new FreeVisit(account.leftMsat, paidMsat), { holder, run });
   }
 
-  #sell(request: PaidRequest, tariff: Tariff, holder: Holder, run?: KeyedRun): Served {
+  #sell(order: Order, run?: KeyedRun): Served {
+    const { request, tariff, holder, resumedMsat } = order;
     const { ledger, rate } = this.#options;
     const { account } = holder;
-    const coveredMsat = coveredOf(tariff, run);
-    const reservedMsat = maxOf(0n, tariff.entryMsat - coveredMsat);
+    const coveredMsat = coveredOf(order, run);
+    // A stream that goes on here pauses if too little is left.
+    const goesOn = resumedMsat !== undefined && (tariff.unit === 'second' || tariff.unit === 'byte');
+    const reservedMsat = goesOn ? 0n : maxOf(0n, tariff.entryMsat - coveredMsat);
     if (!account.reserve(reservedMsat)) {
       run?.end();
       throw holder.insufficient();
@@ -115,6 +131,7 @@ export class Cashier {
     const onDebit = run && ((chargedMsat: Msat) => run.write(chargedMsat));
     const onSpent = holder.pays === 'whenSpent' ? () => rate.paid(request.address, account.id) : undefined;
     const bill = new Bill({ ledger, account, request, reservedMsat, coveredMsat, onDebit, onSpent });
+    if (goesOn) bill.charge(tariff.unit === 'second' ? coveredMsat : resumedMsat);
     // Other answers are only begun when they are kept, and not paid for.
     const isKept = run !== undefined && (tariff.unit === 'request' || tariff.unit === 'maximum');
     const price = tariff.unit === 'request' ? undefined : { unitType: tariff.unit, rateMsat: String(tariff.rateMsat) };
@@ -127,14 +144,14 @@ export class Cashier {
     return new (unit === 'second' ? BySecondVisit : ByByteVisit)(bill, rateMsat, this.#options);
   }
 
-  #served(visit: Visit, { holder, run, isKept = false, price }: ServedFor = {}): Served {
+  #served(visit: Visit, { holder, run, isKept = false, price }: ServedFor): Served {
     const { clock, onProblem } = this.#options;
-    return new Served({
+    return new LocalServed({
       visit,
       run,
       isKept,
-      receipt: () => holder && receiptOf(holder, clock, visit.meter.chargedMsat, price),
-      pauseNotice: (missingMsat) => holder?.pauseNotice(missingMsat),
+      receipt: () => receiptOf(holder, clock, visit.meter.chargedMsat, price),
+      pauseNotice: (missingMsat) => holder.pauseNotice(missingMsat),
       onProblem,
     });
   }
@@ -150,8 +167,9 @@ export class Cashier {
  * Returns what a repeated request has paid for already. A client that has lost the beginning of a stream repeats its
  * request soon, and what was live by then is gone: so only some seconds of such a stream are given again.
  */
-function coveredOf({ unit, rateMsat }: Tariff, run: KeyedRun | undefined): Msat {
+function coveredOf({ tariff: { unit, rateMsat }, resumedMsat }: Order, run: KeyedRun | undefined): Msat {
   const spentMsat = run?.before?.spentMsat ?? 0n;
+  if (resumedMsat !== undefined) return maxOf(spentMsat, resumedMsat);
   return unit === 'second' ? minOf(spentMsat, rateMsat * LOST_SECONDS) : spentMsat;
 }
 
@@ -161,8 +179,3 @@ function refusalOf(error: unknown): Refusal {
   if (error instanceof Http402Error) return new Refusal('malformed-credential', error.message);
   throw error;
 }
-
-const insecure = problemAnswer(403, {
-  title: 'HTTPS is needed',
-  detail: 'Payments and credentials could be read on the way. Use https:// in the address.',
-});

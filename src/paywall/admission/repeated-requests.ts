@@ -31,8 +31,17 @@ export class RepeatedRequests {
     this.#answers = answers;
   }
 
-  /** While the handler is at work for the same request, this waits for its outcome. */
-  async enter(creditId: string, given: string, request: PaidRequest, { unit }: Tariff): Promise<Repetition> {
+  /**
+   * While the handler is at work for the same request, this waits for its outcome. With `isResumed`, the handler is at
+   * work for this very request already, so it is no repetition.
+   */
+  async enter(
+    creditId: string,
+    given: string,
+    request: PaidRequest,
+    { unit }: Tariff,
+    isResumed: boolean,
+  ): Promise<Repetition> {
     if (given.length > MAX_KEY_LENGTH) return { type: 'answered', answer: longKey };
     const { method, host, target } = request;
     // A load balancer may name each process of the app by its port.
@@ -50,8 +59,8 @@ export class RepeatedRequests {
     }
     const requestKey = { creditId, key, requestHash };
     const before = this.#answers.find(requestKey);
-    if (before !== undefined) {
-      if (!isSame(before)) return { type: 'answered', answer: otherRequest };
+    if (before !== undefined && !isSame(before)) return { type: 'answered', answer: otherRequest };
+    if (before !== undefined && !isResumed) {
       if (before.answer !== undefined) return { type: 'answered', answer: before.answer, before };
       // With another body it would be another request, which nobody has paid for.
       if (request.mayHaveBody) return { type: 'answered', answer: notKept, before };

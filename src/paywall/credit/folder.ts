@@ -4,11 +4,11 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { RandomBytes } from '../../runtime/clock.ts';
 import { openDatabase, StorageError, type Database } from '../../storage/database.ts';
 import { syncFolder } from '../../storage/files.ts';
-import { lockDataFolder, type DataFolderLock } from '../../storage/lock.ts';
+import { lockDataFolder, lockHolder, type DataFolderLock } from '../../storage/lock.ts';
 import { PaywallError } from '../errors.ts';
 import { paywallMigrations } from './schema.ts';
 
-/** The folder of a paywall, which this process alone uses. */
+/** The folder of a paywall, whose files this process alone uses. */
 export interface PaywallFolder {
   readonly database: Database;
   /** Authenticates the paywall's macaroons and challenges: whoever has it can make credit. */
@@ -20,9 +20,10 @@ export interface PaywallFolder {
   close(): void;
 }
 
-/** Opens the folder at this path, or makes it. Throws `PaywallError` `paywall_in_use`, or `StorageError`. */
-export function openPaywallFolder(path: string, randomBytes: RandomBytes): PaywallFolder {
-  const lock = lockForPaywall(path);
+/** Opens the folder at this path, or makes it. Returns undefined if another paywall has it open. Throws `StorageError`. */
+export function openPaywallFolder(path: string, randomBytes: RandomBytes): PaywallFolder | undefined {
+  const lock = tryLock(path);
+  if (lock === undefined) return undefined;
   let database: Database | undefined;
   try {
     database = openDatabase({ path: join(lock.path, 'paywall.db') });
@@ -76,16 +77,14 @@ function diskError(reason: string): PaywallError {
   );
 }
 
-function lockForPaywall(path: string): DataFolderLock {
+function tryLock(path: string): DataFolderLock | undefined {
+  // Taking the lock would block this process for a while if another one has it.
+  if (lockHolder(path) !== undefined) return undefined;
   try {
     return lockDataFolder(path);
   } catch (error) {
-    if (!(error instanceof StorageError) || error.code !== 'storage_locked') throw error;
-    const message =
-      error.details['pid'] === process.pid
-        ? `this process already has a paywall in ${path}: make one paywall and use it for all routes`
-        : `${error.message}. Each process of an app needs a folder of its own`;
-    throw new PaywallError('paywall_in_use', message, { cause: error });
+    if (error instanceof StorageError && error.code === 'storage_locked') return undefined;
+    throw error;
   }
 }
 

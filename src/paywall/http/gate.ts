@@ -1,10 +1,10 @@
-import type { Cashier } from '../admission/cashier.ts';
+import type { SharedCashier } from '../processes/shared-cashier.ts';
 import type { Proxies } from './paid-request.ts';
 import type { RouteNames } from './route-names.ts';
 
 /** What all frameworks need to let only paid requests pass. */
 export interface Gate {
-  readonly cashier: Cashier;
+  readonly cashier: Pick<SharedCashier, 'admit'>;
   readonly proxies: Proxies;
   readonly routes: RouteNames;
 }

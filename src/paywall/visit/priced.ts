@@ -89,13 +89,7 @@ export class OpenPriceVisit implements Visit, Meter {
   }
 
   charge(amountMsat: Msat): void {
-    const totalMsat = this.#bill.chargedMsat + amountOf('charge', amountMsat);
-    if (totalMsat > this.#maxMsat) {
-      throw new PaywallError(
-        'paywall_charge',
-        `the handler charged ${totalMsat} msat in all, but maxMsat is ${this.#maxMsat}: charge less, or raise maxMsat`,
-      );
-    }
+    expectChargeable(amountMsat, this.#bill.chargedMsat, this.#maxMsat);
     // A client that has gone pays for nothing more.
     if (this.#bill.isOpen) this.#bill.charge(amountMsat);
   }
@@ -118,6 +112,16 @@ export class OpenPriceVisit implements Visit, Meter {
     this.#bill.forgive();
     this.#bill.close();
   }
+}
+
+/** Throws `PaywallError` unless a handler that has charged `chargedMsat` may charge this amount too. */
+export function expectChargeable(amountMsat: Msat, chargedMsat: Msat, maxMsat: Msat): void {
+  const totalMsat = chargedMsat + amountOf('charge', amountMsat);
+  if (totalMsat <= maxMsat) return;
+  throw new PaywallError(
+    'paywall_charge',
+    `the handler charged ${totalMsat} msat in all, but maxMsat is ${maxMsat}: charge less, or raise maxMsat`,
+  );
 }
 
 /** The error for a handler that charges although the price does not leave that to it. */

@@ -111,19 +111,17 @@ export class ByByteVisit extends StreamedVisit {
  * reserved ahead and debited when it is over, so a crash of the app costs its owner one second at most.
  */
 export class BySecondVisit extends StreamedVisit {
-  #secondBeganMs: number;
-  #stopTimer: () => void;
+  #secondBeganMs = 0;
+  #stopTimer = (): void => {};
   #hasBegun = false;
   #resolveBegun = (): void => {};
   readonly #begun = new Promise<void>((resolve) => (this.#resolveBegun = resolve));
   /** Resolves when the answer goes on, with false if it does not. Undefined unless it is paused. */
   #pause: Promise<boolean> | undefined;
 
-  /** The first second must be chargeable. */
   constructor(bill: Bill, rateMsat: Msat, terms: StreamTerms) {
     super(bill, rateMsat, terms);
-    this.#secondBeganMs = terms.clock.now();
-    this.#stopTimer = terms.clock.setTimer(SECOND_MS, () => this.#endSecond());
+    this.#nextSecond();
   }
 
   begin(): Promise<void> {
@@ -156,6 +154,10 @@ export class BySecondVisit extends StreamedVisit {
     this.bill.charge(this.rateMsat);
     // Until the answer begins, the handler may still fail, and then nothing is charged.
     if (this.#hasBegun) this.bill.debit().catch(() => this.#end());
+    this.#nextSecond();
+  }
+
+  #nextSecond(): void {
     if (this.bill.reserveFor(this.rateMsat)) this.#beginSecond();
     else this.#pause = this.#waitForMore();
   }

@@ -51,13 +51,6 @@ describe('options of a paywall', () => {
   ])('names what is wrong in %j', (options, message) => {
     expect(() => open(options)).toThrow(message);
   });
-
-  it('cannot share a folder', async () => {
-    const pay = open({});
-    expect(() => open({})).toThrow('make one paywall and use it for all routes');
-    await pay.close();
-    await open({}).close();
-  });
 });
 
 describe('a price', () => {

@@ -27,7 +27,15 @@ it('tells a node that has forgotten a channel within an hour, though nobody pays
   const database = openDatabase({ path: ':memory:' });
   database.migrate('paywall', paywallMigrations);
   const accounts = new StreamAccounts(database);
-  accounts.add({ channel, state: 'open', terms, payeeSalt: new Uint8Array(16), voucher, spentMsat: 5_000n });
+  accounts.add({
+    channel,
+    state: 'open',
+    terms,
+    payeeSalt: new Uint8Array(16),
+    voucher,
+    spentMsat: 5_000n,
+    needsKeyProof: false,
+  });
   const node = new FakeStreams();
   const served: unknown[] = [];
   const client = {

@@ -1,0 +1,29 @@
+import type { PaidRequest } from '../http/paid-request.ts';
+import type { Tariff } from '../prices.ts';
+import { LocalServed } from '../visit/local-served.ts';
+import { FreeVisit } from '../visit/priced.ts';
+import { preflight, problemAnswer } from './answer.ts';
+import type { Admission } from './cashier.ts';
+
+/** Decides about a request that no money is involved in. Returns undefined for all others. */
+export function admitWithoutLedger(request: PaidRequest, tariff: Tariff): Admission | undefined {
+  if (request.method === 'OPTIONS') return preflight;
+  if (tariff.rateMsat === 0n) return free;
+  return request.isSecure ? undefined : insecure;
+}
+
+const nothing = (): undefined => undefined;
+
+/** It keeps nothing of a request, so all free requests share it. */
+const free = new LocalServed({
+  visit: new FreeVisit(0n, 0n),
+  isKept: false,
+  receipt: nothing,
+  pauseNotice: nothing,
+  onProblem: nothing,
+});
+
+const insecure = problemAnswer(403, {
+  title: 'HTTPS is needed',
+  detail: 'Payments and credentials could be read on the way. Use https:// in the address.',
+});

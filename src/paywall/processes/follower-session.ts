@@ -1,0 +1,97 @@
+import type { Socket } from 'node:net';
+import type { Cashier } from '../admission/cashier.ts';
+import type { Tariff } from '../prices.ts';
+import { Served } from '../visit/served.ts';
+import type { Call, Reply, Results, ToFollower, ToLeader } from './messages.ts';
+import { MessageSocket } from './socket.ts';
+
+/** A request that a follower serves. */
+interface FollowerVisit {
+  readonly served: Served;
+  readonly tariff: Tariff;
+  readonly request: { route: string };
+  hasBegun: boolean;
+}
+
+/** The leader's side of the connection with one follower: it keeps the accounts of that process's requests. */
+export class FollowerSession {
+  readonly #cashier: Cashier;
+  readonly #socket: MessageSocket<ToLeader, ToFollower>;
+  readonly #visits = new Map<number, FollowerVisit>();
+  #state: 'serving' | 'handingOver' | 'ended' = 'serving';
+
+  constructor(socket: Socket, cashier: Cashier, shop: string) {
+    this.#cashier = cashier;
+    this.#socket = new MessageSocket(socket, (message) => void this.#hear(message));
+    this.#socket.send({ type: 'hello', shop });
+    socket.on('close', () => this.#end(this.#state === 'serving' ? 'followerGone' : 'leaderGone'));
+  }
+
+  /**
+   * Leaves the follower's requests to the next leader. The follower first hears of all debits that are under way, so
+   * that it repeats none of them there.
+   */
+  async handOver(idle: () => Promise<void>): Promise<void> {
+    if (this.#state !== 'serving') return;
+    this.#state = 'handingOver';
+    await idle();
+    await new Promise(setImmediate);
+    this.#socket.end();
+    this.#end('leaderGone');
+  }
+
+  #end(why: 'followerGone' | 'leaderGone'): void {
+    this.#state = 'ended';
+    for (const { served, hasBegun } of this.#visits.values()) {
+      if (hasBegun && why === 'followerGone') void served.finish();
+      else served.cancel();
+    }
+    this.#visits.clear();
+  }
+
+  async #hear({ number, visit, call }: ToLeader): Promise<void> {
+    if (this.#state !== 'serving') return;
+    try {
+      const reply = await (call.type === 'admit' ? this.#admit(visit, call) : this.#serve(number, visit, call));
+      this.#socket.send({ type: 'reply', number, reply });
+    } catch (error) {
+      this.#socket.send({ type: 'failed', number, reason: error instanceof Error ? error.message : String(error) });
+    }
+  }
+
+  async #admit(visit: number, call: Extract<Call, { type: 'admit' }>): Promise<Reply<Results['admit']>> {
+    const { tariff, resumedMsat } = call;
+    const { headers, ...copy } = call.request;
+    const request = { route: '', header: (name: string) => headers[name], ...copy };
+    const served = await this.#cashier.admit(request, tariff, resumedMsat);
+    if (!(served instanceof Served)) return { result: { answer: served }, chargedMsat: 0n, leftMsat: 0n };
+    if (this.#state === 'ended') served.cancel();
+    else this.#visits.set(visit, { served, tariff, request, hasBegun: false });
+    return replyOf(served, { isMetered: served.isMetered, isKept: served.isKept });
+  }
+
+  async #serve(number: number, id: number, call: Exclude<Call, { type: 'admit' }>): Promise<Reply<unknown>> {
+    const visit = this.#visits.get(id);
+    if (visit === undefined) throw new Error('the request has ended');
+    const { served, tariff, request } = visit;
+    if (call.type === 'cancel' || call.type === 'finish') this.#visits.delete(id);
+    if (call.type === 'cancel') return replyOf(served, served.cancel());
+    if (tariff.unit === 'maximum') served.meter.charge(call.chargedMsat - served.meter.chargedMsat);
+    if (call.type === 'finish') return replyOf(served, await served.finish());
+    if (call.type === 'pass') {
+      const count = await served.pass(call.bytes, (notice) => this.#socket.send({ type: 'paused', number, notice }));
+      return replyOf(served, count);
+    }
+    request.route = call.route;
+    visit.hasBegun = true;
+    const begun = await served.begin(() => call.answer, call.status);
+    if ('answer' in begun || !served.isMetered) this.#visits.delete(id);
+    return replyOf(served, begun);
+  }
+}
+
+const replyOf = <Result>({ meter: { chargedMsat, leftMsat } }: Served, result: Result): Reply<Result> => ({
+  result,
+  chargedMsat,
+  leftMsat,
+});
