@@ -18,6 +18,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
     'Buying and selling by HTTP',
     [
       'fetch',
+      'proxy',
       'purchases',
       'sales',
       'streams',

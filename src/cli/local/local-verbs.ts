@@ -10,6 +10,7 @@ import { auditCompareVerb, auditVerifyVerb } from './audit.ts';
 import { dashboardVerb } from './dashboard.ts';
 import { fetchVerb } from './fetch.ts';
 import { passphraseVerb } from './passphrase.ts';
+import { proxyVerb } from './proxy.ts';
 import { serviceVerb } from './service.ts';
 import { simulateVerb } from './simulate.ts';
 import { statechartVerb } from './statechart.ts';
@@ -51,6 +52,7 @@ const localVerbs: readonly LocalVerb[] = [
   simulateVerb,
   dashboardVerb,
   fetchVerb,
+  proxyVerb,
   passphraseVerb,
   serviceVerb,
   streamOpenVerb,

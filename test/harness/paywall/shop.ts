@@ -58,6 +58,10 @@ export class Shop {
     return this.#pay;
   }
 
+  get nodeUrl(): string {
+    return `http://127.0.0.1:${this.#port}`;
+  }
+
   /** The folder of the running paywall. */
   get folder(): string {
     return join(this.#folder, String(this.#opened));
@@ -84,7 +88,7 @@ export class Shop {
   /** Opens the paywall again after `close`. */
   reopen(options: Partial<PaywallOptions> = {}): Paywall {
     this.#pay = paywall({
-      node: `http://127.0.0.1:${this.#port}`,
+      node: this.nodeUrl,
       token: TOKEN,
       folder: this.folder,
       onProblem: (error) => void this.problems.push(error),

@@ -1,0 +1,185 @@
+/** `runnel proxy` puts prices on a server in any language. */
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { join, resolve } from 'node:path';
+import { Option } from 'commander';
+import { fromHostPort, toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
+import { readAmountMsat } from '../../input/amounts.ts';
+import { pastedWord } from '../../input/clean.ts';
+import { InputError } from '../../input/errors.ts';
+import type { PriceTable } from '../../paywall/proxy/price-table.ts';
+import { exitStatus, NotDoneError } from '../exit.ts';
+import { endSignal } from '../signals.ts';
+import { harmless, json } from '../text.ts';
+import { UsageError } from '../verbs.ts';
+import type { LocalVerb } from './local-verbs.ts';
+
+const example = 'runnel proxy --to http://127.0.0.1:3000 --price 250msat';
+const THIS_MACHINE = /^(localhost|127(\.\d+){3}|\[?::1\]?)$/;
+
+interface Options {
+  readonly to?: string;
+  readonly price?: string;
+  readonly prices?: string;
+  readonly listen: string;
+  readonly behindProxy?: true | string;
+  readonly credit?: string;
+  readonly name: string;
+  readonly folder?: string;
+}
+
+export const proxyVerb: LocalVerb = {
+  words: 'proxy',
+  summary: 'Charge for the requests to a server in any language',
+  description:
+    'The proxy asks clients to pay, and passes on the requests that are paid for. An answer with a status from 400 on ' +
+    'costs nothing. A price is 2sat, 250msat, "up to 5sat", 1sat/second, 1msat/byte or free. The file of prices has a ' +
+    'line for each route, such as "GET /quote/*: 250 msat". The proxy runs until Ctrl-C.',
+  example,
+  args: [],
+  options: [
+    new Option('--to <url>', 'The server that answers, which clients must not be able to reach by themselves'),
+    new Option('--price <price>', 'Price of the requests for which --prices names none'),
+    new Option('--prices <file>', 'File with prices by route, as YAML or JSON'),
+    new Option('--listen <host:port>', 'Where the proxy listens').default('127.0.0.1:8402'),
+    new Option('--behind-proxy [count]', 'A proxy in front ends TLS, and its X-Forwarded-For names the client'),
+    new Option('--credit <sat>', 'What one payment buys, if the client does not choose (default: one request)'),
+    new Option('--name <name>', 'Name of the shop in invoices and sales').default('proxy'),
+    new Option('--folder <path>', "Folder for the clients' credit (default: proxy in the data folder)"),
+  ],
+  async run({ options, json: asJson, dataDir, findNode, surroundings: { out, err } }) {
+    const given = options as unknown as Options;
+    const listen = listenAddressOf(given.listen);
+    const to = upstreamOf(given.to, listen);
+    const proxies = proxiesOf(given.behindProxy);
+    const table = await tableOf(given);
+    const { credit, name } = given;
+    const creditMsat =
+      credit === undefined
+        ? undefined
+        : flagged('--credit', () => readAmountMsat(credit, { unit: 'sat', isWholeSat: false }));
+    const [{ paywall }, { PaidProxy }, { priceText }, { createClient }] = await Promise.all([
+      import('../../paywall/paywall.ts'),
+      import('../../paywall/proxy/proxy.ts'),
+      import('../../paywall/proxy/price-text.ts'),
+      import('../../api/client.ts'),
+    ]);
+    const node = await findNode();
+    const { all, token } = await createClient(node).showtoken({});
+    if (!all && token?.can.includes('invoice') !== true) {
+      const hint = 'make one with `runnel token create --can invoice,refund`';
+      throw new NotDoneError(exitStatus.unauthorized, 'forbidden', 'the token may make no invoices', hint);
+    }
+    const warn = (message: string): void => err(`runnel: ${harmless(message)}\n`);
+    const folder = resolve(given.folder ?? join(dataDir, 'proxy'));
+    const pay = paywall({
+      node: node.url,
+      token: node.token,
+      ...(node.fingerprint !== undefined && { fingerprint: node.fingerprint }),
+      ...(creditMsat !== undefined && { creditMsat }),
+      folder,
+      name,
+      behindProxy: proxies,
+      onProblem: ({ message }) => warn(message),
+    });
+    try {
+      const proxy = new PaidProxy({ pay, to, table, proxies, onProblem: warn });
+      await once(proxy.server.listen(listen.port, listen.host), 'listening').catch(({ message }: Error) => {
+        const hint = 'name another address or port with --listen';
+        throw new NotDoneError(exitStatus.failed, 'cannot_listen', `the proxy cannot listen: ${message}`, hint);
+      });
+      const end = endSignal({
+        onReload: () => warn('the prices are read at the start only: start the proxy again to change them'),
+        onImpatience: () => process.exit(exitStatus.failed),
+      });
+      const url = `http://${toHostPort({ ...listen, port: (proxy.server.address() as AddressInfo).port })}`;
+      const prices = table.rules.map(({ method, path, price }) => ({
+        route: method === undefined ? path : `${method} ${path}`,
+        price: priceText(price),
+      }));
+      out(`${asJson ? json({ url, to: to.origin, folder, prices }) : startText(url, to, folder, prices)}\n`);
+      if (proxies === 0 && !THIS_MACHINE.test(listen.host)) {
+        warn('other machines can pay only over TLS: put a proxy that ends it in front, and add --behind-proxy');
+      }
+      await once(end, 'abort');
+      await proxy.stop();
+    } finally {
+      await pay.close();
+    }
+  },
+};
+
+function startText(url: string, to: URL, folder: string, prices: readonly { route: string; price: string }[]): string {
+  const width = Math.max(...prices.map(({ route }) => route.length));
+  return [
+    `Selling ${to.origin} at ${url}`,
+    ...prices.map(({ route, price }) => `  ${route.padEnd(width)}  ${price}`),
+    `The clients' credit is kept in ${folder}. Ctrl-C ends the proxy.`,
+  ]
+    .map(harmless)
+    .join('\n');
+}
+
+function listenAddressOf(text: string): NodeAddress {
+  const word = pastedWord(text);
+  const address = fromHostPort(word.replace(/^:?(?=\d+$)/, '127.0.0.1:'));
+  if (address !== undefined) return address;
+  throw new UsageError(`--listen: expected a port, or host:port such as 0.0.0.0:8402, got ${text}`, example);
+}
+
+function upstreamOf(text: string | undefined, listen: NodeAddress): URL {
+  const word = pastedWord(text ?? '').replace(/^:?(?=\d+$)/, '127.0.0.1:');
+  const whole = word.includes('://') ? word : `http://${word}`;
+  const url = URL.canParse(whole) ? new URL(whole) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol) || url.href !== `${url.origin}/`) {
+    // What was given may hold a password.
+    const got = text === undefined ? 'none' : 'something else';
+    throw new UsageError(`--to: expected the server's address without a path or a password, got ${got}`, example);
+  }
+  const isHere = THIS_MACHINE.test(url.hostname) && (THIS_MACHINE.test(listen.host) || /^[0.:]+$/.test(listen.host));
+  if (isHere && Number(url.port || 80) === listen.port) {
+    throw new UsageError('--to names the port of the proxy itself: choose another one with --listen', example);
+  }
+  return url;
+}
+
+function proxiesOf(given: Options['behindProxy']): number {
+  if (typeof given !== 'string') return given === true ? 1 : 0;
+  if (/^\d$/.test(given)) return Number(given);
+  throw new UsageError(`--behind-proxy: expected nothing or the number of proxies, got ${given}`, example);
+}
+
+/** No route is free by an oversight: the flag or the file must say what all others cost. */
+async function tableOf({ price, prices }: Options): Promise<PriceTable> {
+  const [{ isForAll, PriceTable, readRules, ruleOf }, { readPrice }] = await Promise.all([
+    import('../../paywall/proxy/price-table.ts'),
+    import('../../paywall/proxy/price-text.ts'),
+  ]);
+  const rules = prices === undefined ? [] : await readRules(prices);
+  if (rules.some(isForAll)) {
+    if (price === undefined) return new PriceTable(rules);
+    throw new UsageError(`both --price and the line /* of ${prices} price all other routes: remove one`, example);
+  }
+  if (price !== undefined)
+    return new PriceTable([
+      ...rules,
+      ruleOf(
+        '/*',
+        flagged('--price', () => readPrice(price)),
+      ),
+    ]);
+  if (prices === undefined) throw new UsageError('expected --price or --prices, got neither', example);
+  throw new UsageError(
+    `${prices} does not say what other routes cost: add --price, or a line such as "/*: free"`,
+    example,
+  );
+}
+
+/** Reads a flag's value, and names the flag if it is wrong. */
+function flagged<T>(flag: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof InputError ? new UsageError(`${flag}: ${error.message}`, example) : error;
+  }
+}
