@@ -50,6 +50,41 @@ export interface NodeStream {
   readonly purse: string;
 }
 
+/** The most that may be paid in any 24 hours. */
+export interface DayLimits {
+  readonly perDayMsat: Msat;
+  readonly perHostDayMsat: Msat;
+}
+
+/** How far a program has come in a stream channel. */
+export interface Standing {
+  readonly totalMsat: Msat;
+  readonly spentMsat: Msat;
+  /** What the server has taken without serving anything for it. */
+  readonly unservedMsat: Msat;
+}
+
+/** A program may sign from an allowance for this long after it has first asked for it. */
+export const ALLOWANCE_MS = 600_000;
+
+/** How a node is asked for a part of the day's budget, which is then paid through a stream channel. */
+export interface AllowanceInput extends DayLimits {
+  readonly id: string;
+  readonly url: string;
+  /** What the allowance is to have in all, as far as the limits allow. */
+  readonly amountMsat: Msat;
+  /** The call fails if they allow less. */
+  readonly leastMsat: Msat;
+  readonly channel?: string;
+  readonly standing?: Standing;
+}
+
+export interface Allowed {
+  readonly amountMsat: Msat;
+  /** How far the programs with the same token have come in the channel. */
+  readonly standing?: Standing | undefined;
+}
+
 /** How a node is asked to lock coins for a server. */
 export interface FundInput {
   readonly payee: string;
@@ -57,6 +92,8 @@ export interface FundInput {
   readonly payeeSalt: string;
   readonly blocks: number;
   readonly capacitySat: Sat;
+  /** The fees of the channel count against these. */
+  readonly limits?: { readonly [Name in keyof DayLimits]?: Msat | undefined } | undefined;
 }
 
 /** The methods of the API that a payer calls. The client of `runnel/client` has them all. */
@@ -95,6 +132,8 @@ export interface PayerNode {
     signal?: AbortSignal,
   ): Promise<{ readonly stream?: NodeStream | undefined }>;
   fundstream?(input: FundInput, signal?: AbortSignal): Promise<NodeStream>;
+  /** Without this one, the program counts by itself what it pays through stream channels. */
+  allowance?(input: AllowanceInput, signal?: AbortSignal): Promise<Allowed>;
 }
 
 /** Makes the calls to the node at an address. They reject as those of `runnel/client` do. */
@@ -142,6 +181,7 @@ export function connectNode(url: string, token: string): PayerNode {
     invoices: (input, signal) => call('GET', `/v1/invoices?${queryOf(input)}`, undefined, signal),
     findstream: (input, signal) => call('GET', `/v1/streams/find?${queryOf(input)}`, undefined, signal),
     fundstream: (input, signal) => call('POST', '/v1/streams/fund', input, signal),
+    allowance: (input, signal) => call('POST', '/v1/allowances', input, signal),
   };
 }
 

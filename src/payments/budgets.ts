@@ -1,10 +1,11 @@
-import type { Msat } from '../../protocols/units.ts';
+import { minOf, type Msat } from '../../protocols/units.ts';
 import { formatMsat } from '../amounts.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { TokenStore } from '../tokens/token-store.ts';
 import { periodsMs, type Budget, type Token } from '../tokens/token.ts';
+import type { AllowanceRecord } from '../trade/allowances.ts';
 import { placeOf } from '../trade/place.ts';
-import type { Purchases, PurchaseTerms } from '../trade/purchases.ts';
+import type { Buyer, Purchases, PurchaseTerms } from '../trade/purchases.ts';
 import { PaymentError } from './errors.ts';
 import type { LivePayment } from './live-payment.ts';
 import type { PaymentStore, StoredPayment } from './payment-store.ts';
@@ -32,9 +33,12 @@ export function costOf({ state, data, search }: Pick<StoredPayment, 'state' | 'd
     .reduce((sum, { route }) => sum + (circular ? route.totalFeeMsat : route.totalAmountMsat), 0n);
 }
 
+/** A payer sets these limits for itself. */
+export type DayLimits = Pick<PurchaseTerms, 'perDayMsat' | 'perHostDayMsat'>;
+
 export interface BudgetsOptions {
   readonly tokens: Pick<TokenStore, 'valid'>;
-  readonly purchases: Pick<Purchases, 'buyerOf' | 'chargedSince'>;
+  readonly purchases: Pick<Purchases, 'buyerOf' | 'chargedSince' | 'allowances'>;
   readonly store: Pick<PaymentStore, 'charges'>;
   /** The payments in flight, and those that have ended in the present turn. */
   readonly live: () => Iterable<LivePayment>;
@@ -73,23 +77,44 @@ export class Budgets {
    * Throws `PaymentError` `budget_exceeded` if the purchase may cost more than its payer allows for a day. A purchase
    * counts as a payment does against the budget of a token, so no 24 hours have more purchases than allowed.
    */
-  checkPurchase(payment: LivePayment, { url, perDayMsat, perHostDayMsat }: PurchaseTerms): void {
-    const { host } = placeOf(url);
+  checkPurchase(payment: LivePayment, terms: PurchaseTerms): void {
     const neededMsat = liveCharge(payment);
+    this.#take({ tokenId: payment.tokenId, ...placeOf(terms.url) }, terms, 'the purchase', neededMsat, neededMsat);
+  }
+
+  /**
+   * Sets an allowance to its amount, or to as much as the payer's limits of a day leave, and returns what it has then.
+   * Throws `PaymentError` `budget_exceeded` if that would be less than `leastMsat`.
+   */
+  allow(wanted: AllowanceRecord, leastMsat: Msat, limits: DayLimits): Msat {
+    const { purchases, clock } = this.#options;
+    purchases.allowances.forget(clock.now() - periodsMs.day);
+    const hadMsat = purchases.allowances.amountOf(wanted.tokenId, wanted.id);
+    const what = 'the use of the stream channel';
+    const amountMsat = hadMsat + this.#take(wanted, limits, what, leastMsat - hadMsat, wanted.amountMsat - hadMsat);
+    purchases.allowances.set({ ...wanted, amountMsat }, clock.now());
+    return amountMsat;
+  }
+
+  /** Returns as much of `wantedMsat` as the limits of a day leave. Throws if they leave less than `neededMsat`. */
+  #take({ tokenId, host }: Buyer, limits: DayLimits, what: string, neededMsat: Msat, wantedMsat: Msat): Msat {
+    let takenMsat = wantedMsat;
     for (const [limitMsat, only] of [
-      [perDayMsat, undefined],
-      [perHostDayMsat, host],
+      [limits.perDayMsat, undefined],
+      [limits.perHostDayMsat, host],
     ] as const) {
       if (limitMsat === undefined) continue;
-      const leftMsat = limitMsat - this.#boughtMsat(payment.tokenId, only);
-      if (neededMsat <= leftMsat) continue;
+      const leftMsat = limitMsat - this.#boughtMsat(tokenId, only);
+      takenMsat = minOf(takenMsat, atLeast0(leftMsat));
+      if (neededMsat <= atLeast0(leftMsat)) continue;
       throw new PaymentError(
         'budget_exceeded',
-        `the purchase may cost up to ${formatMsat(neededMsat)} sat with its fee, and of the payer's ` +
+        `${what} may cost up to ${formatMsat(neededMsat)} sat with its fee, and of the payer's ` +
           `${formatMsat(limitMsat)} sat a day for ${only ?? 'all hosts'}, ${formatMsat(atLeast0(leftMsat))} sat are left`,
         { ...(only !== undefined && { host: only }), neededMsat, leftMsat },
       );
     }
+    return takenMsat;
   }
 
   /** Returns what counts against the budget now. */
@@ -116,10 +141,12 @@ export class Budgets {
     );
   }
 
-  /** Returns what the purchases of a token have cost within the last day, at one host only if it is given. */
+  /** Returns what the purchases and allowances of a token have cost within the last day, at one host only if it is given. */
   #boughtMsat(tokenId: number | undefined, host: string | undefined): Msat {
     const { purchases, live, clock } = this.#options;
-    let boughtMsat = purchases.chargedSince(tokenId, clock.now() - periodsMs.day, host);
+    const sinceMs = clock.now() - periodsMs.day;
+    let boughtMsat =
+      purchases.chargedSince(tokenId, sinceMs, host) + purchases.allowances.since(tokenId, sinceMs, host);
     for (const payment of live()) {
       const buyer = purchases.buyerOf(payment);
       if (buyer === undefined || buyer.tokenId !== tokenId) continue;

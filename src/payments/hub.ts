@@ -7,7 +7,9 @@ import type { PaymentsEvent, Turn, TurnParticipant } from '../runtime/turn.ts';
 import type { Tip } from '../tips/tip-store.ts';
 import type { TipRequest } from '../tips/tips.ts';
 import type { Token } from '../tokens/token.ts';
+import type { AllowanceRecord } from '../trade/allowances.ts';
 import { Purchases } from '../trade/purchases.ts';
+import type { DayLimits } from './budgets.ts';
 import type { PaymentsDesk } from './desk.ts';
 import { PaymentError, stillInFlight } from './errors.ts';
 import type { KeepTerms, KeptHtlcs } from './htlc-keeper.ts';
@@ -274,6 +276,11 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   /** Throws `PaymentError` or `TokenError` if a token may not lock so much in a stream channel now. */
   checkLock(tokenId: number, neededMsat: Msat): void {
     this.#actors.payments.budgets.checkLock(tokenId, neededMsat);
+  }
+
+  /** Sets an allowance within a payer's limits of a day, and returns its amount. Throws `PaymentError`. */
+  allow(wanted: AllowanceRecord, leastMsat: Msat, limits: DayLimits): Msat {
+    return this.#actors.payments.budgets.allow(wanted, leastMsat, limits);
   }
 
   /** Makes the node keep received HTLCs on these terms. Only a node of a test mesh may be asked. */

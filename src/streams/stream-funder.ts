@@ -27,6 +27,8 @@ export interface StreamRequest {
   readonly capacitySat: Sat;
   readonly feeratePerKw: number | undefined;
   readonly tokenId: number | undefined;
+  /** Hears the fee and feerate of the funding before anything is locked, and throws to prevent that. */
+  readonly onFee?: ((feeSat: Sat, feeratePerKw: number) => void) | undefined;
 }
 
 export interface StreamFunderOptions {
@@ -108,7 +110,7 @@ export class StreamFunder {
   }
 
   /** Must be called within a turn. */
-  #build({ payee, payeeKey, blocks, capacitySat, tokenId }: StreamRequest, feeratePerKw: number): Funded {
+  #build({ payee, payeeKey, blocks, capacitySat, tokenId, onFee }: StreamRequest, feeratePerKw: number): Funded {
     const { streams, channels, signer, wallet, blockHeight, checkLock } = this.#options;
     const { minCapacitySat, mostBlocks } = streams.steps.margins;
     if (capacitySat < minCapacitySat)
@@ -131,6 +133,7 @@ export class StreamFunder {
     });
     try {
       if (tokenId !== undefined) checkLock(tokenId, toMsat(capacitySat + funded.feeSat));
+      onFee?.(funded.feeSat, feeratePerKw);
     } catch (error) {
       wallet.release(funded.reference);
       throw error;

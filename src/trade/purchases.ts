@@ -6,6 +6,7 @@ import type { LivePayment } from '../payments/live-payment.ts';
 import type { StoredPayment } from '../payments/payment-store.ts';
 import type { Page, PaymentStatus } from '../payments/records.ts';
 import type { Database } from '../storage/database.ts';
+import { Allowances } from './allowances.ts';
 import { placeOf } from './place.ts';
 import { tradeMigrations } from './schema.ts';
 import { readDays, readSums, type PageOfSums } from './sums.ts';
@@ -104,6 +105,7 @@ const SUMS = `COUNT(*) AS purchases, SUM(amount_msat) AS amount_msat, SUM(charge
  * payer that starts again finds all that it paid for.
  */
 export class Purchases {
+  readonly allowances: Allowances;
   readonly #database: Database;
   /** The purchases that began in this turn and are not on disk yet, by payment hash. */
   readonly #begun = new Map<string, Buyer & Pick<PurchaseTerms, 'url' | 'challenge'>>();
@@ -113,6 +115,7 @@ export class Purchases {
   constructor(database: Database) {
     this.#database = database;
     database.migrate('trade', tradeMigrations);
+    this.allowances = new Allowances(database);
   }
 
   /** Notes what a payment that begins is for. */

@@ -92,4 +92,24 @@ export const tradeMigrations: readonly Migration[] = [
       END;
     `,
   },
+  {
+    name: 'allowances for stream channels',
+    sql: `
+      -- These rows are deleted once they count against no budget.
+      CREATE TABLE allowances (
+        token_id INTEGER NOT NULL,
+        id TEXT NOT NULL,
+        host TEXT NOT NULL,
+        channel TEXT,
+        amount_msat INTEGER NOT NULL,
+        until_ms INTEGER NOT NULL,
+        -- How far the program has come in the channel, if it has said so.
+        total_msat INTEGER,
+        spent_msat INTEGER,
+        unserved_msat INTEGER,
+        UNIQUE (token_id, id)
+      ) STRICT;
+      CREATE INDEX allowances_by_time ON allowances (until_ms);
+    `,
+  },
 ];

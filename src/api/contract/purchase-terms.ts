@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { msat } from '../fields.ts';
 
-const url = z
+export const url = z
   .string()
   .max(8_192, { error: 'expected at most 8,192 characters' })
   .refine((text) => /^https?:/i.test(text) && URL.canParse(text), {
@@ -15,6 +15,16 @@ export const challenge = z
   // SQLite would cut the text off there.
   .regex(/^[^\0]*$/, { error: 'expected a text without NUL' });
 
+/** A payer sets these limits for itself. They count its purchases and its allowances together. */
+export const dayLimits = {
+  perDayMsat: msat.optional().meta({
+    description: 'Most that all purchases with this token may cost in any 24 hours, fees included',
+  }),
+  perHostDayMsat: msat.optional().meta({
+    description: 'Most that its purchases from this host may cost in any 24 hours, fees included',
+  }),
+};
+
 export const purchaseTerms = z
   .strictObject({
     url: url.meta({ description: 'What is bought. The node keeps origin and path, and not the query' }),
@@ -23,11 +33,6 @@ export const purchaseTerms = z
         'What the payer needs, with the preimage, to use what it pays for. The node keeps it as it is and does not ' +
         'read it',
     }),
-    perDayMsat: msat.optional().meta({
-      description: 'Most that all purchases with this token may cost in any 24 hours, fees included',
-    }),
-    perHostDayMsat: msat.optional().meta({
-      description: 'Most that its purchases from this host may cost in any 24 hours, fees included',
-    }),
+    ...dayLimits,
   })
   .meta({ id: 'PurchaseTerms' });

@@ -1,12 +1,12 @@
 /** Methods for what this node bought by HTTP: each purchase is a payment for a URL, and the credit that it gave. */
 import { z } from 'zod';
-import { count, msat, paymentHash, preimage, u32, unixSeconds } from '../fields.ts';
+import { count, msat, outpoint, paymentHash, preimage, u32, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method, methodForPrograms } from '../method.ts';
 import { HASH, PREIMAGE } from './examples.ts';
 import { day, history, pageEnd } from './lists.ts';
 import { paymentStatus, tokenId } from './payments.ts';
-import { challenge } from './purchase-terms.ts';
+import { challenge, dayLimits, url } from './purchase-terms.ts';
 
 /** A payer reports this about the credit that a payment gave it. */
 const usage = {
@@ -50,6 +50,14 @@ const purchaseSum = z
     ...usage,
   })
   .meta({ id: 'PurchaseSum', description: 'The purchases that succeeded and have the same host, URL or day' });
+
+const standing = z
+  .strictObject({
+    totalMsat: msat.meta({ description: 'Highest total that was signed' }),
+    spentMsat: msat.meta({ description: 'What the server has taken of it' }),
+    unservedMsat: msat.meta({ description: 'What it has taken without serving anything' }),
+  })
+  .meta({ id: 'StreamStanding', description: 'How far a program has come in a stream channel' });
 
 const examplePurchase = {
   paymentHash: HASH,
@@ -141,6 +149,35 @@ export const purchasesMethods = {
     example: {
       input: { paymentHash: HASH, requests: 12, spentMsat: '3000', leftMsat: '7000' },
       output: examplePurchase,
+    },
+  }),
+  allowance: methodForPrograms({
+    summary: 'Take a part of the limits of a day, to pay it through a stream channel',
+    description:
+      'The node does not see what a program signs, so the program takes an allowance first. It may sign for 10 minutes ' +
+      'from the first call, and the amount counts as a purchase until 24 hours after that. The amount is a total, so the ' +
+      'same call may be repeated, and a lower one gives back what was not signed.',
+    http: { method: 'POST', path: '/v1/allowances' },
+    needs: ['pay'],
+    input: z.strictObject({
+      id: z
+        .string()
+        .regex(/^[\w-]{1,64}$/, { error: 'expected 1 to 64 letters, digits or hyphens' })
+        .meta({ description: 'Name of the allowance, which the program chooses at random' }),
+      url: url.meta({ description: 'Address of the server. The node keeps the host' }),
+      amountMsat: msat.meta({ description: 'Amount that is wanted. It is granted as far as the limits allow' }),
+      leastMsat: msat.optional().meta({ description: 'The call fails if the limits allow less (default: 0)' }),
+      ...dayLimits,
+      channel: outpoint.optional().meta({ description: 'Stream channel that pays' }),
+      standing: standing.optional(),
+    }),
+    output: z.object({
+      amountMsat: msat.meta({ description: 'Amount that the allowance has now' }),
+      standing: standing.optional(),
+    }),
+    example: {
+      input: { id: 'a1', url: 'https://api.example/quote', amountMsat: '50000', perDayMsat: '1000000' },
+      output: { amountMsat: '50000' },
     },
   }),
 };

@@ -19,6 +19,7 @@ import {
 import { withIso } from '../iso-times.ts';
 import { method, methodForPrograms } from '../method.ts';
 import { BOB, FUNDING_TXID, OUTPOINT } from './examples.ts';
+import { dayLimits } from './purchase-terms.ts';
 import { shop } from './sales.ts';
 
 const publicKey = hex.length(66, { error: 'expected a public key of 66 hex digits' });
@@ -337,6 +338,9 @@ export const streamsMethods = {
       blocks: integer(1, 100_000).meta({ description: 'Blocks until the expiry' }),
       capacitySat: sat,
       feeratePerKw: feeratePerKw.optional(),
+      limits: z.strictObject(dayLimits).optional().meta({
+        description: 'Limits of a day, against which the fees of funding and refund count as an allowance',
+      }),
     }),
     output: stream.extend({ purse: z.string() }),
     example: {

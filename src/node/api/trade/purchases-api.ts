@@ -4,6 +4,7 @@ import { ApiError } from '../../../api/errors.ts';
 import { isAllowed } from '../../../api/rights.ts';
 import type { PaymentHub } from '../../../payments/hub.ts';
 import type { Token } from '../../../tokens/token.ts';
+import { placeOf } from '../../../trade/place.ts';
 import type { PurchaseRecord } from '../../../trade/purchases.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { purchaseEvent } from '../../payments/payment-events.ts';
@@ -13,12 +14,12 @@ type PurchaseView = Output<'updatepurchase'>;
 
 /** The parts of a node that these methods use. */
 export interface PurchasesApiParts {
-  readonly payments: Pick<PaymentHub, 'purchases'>;
+  readonly payments: Pick<PaymentHub, 'purchases' | 'allow'>;
   readonly options: Pick<NodeOptions, 'clock' | 'events'>;
 }
 
 /** The API's methods for what was bought by HTTP. */
-export function purchasesApi(node: PurchasesApiParts): Pick<NodeApi, 'purchases' | 'updatepurchase'> {
+export function purchasesApi(node: PurchasesApiParts): Pick<NodeApi, 'purchases' | 'updatepurchase' | 'allowance'> {
   const { purchases } = node.payments;
   const { clock, events } = node.options;
   const view = (purchase: PurchaseRecord, caller: Token | undefined): PurchaseView => {
@@ -63,6 +64,13 @@ export function purchasesApi(node: PurchasesApiParts): Pick<NodeApi, 'purchases'
       const purchase = purchases.get(hash) ?? before;
       events.publish(purchaseEvent(purchase, clock.now()));
       return view(purchase, caller);
+    },
+    allowance: async ({ url, leastMsat = 0n, perDayMsat, perHostDayMsat, ...rest }, caller) => {
+      const wanted = { ...rest, tokenId: caller?.id, host: placeOf(url).host };
+      const amountMsat = node.payments.allow(wanted, leastMsat, defined({ perDayMsat, perHostDayMsat }));
+      const standing =
+        rest.channel === undefined ? undefined : purchases.allowances.standingOf(caller?.id, rest.channel);
+      return { amountMsat, ...(standing && { standing }) };
     },
   };
 }

@@ -1,9 +1,11 @@
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { bytesOf, hexOf, txidOf } from '../../../../protocols/hex.ts';
 import { formatPurse } from '../../../../protocols/stream/purse.ts';
+import { toMsat, type Sat } from '../../../../protocols/units.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { formatStreamProof } from '../../../audit/stream-proof.ts';
+import type { PaymentHub } from '../../../payments/hub.ts';
 import { leftMsat } from '../../../streams/money.ts';
 import { isNodeId } from '../../../streams/peers/peer-link.ts';
 import type { PeerPayer } from '../../../streams/peers/peer-payer.ts';
@@ -12,8 +14,11 @@ import type { StreamFunder } from '../../../streams/stream-funder.ts';
 import type { StreamReports } from '../../../streams/stream-reports.ts';
 import type { PayerStream, Stream } from '../../../streams/stream.ts';
 import type { Streams } from '../../../streams/streams.ts';
+import { feeOf } from '../../../sweep/fee-policy.ts';
 import { outpointKey } from '../../../sweep/sweep.ts';
+import { placeOf } from '../../../trade/place.ts';
 import type { NodeOptions } from '../../node-options.ts';
+import { defined } from '../payments/payment-views.ts';
 import { findStream, type StreamRows } from './find-stream.ts';
 import { paywallView, refundView, streamView, type StreamViewParts } from './stream-views.ts';
 
@@ -32,6 +37,7 @@ type StreamMethods =
 export interface StreamsApiParts extends StreamViewParts, StreamRows {
   readonly streams: Pick<Streams, 'steps'>;
   readonly peerPayer: Pick<PeerPayer, 'close'>;
+  readonly payments: Pick<PaymentHub, 'allow'>;
   readonly streamFunder: Pick<StreamFunder, 'fund'>;
   readonly streamAccepter: Pick<StreamAccepter, 'accept'>;
   readonly streamReports: Pick<StreamReports, 'take' | 'close' | 'serverCloses'>;
@@ -39,6 +45,8 @@ export interface StreamsApiParts extends StreamViewParts, StreamRows {
 }
 
 const MAX_ENDED = 1_000;
+/** No transaction by which a payer takes its coins back by itself is heavier. */
+const REFUND_WEIGHT = 580;
 
 /** The API's methods for stream channels. */
 export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> {
@@ -109,13 +117,19 @@ export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> 
         streams: taken.map((stream) => paywallView(node, stream, shown.get(outpointKey(stream.terms.outpoint)))),
       };
     },
-    fundstream: async ({ payeeKey, payeeSalt, feeratePerKw, ...request }, caller) => {
+    fundstream: async ({ payeeKey, payeeSalt, feeratePerKw, limits, ...request }, caller) => {
+      const onFee = (feeSat: Sat, perKw: number): void => {
+        const amountMsat = toMsat(feeSat + feeOf(REFUND_WEIGHT, perKw));
+        const fees = { tokenId: caller?.id, id: `fees of ${payeeKey}`, host: placeOf(request.payee).host, amountMsat };
+        node.payments.allow(fees, amountMsat, defined({ ...limits }));
+      };
       const funded = await node.streamFunder.fund({
         ...request,
         payeeKey: bytesOf(payeeKey),
         payeeSalt: bytesOf(payeeSalt),
         feeratePerKw,
         tokenId: caller?.id,
+        onFee: limits === undefined || isNodeId(request.payee) ? undefined : onFee,
       });
       return { ...streamView(node, funded), purse: purseOf(node, funded) };
     },
