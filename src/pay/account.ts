@@ -2,23 +2,21 @@ import type { Msat } from '../../protocols/units.ts';
 import { Asking } from './asking.ts';
 import { showPayment } from './credentials.ts';
 import { CreditBooks } from './credit-books.ts';
-import type { Credit, Purchase } from './credit.ts';
 import { Credits } from './credits.ts';
 import { earlierPurchases } from './earlier-purchases.ts';
 import type { Offer, Price } from './offer.ts';
 import { refundCredit } from './refund.ts';
+import { routeOf, type RepeatableRequest } from './request.ts';
 import { refusedBy } from './settle.ts';
 import { Share } from './share.ts';
-import type { Terms } from './terms.ts';
+import type { Limits, Terms } from './terms.ts';
 import { Till } from './till.ts';
 import { until } from './until.ts';
 import type { UsageReports } from './usage-reports.ts';
 
 /** What must be known of a request that needs credit. */
 export interface Need {
-  readonly route: string;
-  readonly url: string;
-  readonly signal: AbortSignal | undefined;
+  readonly request: RepeatableRequest;
   /** Returns what is to be paid, for which the server may have to be asked again. Throws what forbids the payment. */
   readonly choose: (offer: Offer) => Promise<Offer>;
 }
@@ -38,7 +36,7 @@ export class Account {
     this.#origin = new URL(origin);
     this.#terms = terms;
     this.#reports = reports;
-    this.#credits = new Credits(terms.perRequestMsat);
+    this.#credits = new Credits();
     this.#till = new Till({
       host: this.#origin.host,
       terms,
@@ -75,28 +73,30 @@ export class Account {
    * Returns a share of a credit for a request before the server says its price, or undefined if it is better sent without.
    * A credit that nobody uses is shown even if it is too small: the server then lets the next payment top it up.
    */
-  async tryCredit(route: string, signal: AbortSignal | undefined): Promise<Share | undefined> {
+  async tryCredit(route: string, signal: AbortSignal | undefined, limits: Limits): Promise<Share | undefined> {
     // If the route is known to cost something, what is being bought now is better than another price.
     if (this.#credits.hasPrice(route) && this.#credits.affording(route, this.#credits.entryMsat(route)) === undefined) {
       await until(this.#till.idle(), signal);
     }
     const priceMsat = this.#credits.entryMsat(route);
-    if (this.#till.isClosed || priceMsat > this.#terms.perRequestMsat) return undefined;
+    if (this.#till.isClosed) return undefined;
     const credit =
       this.#credits.affording(route, priceMsat) ??
       this.#credits.all.findLast(({ kind, reservedMsat }) => kind === 'counted' && reservedMsat === 0n);
-    return credit !== undefined && this.#credits.isLimited(route, credit) ? new Share(credit, priceMsat) : undefined;
+    return credit !== undefined && this.#credits.isLimited(route, credit, limits)
+      ? new Share(credit, priceMsat)
+      : undefined;
   }
 
   /**
    * Finds credit for a request that the server told no price, since it was asked too often. Resolves with undefined if
    * nothing was bought from it, or not enough.
    */
-  async joinOthers(route: string, signal: AbortSignal | undefined): Promise<Share | undefined> {
+  async joinOthers(route: string, signal: AbortSignal | undefined, limits: Limits): Promise<Share | undefined> {
     for (;;) {
       await until(this.#till.idle(), signal);
       const credit = this.#till.isClosed ? undefined : this.#credits.affording(route, this.#credits.entryMsat(route));
-      if (credit !== undefined && this.#credits.isLimited(route, credit))
+      if (credit !== undefined && this.#credits.isLimited(route, credit, limits))
         return new Share(credit, this.#credits.entryMsat(route));
       const others = this.asking.next();
       if (others === undefined) return undefined;
@@ -109,7 +109,8 @@ export class Account {
    * use what it bought. Rejects with `PayError`, or with the signal's reason.
    */
   async afford(offer: Offer, need: Need): Promise<Share> {
-    const { route, signal } = need;
+    const route = routeOf(need.request);
+    const { signal } = need.request;
     const priceMsat = offer.price?.entryMsat ?? 0n;
     this.notePrice(route, offer.price);
     for (;;) {
@@ -127,7 +128,11 @@ export class Account {
    * Pays more into a credit while an answer uses it, and resolves with the amount. `ask` returns what the server wants
    * to be paid.
    */
-  async topUp(shown: Purchase, credit: Credit, ask: () => Promise<Offer | undefined>): Promise<Msat> {
+  async topUp(
+    { shown, credit }: Share,
+    request: RepeatableRequest,
+    ask: () => Promise<Offer | undefined>,
+  ): Promise<Msat> {
     this.#till.expectOpen();
     const others = this.#till.waitForOthers(undefined);
     // What another payment bought may be enough.
@@ -136,10 +141,11 @@ export class Account {
       const offer = await ask();
       if (offer?.keys.session === undefined) return 0n;
       const topUp = { challenge: offer.keys.session, sessionId: shown.paymentHash };
-      const order = { ...offer, creditId: credit.id, keys: { session: shown.keys.session, topUp }, url: shown.url };
+      const keys = { session: shown.keys.session, topUp };
+      const order = { ...offer, creditId: credit.id, keys, url: request.url.href, request };
       const preimage = await this.#till.settle(order);
       this.#credits.add(order, preimage);
-      await showPayment({ ...order, preimage }, this.#terms);
+      await showPayment({ ...order, preimage, isUnderWay: true }, this.#terms);
       return order.amountMsat;
     }, undefined);
   }
@@ -156,11 +162,12 @@ export class Account {
     return refundedMsat;
   }
 
-  #buy(offer: Offer, { choose, url, signal }: Need): Promise<Share> {
+  #buy(offer: Offer, { choose, request }: Need): Promise<Share> {
+    const { signal } = request;
     return this.#till.pay(
       async () => {
         const chosen = await choose(offer);
-        const order = { ...chosen, url };
+        const order = { ...chosen, url: request.url.href, request };
         const credit = this.#credits.add(order, await this.#till.settle(order));
         const share = new Share(credit, chosen.price?.entryMsat ?? 0n, chosen, order);
         // The caller has gone, and what the payment bought is for others.

@@ -9,6 +9,7 @@ import {
   type Receipt,
 } from '../../protocols/http402/payment-scheme.ts';
 import type { Purchase } from './credit.ts';
+import { plain, UNCACHED, type RepeatableRequest } from './request.ts';
 import type { Terms } from './terms.ts';
 
 /** Writes the `Authorization` that a payment gives. */
@@ -33,30 +34,48 @@ export function receiptOf({ headers }: Response): Receipt | undefined {
 
 const WAITS_MS = [0, 250, 1_000];
 
+/** Where a credential is shown. */
+export interface Place {
+  readonly url: string;
+  /**
+   * A request that has reached the paywall there. Only its like is sure to do so again: a route may take one method, and
+   * check a key or a body first.
+   */
+  readonly request?: RepeatableRequest | undefined;
+  /** True if the paywall is known to stand before the request now. Otherwise HEAD is tried first, which changes nothing. */
+  readonly isUnderWay?: boolean | undefined;
+  /** Without a request, this is tried if the route takes no HEAD. */
+  readonly method?: string | undefined;
+}
+
 /**
- * Sends a credential to a paid address without asking for anything there. That costs nothing, so it is repeated if the
- * answer is lost. Rejects if none comes in time.
+ * Sends a credential that asks for nothing to a paid address. The paywall answers it, and no handler runs. That costs
+ * nothing, so it is repeated if the answer is lost. Rejects if none comes in time.
  */
 export async function show(
-  url: string,
+  { url, request, isUnderWay = false, method = 'POST' }: Place,
   authorization: () => string,
   { fetch, timeoutMs }: Pick<Terms, 'fetch' | 'timeoutMs'>,
 ): Promise<Response> {
   const signal = AbortSignal.timeout(timeoutMs);
-  let method = 'HEAD';
+  let isHead = !isUnderWay;
+  const send = (): Promise<Response> => {
+    const headers = { authorization: authorization() };
+    const [address, init] =
+      isHead || request === undefined ? [url, { method: isHead ? 'HEAD' : method, headers }] : plain(request, headers);
+    // The answer is not what the caller has asked for.
+    return fetch(address, { ...init, ...UNCACHED, integrity: '', redirect: 'error', signal });
+  };
   let lastError: unknown;
   for (const waitMs of WAITS_MS) {
     await new Promise((resolve) => setTimeout(resolve, waitMs));
     try {
-      const send = (): Promise<Response> =>
-        fetch(url, { method, headers: { authorization: authorization() }, redirect: 'error', signal });
       let response = await send();
-      if (response.status === 404 || response.status === 405) {
-        // The route takes nothing but POST.
-        method = 'POST';
+      if (isHead && !isOfPaywall(response) && (request !== undefined || response.status < 500)) {
+        isHead = false;
         response = await send();
       }
-      if (response.status < 500 || response.status === 501) return response;
+      if (response.status !== 429 && (response.status < 500 || response.status === 501)) return response;
       void response.body?.cancel();
       lastError = unexpected(response);
     } catch (error) {
@@ -67,6 +86,8 @@ export async function show(
   throw lastError;
 }
 
+const isOfPaywall = ({ status, headers }: Response): boolean => status === 402 || headers.has('payment-receipt');
+
 const unexpected = ({ status }: Response): Error => new Error(`it answered with status ${status}`);
 
 /**
@@ -74,13 +95,13 @@ const unexpected = ({ status }: Response): Error => new Error(`it answered with 
  * Rejects if the server does not do it in time.
  */
 async function act(
-  url: string,
+  place: Place,
   challenge: PaymentChallenge | undefined,
   payload: SessionPayload,
   terms: Pick<Terms, 'fetch' | 'timeoutMs'>,
 ): Promise<Receipt> {
   if (challenge === undefined) throw new Error('the server keeps no credit');
-  const response = await show(url, () => formatPaymentCredential({ challenge, payload }), terms);
+  const response = await show(place, () => formatPaymentCredential({ challenge, payload }), terms);
   void response.body?.cancel();
   if (!response.ok) throw unexpected(response);
   return parseReceipt(response.headers.get('payment-receipt') ?? '');
@@ -91,20 +112,20 @@ async function act(
  * the same, except for a payment into a credit that another one began.
  */
 export function showPayment(
-  { url, keys, paymentHash, preimage }: Pick<Purchase, 'url' | 'keys' | 'paymentHash' | 'preimage'>,
+  { keys, paymentHash, preimage, ...place }: Place & Pick<Purchase, 'keys' | 'paymentHash' | 'preimage'>,
   terms: Terms,
 ): Promise<Receipt> {
   const { session, topUp } = keys;
   return topUp === undefined
-    ? act(url, session, { action: 'balance', sessionId: paymentHash, preimage }, terms)
-    : act(url, topUp.challenge, { action: 'topUp', sessionId: topUp.sessionId, topUpPreimage: preimage }, terms);
+    ? act(place, session, { action: 'balance', sessionId: paymentHash, preimage }, terms)
+    : act(place, topUp.challenge, { action: 'topUp', sessionId: topUp.sessionId, topUpPreimage: preimage }, terms);
 }
 
 /** Closes the credit of a payment. The server pays what is left to the invoice. */
 export function closeCredit(
-  { url, keys, paymentHash, preimage }: Purchase,
+  { keys, paymentHash, preimage, ...place }: Purchase,
   returnInvoice: string,
   terms: Terms,
 ): Promise<Receipt> {
-  return act(url, keys.session, { action: 'close', sessionId: paymentHash, preimage, returnInvoice }, terms);
+  return act(place, keys.session, { action: 'close', sessionId: paymentHash, preimage, returnInvoice }, terms);
 }

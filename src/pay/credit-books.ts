@@ -1,14 +1,15 @@
 import type { Receipt } from '../../protocols/http402/payment-scheme.ts';
-import { maxOf, type Msat } from '../../protocols/units.ts';
+import { maxOf, minOf, type Msat } from '../../protocols/units.ts';
 import { formatMsat } from '../amounts.ts';
 import { showPayment } from './credentials.ts';
-import type { Credit, Purchase } from './credit.ts';
+import type { Credit } from './credit.ts';
 import type { Credits } from './credits.ts';
 import { PayError } from './errors.ts';
 import type { Offer } from './offer.ts';
 import type { Payment } from './payment.ts';
+import type { RepeatableRequest } from './request.ts';
 import type { Share } from './share.ts';
-import type { Terms } from './terms.ts';
+import type { Limits, Terms } from './terms.ts';
 import type { Till } from './till.ts';
 import type { UsageReports } from './usage-reports.ts';
 
@@ -86,6 +87,26 @@ export class CreditBooks {
     throw new PayError('overcharged', message, { hint, payment: paid, response });
   }
 
+  /**
+   * Takes note that a request was redirected, and says what that cost. Nobody has seen the receipt, so it is the known
+   * price. `seen` is the receipt of the last address, whose `leftMsat` shows an unknown price.
+   */
+  redirected(share: Share, route: string, seen: Receipt | undefined): Payment {
+    const { terms, reports, credits } = this.#options;
+    const { credit, shown, paid, reservedMsat } = share;
+    const price = credits.priceOf(route);
+    let spentMsat = price?.per === 'request' ? reservedMsat : 0n;
+    // Other requests under way may have been charged already, or not yet.
+    if (seen?.leftMsat !== undefined && credit.reservedMsat === reservedMsat) {
+      const goneMsat = credit.leftMsat - BigInt(seen.leftMsat) - BigInt(seen.spentMsat ?? 0);
+      spentMsat = minOf(maxOf(goneMsat, 0n), price?.entryMsat ?? terms.perRequestMsat);
+    }
+    reports.add(credit.served(route, shown, spentMsat));
+    share.release();
+    const leftMsat = credit.kind === 'counted' ? credit.leftMsat : undefined;
+    return { msat: spentMsat, leftMsat, paidMsat: paid?.amountMsat ?? 0n, paymentHash: shown.paymentHash };
+  }
+
   /** Takes note that an answer begins whose cost is told to `spend` while it flows. */
   begins(share: Share, route: string): void {
     this.#options.reports.add(share.credit.served(route, share.shown, 0n));
@@ -101,13 +122,13 @@ export class CreditBooks {
    * Asks the server what is left after an answer whose cost could only be estimated here. Resolves with what it took
    * beside the estimate, which may be negative. The estimate stays if the answer would have cost more than it may.
    */
-  correct(credit: Credit, shown: Purchase, estimatedMsat: Msat): Promise<Msat> {
+  correct({ credit, shown }: Share, request: RepeatableRequest, estimatedMsat: Msat, limits: Limits): Promise<Msat> {
     const { terms, reports } = this.#options;
-    const corrected = showPayment(shown, terms).then(({ leftMsat }) => {
+    const corrected = showPayment({ ...shown, request, isUnderWay: true }, terms).then(({ leftMsat }) => {
       // Requests under way may have been charged already, or not yet.
       if (leftMsat === undefined || credit.reservedMsat > 0n) return 0n;
       const beforeMsat = credit.leftMsat;
-      if (estimatedMsat + beforeMsat - BigInt(leftMsat) > terms.perRequestMsat) return 0n;
+      if (estimatedMsat + beforeMsat - BigInt(leftMsat) > limits.perRequestMsat) return 0n;
       reports.add(credit.setLeft(BigInt(leftMsat)));
       return beforeMsat - credit.leftMsat;
     });

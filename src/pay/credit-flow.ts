@@ -53,7 +53,7 @@ export class CreditFlow implements Flow {
 
   async pay(amountMsat: Msat): Promise<Msat> {
     const { account, request, share, terms } = this.#options;
-    const paidMsat = await account.topUp(share.shown, share.credit, async () => {
+    const paidMsat = await account.topUp(share, request, async () => {
       const offer = await askPrice(request, terms, amountMsat);
       return offer && affordable(request, offer, toMsat(toSatCeil(amountMsat)));
     });
@@ -62,7 +62,7 @@ export class CreditFlow implements Flow {
   }
 
   end(spentMsat: Msat): Promise<Msat> {
-    const { account, share } = this.#options;
-    return account.books.correct(share.credit, share.shown, spentMsat);
+    const { account, request, share, terms } = this.#options;
+    return account.books.correct(share, request, spentMsat, terms);
   }
 }

@@ -1,10 +1,10 @@
 import { maxOf, minOf, sumOf, type Msat } from '../../protocols/units.ts';
+import type { Place } from './credentials.ts';
 import { keepsCredit, type Keys } from './offer.ts';
 
 /** One payment to a server, and what is left of it. */
-export interface Purchase {
+export interface Purchase extends Place {
   readonly keys: Keys;
-  readonly url: string;
   readonly paymentHash: string;
   readonly preimage: string;
   readonly amountMsat: Msat;
@@ -85,7 +85,8 @@ export class Credit {
 
   /** The server takes the credit for this route no more. Returns the purchases that this changes. */
   refused(route: string, isShort: boolean): readonly Purchase[] {
-    const isUsedUp = isShort || this.#routes.get(route) === 'served';
+    // A server that counts keeps the rest that was too small, and adds the next payment to it.
+    const isUsedUp = isShort || (this.kind !== 'counted' && this.#routes.get(route) === 'served');
     this.#routes.set(route, 'refused');
     return isUsedUp ? this.take(this.leftMsat) : [];
   }

@@ -1,18 +1,15 @@
 import type { Msat } from '../../protocols/units.ts';
 import { Credit, type Purchase } from './credit.ts';
 import type { Price } from './offer.ts';
+import { isAffordable } from './quote.ts';
 import type { Order } from './settle.ts';
+import type { Limits } from './terms.ts';
 
 /** The credit that one server keeps for this payer, and what its routes cost. */
 export class Credits {
-  readonly #perRequestMsat: Msat;
   readonly #credits = new Map<string, Credit>();
   /** The last price that the server stated for a route. */
   readonly #prices = new Map<string, Price | undefined>();
-
-  constructor(perRequestMsat: Msat) {
-    this.#perRequestMsat = perRequestMsat;
-  }
 
   /** The credit with the latest payment comes last, and is used first. */
   get all(): readonly Credit[] {
@@ -41,14 +38,16 @@ export class Credits {
     return this.all.findLast((credit) => credit.affords(route, priceMsat));
   }
 
-  /** Tells whether the price of a route is known, or the credit has no more than a request may cost. */
-  isLimited(route: string, { kind, leftMsat }: Credit): boolean {
-    return kind !== 'counted' || this.hasPrice(route) || leftMsat <= this.#perRequestMsat;
+  /** Tells whether the limits allow the known price of a route, or the credit has no more than a request may cost. */
+  isLimited(route: string, { kind, leftMsat }: Credit, limits: Limits): boolean {
+    const price = this.priceOf(route);
+    if (price !== undefined) return isAffordable(price, limits);
+    return kind !== 'counted' || this.hasPrice(route) || leftMsat <= limits.perRequestMsat;
   }
 
   /** Adds what an order has bought. */
-  add({ creditId, keys, url, paymentHash, amountMsat }: Order, preimage: string): Credit {
-    return this.keep(creditId, { keys, url, paymentHash, preimage, amountMsat, requests: 0, spentMsat: 0n });
+  add({ creditId, keys, url, request, paymentHash, amountMsat }: Order, preimage: string): Credit {
+    return this.keep(creditId, { keys, url, request, paymentHash, preimage, amountMsat, requests: 0, spentMsat: 0n });
   }
 
   keep(creditId: string, purchase: Purchase): Credit {

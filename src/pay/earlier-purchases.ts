@@ -48,12 +48,15 @@ export async function earlierPurchases({ host, origin }: URL, node: PayerNode): 
   } of found.toReversed()) {
     const known = readChallenge(challenge);
     if (known === undefined) continue;
-    const { creditId, keys } = known;
+    const { creditId, keys, method } = known;
     if (status === 'inFlight') {
       inFlight = { invoice: undefined, paymentHash, amountMsat, creditId, keys, url };
     } else if (preimage !== undefined) {
       const spentMsat = amountMsat - minOf(leftMsat, amountMsat);
-      purchases.push({ creditId, purchase: { keys, url, paymentHash, preimage, amountMsat, requests, spentMsat } });
+      purchases.push({
+        creditId,
+        purchase: { keys, url, method, paymentHash, preimage, amountMsat, requests, spentMsat },
+      });
     }
   }
   return { purchases, inFlight };

@@ -17,7 +17,7 @@ import { formatMsat } from '../amounts.ts';
  * - `overcharged`: the server took more than it had said
  * - `authorization_taken`: the request has an `Authorization` header of its own
  * - `body_too_long`: the body can be read only once and is too long to be kept
- * - `redirected`: a request with a body was sent on to another address
+ * - `redirected`: in a page, a request with a body was sent on to another address, which wants to be paid
  * - `refund_failed`: the server or the node did not do its part of a refund
  * - `channel_unusable`: the server does not take the stream channel, or not yet
  * - `option_invalid`: an option of `payer` is wrong
@@ -84,6 +84,14 @@ export class PayError extends RunnelError {
     this.paymentHash = payment?.paymentHash;
     this.response = response;
     this.hint = hint;
+  }
+
+  /** Returns the same error for a request that had cost something before it was redirected. */
+  after({ msat, paymentHash }: { readonly msat: Msat; readonly paymentHash: string }): PayError {
+    const { code, reason, hint, response, details, cause, paidMsat } = this;
+    if (msat === 0n || code === 'payment_unknown') return this;
+    const payment = { paymentHash: this.paymentHash ?? (paymentHash || undefined), amountMsat: paidMsat + msat };
+    return new PayError(code, reason, { hint, payment, ...(response && { response }), details, cause });
   }
 }
 

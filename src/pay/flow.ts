@@ -25,6 +25,9 @@ export interface Flow extends Pick<Payment, 'paymentHash' | 'channel'> {
   step(costs: Costs): { readonly leastMsat: Msat; readonly amountMsat: Msat };
   /** Pays more, and resolves with the amount. Rejects with `PayError` if no more can be paid. */
   pay(amountMsat: Msat): Promise<Msat>;
-  /** Ends the answer, and resolves with what the server took beside `spentMsat`, which may be negative. */
-  end(spentMsat: Msat): Promise<Msat>;
+  /**
+   * Ends the answer, and resolves with what the server took beside `spentMsat`, which may be negative. `unseenMsat` is the
+   * most that the server may have sent which the payer did not stay for.
+   */
+  end(spentMsat: Msat, unseenMsat: Msat): Promise<Msat>;
 }

@@ -4,9 +4,10 @@ import { parseChallenges } from '../../protocols/http402/challenges.ts';
 import { decodeIdentifier, l402ChallengeOf, type L402Challenge } from '../../protocols/http402/l402.ts';
 import { readChargeRequest, readSessionRequest } from '../../protocols/http402/lightning-method.ts';
 import { decodeMacaroon } from '../../protocols/http402/macaroon.ts';
-import { paymentChallengesOf, type PaymentChallenge } from '../../protocols/http402/payment-scheme.ts';
+import { paymentChallengesOf, type PaymentChallenge, type Receipt } from '../../protocols/http402/payment-scheme.ts';
 import { readInvoiceTerms } from '../../protocols/invoice/terms.ts';
-import { toMsat, type Msat } from '../../protocols/units.ts';
+import { toMsat, toSatCeil, type Msat } from '../../protocols/units.ts';
+import { formatMsat } from '../amounts.ts';
 import { PayError } from './errors.ts';
 
 /** The challenges that one invoice meets. Each becomes a credential with the preimage. */
@@ -77,6 +78,12 @@ function readOffer(header: string): Offer | undefined {
   const session = payments.find(
     ({ intent, request }) => intent === 'session' && readSessionRequest(request).depositInvoice === invoice,
   );
+  const stated = charge && readChargeRequest(charge.request);
+  if (stated?.methodDetails.invoice === invoice) {
+    expectSame({ paymentHash, amountMsat }, stated.methodDetails.paymentHash, stated.amount);
+  }
+  const deposit = session && readSessionRequest(session.request);
+  if (deposit !== undefined) expectSame({ paymentHash, amountMsat }, deposit.paymentHash, deposit.depositAmount);
   return {
     keys: {
       l402: l402 && { scheme: l402.scheme, macaroon: l402.macaroon },
@@ -86,10 +93,23 @@ function readOffer(header: string): Offer | undefined {
     invoice,
     amountMsat,
     paymentHash,
-    creditId:
-      (l402 && tokenIdOf(l402.macaroon)) ?? (charge && readChargeRequest(charge.request).externalId) ?? paymentHash,
+    creditId: (l402 && tokenIdOf(l402.macaroon)) ?? stated?.externalId ?? paymentHash,
     price: session && priceOf(session),
   };
+}
+
+/** Throws if a challenge describes another invoice than it has: draft-lightning-charge-00, "Method Details". */
+function expectSame(
+  { paymentHash, amountMsat }: Pick<Offer, 'paymentHash' | 'amountMsat'>,
+  statedHash: string | undefined,
+  statedSat: string | undefined,
+): void {
+  if (statedHash !== undefined && statedHash !== paymentHash) {
+    throw new Error(`the challenge names the payment hash ${statedHash}, and its invoice has ${paymentHash}`);
+  }
+  if (statedSat !== undefined && BigInt(statedSat) !== toSatCeil(amountMsat)) {
+    throw new Error(`the challenge names ${statedSat} sat, and its invoice is for ${formatMsat(amountMsat)} sat`);
+  }
 }
 
 /** Tells whether the server counts what is left of a payment, so that one payment may buy many requests. */
@@ -105,6 +125,12 @@ export function priceOfUnit(rateMsat: Msat, unitType: string | undefined): Price
   if (unitType === 'request' || unitType === 'maximum') return { rateMsat, per: 'request', entryMsat: rateMsat };
   if (unitType === 'second') return { rateMsat, per: unitType, entryMsat: rateMsat };
   return unitType === 'byte' ? { rateMsat, per: unitType, entryMsat: rateMsat * ENTRY_BYTES } : undefined;
+}
+
+/** Returns the price of an answer that costs more while it flows, if its receipt says that. Older paywalls' do not. */
+export function priceOfReceipt(receipt: Receipt | undefined): Price | undefined {
+  const price = receipt?.rateMsat === undefined ? undefined : priceOfUnit(BigInt(receipt.rateMsat), receipt.unitType);
+  return price?.per === 'request' ? undefined : price;
 }
 
 /** Payments for macaroons with the same token id go to the same credit. Other servers may have other identifiers. */

@@ -10,8 +10,8 @@ export interface Budget {
   readonly perRequestMsat?: Msat;
   readonly perRequestSat?: Sat;
   /**
-   * The most that is paid in any 24 hours, fees included: 1,000 sat by default. The node keeps count, for its token. What
-   * goes through a stream channel was locked at its opening, so its capacity is the limit there.
+   * The most that is paid in any 24 hours, by credit and through stream channels together, fees included: 1,000 sat by
+   * default. The node keeps count, for its token. A purse without a node has no default, and the program keeps count.
    */
   readonly perDayMsat?: Msat;
   readonly perDaySat?: Sat;
@@ -53,7 +53,8 @@ export interface PayerOptions {
    * Lets the node open a stream channel of this size to a server that takes them, so that payments there need no credit.
    * Its transactions cost some 700 sat at 2 sat/vB. So the payer opens one once the node has paid the server 10,000 sat,
    * and pays by credit until the channel is confirmed. Servers take no channels below 20,000 sat, unless they say so.
-   * Without this option, the payer uses only channels that are there.
+   * The fees count against the budget of a day, and so does each payment through the channel. Without this option, the
+   * payer uses only channels that are there.
    */
   readonly streamSat?: Sat;
   /** Seconds for which a payment is waited for, and a server that is asked about its credit: 60 by default. */

@@ -1,10 +1,12 @@
-import { minOf, type Msat } from '../../protocols/units.ts';
+import type { Receipt } from '../../protocols/http402/payment-scheme.ts';
+import { MAX_MSAT, minOf, type Msat } from '../../protocols/units.ts';
 import { formatMsat } from '../amounts.ts';
 import { PayError } from './errors.ts';
 import type { Flow } from './flow.ts';
 import type { Price } from './offer.ts';
 import { Pace } from './pace.ts';
 import { withBody, withPayment, type PaidResponse, type Payment } from './payment.ts';
+import { checkOffer } from './quote.ts';
 import type { RepeatableRequest } from './request.ts';
 import type { Limits } from './terms.ts';
 
@@ -19,7 +21,24 @@ export interface StreamOptions {
   readonly request: RepeatableRequest;
   readonly price: Price;
   readonly flow: Flow;
+  readonly receipt: Receipt | undefined;
+  /** When the request was sent. */
+  readonly sentAtMs: number;
   readonly limits: Limits;
+}
+
+/**
+ * Returns what an answer has cost whose first byte has just come. The receipt has the seconds that are over, and the
+ * server does not charge a pause. No server can have worked longer than the request has taken.
+ */
+export function costUntilNow({
+  price,
+  receipt,
+  sentAtMs,
+}: Pick<StreamOptions, 'price' | 'receipt' | 'sentAtMs'>): Msat {
+  if (price.per !== 'second') return 0n;
+  const takenMs = BigInt(Math.max(Date.now() - sentAtMs, 0) + 1);
+  return minOf((price.rateMsat * takenMs + 999n) / 1_000n, BigInt(receipt?.spentMsat ?? 0) + price.rateMsat);
 }
 
 /**
@@ -36,6 +55,8 @@ export class PaidStream implements Payment {
   #spentMsat: Msat = 0n;
   /** What it has cost beside that, in thousandths of a millisatoshi. */
   #due = 0n;
+  /** What it has cost until its first byte, as far as that is not taken of the credit yet. */
+  #owedMsat: Msat;
   #countedMs = Date.now();
   #lastPartMs = Date.now();
   #isToppingUp = false;
@@ -50,6 +71,7 @@ export class PaidStream implements Payment {
     this.#response = response;
     this.#reader = body.getReader();
     this.#pace = new Pace(response, options.price);
+    this.#owedMsat = costUntilNow(options);
     this.#timer = setInterval(() => this.#check(), CHECK_MS);
   }
 
@@ -78,10 +100,18 @@ export class PaidStream implements Payment {
     return this.#options.flow.channel;
   }
 
-  /** Returns the answer with a body that is counted while it is read. */
-  answer(): PaidResponse {
+  /** Returns the answer with a body that is counted while it is read. Rejects with `PayError` if it is too dear. */
+  async answer(): Promise<PaidResponse> {
+    const { request, price, limits } = this.#options;
+    try {
+      // The receipt may be the first to say the price.
+      checkOffer(request, { price }, limits);
+    } catch (error) {
+      await this.#leave(error);
+      throw error instanceof PayError ? error.after(this) : error;
+    }
     const body = new ReadableStream<Uint8Array>(
-      { pull: (controller) => this.#pull(controller), cancel: (reason) => this.#end(reason) },
+      { pull: (controller) => this.#pull(controller), cancel: (reason) => this.#leave(reason) },
       { highWaterMark: 0 },
     );
     return withPayment(withBody(this.#response, body), this);
@@ -89,7 +119,7 @@ export class PaidStream implements Payment {
 
   async #pull(controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> {
     const { done, value } = await this.#reader.read().catch((error: unknown) => {
-      void this.#end();
+      void (this.#options.request.signal?.aborted === true ? this.#leave(error) : this.#end());
       throw error;
     });
     if (value !== undefined) {
@@ -105,22 +135,28 @@ export class PaidStream implements Payment {
   }
 
   /** Ends the answer, and resolves when it is known what all of it has cost. */
-  #end(reason?: unknown): Promise<void> {
-    this.#ended ??= this.#finish(reason);
+  #end(reason?: unknown, unseenMsat: Msat = 0n): Promise<void> {
+    this.#ended ??= this.#finish(reason, unseenMsat);
     return this.#ended;
   }
 
-  async #finish(reason: unknown): Promise<void> {
+  /** Ends the answer before the server does. That hears of it within a second, and its bytes may wait in buffers. */
+  #leave(reason: unknown): Promise<void> {
+    const { price, flow } = this.#options;
+    return this.#end(reason, price.per === 'second' ? price.rateMsat : flow.leftMsat);
+  }
+
+  async #finish(reason: unknown, unseenMsat: Msat): Promise<void> {
     clearInterval(this.#timer);
     this.#countTime();
     // A broken connection has told the reader already.
     await this.#reader.cancel(reason).catch(() => undefined);
-    this.#spentMsat += await this.#options.flow.end(this.#spentMsat);
+    this.#spentMsat += await this.#options.flow.end(this.#spentMsat, unseenMsat + this.#owedMsat);
   }
 
   #stop(error: PayError): void {
     this.#stoppedBy = error;
-    void this.#end(error);
+    void this.#leave(error);
   }
 
   #countTime(): void {
@@ -135,7 +171,10 @@ export class PaidStream implements Payment {
     const { price, flow } = this.#options;
     this.#due += thousandths * price.rateMsat;
     // The server pauses when the credit is used up, and takes nothing then.
-    const takenMsat = minOf(this.#due / 1_000n, flow.leftMsat);
+    const availableMsat = minOf(flow.leftMsat, (this.#pace.totalMsat ?? MAX_MSAT) - this.#spentMsat);
+    const earlierMsat = minOf(this.#owedMsat, availableMsat);
+    const takenMsat = minOf(earlierMsat + this.#due / 1_000n, availableMsat);
+    this.#owedMsat -= earlierMsat;
     this.#due %= 1_000n;
     this.#spentMsat += takenMsat;
     flow.spend(takenMsat);

@@ -8,7 +8,7 @@ import { PaidFetch } from './paid-fetch.ts';
 import type { PaidResponse } from './payment.ts';
 import { LivePlayer, type Player, type PlayOptions } from './play/player.ts';
 import { Channels } from './stream/channels.ts';
-import { limitsOf, termsOf, type Limits } from './terms.ts';
+import { dayBudgetOf, limitsOf, termsOf, type Limits } from './terms.ts';
 
 export type { HostCredit } from './credit-payer.ts';
 export { PayError, type PayErrorCode } from './errors.ts';
@@ -22,8 +22,9 @@ export type { Player, PlayOptions } from './play/player.ts';
 /** Pays for requests from one node, within one budget. */
 export interface Payer {
   /**
-   * Does what the platform's `fetch` does, and pays servers that ask for it. Each call causes one payment at most.
-   * Rejects with `PayError`, which says what happened to the money, or as the platform's `fetch` does.
+   * Does what the platform's `fetch` does, and pays servers that ask for it. Each call causes one payment at most,
+   * and one for each redirect. Rejects with `PayError`, which says what happened to the money, or as the platform's
+   * `fetch` does.
    */
   readonly fetch: (input: string | URL | Request, init?: RequestInit) => Promise<PaidResponse>;
   /**
@@ -49,7 +50,10 @@ export interface Payer {
    * not use comes back once this payer has paid for a call of the tool. Rejects with `PayError` `refund_failed`.
    */
   refund(host: string): Promise<{ readonly refundedMsat: Msat }>;
-  /** Resolves once the node knows what is left of each credit. To be called before the program ends. */
+  /**
+   * Resolves once the node knows what is left of each credit, and has got back the part of the day's budget that stream
+   * channels have not used. To be called before the program ends.
+   */
   close(): Promise<void>;
 }
 
@@ -58,9 +62,9 @@ export function payer(options: PayerOptions): Payer {
   const limits = limitsOf(options);
   const terms = options.node === undefined && options.purse !== undefined ? undefined : termsOf(options, limits);
   const credit = terms && new CreditPayer(terms);
-  const channels = new Channels(options.purse, terms);
-  const within = (own: Limits, by = channels): PaidFetch =>
-    new PaidFetch({ limits: own, channels: by, credit: credit?.within(own) });
+  const day = terms?.day ?? dayBudgetOf(options, limits);
+  const channels = new Channels(day, options.purse, terms);
+  const within = (own: Limits, by = channels): PaidFetch => new PaidFetch({ limits: own, channels: by, payer: credit });
   const paid = within(limits);
   return {
     fetch: (input, init) => paid.fetch(input, init),
@@ -76,12 +80,12 @@ export function payer(options: PayerOptions): Payer {
       return paidTools(
         client,
         server,
-        (fetch) => within({ ...limits, fetch }, new Channels(undefined, undefined)),
+        (fetch) => within({ ...limits, fetch }, new Channels(day)),
         (url, fetch) => credit.noteTool(url, fetch),
       );
     },
     credits: async () => credit?.credits() ?? [],
     refund: async (host) => credit?.refund(host) ?? { refundedMsat: 0n },
-    close: async () => credit?.settled(),
+    close: async () => void (await Promise.all([channels.close(), credit?.settled()])),
   };
 }

@@ -20,7 +20,29 @@ export interface Payment {
 export type PaidResponse = Response & { readonly payment: Payment | undefined };
 
 export const withPayment = (response: Response, payment: Payment | undefined): PaidResponse =>
-  Object.defineProperty(response, 'payment', { value: payment, enumerable: true }) as PaidResponse;
+  Object.defineProperty(response, 'payment', { value: payment, enumerable: true, configurable: true }) as PaidResponse;
+
+/** Returns the answer of the last address as that of the whole request. `before` is what the redirect has cost. */
+export function afterRedirect(response: PaidResponse, before: Payment | undefined): PaidResponse {
+  const { payment: last } = response;
+  Object.defineProperty(response, 'redirected', { value: true, configurable: true });
+  if (before === undefined || last === undefined) return withPayment(response, before ?? last);
+  // An answer that flows changes these numbers.
+  return withPayment(response, {
+    get msat() {
+      return before.msat + last.msat;
+    },
+    get paidMsat() {
+      return before.paidMsat + last.paidMsat;
+    },
+    get leftMsat() {
+      return last.leftMsat;
+    },
+    paymentHash: last.paymentHash,
+    channel: last.channel,
+    msatPerSecond: last.msatPerSecond,
+  });
+}
 
 /** Returns an answer with the same head and another body. */
 export function withBody(
@@ -28,5 +50,8 @@ export function withBody(
   body: ReadableStream<Uint8Array>,
 ): Response {
   const response = new Response(body, { status, statusText, headers });
-  return Object.defineProperties(response, { url: { value: url }, redirected: { value: redirected } });
+  return Object.defineProperties(response, {
+    url: { value: url },
+    redirected: { value: redirected, configurable: true },
+  });
 }

@@ -4,7 +4,7 @@ import { formatMsat } from '../amounts.ts';
 import { PayError } from './errors.ts';
 import { isAllowed, isPrivate } from './hosts.ts';
 import { keepsCredit, offerOf, type Offer, type Price } from './offer.ts';
-import { plain, type RepeatableRequest } from './request.ts';
+import { plain, UNCACHED, type RepeatableRequest } from './request.ts';
 import type { Limits, Terms } from './terms.ts';
 
 /** Writes the `Prefer` header that says how much credit is to be bought at once. */
@@ -37,6 +37,32 @@ export function checkOffer(
   }
 }
 
+/** Tells whether the limits allow a request at this price. */
+export const isAffordable = ({ entryMsat, per, rateMsat }: Price, { perRequestMsat, perSecondMsat }: Limits): boolean =>
+  entryMsat <= perRequestMsat && (per !== 'second' || perSecondMsat === undefined || rateMsat <= perSecondMsat);
+
+/**
+ * Throws `PayError` if this page cannot show a credential to the server that has answered with `response`. A browser asks
+ * another site first whether it allows the header (Fetch standard, "CORS-preflight fetch"), and a 402 does not show that.
+ */
+export async function checkPreflight(
+  request: RepeatableRequest,
+  response: Response,
+  more: Readonly<Record<string, string>>,
+  { fetch }: Limits,
+): Promise<void> {
+  if (response.type !== 'cors') return;
+  try {
+    // This is no credential, so the answer is another 402.
+    void (await fetch(...plain(request, { authorization: 'None', ...more }))).body?.cancel();
+  } catch (cause) {
+    if (request.signal?.aborted === true) throw cause;
+    const message = `${request.url.host} wants to be paid, and does not allow this page to send a credential`;
+    const hint = `the server must answer OPTIONS for this path, and allow ${['authorization', ...Object.keys(more)].join(', ')}`;
+    throw new PayError('challenge_unusable', message, { hint, cause });
+  }
+}
+
 /** Sends a request without a credential, to learn its price. Resolves with undefined if it costs nothing. */
 export async function askPrice(
   request: RepeatableRequest,
@@ -44,7 +70,8 @@ export async function askPrice(
   creditMsat?: Msat,
 ): Promise<Offer | undefined> {
   const more = creditMsat === undefined ? undefined : { prefer: preferCredit(creditMsat) };
-  const response = await terms.fetch(...plain(request, more));
+  const [address, init] = plain(request, more);
+  const response = await terms.fetch(address, { ...init, ...UNCACHED });
   void response.body?.cancel();
   const offer = response.status === 402 ? offerOf(response) : undefined;
   if (offer !== undefined) checkOffer(request, offer, terms);

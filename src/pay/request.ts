@@ -1,9 +1,14 @@
 import { PayError } from './errors.ts';
 
+/** A page may send a header to other sites only if they allow it, and sees no redirects. */
+export const IS_PAGE = 'location' in globalThis;
+
 /** A request that can be sent several times, to the same or to another address. */
 export interface RepeatableRequest {
   readonly method: string;
   readonly url: URL;
+  /** The address to which the request is sent, if that is known to redirect it to `url`. */
+  readonly through?: URL | undefined;
   readonly headers: Headers;
   readonly signal: AbortSignal | undefined;
   /** A server that knows the key answers the request again, and does not charge it again. */
@@ -61,33 +66,23 @@ function checked(input: string | URL | Request, init: RequestInit): Pick<Repeata
 
 /** Returns what `fetch` takes to send the request, with more headers. */
 export function plain(
-  { url, method, headers: own, signal, init }: RepeatableRequest,
+  { url, through = url, method, headers: own, signal, init }: RepeatableRequest,
   more: Readonly<Record<string, string>> = {},
 ): [string, RequestInit] {
   const headers = new Headers(own);
-  for (const [name, value] of Object.entries(more)) headers.append(name, value);
-  return [url.href, { ...init, method, headers, ...(signal && { signal }) }];
+  for (const [name, value] of Object.entries(more)) {
+    // The caller may have preferences of its own.
+    if (name === 'prefer') headers.append(name, value);
+    else headers.set(name, value);
+  }
+  return [through.href, { ...init, method, headers, ...(signal && { signal }) }];
 }
+
+/** Keeps a browser's cache out of a request. It may have the paid answer of the same address, or wait for its end. */
+export const UNCACHED: object = { cache: 'no-store' };
 
 /** Names what has one price: a method and an address, without what follows the path. */
 export const routeOf = ({ method, url }: RepeatableRequest): string => `${method} ${url.pathname}`;
-
-/** `fetch` itself sends these headers to no other origin. */
-const SECRETS = ['cookie', 'proxy-authorization', 'host'];
-
-/** Returns the request for the address that answered, after redirects. Throws `PayError` if that cannot be paid. */
-export function followed(request: RepeatableRequest, { url, redirected }: Response): RepeatableRequest {
-  if (!redirected) return request;
-  const { method } = request;
-  if (method !== 'GET' && method !== 'HEAD') {
-    const message = `the ${method} request was sent on to ${url}, which wants to be paid`;
-    throw new PayError('redirected', message, { hint: 'send the request to that address' });
-  }
-  const next = new URL(url);
-  const headers = new Headers(request.headers);
-  if (next.origin !== request.url.origin) for (const name of SECRETS) headers.delete(name);
-  return { ...request, url: next, headers };
-}
 
 const hasBody = (method: string): boolean => method !== 'GET' && method !== 'HEAD';
 

@@ -1,4 +1,5 @@
 import type { Msat } from '../../protocols/units.ts';
+import type { Place } from './credentials.ts';
 import { PayError, type PayErrorCode } from './errors.ts';
 import type { NodePayment, PayInput } from './node.ts';
 import type { Keys } from './offer.ts';
@@ -6,14 +7,13 @@ import { writeChallenge } from './stored-challenge.ts';
 import type { Terms } from './terms.ts';
 
 /** A payment that is to be made, or may be in flight already. */
-export interface Order {
+export interface Order extends Place {
   /** Undefined for a payment that another program began. It is only waited for. */
   readonly invoice: string | undefined;
   readonly paymentHash: string;
   readonly amountMsat: Msat;
   readonly creditId: string;
   readonly keys: Keys;
-  readonly url: string;
 }
 
 export interface Settled {
@@ -63,13 +63,17 @@ export async function settle(order: Order, isDoubtful: boolean, terms: Terms): P
   });
 }
 
-function termsFor({ url, creditId, keys }: Order, terms: Terms, leftMs: number): Omit<PayInput, 'invoice'> {
-  const { perDayMsat, perHostDayMsat, maxFeeMsat } = terms;
+function termsFor({ url, request, creditId, keys }: Order, terms: Terms, leftMs: number): Omit<PayInput, 'invoice'> {
+  const { day, maxFeeMsat } = terms;
   return {
     // The node answers before this payer stops listening.
     timeoutSeconds: Math.max(1, Math.floor(leftMs / 2_000)),
     ...(maxFeeMsat !== undefined && { maxFeeMsat }),
-    purchase: { url, challenge: writeChallenge({ creditId, keys }), perDayMsat, perHostDayMsat },
+    purchase: {
+      url,
+      challenge: writeChallenge({ creditId, keys, method: request?.method }),
+      ...day.limitsFor(new URL(url).host),
+    },
   };
 }
 

@@ -8,6 +8,8 @@ import type { Keys } from './offer.ts';
 interface StoredChallenge {
   readonly creditId: string;
   readonly keys: Keys;
+  /** The method of the request that was paid for. */
+  readonly method?: string | undefined;
 }
 
 /** The node keeps at most this many characters. */
@@ -15,6 +17,7 @@ const MAX_LENGTH = 8_192;
 
 const storedChallenge = z.object({
   creditId: z.string(),
+  method: z.optional(z.string()),
   keys: z.object({
     l402: z.optional(z.object({ scheme: z.enum(['L402', 'LSAT']), macaroon: z.string() })),
     charge: z.optional(challengeSchema),

@@ -1,5 +1,6 @@
 import { MAX_MSAT, toMsat, type Msat, type Sat } from '../../protocols/units.ts';
 import { pastedId, pastedWord } from '../input/clean.ts';
+import { DayBudget } from './day-budget.ts';
 import { wrongOption } from './errors.ts';
 import { checkedHost } from './hosts.ts';
 import { connectNode, type PayerNode } from './node.ts';
@@ -23,8 +24,7 @@ export interface Limits {
 /** What also holds for payments by a node. */
 export interface Terms extends Limits {
   readonly node: PayerNode;
-  readonly perDayMsat: Msat;
-  readonly perHostDayMsat: Msat;
+  readonly day: DayBudget;
   readonly maxFeeMsat: Msat | undefined;
   readonly creditMsat: Msat | undefined;
   readonly streamSat: Sat | undefined;
@@ -55,19 +55,24 @@ export function limitsOf(options: PayerOptions): Limits {
 /** Returns the terms of payments by a node. Throws `PayError` if the options name none, or are wrong. */
 export function termsOf(options: PayerOptions, limits: Limits): Terms {
   const { budget = {}, streamSat } = options;
-  const perDayMsat = amount(budget, 'perDay') ?? PER_DAY_MSAT;
   if (streamSat !== undefined && (typeof streamSat !== 'bigint' || streamSat <= 0n)) {
     throw wrongOption('streamSat', 'a bigint such as 20000n', streamSat);
   }
+  const node = nodeOf(options);
   return {
     ...limits,
-    node: nodeOf(options),
-    perDayMsat,
-    perHostDayMsat: amount(budget, 'perHostDay') ?? perDayMsat,
+    node,
+    day: dayBudgetOf(options, limits, node),
     maxFeeMsat: amount(budget, 'maxFee'),
     creditMsat: amount(options, 'credit'),
     streamSat,
   };
+}
+
+/** Returns the limits of a day. Without a node they have no default: the capacity of the purse is the limit. */
+export function dayBudgetOf({ budget = {} }: PayerOptions, { timeoutMs }: Limits, node?: PayerNode): DayBudget {
+  const perDayMsat = amount(budget, 'perDay') ?? (node === undefined ? MAX_MSAT : PER_DAY_MSAT);
+  return new DayBudget({ perDayMsat, perHostDayMsat: amount(budget, 'perHostDay') ?? perDayMsat }, node, timeoutMs);
 }
 
 function nodeOf({ node, token }: PayerOptions): PayerNode {

@@ -91,7 +91,10 @@ export class Till {
   /** Has the node pay an order, and resolves with the preimage. To be called while `pay` runs. */
   async settle(order: Order, isDoubtful = false): Promise<string> {
     try {
-      return (await settle(order, isDoubtful, this.#options.terms)).preimage;
+      const { host, terms } = this.#options;
+      const { preimage, feeMsat } = await settle(order, isDoubtful, terms);
+      terms.day.notePayment(order.paymentHash, host, order.amountMsat + feeMsat);
+      return preimage;
     } catch (error) {
       if (error instanceof PayError && error.code === 'payment_unknown' && this.#state.state === 'paying') {
         this.#state = { state: 'doubtful', order, because: error };

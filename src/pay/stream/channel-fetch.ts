@@ -1,12 +1,13 @@
-import type { Msat } from '../../../protocols/units.ts';
+import { minOf, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../amounts.ts';
 import { receiptOf } from '../credentials.ts';
 import { PayError } from '../errors.ts';
-import type { Price } from '../offer.ts';
-import { PaidStream } from '../paid-stream.ts';
-import { withBody, withPayment, type PaidResponse } from '../payment.ts';
-import { checkOffer } from '../quote.ts';
-import { followed, plain, routeOf, type RepeatableRequest } from '../request.ts';
+import { priceOfReceipt, type Price } from '../offer.ts';
+import { costUntilNow, PaidStream } from '../paid-stream.ts';
+import { afterRedirect, withBody, withPayment, type PaidResponse, type Payment } from '../payment.ts';
+import { checkOffer, isAffordable } from '../quote.ts';
+import { hidesRedirect, isOfOrigin } from '../redirects.ts';
+import { plain, routeOf, type RepeatableRequest } from '../request.ts';
 import { sendPaid } from '../sending.ts';
 import type { Limits } from '../terms.ts';
 import { until } from '../until.ts';
@@ -21,7 +22,6 @@ const MOST_SENDS = 5;
 
 /** A request that the channel does not pay for. */
 export interface Unpaid {
-  readonly request: RepeatableRequest;
   /** The server's 402, if it has answered. */
   readonly response: Response | undefined;
   readonly because: PayError;
@@ -33,12 +33,15 @@ interface Sent {
   readonly price: Price;
   /** The total that was signed for the request. */
   readonly totalMsat: Msat;
+  readonly sentAtMs: number;
 }
 
-/** Sends requests to one server, and pays for them through a stream channel. */
+/** Sends one request to a server, and pays for it through a stream channel. */
 export class ChannelFetch {
   readonly #channel: Channel;
   readonly #limits: Limits;
+  /** Ends the wait of other requests for this one. Undefined until this one is about to pay. */
+  #leave: (() => void) | undefined;
 
   constructor(channel: Channel, limits: Limits) {
     this.#channel = channel;
@@ -50,47 +53,58 @@ export class ChannelFetch {
    * the 402 that the request has got already. Rejects with `PayError`, or as the platform's `fetch` does.
    */
   async fetch(request: RepeatableRequest, first: Response | undefined): Promise<PaidResponse | Unpaid> {
+    try {
+      return await this.#fetch(request, first);
+    } finally {
+      this.#leave?.();
+    }
+  }
+
+  async #fetch(request: RepeatableRequest, first: Response | undefined): Promise<PaidResponse | Unpaid> {
     const channel = this.#channel;
-    let next = request;
     let unpaid = first;
     let sent: Sent | undefined;
     for (let sends = 0; sends < MOST_SENDS; sends++) {
       if (unpaid === undefined) {
-        const price = this.#knownPrice(next);
-        if (price !== undefined && !channel.meter.hold(price.entryMsat)) {
-          return { request: next, response: undefined, because: usedUp(channel, price) };
+        const price = this.#knownPrice(request);
+        if (price !== undefined) {
+          this.#leave ??= await channel.enter();
+          const because = channel.refusal ?? (await channel.hold(price.entryMsat, price.entryMsat));
+          if (because !== undefined) return { response: undefined, because };
         }
-        sent = price && (await this.#sendPaid(next, price));
-        const response = sent?.response ?? (await this.#ask(next));
+        sent = price && (await this.#sendPaid(request, price));
+        const response = sent?.response ?? (await this.#ask(request));
         if (response === undefined) continue;
-        if (response.status !== 402)
-          return sent === undefined ? withPayment(response, undefined) : this.#served(next, sent);
+        const isRedirected = hidesRedirect(request, response);
+        if (isRedirected || response.status !== 402) {
+          if (sent === undefined) return withPayment(response, undefined);
+          return isRedirected ? this.#redirected(request, sent) : this.#served(request, sent);
+        }
         if (sent !== undefined) channel.meter.settle(sent.price.entryMsat, 0n);
         unpaid = response;
       }
-      next = followed(next, unpaid);
-      const offer = next.url.origin === channel.origin ? streamOfferOf(unpaid) : undefined;
+      const offer = streamOfferOf(unpaid);
       if (offer === undefined) {
-        const message = `${next.url.host} takes no payments through the stream channel`;
+        const message = `${request.url.host} takes no payments through the stream channel`;
         const because = new PayError('channel_unusable', message, { hint: 'ask the owner of the server' });
-        return { request: next, response: unpaid, because };
+        return { response: unpaid, because };
       }
-      checkOffer(next, offer, this.#limits);
-      channel.note(routeOf(next), offer.challenge, offer.price);
+      checkOffer(request, offer, this.#limits);
+      channel.note(routeOf(request), offer.challenge, offer.price);
       if (sent !== undefined) channel.refused(await refusalOf(unpaid), sent.totalMsat, offer.price.entryMsat);
-      if (channel.refusal !== undefined) return { request: next, response: unpaid, because: channel.refusal };
+      if (channel.refusal !== undefined) return { response: unpaid, because: channel.refusal };
       void unpaid.body?.cancel();
       unpaid = undefined;
     }
     const message = `${channel.origin} wants a higher total again and again`;
     const hint = 'give each program a purse of its own, or try again';
-    return { request: next, response: undefined, because: new PayError('channel_unusable', message, { hint }) };
+    return { response: undefined, because: new PayError('channel_unusable', message, { hint }) };
   }
 
   /** Returns the price that the server last stated, unless the request may not cost that much. */
   #knownPrice(request: RepeatableRequest): Price | undefined {
     const price = this.#channel.prices.get(routeOf(request));
-    return price !== undefined && price.entryMsat <= this.#limits.perRequestMsat ? price : undefined;
+    return price !== undefined && isAffordable(price, this.#limits) ? price : undefined;
   }
 
   /** Sends a request without a payment. Returns undefined if the server tells no more prices and others know it now. */
@@ -114,57 +128,97 @@ export class ChannelFetch {
       return { authorization: this.#channel.authorization(), 'idempotency-key': request.key };
     };
     const paid = { paymentHash: undefined, amountMsat: price.entryMsat };
+    const sentAtMs = Date.now();
     try {
-      const response = await sendPaid(request, { mayRepeat: true, headers, paid }, this.#limits);
-      return { response, price, totalMsat };
+      const response = await sendPaid(request, { hasKey: true, headers, paid }, this.#limits);
+      return { response, price, totalMsat, sentAtMs };
     } catch (error) {
-      meter.doubt(price.entryMsat);
+      // If the server has charged it, it says so at the next request.
+      meter.lose(price.entryMsat, 0n);
       throw error;
     }
   }
 
-  /** Counts what a request has cost. Throws `PayError` `overcharged` if that is more than was signed for it. */
-  #served(request: RepeatableRequest, { response, price, totalMsat }: Sent): PaidResponse {
+  /** Counts a request whose redirect `fetch` has followed. The credential has gone along within the same origin only. */
+  async #redirected(request: RepeatableRequest, { response, price, totalMsat, sentAtMs }: Sent): Promise<PaidResponse> {
     const channel = this.#channel;
-    const { meter, name } = channel;
-    const heldMsat = price.entryMsat;
+    // Nobody has seen the receipt, so the request counts at its price until the next receipt says less.
+    const spentMsat = price.per === 'request' ? price.entryMsat : costUntilNow({ price, receipt: undefined, sentAtMs });
+    channel.meter.settle(price.entryMsat, spentMsat);
+    channel.accepted();
+    const before = this.#payment(spentMsat);
+    const receipt = isOfOrigin(response, request.url) ? receiptOf(response) : undefined;
+    if (receipt === undefined) return withPayment(response, before);
+    // The last address has taken what was signed ahead.
+    const last = { ...request, url: new URL(response.url), through: request.url };
+    const tookMsat = minOf(BigInt(receipt.spentMsat ?? 0), this.#limits.perRequestMsat);
+    const lastPrice = priceOfReceipt(receipt) ?? { per: 'request', rateMsat: tookMsat, entryMsat: tookMsat };
+    const { entryMsat } = lastPrice;
+    const isHeld = isAffordable(lastPrice, this.#limits) && (await channel.hold(entryMsat, entryMsat)) === undefined;
+    if (!isHeld) return withPayment(response, before);
+    return afterRedirect(await this.#served(last, { response, price: lastPrice, totalMsat, sentAtMs }), before);
+  }
+
+  /** Counts what a request has cost. Rejects with `PayError` `overcharged` if that is more than was signed for it. */
+  async #served(request: RepeatableRequest, sent: Sent): Promise<PaidResponse> {
+    const { response, totalMsat, sentAtMs } = sent;
+    const channel = this.#channel;
+    const limits = this.#limits;
+    const { meter } = channel;
+    const heldMsat = sent.price.entryMsat;
     const receipt = receiptOf(response);
     if (receipt === undefined) {
-      // A server gives a receipt for all that it takes. But a proxy may have lost it.
-      if ([502, 503, 504].includes(response.status)) meter.doubt(heldMsat);
-      else meter.settle(heldMsat, 0n);
+      // A server gives a receipt for all that it takes. If a proxy has lost it, the server says so at the next request.
+      meter.lose(heldMsat, 0n);
       return withPayment(response, undefined);
     }
     channel.accepted();
-    if (response.ok && response.body !== null && price.per !== 'request') {
-      const flow = new VoucherFlow({ request, channel, heldMsat, limits: this.#limits });
-      return new PaidStream(response, response.body, { request, price, flow, limits: this.#limits }).answer();
+    const told = priceOfReceipt(receipt);
+    const price = told ?? sent.price;
+    const isServed = response.status < 400;
+    if (isServed && response.body !== null && price.per !== 'request') {
+      // An older paywall takes all but HEAD for a purchase.
+      const place = { url: request.url.href, ...(told && { request, isUnderWay: true }) };
+      const flow = new VoucherFlow({ place, channel, per: price.per, heldMsat, limits });
+      return new PaidStream(response, response.body, { request, price, flow, receipt, sentAtMs, limits }).answer();
     }
-    const spentMsat = BigInt(receipt.spentMsat ?? heldMsat);
-    if (spentMsat > heldMsat) {
-      meter.settle(heldMsat, heldMsat);
-      const [took, limit] = [formatMsat(spentMsat), formatMsat(heldMsat)];
-      const message = `${channel.origin} said that the request costs ${limit} sat, and took ${took} sat`;
-      const hint = '`error.response` has the answer. The channel pays no more';
-      const payment = { paymentHash: undefined, amountMsat: heldMsat };
-      throw channel.stop(new PayError('overcharged', message, { hint, payment, response }));
-    }
-    meter.settle(heldMsat, spentMsat);
+    const saidMsat = BigInt(receipt.spentMsat ?? heldMsat);
+    if (price.per === 'request' && saidMsat > heldMsat) throw this.#overcharged(sent, saidMsat);
+    const spentMsat = minOf(
+      isServed && price.per === 'second' ? costUntilNow({ price, receipt, sentAtMs }) : saidMsat,
+      heldMsat,
+    );
+    if (isServed) meter.settle(heldMsat, spentMsat);
+    else meter.lose(heldMsat, spentMsat);
     const { leftMsat, authorizedMsat = totalMsat } = receipt;
-    if (leftMsat !== undefined) meter.hear(BigInt(leftMsat), BigInt(authorizedMsat));
-    const payment = { msat: spentMsat, paidMsat: spentMsat, leftMsat: meter.restMsat, paymentHash: '', channel: name };
+    if (leftMsat !== undefined && price.per === 'request') meter.hear(BigInt(leftMsat), BigInt(authorizedMsat));
+    const payment = this.#payment(spentMsat);
     const restMsat = heldMsat - spentMsat;
-    if (!response.ok || response.body === null || restMsat === 0n || !meter.hold(restMsat)) {
+    if (
+      !isServed ||
+      response.body === null ||
+      restMsat === 0n ||
+      (await channel.hold(restMsat, heldMsat)) !== undefined
+    ) {
       return withPayment(response, payment);
     }
-    // The handler may charge the rest while the answer flows. The next receipt says whether it has.
-    const body = readBody(response.body, () => meter.doubt(restMsat));
+    // The handler may charge the rest while the answer flows. It counts as spent until the next receipt says less.
+    const body = readBody(response.body, () => meter.settle(restMsat, restMsat));
     return withPayment(withBody(response, body), payment);
   }
-}
 
-function usedUp({ origin, meter }: Channel, { entryMsat }: Price): PayError {
-  const [left, price] = [formatMsat(meter.leftMsat), formatMsat(entryMsat)];
-  const message = `the stream channel to ${origin} has ${left} sat left, and the request costs ${price} sat`;
-  return new PayError('budget_exceeded', message, { hint: 'open another one with `runnel stream open`' });
+  #overcharged({ response, price: { entryMsat } }: Sent, tookMsat: Msat): PayError {
+    const channel = this.#channel;
+    channel.meter.settle(entryMsat, entryMsat);
+    const [took, limit] = [formatMsat(tookMsat), formatMsat(entryMsat)];
+    const message = `${channel.origin} said that the request costs ${limit} sat, and took ${took} sat`;
+    const hint = '`error.response` has the answer. The channel pays no more';
+    const payment = { paymentHash: undefined, amountMsat: entryMsat };
+    return channel.stop(new PayError('overcharged', message, { hint, payment, response }));
+  }
+
+  #payment(msat: Msat): Payment {
+    const { meter, name } = this.#channel;
+    return { msat, paidMsat: msat, leftMsat: meter.restMsat, paymentHash: '', channel: name };
+  }
 }

@@ -5,13 +5,19 @@ import { credentialWriter, type PaymentChallenge } from '../../../protocols/http
 import { keyProofHash, type StreamPayload } from '../../../protocols/http402/stream-method.ts';
 import type { PurseContent } from '../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import { formatMsat } from '../../amounts.ts';
 import { termsOfPurse } from '../../stream-objects/purse-terms.ts';
 import { VoucherSigner } from '../../stream-objects/voucher-signer.ts';
 import { Asking } from '../asking.ts';
+import type { DayBudget } from '../day-budget.ts';
 import { PayError } from '../errors.ts';
 import type { Price } from '../offer.ts';
-import { ChannelMeter } from './channel-meter.ts';
+import { Allowance } from './allowance.ts';
+import { ChannelMeter, type SaidState } from './channel-meter.ts';
 import type { Refusal } from './refusal.ts';
+
+/** A refusal comes sooner than this, since no handler runs for it. */
+const REFUSED_WITHIN_MS = 1_000;
 
 /** One stream channel as its payer uses it. Requests at the same time share it. */
 export class Channel {
@@ -25,6 +31,9 @@ export class Channel {
   readonly #content: PurseContent;
   readonly #signer: VoucherSigner;
   readonly #keyProof: string;
+  readonly #allowance: Allowance;
+  /** Resolves when the first paid request of this program has an answer, or is slow. */
+  #first: Promise<void> | undefined;
   /** Writes credentials for the server's latest challenge, which each payment sends back. */
   #write: ((payload: StreamPayload) => string) | undefined;
   /** True once the server has taken the channel in this program. Until then each payment carries its terms. */
@@ -32,7 +41,7 @@ export class Channel {
   /** Why the channel pays nothing now. */
   #refusedBecause: { readonly reason: PayError; readonly untilMs: number } | undefined;
 
-  constructor(content: PurseContent) {
+  constructor(content: PurseContent, budget: DayBudget) {
     const terms = termsOfPurse(content);
     this.name = content.channel;
     this.origin = new URL(content.payee).origin;
@@ -40,6 +49,7 @@ export class Channel {
     this.#content = content;
     this.#signer = new VoucherSigner(terms, content.payerSecret);
     this.#keyProof = hexOf(secp256k1.sign(keyProofHash(content.channel), content.payerSecret));
+    this.#allowance = new Allowance({ budget, url: this.origin, channel: this.name, meter: this.meter });
   }
 
   /** Says why the channel pays nothing now. Undefined if it can pay. */
@@ -52,6 +62,47 @@ export class Channel {
   note(route: string, challenge: PaymentChallenge, price: Price): void {
     this.#write = credentialWriter(challenge);
     this.prices.set(route, price);
+  }
+
+  /**
+   * Lets the first paid request go alone: its refusal shows what an earlier program has spent, and a server that serves
+   * nothing gets no more for many requests than for one. Resolves with what the caller must call at its end.
+   */
+  async enter(): Promise<() => void> {
+    let leave = (): void => undefined;
+    if (this.#first !== undefined) await this.#first;
+    else {
+      this.#first = new Promise((resolve) => {
+        const timer = setTimeout(resolve, REFUSED_WITHIN_MS);
+        leave = () => resolve(clearTimeout(timer));
+      });
+    }
+    return leave;
+  }
+
+  /**
+   * Reserves an amount for something that costs `priceMsat` a request or second, so that the next payment covers it.
+   * Resolves with the reason if the channel or the budget has too little left, or the server must get no more.
+   */
+  async hold(amountMsat: Msat, priceMsat: Msat): Promise<PayError | undefined> {
+    const { meter } = this;
+    meter.notePrice(priceMsat);
+    for (;;) {
+      if (amountMsat > meter.leftMsat) return this.#usedUp(amountMsat);
+      if (meter.isCheated) return this.#cheated();
+      if (this.#allowance.use(meter.costOf(amountMsat))) return void meter.hold(amountMsat);
+      try {
+        await this.#allowance.raise(() => meter.costOf(amountMsat));
+      } catch (error) {
+        if (error instanceof PayError) return error;
+        throw error;
+      }
+    }
+  }
+
+  /** Gives back the part of the day's budget that was not signed. */
+  close(): Promise<void> {
+    return this.#allowance.giveBack();
   }
 
   /**
@@ -107,7 +158,7 @@ export class Channel {
       case 'payment-expired':
         return;
       default:
-        if (state !== undefined) return this.#learn(state, sentMsat, priceMsat);
+        if (state !== undefined) return this.meter.learn(this.checked(state), sentMsat, priceMsat);
         this.#refuse(`is not taken by the server (${problem ?? 'it gives no reason'})`, 'ask the owner of the server');
     }
   }
@@ -118,18 +169,28 @@ export class Channel {
     return reason;
   }
 
-  #learn({ channel, totalMsat, signature, spentMsat }: NonNullable<Refusal['state']>, sentMsat: Msat, priceMsat: Msat) {
+  /** Returns what the server says of the channel. Throws `PayError` if the payer has not signed the total. */
+  checked({ channel, totalMsat, signature, spentMsat }: NonNullable<Refusal['state']>): SaidState {
     const said = { totalMsat: BigInt(totalMsat), spentMsat: BigInt(spentMsat) };
-    const isOurs =
-      channel === this.name && this.#signer.hasSigned({ totalMsat: said.totalMsat, signature: bytesOf(signature) });
-    if (!isOurs) {
-      const message = `${this.origin} says that the stream channel has paid ${totalMsat} msat, which nobody has signed`;
-      throw this.stop(new PayError('overcharged', message, { hint: 'ask the owner of the server what it counted' }));
-    }
-    if (this.meter.learn(said, sentMsat, priceMsat)) return;
-    const message = `${this.origin} takes payments of the stream channel and says that they are spent`;
-    const hint = 'give each program a purse of its own; if only one uses this purse, the server does not count well';
-    this.stop(new PayError('overcharged', message, { hint }));
+    if (channel === this.name && this.#signer.hasSigned({ totalMsat: said.totalMsat, signature: bytesOf(signature) }))
+      return said;
+    const message = `${this.origin} says that the stream channel has paid ${totalMsat} msat, which nobody has signed`;
+    throw this.stop(new PayError('overcharged', message, { hint: 'ask the owner of the server what it counted' }));
+  }
+
+  #cheated(): PayError {
+    const unserved = formatMsat(this.meter.unservedMsat);
+    const message = `${this.origin} has taken ${unserved} sat of the stream channel for answers that did not come`;
+    const hint = 'give each program a purse of its own; if only one uses this purse, ask the owner of the server';
+    // The node must know at once, since a program may end with this error.
+    void this.close().catch(() => undefined);
+    return this.stop(new PayError('overcharged', message, { hint }));
+  }
+
+  #usedUp(amountMsat: Msat): PayError {
+    const [left, price] = [formatMsat(this.meter.leftMsat), formatMsat(amountMsat)];
+    const message = `the stream channel to ${this.origin} has ${left} sat left, and the request costs ${price} sat`;
+    return new PayError('budget_exceeded', message, { hint: 'open another one with `runnel stream open`' });
   }
 
   #refuse(why: string, hint: string, untilMs = Number.POSITIVE_INFINITY): void {

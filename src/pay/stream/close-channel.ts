@@ -1,5 +1,6 @@
 import { parsePurse } from '../../../protocols/stream/purse.ts';
 import { minOf, type Msat } from '../../../protocols/units.ts';
+import { DayBudget } from '../day-budget.ts';
 import { PayError } from '../errors.ts';
 import type { Limits } from '../terms.ts';
 import { Channel } from './channel.ts';
@@ -19,7 +20,11 @@ export async function closeChannel(
   { fetch, timeoutMs }: Pick<Limits, 'fetch' | 'timeoutMs'>,
 ): Promise<{ readonly spentMsat: Msat }> {
   const { payee, ...content } = parsePurse(purse);
-  const channel = new Channel({ payee, ...content });
+  // A closing signs nothing that was not signed before, so it needs no budget.
+  const channel = new Channel(
+    { payee, ...content },
+    new DayBudget({ perDayMsat: 0n, perHostDayMsat: 0n }, undefined, 0),
+  );
   const { host } = new URL(payee);
   const signal = AbortSignal.timeout(timeoutMs);
   const send = (headers: Record<string, string>): Promise<Response> =>
@@ -31,7 +36,7 @@ export async function closeChannel(
   void unpaid.body?.cancel();
   if (offer === undefined) throw unusable(host, 'takes no stream channels any more', 'ask its owner to close it');
   channel.note(payee, offer.challenge, offer.price);
-  let { spentMsat } = channel.meter;
+  let spentMsat: Msat = 0n;
   for (let sends = 0; sends < MOST_SENDS; sends++) {
     const response = await send({ authorization: channel.closing(spentMsat) });
     if (response.ok) {
@@ -47,9 +52,9 @@ export async function closeChannel(
     }
     channel.refused(refusal, spentMsat, 0n);
     if (channel.refusal !== undefined) throw channel.refusal;
-    // The payer has signed the total that the server named, and may have signed ahead.
-    const { state } = refusal;
-    if (state !== undefined) spentMsat = minOf(BigInt(state.spentMsat), BigInt(state.totalMsat));
+    // The payer may have signed ahead.
+    const said = refusal.state && channel.checked(refusal.state);
+    if (said !== undefined) spentMsat = minOf(said.spentMsat, said.totalMsat);
   }
   throw unusable(host, 'asks for another signature again and again', 'ask its owner to close it');
 }

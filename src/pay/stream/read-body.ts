@@ -1,6 +1,12 @@
 /** Returns the same body, and calls back once when it was read, has failed, or its reader has left. */
 export function readBody(body: ReadableStream<Uint8Array>, onEnd: () => void): ReadableStream<Uint8Array> {
   const reader = body.getReader();
+  let hasEnded = false;
+  // A reader may leave while a part is being read.
+  const end = (): void => {
+    if (!hasEnded) onEnd();
+    hasEnded = true;
+  };
   return new ReadableStream<Uint8Array>(
     {
       async pull(controller) {
@@ -11,10 +17,10 @@ export function readBody(body: ReadableStream<Uint8Array>, onEnd: () => void): R
         } catch (error) {
           controller.error(error);
         }
-        onEnd();
+        end();
       },
       cancel(reason) {
-        onEnd();
+        end();
         return reader.cancel(reason);
       },
     },

@@ -1,8 +1,8 @@
 import { maxOf, minOf, type Msat } from '../../../protocols/units.ts';
-import { receiptOf, show } from '../credentials.ts';
+import { receiptOf, show, type Place } from '../credentials.ts';
 import { PayError } from '../errors.ts';
 import type { Costs, Flow } from '../flow.ts';
-import type { RepeatableRequest } from '../request.ts';
+import type { Price } from '../offer.ts';
 import type { Limits } from '../terms.ts';
 import type { Channel } from './channel.ts';
 
@@ -10,8 +10,10 @@ import type { Channel } from './channel.ts';
 const UNITS_AHEAD = 3n;
 
 export interface VoucherFlowOptions {
-  readonly request: RepeatableRequest;
+  /** Where higher totals are sent. */
+  readonly place: Place;
   readonly channel: Channel;
+  readonly per: Price['per'];
   /** What is reserved for the beginning of the answer. */
   readonly heldMsat: Msat;
   readonly limits: Limits;
@@ -23,6 +25,8 @@ export class VoucherFlow implements Flow {
   readonly #options: VoucherFlowOptions;
   #heldMsat: Msat;
   #spentMsat: Msat = 0n;
+  /** What a unit costs, or the last second if that was more. */
+  #priceMsat: Msat = 0n;
   #paying: Promise<unknown> = Promise.resolve();
 
   constructor(options: VoucherFlowOptions) {
@@ -53,7 +57,11 @@ export class VoucherFlow implements Flow {
   }
 
   step({ unitMsat, secondMsat, missingMsat }: Costs): { readonly leastMsat: Msat; readonly amountMsat: Msat } {
-    const aheadMsat = maxOf(UNITS_AHEAD * unitMsat, secondMsat);
+    // A second that costs by the time may seem dearer than it is, since the time until the first byte is counted in it.
+    this.#priceMsat = this.#options.per === 'byte' ? maxOf(unitMsat, secondMsat) : unitMsat;
+    // What the server has taken without serving is part of what it may get ahead.
+    const lessMsat = UNITS_AHEAD * unitMsat - this.#options.channel.meter.unservedMsat;
+    const aheadMsat = maxOf(lessMsat, this.#priceMsat);
     const amountMsat = aheadMsat - this.#heldMsat;
     return {
       leastMsat: aheadMsat - aheadMsat / UNITS_AHEAD,
@@ -68,19 +76,21 @@ export class VoucherFlow implements Flow {
   }
 
   async #pay(wantedMsat: Msat): Promise<Msat> {
-    const { channel, request, limits } = this.#options;
+    const { channel, place, limits } = this.#options;
     const { meter, origin } = channel;
     const amountMsat = minOf(wantedMsat, meter.leftMsat);
-    if (amountMsat === 0n || !meter.hold(amountMsat)) {
+    if (amountMsat === 0n) {
       const hint = 'open another one with `runnel stream open`';
       throw new PayError('budget_exceeded', `the stream channel to ${origin} is used up`, { hint });
     }
+    const refusal = await channel.hold(amountMsat, this.#priceMsat);
+    if (refusal !== undefined) throw refusal.after({ msat: this.#spentMsat, paymentHash: '' });
     let isTaken = false;
     try {
-      const response = await show(request.url.href, () => channel.authorization({ ahead: true }), limits);
+      const response = await show(place, () => channel.authorization({ ahead: true }), limits);
       void response.body?.cancel();
-      isTaken = response.ok;
-      if (response.ok) {
+      isTaken = response.ok && receiptOf(response) !== undefined;
+      if (isTaken) {
         this.#heldMsat += amountMsat;
         return amountMsat;
       }
@@ -92,23 +102,25 @@ export class VoucherFlow implements Flow {
     }
   }
 
-  async end(): Promise<Msat> {
-    const { channel, request, limits } = this.#options;
+  async end(_spentMsat: Msat, unseenMsat: Msat): Promise<Msat> {
+    const { channel, place, limits } = this.#options;
     const { meter } = channel;
     await this.#paying;
-    // Until the server says so, nobody knows whether it has taken the last step.
-    meter.doubt(this.#heldMsat);
+    // What the server may rightly have taken counts as spent, until it says less.
+    const mayBeMsat = minOf(unseenMsat, this.#heldMsat);
+    meter.settle(this.#heldMsat, mayBeMsat);
     this.#heldMsat = 0n;
     let sentMsat: Msat = 0n;
     const authorization = (): string => {
       sentMsat = meter.totalMsat;
       return channel.authorization({ ahead: true });
     };
-    const response = await show(request.url.href, authorization, limits).catch(() => undefined);
+    const response = await show(place, authorization, limits).catch(() => undefined);
     void response?.body?.cancel();
     const { leftMsat, authorizedMsat = sentMsat } = (response?.ok === true && receiptOf(response)) || {};
-    const moreMsat = leftMsat === undefined ? 0n : meter.hear(BigInt(leftMsat), BigInt(authorizedMsat));
-    this.#spentMsat = maxOf(this.#spentMsat + moreMsat, 0n);
+    const heardMsat = leftMsat === undefined ? undefined : meter.hear(BigInt(leftMsat), BigInt(authorizedMsat));
+    const moreMsat = heardMsat === undefined ? 0n : maxOf(mayBeMsat + heardMsat, -this.#spentMsat);
+    this.#spentMsat += moreMsat;
     return moreMsat;
   }
 }

@@ -1,5 +1,6 @@
 /** Servers that lie or fail, and a node that does not answer in time. */
 import { describe, expect, it } from 'vitest';
+import { encodeJson, formatPaymentChallenge } from '../../../protocols/http402/payment-scheme.ts';
 import { ApiError, ConnectionError } from '../../../src/api/api-error.ts';
 import { payer } from '../../../src/pay/payer.ts';
 import { sell } from '../../harness/pay/fake-wallet.ts';
@@ -212,6 +213,39 @@ describe('a server that', () => {
     const { wallet, server, fetch } = market({ priceMsat: 250n });
     server.disturb = () => server.challengeFor(sell(11_000n), 1_000n);
     expect(await errorOf(fetch(QUOTE))).toMatchObject({ code: 'too_dear', money: 'nothing' });
+    expect(wallet.paidMsat).toBe(0n);
+  });
+
+  it.each([
+    ['charge', { amount: '1', methodDetails: { paymentHash: '00'.repeat(32) } }, /payment hash/],
+    ['charge', { amount: '2', methodDetails: {} }, /names 2 sat, and its invoice is for 1 sat/],
+    ['session', { amount: '1', paymentHash: '00'.repeat(32) }, /payment hash/],
+    ['session', { amount: '1', depositAmount: '2' }, /names 2 sat/],
+  ])('describes another invoice than it gives is not paid: %s %o', async (intent, stated, message) => {
+    const { wallet, server, fetch } = market({ priceMsat: 250n });
+    const { invoice, paymentHash } = sell(1_000n);
+    const methodDetails = { ...('methodDetails' in stated && stated.methodDetails), invoice };
+    const request = encodeJson({ currency: 'sat', depositInvoice: invoice, paymentHash, ...stated, methodDetails });
+    const { headers } = server.challengeFor({ invoice, paymentHash }, 1_000n, undefined, false);
+    headers.append(
+      'www-authenticate',
+      formatPaymentChallenge({ id: 'x', realm: 'shop', method: 'lightning', intent, request }),
+    );
+    server.disturb = () => new Response('', { status: 402, headers });
+    expect(await errorOf(fetch(QUOTE))).toMatchObject({
+      code: 'challenge_unusable',
+      message: expect.stringMatching(message),
+    });
+    expect(wallet.paidMsat).toBe(0n);
+  });
+
+  it('allows no credential to a page is not paid', async () => {
+    const { wallet, server, fetch } = market({ priceMsat: 250n });
+    server.disturb = (request, answer) => {
+      if (request.headers.has('authorization')) throw new TypeError('Failed to fetch');
+      return Object.defineProperty(answer(), 'type', { value: 'cors' });
+    };
+    expect(await errorOf(fetch(QUOTE))).toMatchObject({ money: 'nothing', hint: expect.stringContaining('OPTIONS') });
     expect(wallet.paidMsat).toBe(0n);
   });
 
