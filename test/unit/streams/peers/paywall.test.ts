@@ -1,67 +1,24 @@
 /** A payer shows one channel both to a node, as its peer, and to the paywall of that node. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { formatPaymentCredential } from '../../../../protocols/http402/payment-scheme.ts';
-import { parsePurse } from '../../../../protocols/stream/purse.ts';
+import { expect, it, vi } from 'vitest';
 import { createClient } from '../../../../src/api/client.ts';
-import { fundingFor } from '../../../../src/pay/stream/funding.ts';
-import { streamOfferOf, type StreamOffer } from '../../../../src/pay/stream/stream-offer.ts';
-import { paywall, type Paywall } from '../../../../src/paywall/paywall.ts';
+import type { StreamOffer } from '../../../../src/pay/stream/stream-offer.ts';
 import { StreamAccepter } from '../../../../src/streams/stream-accepter.ts';
-import { startMesh, type TestMesh, type TestNode } from '../../../../src/testing/testing.ts';
-import { offerOf, signatureOf } from '../../../harness/streams/stream-pair.ts';
+import {
+  alice,
+  bob,
+  credential,
+  fund,
+  mesh,
+  reopen,
+  opening,
+  pay,
+  sell,
+  URL_OF_QUOTE,
+  useShop,
+} from '../../../harness/paywall/whole-nodes.ts';
+import { signatureOf } from '../../../harness/streams/stream-pair.ts';
 
-const URL_OF_QUOTE = 'http://localhost/quote';
-let mesh: TestMesh;
-let alice: TestNode;
-let bob: TestNode;
-let pay: Paywall;
-let folder: string;
-let token: string;
-
-beforeEach(async () => {
-  mesh = await startMesh({ channels: [['alice', 'bob', 1_000_000n]] });
-  [alice, bob] = [mesh.node('alice'), mesh.node('bob')];
-  folder = mkdtempSync(join(tmpdir(), 'runnel-peers-'));
-  ({ token } = await bob.createtoken({ can: ['invoice', 'refund'] }));
-  pay = paywall({ node: bob.url, token, folder });
-});
-afterEach(async () => {
-  await pay.close();
-  await mesh.stop();
-  rmSync(folder, { recursive: true });
-});
-
-function sell(msat: bigint) {
-  const handler = pay.fetch({ msat }, () => new Response('42'));
-  const fetch: typeof globalThis.fetch = (input, init) => handler(new Request(input, init));
-  return { fetch, offer: async () => streamOfferOf(await fetch(URL_OF_QUOTE)) as StreamOffer };
-}
-
-const credential = ({ challenge }: StreamOffer, payload: object) => ({
-  headers: { authorization: formatPaymentCredential({ challenge, payload: { ...payload } }) },
-});
-
-async function fund(payee: string, { terms }: StreamOffer) {
-  const { purse } = await alice.fundstream(fundingFor(payee, terms, 50_000n));
-  await mesh.mine(3);
-  await mesh.wait(2_000);
-  return parsePurse(forServer(purse));
-}
-
-/** `parsePurse` reads only purses for servers. The keys are the same. */
-function forServer(purse: string): string {
-  const [prefix, body = ''] = purse.split('.');
-  const content = { ...JSON.parse(Buffer.from(body, 'base64url').toString()), payee: URL_OF_QUOTE };
-  return `${prefix}.${Buffer.from(JSON.stringify(content)).toString('base64url')}`;
-}
-
-function opening(purse: Parameters<typeof offerOf>[0], totalMsat: bigint) {
-  const { shop: _, capacitySat, ...rest } = offerOf(purse, totalMsat);
-  return { ...rest, action: 'open', capacitySat: String(capacitySat), totalMsat: String(totalMsat) };
-}
+useShop();
 
 /** alice pays bob's node 30,000 sat by `stream pay`, through a channel with the key from his paywall's 402. */
 async function paidAsPeer(offer: StreamOffer) {
@@ -118,7 +75,7 @@ it('a channel that an earlier version gave to both pays the node on, and the pay
   await pay.close();
   expect((await bob.streams({})).streams).toMatchObject([{ state: 'open', paidMsat: 35_000_000n }]);
 
-  pay = paywall({ node: bob.url, token, folder });
+  await reopen({});
   const voucher = { action: 'voucher', channel, totalMsat: '36000000', signature: signatureOf(purse, 36_000_000n) };
   expect((await sell(1_000_000n).fetch(URL_OF_QUOTE, credential(offered, voucher))).status).toBe(402);
   await alice.paystream({ channel, amountMsat: 10_000_000n });
