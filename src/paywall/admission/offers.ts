@@ -14,6 +14,7 @@ import {
 } from '../../../protocols/http402/payment-scheme.ts';
 import { STREAM_METHOD, type StreamRequest } from '../../../protocols/http402/stream-method.ts';
 import { maxOf, toSatCeil, type Msat } from '../../../protocols/units.ts';
+import { sizeOf } from '../http/header-room.ts';
 import type { Tariff } from '../prices.ts';
 import type { StreamOffer } from '../streams/node-terms.ts';
 import { makePayeeSalt } from '../streams/payee-salts.ts';
@@ -38,10 +39,12 @@ export interface Payment {
 }
 
 /**
- * All challenges of a 402 take at most this many bytes of its headers. nginx answers 502 to more than 4,096 bytes of
+ * The challenges of a 402 are to fit into this many bytes of its headers. nginx answers 502 to more than 4,096 bytes of
  * headers (`proxy_buffer_size`). The paywall's other headers take up to 370 of the rest, which leaves 650 to the app.
  */
 const MAX_CHALLENGE_BYTES = 3_072;
+/** A description may lengthen the challenges that cannot be left out to this size. nginx's cache needs the difference. */
+const DESCRIBED_BYTES = 2_700;
 
 export interface Challenges {
   readonly headers: string[];
@@ -73,14 +76,13 @@ export function writeChallenges(sale: Sale, payment: Payment, acceptPayment: str
   return {
     headers: headers ?? (acceptedOf(bare).length > 0 ? firstThatFit(all(bare)) : needed),
     // L402 has the invoice as it is, and the session has it in base64.
-    excess: (sizeOf(needed) - MAX_CHALLENGE_BYTES) / (1 + 4 / 3),
+    excess: (bytesOfAll(needed) - DESCRIBED_BYTES) / (1 + 4 / 3),
   };
 }
 
-const sizeOf = (challenges: readonly string[]): number =>
-  challenges.reduce((sum, challenge) => sum + `www-authenticate: ${challenge}\r\n`.length, 0);
+const bytesOfAll = (challenges: readonly string[]): number => sizeOf({ 'www-authenticate': challenges });
 
-const fits = (challenges: readonly string[]): boolean => sizeOf(challenges) <= MAX_CHALLENGE_BYTES;
+const fits = (challenges: readonly string[]): boolean => bytesOfAll(challenges) <= MAX_CHALLENGE_BYTES;
 
 const firstThatFit = (challenges: readonly string[]): string[] =>
   challenges.filter((_, index) => index === 0 || fits(challenges.slice(0, index + 1)));

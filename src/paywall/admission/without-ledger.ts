@@ -25,5 +25,7 @@ const free = new LocalServed({
 
 const insecure = problemAnswer(403, {
   title: 'HTTPS is needed',
-  detail: 'Payments and credentials could be read on the way. Use https:// in the address.',
+  detail:
+    'Payments and credentials could be read on the way. Use https:// in the address. ' +
+    'If a proxy ends TLS for this server, its paywall needs the option behindProxy.',
 });

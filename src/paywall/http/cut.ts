@@ -1,5 +1,5 @@
 /** Ends answers early in a way that neither a client nor a proxy takes for their end. */
-import type { ServerResponse } from 'node:http';
+import { ServerResponse } from 'node:http';
 
 /**
  * Makes `destroy` of a response show that its body is not whole. HTTP/1.1 does so by itself, since the last chunk is
@@ -20,4 +20,11 @@ export function showCuts(response: ServerResponse): void {
     }
     return destroy.call(response, error);
   };
+}
+
+/** Does the same for a `Response`, if its runtime passed the response of node:http along, as `@hono/node-server` does. */
+export function showCutsIn(context: unknown): void {
+  const given = context as { readonly outgoing?: unknown; readonly env?: { readonly outgoing?: unknown } } | undefined;
+  const outgoing = given?.outgoing ?? given?.env?.outgoing;
+  if (outgoing instanceof ServerResponse) showCuts(outgoing);
 }

@@ -4,6 +4,7 @@ import { headersOf, preflight, type Answer } from '../admission/answer.ts';
 import { tariffFinder, tariffOf, type PriceOf, type Tariff } from '../prices.ts';
 import type { Meter } from '../visit/visit.ts';
 import type { Gate } from './gate.ts';
+import { withRoomFor } from './header-room.ts';
 import { removeCdnRules } from './headers.ts';
 import { admitNode, isAnswer } from './node.ts';
 
@@ -119,6 +120,6 @@ const send = (reply: FastifyReply, answer: Answer): FastifyReply => {
   removeCdnRules(reply);
   return reply
     .code(answer.status)
-    .headers(headersOf(answer, (name) => reply.getHeader(name)))
+    .headers(headersOf(withRoomFor(answer, reply.getHeaders(), reply.request.url), (name) => reply.getHeader(name)))
     .send(answer.body);
 };

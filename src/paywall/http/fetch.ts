@@ -6,7 +6,9 @@ import { Served } from '../visit/served.ts';
 import type { Meter } from '../visit/visit.ts';
 import { admittedBefore, markAdmitted, type Admitted } from './admitted.ts';
 import { clientAddressOf } from './client-address.ts';
+import { showCutsIn } from './cut.ts';
 import type { Gate } from './gate.ts';
+import { withRoomFor } from './header-room.ts';
 import { corsHeaders, isCdnRule, paidHeaders } from './headers.ts';
 import { PaidBody } from './paid-body.ts';
 import { connectionOf, takesBody, type PaidRequest } from './paid-request.ts';
@@ -56,7 +58,10 @@ export async function serveFetch(gate: Gate, call: FetchCall): Promise<Response>
   const before = admittedBefore(request, tariff) ?? admittedBefore(context ?? request, tariff);
   if (before !== undefined) return handler(before);
   const served = await gate.cashier.admit(new FetchRequest(gate, call), tariff);
-  if (!(served instanceof Served)) return responseOf(served, call.own?.());
+  if (!(served instanceof Served)) {
+    const preset = call.own?.();
+    return responseOf(withRoomFor(served, Object.fromEntries(preset ?? []), request.url), preset);
+  }
   const admitted = { tariff, meter: served.meter };
   let response: Response;
   markAdmitted(request, admitted);
@@ -70,6 +75,7 @@ export async function serveFetch(gate: Gate, call: FetchCall): Promise<Response>
     markAdmitted(request, undefined);
   }
   if (tariff.rateMsat === 0n) return response;
+  showCutsIn(context);
   const own = (name: string): string | null => response.headers.get(name);
   if (response.status >= 400) {
     served.cancel();

@@ -6,6 +6,7 @@ import { Served } from '../visit/served.ts';
 import type { Meter } from '../visit/visit.ts';
 import { admittedBefore, markAdmitted } from './admitted.ts';
 import type { Gate } from './gate.ts';
+import { withRoomFor } from './header-room.ts';
 import { removeCdnRules } from './headers.ts';
 import { holdResponse } from './held-response.ts';
 import { takesBody, type Connection, type PaidRequest, type Proxies } from './paid-request.ts';
@@ -125,7 +126,7 @@ export function sendAnswer(response: ServerResponse, answer: Answer): void {
   response
     .writeHead(
       answer.status,
-      headersOf(answer, (name) => response.getHeader(name)),
+      headersOf(withRoomFor(answer, response.getHeaders(), response.req.url ?? ''), (name) => response.getHeader(name)),
     )
     .end(answer.body);
 }

@@ -5,8 +5,11 @@ import { onTestFinished } from 'vitest';
 import { paywall, type Paywall, type PaywallOptions } from '../../../src/paywall/paywall.ts';
 import type { TestNode } from '../../../src/testing/testing.ts';
 
-/** Opens a paywall before a node of a mesh. It closes with the test. */
-export function paywallFor({ url, token }: TestNode, options: Partial<PaywallOptions> = {}): Paywall {
+/** Opens a paywall before a real node. It closes with the test. */
+export function paywallFor(
+  { url, token }: Pick<TestNode, 'url' | 'token'>,
+  options: Partial<PaywallOptions> = {},
+): Paywall {
   const folder = mkdtempSync(join(tmpdir(), 'runnel-paywall-'));
   const pay = paywall({ node: url, token, folder, ...options });
   onTestFinished(async () => {

@@ -55,22 +55,41 @@ describe('the headers of a 402', () => {
     expect(waysOf(refused)).toEqual(['l402', 'runnel/session', 'lightning/charge', 'lightning/session']);
   });
 
+  it('give way to the app’s own headers, and to a long URL, which nginx’s cache keeps beside them', async () => {
+    const paid = paywallFor(mesh.known).http({ msat: 1_000n }, (_, response) => response.end('sunny'));
+    const url = await listenFor(
+      createServer((request, response) => {
+        if (request.url === '/forecast') response.setHeader('content-security-policy', 'x'.repeat(1_100));
+        void paid(request, response);
+      }),
+    );
+    expect(await headerBytes(url)).toBeLessThanOrEqual(4_096 - 400);
+    const long = `${url}/?${'x'.repeat(1_000)}`;
+    expect(waysOf(await fetch(long))).toEqual(['l402', 'runnel/session', 'lightning/session']);
+    expect(waysOf(await fetch(long, { headers: { 'accept-payment': 'lightning/charge' } }))).toContain(
+      'lightning/charge',
+    );
+  });
+
   it('leave a long description whole in the invoice where there is room', async () => {
-    const text = 'x'.repeat(200);
+    const text = 'x'.repeat(100);
     const refused = await fetch(await open('known', { msat: 1_000n, description: text }));
     expect(await mesh.buyer.decode({ invoice: invoiceOf(refused) })).toMatchObject({ description: text });
   });
 
   it.each([
-    [700, 'no private channel', 'known', 'weather'],
+    [1_050, 'no private channel', 'known', 'weather'],
     [700, 'four private channels', 'hidden', 'weather'],
     [650, 'the longest name too', 'hidden', name],
     [550, 'a name that is all escapes', 'hidden', '"'.repeat(64)],
   ] as const)('leave %i bytes to an app with %s', async (room, _, node, its) => {
     const url = await open(node, { msatPerSecond: 1_000_000n, description }, { name: its });
-    for (const accepted of ['', '*/*', 'lightning/*', 'lightning/charge', 'lightning/session', 'other/charge']) {
+    for (const accepted of ['', 'lightning/charge', 'lightning/session', 'other/charge']) {
       const bytes = await headerBytes(url, accepted && `Accept-Payment: ${accepted}\r\n`);
       expect(bytes, accepted).toBeLessThanOrEqual(4_096 - room);
+    }
+    for (const accepted of ['*/*', 'lightning/*']) {
+      expect(await headerBytes(url, `Accept-Payment: ${accepted}\r\n`), accepted).toBeLessThanOrEqual(4_096 - 650);
     }
   });
 
