@@ -2,34 +2,18 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
-import { build, type Rollup } from 'vite';
 import { expect, it } from 'vitest';
 import { fakeNode, serve } from '../harness/api/fake-node.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
+import { bundlePayer } from '../harness/pay/bundle.ts';
 import { FakeSeller } from '../harness/pay/fake-seller.ts';
 import { FakeWallet } from '../harness/pay/fake-wallet.ts';
 import { listen } from '../harness/pay/listening-seller.ts';
 import { walletApi } from '../harness/pay/wallet-api.ts';
 
-const ENTRY = join(import.meta.dirname, '../../src/pay/payer.ts');
-
-/** Bundles the module for browsers, and returns its only file. */
-async function bundle(): Promise<string> {
-  const [built] = (await build({
-    configFile: false,
-    logLevel: 'silent',
-    build: { write: false, target: 'es2022', lib: { entry: ENTRY, formats: ['es'] } },
-  })) as Rollup.RollupOutput[];
-  const [chunk, ...others] = built?.output ?? [];
-  if (chunk?.type !== 'chunk' || others.length > 0) throw new Error('expected a single file');
-  expect(chunk.imports).toEqual([]);
-  return chunk.code;
-}
-
 describeInBrowser('a page that pays', () => {
   it('needs nothing of Node.js, and pays once for many requests', async () => {
-    const code = await bundle();
+    const code = await bundlePayer();
     const page = createServer((request, response) => {
       const isScript = request.url === '/pay.js';
       response.setHeader('Content-Type', isScript ? 'text/javascript' : 'text/html');
