@@ -179,7 +179,8 @@ export class ChannelFetch {
     if (isServed && response.body !== null && price.per !== 'request') {
       // An older paywall takes all but HEAD for a purchase.
       const place = { url: request.url.href, ...(told && { request, isUnderWay: true }) };
-      const flow = new VoucherFlow({ place, channel, per: price.per, heldMsat, limits });
+      const takenMsat = meter.explain(costUntilNow({ price, receipt, sentAtMs }) - heldMsat);
+      const flow = new VoucherFlow({ place, channel, per: price.per, heldMsat: heldMsat + takenMsat, limits });
       return new PaidStream(response, response.body, { request, price, flow, receipt, sentAtMs, limits }).answer();
     }
     const saidMsat = BigInt(receipt.spentMsat ?? heldMsat);

@@ -111,6 +111,18 @@ export class ChannelMeter {
   }
 
   /**
+   * Holds up to this amount of what the payee was thought to have taken without serving, and returns how much that is. An
+   * answer that costs by the second takes what is signed ahead while its first byte is awaited, and says so only then.
+   */
+  explain(amountMsat: Msat): Msat {
+    const { authorizedMsat, spentMsat, reservedMsat } = this.#meter;
+    const heldMsat = maxOf(minOf(amountMsat, minOf(this.#unservedMsat, spentMsat)), 0n);
+    this.#meter = { authorizedMsat, spentMsat: spentMsat - heldMsat, reservedMsat: reservedMsat + heldMsat };
+    this.#unservedMsat -= heldMsat;
+    return heldMsat;
+  }
+
+  /**
    * Hears what the payee has left of the highest total that it knows. If that is the last one of this program, and no
    * other request is under way, it shows what became of lost requests, and what answers have cost that were only
    * estimated. Returns what was spent beside what this payer has counted, which may be negative, or undefined if it shows

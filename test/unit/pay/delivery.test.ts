@@ -64,6 +64,22 @@ describe.concurrent.each(WAYS)('by %s', (way) => {
     await buyer.close();
   });
 
+  it('answers by the second arrive whose waits for the first byte overlap', async ({ expect }) => {
+    const url = await market.listen(
+      market.pay.http({ msatPerSecond: 1_000n }, async (request, response) => {
+        if (request.url === '/?slow') await sleep(3_200);
+        await tick(response, 2, 300);
+      }),
+    );
+    const buyer = await payerOf(way, url, { creditSat: 5n, budget: { perRequestSat: 100n } });
+    // This one leaves something signed ahead, which the slow ones then take.
+    await (await buyer.fetch(url)).text();
+    const later = async (waitMs: number): Promise<string> =>
+      (await sleep(waitMs).then(() => buyer.fetch(`${url}/?slow`))).text();
+    expect(await Promise.all([0, 2_200, 2_400, 4_500].map(later))).toEqual(['01', '01', '01', '01']);
+    await buyer.close();
+  });
+
   it.for(['POST', 'PUT'])(
     'a route that checks %s, a key and the body first is paid ahead',
     async (method, { expect }) => {
