@@ -9,6 +9,7 @@ import { bundlePayer } from '../harness/pay/bundle.ts';
 import { FakeSeller } from '../harness/pay/fake-seller.ts';
 import { FakeWallet } from '../harness/pay/fake-wallet.ts';
 import { listen } from '../harness/pay/listening-seller.ts';
+import { RealMarket } from '../harness/pay/real-market.ts';
 import { walletApi } from '../harness/pay/wallet-api.ts';
 
 describeInBrowser('a page that pays', () => {
@@ -56,6 +57,48 @@ describeInBrowser('a page that pays', () => {
       await node.close();
       shop.close();
       page.close();
+    }
+  });
+
+  it('pays each address of a redirect that it cannot see, and signs ahead while an answer flows', async () => {
+    const [code, market] = await Promise.all([bundle(), RealMarket.start()]);
+    const origin = await market.listen((request, response) => {
+      const isScript = request.url === '/pay.js';
+      response.setHeader('Content-Type', isScript ? 'text/javascript' : 'text/html');
+      response.end(isScript ? code : '<title>page</title>');
+    });
+    const redirect = market.pay.http({ msat: 5_000n }, ({ url = '' }, response) => {
+      response.writeHead(Number(url.slice(-3)), { location: '/page' }).end();
+    });
+    const page = market.pay.http({ msat: 2_000n }, ({ method }, response) => response.end(method));
+    const file = market.pay.http({ msatPerByte: 1n }, (_, response) => response.end('x'.repeat(6_000)));
+    const shop = await market.listen((request, response) => {
+      void (request.url === '/page' ? page : request.url === '/file' ? file : redirect)(request, response);
+    });
+    const purse = await market.fund(shop, await fetch(shop));
+    const browser = await startBrowser();
+    try {
+      const visitor = await Visitor.open(browser, origin);
+      const costs = await visitor.page.evaluate(
+        `(async () => {
+          const { fetch } = (await import('/pay.js')).payer({ purse: '${purse}' });
+          const costs = [];
+          for (const [path, method] of [['302', 'GET'], ['303', 'POST'], ['307', 'POST'], ['file', 'GET']]) {
+            const answer = await fetch('${shop}/' + path, { method });
+            costs.push([(await answer.text()).slice(-4), String(answer.payment.msat)]);
+          }
+          return costs;
+        })()`,
+      );
+      expect(costs).toEqual([
+        ['GET', '7000'],
+        ['GET', '7000'],
+        ['POST', '7000'],
+        ['xxxx', '6000'],
+      ]);
+    } finally {
+      await browser.close();
+      await market.stop();
     }
   });
 });
