@@ -67,7 +67,8 @@ export class CreditBooks {
     const said = receipt?.spentMsat;
     const spentMsat = said === undefined ? (response.status < 400 ? reservedMsat : 0n) : BigInt(said);
     reports.add(credit.served(route, shown, spentMsat));
-    this.#deniedMsat = maxOf(this.#deniedMsat - spentMsat, 0n);
+    if (response.status < 400) this.#deniedMsat = maxOf(this.#deniedMsat - spentMsat, 0n);
+    else this.#chargedForError(spentMsat, shown.amountMsat);
     const stated = offer?.price?.per === 'request' ? offer.price.entryMsat : undefined;
     const limitMsat = stated ?? terms.perRequestMsat;
     if (spentMsat <= limitMsat) {
@@ -85,6 +86,15 @@ export class CreditBooks {
     const message = `the request cost ${took} sat of the credit, and a request may cost ${limit} sat`;
     const hint = '`error.response` has the answer. Raise `budget.perRequestMsat`, or leave out such requests';
     throw new PayError('overcharged', message, { hint, payment: paid, response });
+  }
+
+  /** Credit that is taken for errors is denied too. A server that takes more than one payment so is paid no more. */
+  #chargedForError(spentMsat: Msat, paymentMsat: Msat): void {
+    const { host, till } = this.#options;
+    this.#deniedMsat += spentMsat;
+    if (spentMsat === 0n || this.#deniedMsat <= paymentMsat) return;
+    const message = `${host} takes credit again and again for requests that it answers with an error`;
+    till.close(new PayError('overcharged', message, { hint: 'ask the owner of the server what it counted' }));
   }
 
   /**

@@ -167,6 +167,17 @@ describe('a server that', () => {
     expect(wallet.paidMsat).toBe(1_000n);
   });
 
+  it('charges for errors is paid once more, and no further', async () => {
+    const { wallet, server, fetch } = market({ priceMsat: 2_000n });
+    server.disturb = (_, answer) => {
+      const response = answer();
+      return response.ok ? new Response('failed', { status: 500, headers: response.headers }) : response;
+    };
+    expect([(await fetch(QUOTE)).status, (await fetch(QUOTE)).status]).toEqual([500, 500]);
+    expect(await errorOf(fetch(QUOTE))).toMatchObject({ code: 'overcharged', money: 'nothing' });
+    expect(wallet.paidMsat).toBe(4_000n);
+  });
+
   it('says that less is left than is makes nobody pay early', async () => {
     const { wallet, server, fetch } = market({ priceMsat: 250n });
     server.forge = (receipt) => ({ ...receipt, leftMsat: '0' });
