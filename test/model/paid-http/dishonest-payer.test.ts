@@ -1,0 +1,22 @@
+/**
+ * A dishonest payer before the real paywall and node. Whatever it does, the seller serves and announces no more than it
+ * collects in the end, on chain and by Lightning: "Who trusts whom" in docs/paid-http.md, and "Who can lose what" in
+ * docs/streams.md.
+ */
+import { afterAll, expect, it } from 'vitest';
+import { dishonestPayer } from '../../harness/dishonest/payer/life.ts';
+import { playSeed, SEED_TIMEOUT_MS, seedsOf, Tally } from '../../harness/dishonest/seeds.ts';
+import { World } from '../../harness/dishonest/world.ts';
+
+const QUICK_SEEDS = 6;
+const seeds = seedsOf({ quick: QUICK_SEEDS, thorough: 300 });
+const tally = new Tally();
+const world = await World.start();
+const model = await dishonestPayer(world, tally);
+afterAll(() => world.mesh.stop());
+
+it.each(seeds)('the seller collects all that it gives, seed %i', (seed) => playSeed(model, seed), SEED_TIMEOUT_MS);
+
+it.skipIf(seeds.length < QUICK_SEEDS)('money has moved in every way', () => {
+  expect(tally.missing(['served on credit', 'served by channel', 'announced', 'refunded', 'collected'])).toEqual([]);
+});

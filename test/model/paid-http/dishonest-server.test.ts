@@ -1,0 +1,21 @@
+/**
+ * A dishonest server before the real payer, which has a node, a purse or both. Whatever the server does, the buyer pays
+ * no more than its budget, and loses no more than "Who trusts whom" in docs/paid-http.md says.
+ */
+import { afterAll, expect, it } from 'vitest';
+import { playSeed, SEED_TIMEOUT_MS, seedsOf, Tally } from '../../harness/dishonest/seeds.ts';
+import { dishonestServer } from '../../harness/dishonest/server/life.ts';
+import { World } from '../../harness/dishonest/world.ts';
+
+const QUICK_SEEDS = 40;
+const seeds = seedsOf({ quick: QUICK_SEEDS, thorough: 300 });
+const tally = new Tally();
+const world = await World.start();
+const model = dishonestServer(world, tally);
+afterAll(() => world.mesh.stop());
+
+it.each(seeds)('the buyer loses no more than it has risked, seed %i', (seed) => playSeed(model, seed), SEED_TIMEOUT_MS);
+
+it.skipIf(seeds.length < QUICK_SEEDS)('money has moved in every way, and the payer has met its limits', () => {
+  expect(tally.missing(['signed', 'paid', 'flowed', 'refunded', 'overcharged', 'budget_exceeded'])).toEqual([]);
+});
