@@ -27,11 +27,18 @@ export async function closeChannel(
   );
   const { host } = new URL(payee);
   const signal = AbortSignal.timeout(timeoutMs);
+  let method = 'GET';
   const send = (headers: Record<string, string>): Promise<Response> =>
-    fetch(payee, { headers, redirect: 'error', signal }).catch((cause: unknown) => {
+    fetch(payee, { method, headers, redirect: 'error', signal }).catch((cause: unknown) => {
       throw unusable(host, `gives no answer: ${(cause as Error).message}`, 'try again later', cause);
     });
-  const unpaid = await send({});
+  let unpaid = await send({});
+  if (unpaid.status === 404 || unpaid.status === 405) {
+    // `streamSat` opens channels for routes that take nothing but POST too.
+    void unpaid.body?.cancel();
+    method = 'POST';
+    unpaid = await send({});
+  }
   const offer = unpaid.status === 402 ? streamOfferOf(unpaid) : undefined;
   void unpaid.body?.cancel();
   if (offer === undefined) throw unusable(host, 'takes no stream channels any more', 'ask its owner to close it');

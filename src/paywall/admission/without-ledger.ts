@@ -1,3 +1,4 @@
+import { parsePaymentCredential } from '../../../protocols/http402/payment-scheme.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import type { Tariff } from '../prices.ts';
 import { LocalServed } from '../visit/local-served.ts';
@@ -8,8 +9,21 @@ import type { Admission } from './cashier.ts';
 /** Decides about a request that no money is involved in. Returns undefined for all others. */
 export function admitWithoutLedger(request: PaidRequest, tariff: Tariff): Admission | undefined {
   if (request.method === 'OPTIONS') return preflight;
-  if (tariff.rateMsat === 0n) return free;
+  if (tariff.rateMsat === 0n && !asksForNothing(request.header('authorization'))) return free;
   return request.isSecure ? undefined : insecure;
+}
+
+/**
+ * Tells whether a credential is only about its money. A payer sends such a one with a copy of its request, which must not
+ * reach the handler again if the price has become 0 meanwhile.
+ */
+function asksForNothing(authorization: string | undefined): boolean {
+  try {
+    const { action, ahead } = parsePaymentCredential(authorization ?? '')?.payload ?? {};
+    return ahead === true || action === 'topUp' || action === 'balance' || action === 'close';
+  } catch {
+    return false;
+  }
 }
 
 const nothing = (): undefined => undefined;

@@ -39,6 +39,13 @@ it.each(['GET', 'POST', 'PUT'])('a total that is signed ahead in a %s request bu
   expect([served, receiptOf(answer).leftMsat]).toEqual([0, '3000']);
 });
 
+it('a total that is signed ahead runs no handler of a route that has become free', async () => {
+  const payer = await openStream(ask, PRICE);
+  const free = sell(shop, { msat: 0n }, () => new Response('handled'));
+  expect(await (await free(payer.pay(2n * PRICE, { ahead: true }), {}, 'POST')).text()).toBe('');
+  expect(await (await free(payer.pay(2n * PRICE), {}, 'POST')).text()).toBe('handled');
+});
+
 describe('a payer without key proofs', () => {
   async function open(): Promise<StreamPayer> {
     const payer = new StreamPayer(await ask());

@@ -4,6 +4,7 @@ import Fastify from 'fastify';
 import { expect, it } from 'vitest';
 import { createClient } from '../../../../src/api/client.ts';
 import { payer } from '../../../../src/pay/payer.ts';
+import { closeChannel } from '../../../../src/pay/stream/close-channel.ts';
 import { streamOfferOf, type StreamOffer } from '../../../../src/pay/stream/stream-offer.ts';
 import {
   bob,
@@ -57,6 +58,7 @@ it('signing ahead on a POST route does not run its handler again', async () => {
     const answer = await payer({ purse: purse.text }).fetch(url, { method: 'POST', body: 'a prompt' });
     const ended = await answer.text().then((text) => `${text.length / 5} ticks`, String);
     expect({ bodies, ended }).toEqual({ bodies: ['a prompt'], ended: '30 ticks' });
+    expect((await closeChannel(purse.text, { fetch, timeoutMs: 20_000 })).spentMsat).toBeGreaterThan(0n);
   } finally {
     app.server.closeAllConnections();
     await app.close();
