@@ -62,7 +62,8 @@ export class Books {
     const risks = this.#programs.map(({ atOnce, dearestMsat }) => {
       const aheadMsat = (AHEAD - 1n + BigInt(atOnce)) * dearestMsat + ROUNDING_MSAT;
       // A payment is made when the credit is too small for the requests under way, and adds to what is left.
-      const onCreditMsat = PAYMENTS * invoiceMsat + BigInt(atOnce) * dearestMsat;
+      // After a denial, each of those requests can cause a payment again.
+      const onCreditMsat = PAYMENTS * invoiceMsat + (2n * BigInt(atOnce) - 1n) * dearestMsat;
       if (dearestMsat === 0n) return 0n;
       return (signedMsat > 0n ? aheadMsat : 0n) + (paidMsat > 0n ? onCreditMsat : 0n);
     });
