@@ -63,13 +63,16 @@ export async function checkPreflight(
   }
 }
 
-/** Sends a request without a credential, to learn its price. Resolves with undefined if it costs nothing. */
+/**
+ * Sends a request without a credential, to learn its price. Resolves with undefined if it costs nothing. The preference
+ * `price-only` keeps it from the handler then.
+ */
 export async function askPrice(
   request: RepeatableRequest,
   terms: Terms,
   creditMsat?: Msat,
 ): Promise<Offer | undefined> {
-  const more = creditMsat === undefined ? undefined : { prefer: preferCredit(creditMsat) };
+  const more = creditMsat === undefined ? undefined : { prefer: `${preferCredit(creditMsat)}, price-only` };
   const [address, init] = plain(request, more);
   const response = await terms.fetch(address, { ...init, ...UNCACHED });
   void response.body?.cancel();

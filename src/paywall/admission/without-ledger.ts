@@ -9,14 +9,21 @@ import type { Admission } from './cashier.ts';
 /** Decides about a request that no money is involved in. Returns undefined for all others. */
 export function admitWithoutLedger(request: PaidRequest, tariff: Tariff): Admission | undefined {
   if (request.method === 'OPTIONS') return preflight;
-  if (tariff.rateMsat === 0n && !asksForNothing(request.header('authorization'))) return free;
+  if (tariff.rateMsat === 0n) {
+    if (asksForPrice(request.header('prefer'))) return noPrice;
+    if (!asksForNothing(request.header('authorization'))) return free;
+  }
   return request.isSecure ? undefined : insecure;
 }
 
-/**
- * Tells whether a credential is only about its money. A payer sends such a one with a copy of its request, which must not
- * reach the handler again if the price has become 0 meanwhile.
- */
+/** Tells whether a payer sends a copy of its request only to pay. No handler may see that, even if the price is 0 by now. */
+export const isCopyForPayment = (prefer: string | undefined, authorization: string | undefined): boolean =>
+  asksForPrice(prefer) || asksForNothing(authorization);
+
+/** Reads the preference `price-only` (RFC 7240), with which a payer asks for an invoice. */
+const asksForPrice = (prefer: string | undefined): boolean => /(?:^|,)\s*price-only\s*(?:$|[,;])/i.test(prefer ?? '');
+
+/** Tells whether a credential is only about its money. */
 function asksForNothing(authorization: string | undefined): boolean {
   try {
     const { action, ahead } = parsePaymentCredential(authorization ?? '')?.payload ?? {};
@@ -35,6 +42,11 @@ const free = new LocalServed({
   receipt: nothing,
   pauseNotice: nothing,
   onProblem: nothing,
+});
+
+const noPrice = problemAnswer(409, {
+  title: 'Nothing to pay',
+  detail: 'This request costs nothing now. Send it without the preference price-only.',
 });
 
 const insecure = problemAnswer(403, {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { minOf, type Msat } from '../../../protocols/units.ts';
 import { problemAnswer, type Answer } from '../admission/answer.ts';
+import { isCopyForPayment } from '../admission/without-ledger.ts';
 import { showCuts } from '../http/cut.ts';
 import { sendAnswer, type ExpressRequestLike, type ExpressResponseLike } from '../http/node.ts';
 import { Proxies } from '../http/paid-request.ts';
@@ -70,7 +71,8 @@ export class PaidProxy {
     request.url = request.url?.replace(/^https?:\/\/[^/?#\\]*\/?/i, '/');
     const rule = this.#ruleFor(request);
     if ('status' in rule) return sendAnswer(response, rule);
-    if (rule.tariff.rateMsat === 0n) {
+    const { prefer, authorization } = request.headers;
+    if (rule.tariff.rateMsat === 0n && !isCopyForPayment(prefer?.toString(), authorization)) {
       showCuts(response);
       return this.#forward(request, response, signal);
     }

@@ -107,6 +107,25 @@ describe.concurrent.each(WAYS)('by %s', (way) => {
     },
   );
 
+  it('paying more does not run a handler again whose price has become 0', async ({ expect }) => {
+    let [runs, copies] = [0, 0];
+    const url = await market.listen(
+      market.pay.http(
+        () => (runs === 0 ? { msatPerByte: 2n } : (copies++, { msat: 0n })),
+        (_, response) => response.end(String(++runs).repeat(10_000)),
+      ),
+    );
+    const init = { method: 'POST', body: 'an order' };
+    const buyer = await payerOf(way, url, { creditSat: 6n, budget: { perRequestSat: 100n } }, init);
+    const leaving = new AbortController();
+    const read = (await buyer.fetch(url, { ...init, signal: leaving.signal })).text().catch(String);
+    await expect.poll(() => copies, { timeout: 10_000 }).toBeGreaterThan(1);
+    leaving.abort();
+    await read;
+    expect(runs).toBe(1);
+    await buyer.close();
+  });
+
   it('an answer that its handler has compressed costs the bytes that were sent', async ({ expect }) => {
     const body = gzipSync('x'.repeat(1_000_000));
     const url = await market.listen(
