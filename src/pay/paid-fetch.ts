@@ -1,4 +1,4 @@
-import { maxOf } from '../../protocols/units.ts';
+import { maxOf, type Msat } from '../../protocols/units.ts';
 import type { CreditFetch } from './credit-fetch.ts';
 import type { CreditPayer } from './credit-payer.ts';
 import { PayError } from './errors.ts';
@@ -55,7 +55,9 @@ export class PaidFetch {
       const rest = this.#after(payment);
       return afterRedirect(await rest.#follow(next, isAsked ? response : undefined, mode, redirects + 1), payment);
     } catch (error) {
-      throw error instanceof PayError && payment !== undefined ? error.after(payment) : error;
+      throw error instanceof PayError && payment !== undefined
+        ? error.after({ ...payment, msat: costOf(payment) })
+        : error;
     }
   }
 
@@ -63,7 +65,7 @@ export class PaidFetch {
   #after(payment: Payment | undefined): PaidFetch {
     if (payment === undefined) return this;
     const { limits } = this.#options;
-    const perRequestMsat = maxOf(limits.perRequestMsat - payment.msat, 0n);
+    const perRequestMsat = maxOf(limits.perRequestMsat - costOf(payment), 0n);
     return new PaidFetch({ ...this.#options, limits: { ...limits, perRequestMsat } });
   }
 
@@ -109,6 +111,9 @@ export class PaidFetch {
     throw new PayError('host_not_allowed', message, { hint: 'give the payer a node too, which pays other servers' });
   }
 }
+
+/** A server that keeps no credit has taken the whole payment, whatever it says of the request. */
+const costOf = ({ msat, paidMsat, leftMsat }: Payment): Msat => (leftMsat === undefined ? maxOf(msat, paidMsat) : msat);
 
 const asksForPayment = (response: Response): boolean =>
   response.status === 402 && (streamOfferOf(response) ?? offerOf(response)) !== undefined;

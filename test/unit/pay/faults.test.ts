@@ -277,3 +277,12 @@ it('an L402 server that counts nothing is paid once for many requests, also at t
   const later = payer({ node: wallet, fetch: server.fetch });
   await later.fetch(QUOTE);
 });
+
+it('L402 servers that redirect to each other get no more than a request may cost', async () => {
+  const { wallet, server, fetch } = market({ priceMsat: 4_000n, keepsCredit: false });
+  server.disturb = ({ headers, url }, answer) =>
+    headers.has('authorization') ? Response.redirect(url.replace('//', '//next.'), 302) : answer();
+  const error = await fetch(QUOTE).catch((thrown: unknown) => thrown);
+  expect(wallet.paidMsat).toBe(8_000n);
+  expect(error).toMatchObject({ code: 'too_dear', money: 'paid', paidMsat: 8_000n });
+});
