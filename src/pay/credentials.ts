@@ -59,10 +59,12 @@ export async function show(
 ): Promise<Response> {
   const signal = AbortSignal.timeout(timeoutMs);
   let isHead = !isUnderWay;
+  // No redirect is followed here, and a GET is known to arrive at the last address as a GET.
+  const direct = request?.method === 'GET' ? { ...request, through: undefined } : request;
   const send = (): Promise<Response> => {
     const headers = { authorization: authorization() };
     const [address, init] =
-      isHead || request === undefined ? [url, { method: isHead ? 'HEAD' : method, headers }] : plain(request, headers);
+      isHead || direct === undefined ? [url, { method: isHead ? 'HEAD' : method, headers }] : plain(direct, headers);
     // The answer is not what the caller has asked for.
     return fetch(address, { ...init, ...UNCACHED, integrity: '', redirect: 'error', signal });
   };

@@ -28,13 +28,15 @@ function shop(): Promise<string> {
     '/link': redirect,
     '/paid': market.pay.http({ msat: 2_000n }, echo),
     '/free': echo,
+    '/file': market.pay.http({ msatPerByte: 1n }, (_, response) => response.end('x'.repeat(9_000))),
   };
   const routeOf = ({ url = '' }: IncomingMessage): RequestListener => routes[url.split('?')[0] ?? ''] ?? echo;
   return market.listen((request, response) => routeOf(request)(request, response));
 }
 
 /** A page gets nothing of a redirect but the answer at its end. */
-const asInPage: typeof fetch = (address, init) => fetch(address, { ...init, redirect: 'follow' });
+const asInPage: typeof fetch = (address, init) =>
+  fetch(address, { ...init, redirect: init?.redirect === 'error' ? 'error' : 'follow' });
 
 describe.each(WAYS.flatMap((way) => [[way, 'Node.js', fetch] as const, [way, 'a page', asInPage] as const]))(
   'by %s, in %s',
@@ -81,6 +83,14 @@ describe.each(WAYS.flatMap((way) => [[way, 'Node.js', fetch] as const, [way, 'a 
     });
   },
 );
+
+it('a page pays more for an answer that it has reached by a free redirect', async () => {
+  const url = await shop();
+  const buyer = await market.payer('credit', url, { creditSat: 6n, fetch: asInPage });
+  await buyer.fetch(`${url}/paid`);
+  expect(await (await buyer.fetch(`${url}/link?to=/file`)).text()).toHaveLength(9_000);
+  await buyer.close();
+});
 
 describe('in Node.js', () => {
   let url: string;
