@@ -2,14 +2,17 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { unescape } from 'node:querystring';
 
+const withSlashes = (path: string): string => path.replaceAll('\\', '/');
 const withoutParameters = (path: string): string => path.replaceAll(/;[^/]*/g, '');
 
 /** What some servers do to a path before they choose a route. Each step may be left out. */
 const STEPS: readonly ((path: string) => string)[] = [
+  // The proxy's own client does this to the path that it passes on.
+  withSlashes,
   withoutParameters,
   unescape,
   unescape,
-  (path) => path.replaceAll('\\', '/'),
+  withSlashes,
   withoutParameters,
   (path) => path.replace(/[;?#].*/s, ''),
   (path) => path.replaceAll(/\/{2,}/g, '/'),

@@ -38,6 +38,7 @@ describe('a table of prices', () => {
     '/items/:id': '4',
     'DELETE /items/:id': '9',
     'POST /chat': '7',
+    '/shop/dear': '8',
     '/api/radio': '1/s',
   };
   const table = new PriceTable(Object.entries(lines).map(([route, price]) => ruleOf(route, readPrice(price))));
@@ -78,6 +79,7 @@ describe('a table of prices', () => {
     ['GET', '/items//1', 4],
     ['DELETE', '/items;%2f/1', 9],
     ['GET', '/chat', 7],
+    ['GET', '/shop;%2fx\\de%61r', 8],
     ['POST', '/chat.json', 7],
     ['POST', '/chat/more', 7],
     ['POST', '/chat%20', 7],
