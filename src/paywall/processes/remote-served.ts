@@ -9,7 +9,7 @@ import { expectChargeable, notOpen } from '../visit/priced.ts';
 import { outOfOrder, Served, type Begun } from '../visit/served.ts';
 import type { Meter } from '../visit/visit.ts';
 import type { LeaderLink } from './leader-link.ts';
-import { copyOf, type Call, type Reply, type Results } from './messages.ts';
+import { copyOf, type Call, type Reply, type RequestCopy, type Results } from './messages.ts';
 
 /** Resolves with the link to the leader, or with undefined if there is none in time. */
 export type FindLeader = () => Promise<LeaderLink | undefined>;
@@ -27,6 +27,8 @@ export class RemoteServed extends Served implements Meter {
   leftMsat: Msat = 0n;
   readonly #visit = ++lastVisit;
   readonly #request: PaidRequest;
+  /** The request as it came: its handler may change it. */
+  readonly #copy: RequestCopy;
   readonly #tariff: Tariff;
   readonly #findLeader: FindLeader;
   /** The leader that has admitted the request, or the answer that the request gets instead. */
@@ -46,6 +48,7 @@ export class RemoteServed extends Served implements Meter {
   private constructor(request: PaidRequest, tariff: Tariff, findLeader: FindLeader) {
     super();
     this.#request = request;
+    this.#copy = copyOf(request);
     this.#tariff = tariff;
     this.#findLeader = findLeader;
     this.#admitted = this.#admit(undefined);
@@ -125,7 +128,7 @@ export class RemoteServed extends Served implements Meter {
   }
 
   async #admit(resumedMsat: Msat | undefined): Promise<LeaderLink | Answer> {
-    const call = { type: 'admit', request: copyOf(this.#request), tariff: this.#tariff, resumedMsat } as const;
+    const call = { type: 'admit', request: this.#copy, tariff: this.#tariff, resumedMsat } as const;
     for (let link = await this.#findLeader(); link !== undefined; link = await this.#findLeader()) {
       const reply = await link.call(this.#visit, call);
       if (reply === undefined) continue;

@@ -145,6 +145,21 @@ describe.each([
     expect(await leftMsat(authorization)).toBe(9_750);
   });
 
+  it('gets its answer though its handler has removed the credential', async () => {
+    const [handling, done] = [gate(), gate()];
+    const ask = follow({ msat: 250n }, async (request) => {
+      request.headers.delete('authorization');
+      handling.open();
+      await done.opened;
+      return new Response('42');
+    });
+    const answer = ask(await buy(ask), headers);
+    await handling.opened;
+    await leader.close();
+    done.open();
+    expect((await answer).status).toBe(200);
+  });
+
   it.each([
     ['by the byte', { msatPerByte: 1n }],
     ['as its handler says', { maxMsat: 5_000n }],
