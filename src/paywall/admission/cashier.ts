@@ -100,6 +100,8 @@ export class Cashier {
 
   async #serve(order: Order): Promise<Admission> {
     const { request, tariff, holder, resumedMsat } = order;
+    // A free request gets here only if its credential says that it buys nothing. Nobody would close its bill.
+    if (tariff.rateMsat === 0n) throw new Refusal('malformed-credential', 'This request is free: send no credential.');
     const key = request.header('idempotency-key');
     if (key === undefined) return this.#sell(order);
     const { account } = holder;

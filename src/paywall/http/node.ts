@@ -162,7 +162,9 @@ class NodeRequest implements PaidRequest {
   }
 
   get mayHaveBody(): boolean {
-    return takesBody(this.method);
+    // node:http also passes on the body of a GET.
+    const { 'content-length': length = '0', 'transfer-encoding': encoding } = this.#request.headers;
+    return takesBody(this.method) || length !== '0' || encoding !== undefined;
   }
 
   header(name: string): string | undefined {

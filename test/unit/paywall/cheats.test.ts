@@ -1,8 +1,16 @@
 /** Buyers who try to get more than they pay for, or to keep others from buying. */
-import { createServer, type RequestListener, type Server } from 'node:http';
+import { once } from 'node:events';
+import {
+  createServer,
+  request as httpRequest,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+} from 'node:http';
 import type { AddressInfo } from 'node:net';
 import express from 'express';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { sessionOf } from '../../harness/paywall/session.ts';
 import { payFor, receiptOf, sell, Shop } from '../../harness/paywall/shop.ts';
 import { openStream } from '../../harness/paywall/stream-payer.ts';
 
@@ -128,4 +136,25 @@ it('a payer by stream channel that asks for each price is never refused', async 
   for (let count = 2n; count < 12n; count++) {
     expect([(await ask()).status, (await ask(payer.pay(count * 250n))).status]).toEqual([402, 200]);
   }
+});
+
+it('a credit that claims to sign ahead opens no bill at a free route, which nobody would close', async () => {
+  const pay = shop.open();
+  const { sessionId, preimage, credential } = sessionOf(shop, await sell(shop, { msat: 1_000n })());
+  const payload = { action: 'bearer', sessionId, preimage, ahead: true } as const;
+  const headers = { authorization: credential(payload), 'idempotency-key': 'one' };
+  const url = await listen(pay.http({ msat: 0n }, (_request, response) => response.end('free')));
+  // The second request would wait for the end of the first one's bill.
+  for (let request = 0; request < 2; request++) expect((await fetch(url, { headers })).status).toBe(402);
+});
+
+it('a GET with a body is not answered again for the key of another body', async () => {
+  const url = await listen(shop.open().http({ msat: 1_000n }, (_request, response) => response.end('x'.repeat(LARGE))));
+  const authorization = payFor(shop, await fetch(url));
+  const statusOf = async (body: string): Promise<number | undefined> => {
+    const headers = { authorization, 'idempotency-key': 'one', 'content-length': body.length };
+    const [answer] = (await once(httpRequest(url, { headers }).end(body), 'response')) as [IncomingMessage];
+    return answer.resume().statusCode;
+  };
+  expect([await statusOf('one query'), await statusOf('another query')]).toEqual([200, 409]);
 });

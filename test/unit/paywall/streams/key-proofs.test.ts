@@ -21,7 +21,7 @@ async function expectRefused(authorization: string): Promise<void> {
 it('a signed total alone neither spends what is signed ahead, nor shows it, nor closes, also after a crash', async () => {
   const [payer, other] = [await openStream(ask, PRICE), await openStream(ask, PRICE)];
   await ask(payer.pay(5n * PRICE, { ahead: true }));
-  for (const keyProof of [undefined, other.keyProof, undefined]) {
+  for (const keyProof of [undefined, other.keyProof, 'ff'.repeat(64), '00'.repeat(64), undefined]) {
     payer.keyProof = keyProof;
     for (const credential of [payer.pay(PRICE), payer.open(PRICE), payer.close(0n), payer.close(PRICE)]) {
       await expectRefused(credential);
