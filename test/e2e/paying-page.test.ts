@@ -61,7 +61,7 @@ describeInBrowser('a page that pays', () => {
   });
 
   it('pays each address of a redirect that it cannot see, and signs ahead while an answer flows', async () => {
-    const [code, market] = await Promise.all([bundle(), RealMarket.start()]);
+    const [code, market] = await Promise.all([bundlePayer(), RealMarket.start()]);
     const origin = await market.listen((request, response) => {
       const isScript = request.url === '/pay.js';
       response.setHeader('Content-Type', isScript ? 'text/javascript' : 'text/html');
