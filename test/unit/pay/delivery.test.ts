@@ -4,7 +4,8 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { formatReceipt, parseReceipt } from '../../../protocols/http402/payment-scheme.ts';
+import { formatPaymentCredential, formatReceipt, parseReceipt } from '../../../protocols/http402/payment-scheme.ts';
+import { offerOf } from '../../../src/pay/offer.ts';
 import { payer, type Payer, type PayerOptions } from '../../../src/pay/payer.ts';
 import { RealMarket, WAYS } from '../../harness/pay/real-market.ts';
 
@@ -178,5 +179,20 @@ it('the receipt says the price of a stream, so that no request is sent to learn 
   await buyer.fetch(`${url}/quote`);
   const answer = await buyer.fetch(`${url}/live`);
   expect([await answer.text(), answer.payment?.msatPerSecond, unpaid]).toEqual(['01', 100n, ['/quote']]);
+  await buyer.close();
+});
+
+it('a node on the route of a payment can neither spend nor close its credit with the preimage', async () => {
+  const url = await market.listen(market.pay.http({ msat: 250n }, (_, response) => response.end('42')));
+  const buyer = await payerOf('credit', url, { creditSat: 5n });
+  const { paymentHash: sessionId = '' } = (await buyer.fetch(url)).payment ?? {};
+  const { preimage } = await market.buyer.payment({ paymentHash: sessionId });
+  const challenge = offerOf(await fetch(url))!.keys.session!;
+  for (const action of ['bearer', 'close']) {
+    const payload = { action, sessionId, preimage, returnInvoice: 'lnbcrt1thief' };
+    const answer = await fetch(url, { headers: { authorization: formatPaymentCredential({ challenge, payload }) } });
+    expect(await answer.json()).toMatchObject({ title: 'Invalid challenge' });
+  }
+  expect((await buyer.fetch(url)).payment?.leftMsat).toBe(4_500n);
   await buyer.close();
 });

@@ -42,6 +42,14 @@ describe('a stream that is paid by the second', () => {
     expect(account.spentMsat).toBe(1_234n);
   });
 
+  it('is debited but for its last second at any moment, which is all that a crash can lose', async () => {
+    await visit().begin();
+    for (let elapsedMs = 250n; elapsedMs <= 3_000n; elapsedMs += 250n) {
+      await pass(250);
+      expect(account.spentMsat).toBe(elapsedMs - (elapsedMs % 1_000n));
+    }
+  });
+
   it('pauses when no whole second is left, costs nothing meanwhile, and goes on after a payment', async () => {
     const radio = visit();
     await radio.begin();

@@ -41,6 +41,24 @@ describe('a payee that lies', () => {
     expect(await pair.pay(1n)).toMatchObject({ totalMsat: 1_001n });
   });
 
+  it('gets no further payment once it has called one refused', async () => {
+    const pair = await PeerPair.create('called refused');
+    await pair.open();
+    await pair.pay(1_000n);
+    const stream = channelOf(pair.payee);
+    const signature = stream.role === 'payee' ? stream.voucher.signature : SIGNATURE;
+    await pair.pay(5_000n);
+    const { outpoint } = stream.terms;
+    const status = STREAM_STATUS.closing;
+    await say(pair, pair.payee, { type: 'stream_total', outpoint, status, totalMsat: 1_000n, signature });
+    pair.mesh.cut(pair.payer, pair.payee);
+    await pair.mesh.runFor(100);
+    pair.mesh.heal(pair.payer, pair.payee);
+    await pair.mesh.runFor(5_000);
+    await expect(pair.pay(5_000n)).rejects.toMatchObject({ code: 'stream_closing' });
+    expect(await pair.shown(pair.payee)).toMatchObject({ paidMsat: 6_000n });
+  });
+
   it('gains nothing from the fractions of a satoshi that one signature leaves open', async () => {
     const pair = await PeerPair.create('fractions');
     await pair.open();
