@@ -4,7 +4,7 @@ import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { bytesOf, displayTxid, hexOf } from '../../protocols/hex.ts';
 import { parseChallenges } from '../../protocols/http402/challenges.ts';
 import { formatPaymentCredential, paymentChallengesOf } from '../../protocols/http402/payment-scheme.ts';
-import { readStreamRequest, STREAM_METHOD } from '../../protocols/http402/stream-method.ts';
+import { keyProofHash, readStreamRequest, STREAM_METHOD } from '../../protocols/http402/stream-method.ts';
 
 const CAPACITY_SAT = 1_000_000_000n;
 const PRICE_MSAT = 1_000n;
@@ -34,11 +34,13 @@ export async function openStream(url: URL): Promise<() => string> {
     refundKey: hexOf(terms.refundKey),
     payeeSalt,
   };
+  const channel = `${displayTxid(txid)}:0`;
+  const keyProof = hexOf(secp256k1.sign(keyProofHash(channel), secret));
   let totalMsat = 0n;
   const next = (more: object): string => {
     totalMsat += PRICE_MSAT;
     const signature = hexOf(secp256k1.sign(hashes.of(totalMsat), secret));
-    const payload = { channel: `${displayTxid(txid)}:0`, totalMsat: String(totalMsat), signature, ...more };
+    const payload = { channel, totalMsat: String(totalMsat), signature, keyProof, ...more };
     return formatPaymentCredential({ challenge, payload });
   };
   const opened = await fetch(url, { headers: { authorization: next(opening) } });
