@@ -9,7 +9,10 @@ import { playSeed, SEED_TIMEOUT_MS, seedsOf, Tally } from '../../harness/dishone
 import { World } from '../../harness/dishonest/world.ts';
 
 const QUICK_SEEDS = 6;
-const seeds = seedsOf({ quick: QUICK_SEEDS, thorough: 300 });
+/** These are the first seeds that find a total announced too early, and a cheap key that buys a dear answer. */
+const KNOWN_SEEDS = [15, 19];
+const drawn = seedsOf({ quick: QUICK_SEEDS, thorough: 300 });
+const seeds = drawn.length < QUICK_SEEDS ? drawn : [...new Set([...drawn, ...KNOWN_SEEDS])];
 const tally = new Tally();
 const world = await World.start();
 const model = await dishonestPayer(world, tally);
