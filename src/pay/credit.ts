@@ -8,6 +8,8 @@ export interface Purchase extends Place {
   readonly paymentHash: string;
   readonly preimage: string;
   readonly amountMsat: Msat;
+  /** When this program made the payment. Undefined if another one did. */
+  readonly paidAtMs?: number;
   requests: number;
   spentMsat: Msat;
   /** True once the server has paid back the rest. */
@@ -70,10 +72,11 @@ export class Credit {
 
   /**
    * Chooses the payment whose credential is sent. A server adds a payment to the credit when it first sees the
-   * credential for it, so those come first.
+   * credential for it, so those come first. A top-up for an answer that flowed was most likely shown at once.
    */
   nextPurchase(): Purchase {
-    return this.#purchases.find(({ requests }) => requests === 0) ?? this.#latest;
+    const unused = this.#purchases.filter(({ requests }) => requests === 0);
+    return unused.find(({ keys }) => keys.topUp === undefined) ?? unused[0] ?? this.#latest;
   }
 
   /** Counts a request that was served, and returns the purchases that it changed. */

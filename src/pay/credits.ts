@@ -47,7 +47,8 @@ export class Credits {
 
   /** Adds what an order has bought. */
   add({ creditId, keys, url, request, paymentHash, amountMsat }: Order, preimage: string): Credit {
-    return this.keep(creditId, { keys, url, request, paymentHash, preimage, amountMsat, requests: 0, spentMsat: 0n });
+    const unused = { paidAtMs: Date.now(), requests: 0, spentMsat: 0n };
+    return this.keep(creditId, { keys, url, request, paymentHash, preimage, amountMsat, ...unused });
   }
 
   keep(creditId: string, purchase: Purchase): Credit {

@@ -1,12 +1,14 @@
 import type { Receipt } from '../../protocols/http402/payment-scheme.ts';
 import type { Msat } from '../../protocols/units.ts';
 import { closeCredit, showPayment } from './credentials.ts';
-import type { Credit } from './credit.ts';
+import type { Credit, Purchase } from './credit.ts';
 import { PayError } from './errors.ts';
 import type { Terms } from './terms.ts';
 
 /** Servers pay back no less than this. */
 const LEAST_MSAT = 1_000n;
+/** For so long after a payment, the paywall is taken to stand before its route still. */
+const SAME_ROUTE_MS = 60_000;
 
 /**
  * Closes a credit, and resolves with what came back of it. The server pays what is left to invoices of the payer's node,
@@ -36,8 +38,18 @@ export async function refundCredit(credit: Credit, host: string, terms: Terms): 
 
 async function close(credit: Credit, invoice: string, terms: Terms): Promise<Receipt> {
   // The server may not have seen a payment yet that no request has used. It must, before it pays back the rest.
-  for (const purchase of credit.purchases) if (purchase.requests === 0) await showPayment(purchase, terms);
-  return closeCredit(credit.nextPurchase(), invoice, terms);
+  for (const purchase of credit.purchases) if (purchase.requests === 0) await showPayment(harmless(purchase), terms);
+  return closeCredit(harmless(credit.nextPurchase()), invoice, terms);
+}
+
+/**
+ * Takes the body out of the request that an older purchase was made for. The route may be free by now, and its handler
+ * would take a copy for a new order.
+ */
+function harmless(purchase: Purchase): Purchase {
+  const { request, paidAtMs = 0 } = purchase;
+  if (request === undefined || Date.now() - paidAtMs < SAME_ROUTE_MS) return purchase;
+  return { ...purchase, request: { ...request, init: { ...request.init, body: null } } };
 }
 
 const failed = (host: string, why: string, cause?: unknown): PayError =>

@@ -3,7 +3,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { formatPaymentCredential, formatReceipt, parseReceipt } from '../../../protocols/http402/payment-scheme.ts';
 import { offerOf } from '../../../src/pay/offer.ts';
 import { payer, type Payer, type PayerOptions } from '../../../src/pay/payer.ts';
@@ -194,5 +194,39 @@ it('a node on the route of a payment can neither spend nor close its credit with
     expect(await answer.json()).toMatchObject({ title: 'Invalid challenge' });
   }
   expect((await buyer.fetch(url)).payment?.leftMsat).toBe(4_500n);
+  await buyer.close();
+});
+
+it('a payment after a stream that was topped up is shown to the server', async () => {
+  const quote = market.pay.http({ msat: 250n }, (_, response) => response.end('42'));
+  const file = market.pay.http({ msatPerByte: 1n, creditMsat: 2_000n }, (_, response) =>
+    response.end('x'.repeat(4_000)),
+  );
+  const dear = market.pay.http({ msat: 9_000n }, (_, response) => response.end('dear'));
+  const url = await market.listen((request, response) =>
+    (request.url === '/file' ? file : request.url === '/dear' ? dear : quote)(request, response),
+  );
+  const buyer = await payerOf('credit', url);
+  const lengths = [];
+  for (const path of ['/quote', '/file', '/dear']) lengths.push((await (await buyer.fetch(url + path)).text()).length);
+  expect(lengths).toEqual([2, 4_000, 4]);
+  await buyer.close();
+});
+
+it('a late refund does not place an order again at a route that has become free', async () => {
+  const orders: string[] = [];
+  const order = async (request: IncomingMessage, response: ServerResponse) =>
+    response.end(String(orders.push(await text(request))));
+  let listener: RequestListener = market.pay.http({ msat: 1_000n }, order);
+  const url = await market.listen((request, response) =>
+    request.method === 'POST' ? listener(request, response) : response.writeHead(405).end(),
+  );
+  const buyer = await payerOf('credit', url, { creditSat: 5n });
+  await buyer.fetch(url, { method: 'POST', body: 'an order' });
+  listener = order;
+  const { now } = Date;
+  const later = vi.spyOn(Date, 'now').mockImplementation(() => now() + 61_000);
+  await expect(buyer.refund(url).finally(() => later.mockRestore())).rejects.toMatchObject({ code: 'refund_failed' });
+  expect(orders.filter((body) => body !== '')).toEqual(['an order']);
   await buyer.close();
 });

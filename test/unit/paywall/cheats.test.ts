@@ -106,6 +106,22 @@ it('a repeated request that is dearer now is served for the difference, and not 
   ]);
 });
 
+it('a client without a key loses the price of an answer that it did not wait for, and no more', async () => {
+  const leaving = new AbortController();
+  const url = await listen(
+    shop.open().http({ msat: 100n }, (request, response) => {
+      if (request.url !== '/slow') return response.end();
+      response.on('close', () => response.end('too late'));
+      return leaving.abort();
+    }),
+  );
+  const headers = { authorization: payFor(shop, await fetch(url)) };
+  await expect(fetch(`${url}/slow`, { headers, signal: leaving.signal })).rejects.toThrow('aborted');
+  let served = 0;
+  while ((await fetch(url, { headers })).ok) served++;
+  expect(served).toBe(9);
+});
+
 it('a key that follows a redirect pays for each address once', async () => {
   const url = await listen(
     shop.open().http({ msat: 100n, creditMsat: 5_000n }, ({ url: path = '' }, response) => {
