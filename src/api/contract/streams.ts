@@ -338,6 +338,7 @@ export const streamsMethods = {
       blocks: integer(1, 100_000).meta({ description: 'Blocks until the expiry' }),
       capacitySat: sat,
       feeratePerKw: feeratePerKw.optional(),
+      network: z.string().max(64).optional().meta({ description: 'Chain of the payee. A node on another one refuses' }),
       limits: z.strictObject(dayLimits).optional().meta({
         description: 'Limits of a day, against which the fees of funding and refund count as an allowance',
       }),

@@ -64,14 +64,9 @@ export const streamOpenVerb: LocalVerb = {
       throw new UsageError(`<sat>: ${url.host} takes no channel below ${terms.minCapacitySat} sat`, OPEN_EXAMPLE);
     }
     const client = spendingOnce(createClient(await findNode()));
-    const { network } = await client.getinfo();
-    if (network !== terms.network) {
-      const message = `${url.host} is paid on ${terms.network}, and this node is on ${network}`;
-      throw new NotDoneError(exitStatus.failed, 'wrong_network', message, 'choose another node with --host');
-    }
     const funding = fundingFor(url.origin + url.pathname, terms, capacitySat);
     // The purse is a secret, which `runnel stream purse` shows to those who want it.
-    const { purse: _, ...stream } = await client.fundstream({ ...funding, feeratePerKw });
+    const { purse: _, ...stream } = await client.fundstream({ ...funding, feeratePerKw, network: terms.network });
     await print(stream, asJson, surroundings.out);
   },
 };

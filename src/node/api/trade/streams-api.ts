@@ -117,7 +117,11 @@ export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> 
         streams: taken.map((stream) => paywallView(node, stream, shown.get(outpointKey(stream.terms.outpoint)))),
       };
     },
-    fundstream: async ({ payeeKey, payeeSalt, feeratePerKw, limits, ...request }, caller) => {
+    fundstream: async ({ payeeKey, payeeSalt, feeratePerKw, limits, network, ...request }, caller) => {
+      if (network !== undefined && network !== options.chainName) {
+        const message = `${request.payee} is paid on ${network}, and this node is on ${options.chainName}`;
+        throw new ApiError('refused', 'wrong_network', message, { hint: 'choose another node with --host' });
+      }
       const onFee = (feeSat: Sat, perKw: number): void => {
         const amountMsat = toMsat(feeSat + feeOf(REFUND_WEIGHT, perKw));
         const fees = { tokenId: caller?.id, id: `fees of ${payeeKey}`, host: placeOf(request.payee).host, amountMsat };

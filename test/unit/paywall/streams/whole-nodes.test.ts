@@ -5,8 +5,10 @@ import { expect, it } from 'vitest';
 import { createClient } from '../../../../src/api/client.ts';
 import { payer } from '../../../../src/pay/payer.ts';
 import { closeChannel } from '../../../../src/pay/stream/close-channel.ts';
+import { fundingFor } from '../../../../src/pay/stream/funding.ts';
 import { streamOfferOf, type StreamOffer } from '../../../../src/pay/stream/stream-offer.ts';
 import {
+  alice,
   bob,
   credential,
   fund,
@@ -20,6 +22,15 @@ import {
 import { signatureOf } from '../../../harness/streams/stream-pair.ts';
 
 useShop();
+
+it('a token that may only pay opens a channel, and none to a payee on another chain', async () => {
+  const { terms } = await sell(1_000n).offer();
+  const { token } = await alice.createtoken({ can: ['pay'], budgetSat: 100_000n, per: 'day' });
+  const fundOn = (network: string) =>
+    createClient({ url: alice.url, token }).fundstream({ ...fundingFor(URL_OF_QUOTE, terms, 20_000n), network });
+  await expect(fundOn('signet')).rejects.toMatchObject({ code: 'wrong_network' });
+  expect(await fundOn(terms.network)).toMatchObject({ state: 'funding' });
+});
 
 it('who reads an old proof cannot close the channel', async () => {
   const { fetch: shop, offer } = sell(10_000n);
