@@ -104,6 +104,12 @@ const known: readonly {
   },
   {
     code: /^budget_exceeded$/,
+    message: /of the payer's .* a day/,
+    kind: 'forbidden',
+    hint: 'raise the limit of a day (`budget.perDaySat` or `perHostDaySat`), or wait until earlier payments are 24 hours old',
+  },
+  {
+    code: /^budget_exceeded$/,
     kind: 'forbidden',
     hint: 'a lower --max-fee needs less; the owner of the node can make a token with a larger budget',
   },

@@ -84,7 +84,8 @@ export class Cashier {
       const { account, pays } = holder;
       if (pays === 'now') this.#options.rate.paid(request.address, account.id);
       if (pays !== 'whenSpent' || account.spentMsat > 0n) customer = account.id;
-      return await (holder.answer(request, tariff) ?? this.#serve({ request, tariff, holder, resumedMsat }));
+      const admission = holder.answer(request, tariff) ?? this.#serve({ request, tariff, holder, resumedMsat });
+      return admission instanceof Promise ? await admission : admission;
     } catch (error) {
       return this.#options.challenger.refuse(request, tariff, refusalOf(error), customer);
     }
@@ -98,12 +99,16 @@ export class Cashier {
     return streams.search(authorization) ?? (() => credits.find(authorization));
   }
 
-  async #serve(order: Order): Promise<Admission> {
-    const { request, tariff, holder, resumedMsat } = order;
+  #serve(order: Order): Admission | Promise<Admission> {
+    const { request, tariff } = order;
     // A free request gets here only if its credential says that it buys nothing. Nobody would close its bill.
     if (tariff.rateMsat === 0n) throw new Refusal('malformed-credential', 'This request is free: send no credential.');
     const key = request.header('idempotency-key');
-    if (key === undefined) return this.#sell(order);
+    return key === undefined ? this.#sell(order) : this.#serveOnce(order, key);
+  }
+
+  async #serveOnce(order: Order, key: string): Promise<Admission> {
+    const { request, tariff, holder, resumedMsat } = order;
     const { account } = holder;
     // Meanwhile the account must stay in memory: a second copy could be spent again.
     account.enter();

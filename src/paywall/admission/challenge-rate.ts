@@ -39,7 +39,7 @@ export class ChallengeRate {
 
   /** Forgets the challenges that led to a payment, so that a client who pays often is never refused. */
   paid(address: string | undefined, customer: string): void {
-    this.#clients.giveBack(clientOf(address));
+    this.#clients.giveBack(address === undefined ? undefined : hostOf(address));
     this.#customers.giveBack(customer);
   }
 }

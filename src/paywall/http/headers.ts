@@ -54,7 +54,8 @@ export function commonHeaders(own: Own, headers: Record<string, string> = {}): R
  */
 export function corsHeaders(own: Own, headers: Record<string, string> = {}): Record<string, string> {
   // CORS middleware that refuses a page says only that its answer depends on the origin.
-  const isDecided = own('access-control-allow-origin') || /(^|,)\s*origin\s*(,|$)/i.test(String(own('vary') ?? ''));
+  const vary = own('vary');
+  const isDecided = own('access-control-allow-origin') || (vary && /(^|,)\s*origin\s*(,|$)/i.test(String(vary)));
   if (!isDecided) headers['access-control-allow-origin'] = '*';
   headers['access-control-expose-headers'] = joined(own('access-control-expose-headers'), EXPOSED);
   return headers;

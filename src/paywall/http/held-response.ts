@@ -3,13 +3,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { headersOf, type Answer } from '../admission/answer.ts';
 import type { Served } from '../visit/served.ts';
 import { showCuts } from './cut.ts';
-import { corsHeaders, isCdnRule, paidHeaders, removeCdnRules } from './headers.ts';
+import { corsHeaders, isCdnRule, paidHeaders } from './headers.ts';
 import { PaidBody } from './paid-body.ts';
 
 /** A handler whose client has gone may still end its work, and is paid for it then. After this time it is given up. */
 const ABANDONED_MS = 60_000;
 /** Before an answer is cut, what was paid for has this time to leave. */
 const LEAVING_MS = 10_000;
+
+const NOTHING_SENT = Promise.resolve();
 
 /** What handlers call to send an answer. */
 const SENDERS = ['writeHead', 'flushHeaders', 'write', 'end'] as const;
@@ -57,9 +59,9 @@ class HeldResponse {
   #headers: Record<string, OutgoingHttpHeader> = {};
   #body: PaidBody | undefined;
   /** Resolves when all of a metered body that was written so far has left. */
-  #sent = Promise.resolve();
+  #sent = NOTHING_SENT;
   /** Resolves when the system has taken the last bytes that were paid for. */
-  #written: Promise<unknown> = Promise.resolve();
+  #written: Promise<unknown> | undefined;
   /** A response of node:http2 has no `destroyed`. */
   #isClosed: boolean;
 
@@ -158,9 +160,11 @@ class HeldResponse {
 
   #addHeaders(receipt: string): void {
     const response = this.#response;
-    const own = (name: string): OutgoingHttpHeader | undefined => this.#headers[name] ?? response.getHeader(name);
+    // Most frameworks give all headers to `writeHead`, and `getHeader` checks the name at each call.
+    const preset = response.getHeaders();
+    const own = (name: string): OutgoingHttpHeader | undefined => this.#headers[name] ?? preset[name];
     const added = paidHeaders(receipt, own, this.#served.isMetered);
-    removeCdnRules(response);
+    for (const name in preset) if (isCdnRule(name)) response.removeHeader(name);
     const [first] = this.#calls;
     if (first?.name === 'writeHead') {
       // One call with all headers takes a fraction of the time that it takes to set each.

@@ -108,7 +108,8 @@ export async function admitNode(
 ): Promise<Meter | Answer> {
   // A preflight has nothing from which a function could find a price. No handler may see it, since it pays nothing.
   if (request.method === 'OPTIONS') return preflight;
-  const tariff = await findTariff();
+  const found = findTariff();
+  const tariff = found instanceof Promise ? await found : found;
   const before = admittedBefore(request, tariff);
   if (before !== undefined) return before.meter;
   const served = await cashier.admit(new NodeRequest(request, proxies, route), tariff);

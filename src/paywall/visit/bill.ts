@@ -85,7 +85,7 @@ export class Bill {
   }
 
   /** Resolves once all that was charged is on disk. What else is reserved stays so. */
-  async debit(): Promise<void> {
+  debit(): Promise<void> {
     const spentMsat = this.#dueMsat;
     const requests = this.#requests;
     if (spentMsat > 0n && this.#debitedMsat === 0n) this.#onSpent?.();
@@ -98,7 +98,7 @@ export class Bill {
     const chargedMsat = this.chargedMsat;
     const also = onDebit && (() => onDebit(chargedMsat));
     const route = this.#request.route.slice(0, MAX_ROUTE_LENGTH);
-    await this.#ledger.spend({ account, reservedMsat: spentMsat, spentMsat, route, requests, also });
+    return this.#ledger.spend({ account, reservedMsat: spentMsat, spentMsat, route, requests, also });
   }
 
   /** Forgets what was charged since the last debit. */
