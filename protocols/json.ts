@@ -130,3 +130,12 @@ function unsupported(what: string): JsonError {
 function malformed(what: string): JsonError {
   return new JsonError('json_malformed', `expected JSON as encodeJson writes it, got ${what}`);
 }
+
+/** Returns undefined if the text is not JSON. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

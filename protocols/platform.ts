@@ -5,3 +5,4 @@
 export const nodeCrypto: typeof import('node:crypto') | undefined =
   globalThis.process?.getBuiltinModule?.('node:crypto');
 export const NodeBuffer: typeof Buffer | undefined = globalThis.process?.getBuiltinModule?.('node:buffer').Buffer;
+export const nodeZlib: typeof import('node:zlib') | undefined = globalThis.process?.getBuiltinModule?.('node:zlib');

@@ -17,7 +17,8 @@ import type { JournalLimits } from '../../src/channels/journal.ts';
 import type { LiveChannel } from '../../src/channels/live-channel.ts';
 import { createSigner } from '../../src/keys/signer.ts';
 import { Dispatcher } from '../../src/runtime/dispatcher.ts';
-import { openDatabase, type Database } from '../../src/storage/database.ts';
+import type { Database } from '../../src/storage/database.ts';
+import { openDatabase } from '../../src/storage/sqlite-database.ts';
 
 const CHAIN_HASH = fromString('06226e46111a0b59caaf126043eb5bbf28c34f3a5e332a1fc7b2b73cf188910f', 'base16');
 const CAPACITY_SAT = 16_000_000n;

@@ -18,7 +18,8 @@ import { GossipStore } from '../../src/gossip/store.ts';
 import { ChannelGraph } from '../../src/routing/graph/channel-graph.ts';
 import { applyGraphChange } from '../../src/routing/graph/graph-change.ts';
 import { systemClock } from '../../src/runtime/clock.ts';
-import { openDatabase, type Database } from '../../src/storage/database.ts';
+import type { Database } from '../../src/storage/database.ts';
+import { openDatabase } from '../../src/storage/sqlite-database.ts';
 import { readGraphRows, type GraphRow } from './graph-csv.ts';
 import { announcementOf, nodeAnnouncementOf, someTimeBefore, updateOf, type ChannelPlan } from './signed-gossip.ts';
 

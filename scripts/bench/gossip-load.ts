@@ -4,7 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DATABASE_FILE } from '../../src/daemon/data-files.ts';
-import { openDatabase } from '../../src/storage/database.ts';
+import { openDatabase } from '../../src/storage/sqlite-database.ts';
 import { percentile, table } from './figures.ts';
 import { fundingPlace } from './funded-chain.ts';
 import { fillStore, mainnetRows, note, tell } from './gossip-bench.ts';

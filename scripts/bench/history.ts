@@ -6,8 +6,8 @@ import { InvoiceStore } from '../../src/payments/invoice-store.ts';
 import { livePayment } from '../../src/payments/live-payment.ts';
 import { PaymentStore } from '../../src/payments/payment-store.ts';
 import { paymentsMigrations } from '../../src/payments/schema.ts';
-import { openDatabase } from '../../src/storage/database.ts';
 import { lockDataFolder } from '../../src/storage/lock.ts';
+import { openDatabase } from '../../src/storage/sqlite-database.ts';
 import { Purchases } from '../../src/trade/purchases.ts';
 import { paidInvoice, paidPart, settledForward, succeededPayment } from './history-rows.ts';
 

@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { createSigner } from '../../src/keys/signer.ts';
-import { openDatabase } from '../../src/storage/database.ts';
+import { openDatabase } from '../../src/storage/sqlite-database.ts';
 import { Wallet } from '../../src/wallet/wallet.ts';
 
 /** Makes a wallet with so many coins, each at an address of its own. The returned function signs a withdrawal of all. */

@@ -1,28 +1,19 @@
 import type { NodeAddress } from '../../protocols/gossip/node-address.ts';
-import type { Bip353Name } from '../../protocols/offer/fields.ts';
 import { WireError } from '../../protocols/wire/errors.ts';
 import { codeIn, kindOf } from '../input/payment-code.ts';
 import type { Clock } from '../runtime/clock.ts';
+import type { Addresses, Resolved, Wish } from './addresses.ts';
 import { paymentLinkOf } from './bip353.ts';
 import { askResolver } from './dns/resolver-client.ts';
 import { anchorData } from './dns/trust-anchors.ts';
 import { Validator } from './dns/validator.ts';
 import { AddressError } from './errors.ts';
-import { fetchInvoice, lnurlOf, type Wish } from './lnurl-pay.ts';
+import { fetchInvoice, lnurlOf } from './lnurl-pay.ts';
 import { urlOf, type WebOptions } from './web-client.ts';
 
 /** A look-up takes at most this long, with all its questions and requests. */
 export const LOOK_UP_MS = 20_000;
 export const MAX_LOOK_UPS = 16;
-
-/** An address leads to an offer, or to an invoice that was made for this payment. */
-export type Resolved = { readonly offer: string; readonly bip353Name: Bip353Name } | { readonly invoice: string };
-
-/** A node finds what to pay for a Lightning address or an LNURL through this. */
-export interface Addresses {
-  /** The code is one that `codeIn` has cleaned. Rejects with `AddressError`. */
-  resolve(code: string, wish: Wish): Promise<Resolved>;
-}
 
 export interface AddressResolverOptions extends Pick<WebOptions, 'privateHosts' | 'authorities' | 'httpsPort'> {
   readonly resolver: NodeAddress;
@@ -89,11 +80,3 @@ export class AddressResolver implements Addresses {
     throw new AddressError('address_unusable', `the record of ${code} has no offer that this node can use`);
   }
 }
-
-/** A node without a resolver looks up nothing. */
-export const noAddresses: Addresses = {
-  resolve: () =>
-    Promise.reject(
-      new AddressError('address_no_resolver', 'this node looks up no addresses: addresses.resolver is not set'),
-    ),
-};

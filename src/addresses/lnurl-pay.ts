@@ -1,22 +1,15 @@
-/** Gets an invoice from a web server by LNURL-pay (LUD-06). */
 import { bech32 } from '@scure/base';
 import { z } from 'zod';
 import { harmless } from '../../protocols/harmless-text.ts';
 import { decodeInvoice } from '../../protocols/invoice/decode.ts';
 import { InvoiceError } from '../../protocols/invoice/errors.ts';
 import type { Invoice } from '../../protocols/invoice/invoice.ts';
-import type { Msat } from '../../protocols/units.ts';
 import { formatMsat } from '../amounts.ts';
 import { bolt11 } from '../api/fields.ts';
+/** Gets an invoice from a web server by LNURL-pay (LUD-06). */
+import type { Wish } from './addresses.ts';
 import { AddressError } from './errors.ts';
 import { getJson, urlOf, type WebOptions } from './web-client.ts';
-
-/** The payer chooses this. */
-export interface Wish {
-  /** Without an amount the look-up fails and says what the payee takes: nobody pays a price that they have not seen. */
-  readonly amountMsat?: Msat | undefined;
-  readonly payerNote?: string | undefined;
-}
 
 /** Returns the URL in `lnurl1…` (LUD-01) or `lnurlp://…` (LUD-17). */
 export function lnurlOf(code: string): URL {

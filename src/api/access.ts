@@ -6,8 +6,8 @@ import { readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
+import { parseJson } from '../../protocols/json.ts';
 import { writeFileDurably } from '../storage/files.ts';
-import { parseJson } from './errors.ts';
 import { hash32, integer } from './fields.ts';
 
 /** This file holds the token: 32 random bytes in hex. Only its owner can read it. */

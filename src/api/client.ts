@@ -1,8 +1,9 @@
+import { parseJson } from '../../protocols/json.ts';
 /** The typed client of a Runnel node's API: `import { createClient } from 'runnel/client'`. */
 import { openCalls, type Calls } from './calls/calls-client.ts';
 import { typedMethods, type Methods } from './client-methods.ts';
 import { contract } from './contract.ts';
-import { errorOfAnswer, parseJson } from './errors.ts';
+import { errorOfAnswer } from './errors.ts';
 import { subscribe, type EventSubscription } from './event-subscription.ts';
 import type { EventType } from './events.ts';
 import { pathFields, type MethodSpec } from './method.ts';

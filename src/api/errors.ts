@@ -52,15 +52,6 @@ export function problemsOf({ issues }: z.ZodError): InputProblem[] {
   return issues.map(({ path, message }) => ({ field: path.join('.'), message }));
 }
 
-/** Returns undefined if the text is not JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /**
  * Adds kinds and hints to the errors of the node's parts, which know neither HTTP nor the CLI. The kind of an error
  * without an entry is `refused`.

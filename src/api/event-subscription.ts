@@ -1,6 +1,7 @@
 import type { WebSocket } from 'ws';
 import type { z } from 'zod';
-import { ConnectionError, parseJson } from './errors.ts';
+import { parseJson } from '../../protocols/json.ts';
+import { ConnectionError } from './errors.ts';
 import { eventSchema, type EventType, type NodeEvent } from './events.ts';
 import { openSocket } from './open-socket.ts';
 import type { ClientOptions } from './transport.ts';

@@ -1,3 +1,6 @@
+import { z } from 'zod';
+import { FLOOR_FEERATE_PER_KW } from '../../protocols/feerate.ts';
+import { MAX_TEXT_LENGTH } from '../../protocols/offer/limits.ts';
 /**
  * Defines the scalar fields that the API's methods and events share, as zod schemas.
  *
@@ -5,19 +8,13 @@
  * short channel id is `block x transaction x output` (`1x2x3`). The codecs turn decimal strings into bigint on the way
  * in and back on the way out. So neither the node nor a user of the client ever sees a number that has lost digits.
  */
-import { z } from 'zod';
-import { FLOOR_FEERATE_PER_KW } from '../../protocols/feerate.ts';
-import { fromHostPort } from '../../protocols/gossip/node-address.ts';
-import { MAX_TEXT_LENGTH } from '../../protocols/offer/limits.ts';
-import { toMsat, type DisplayTxid, type Msat, type NodeId, type Sat } from '../../protocols/units.ts';
+import { MAX_MSAT, MAX_SATOSHIS, type DisplayTxid, type Msat, type NodeId, type Sat } from '../../protocols/units.ts';
 import { feerateProblem } from '../feerates.ts';
 import { addressIn } from '../input/bitcoin-address.ts';
 import { pastedId, pastedWord } from '../input/clean.ts';
 import { codeIn, kindOf, wrongKind, type CodeKind } from '../input/payment-code.ts';
+import { isPeerAddress } from '../input/peer-address.ts';
 
-/** There are never more than 21 million bitcoin, so no amount is larger. */
-export const MAX_SAT = 2_100_000_000_000_000n;
-const MAX_MSAT = toMsat(MAX_SAT);
 const MAX_U64 = 0xffff_ffff_ffff_ffffn;
 
 /** The unit of an amount or, with `sat/kw`, of a feerate. */
@@ -45,7 +42,7 @@ export const msat: Amount<Msat> = decimal(MAX_MSAT, 'millisatoshi', { 'x-unit': 
 /** Millisatoshi up to the limit of BOLT 7's `fee_base_msat`, which has 32 bits. */
 export const feeBaseMsat: Amount<Msat> = decimal(0xffff_ffffn, 'millisatoshi', { 'x-unit': 'msat' satisfies Unit });
 /** Satoshi: a decimal string on the wire, a bigint in the node and the client. */
-export const sat: Amount<Sat> = decimal(MAX_SAT, 'satoshi', { 'x-unit': 'sat' satisfies Unit });
+export const sat: Amount<Sat> = decimal(MAX_SATOSHIS, 'satoshi', { 'x-unit': 'sat' satisfies Unit });
 /**
  * A limit that a peer sets. 2^64 − 1, more than all bitcoin, means "no limit" (BOLT 2,
  * `max_htlc_value_in_flight_msat`).
@@ -188,17 +185,6 @@ export function parseChannelRef(ref: string): ChannelRef | undefined {
   if (txid !== undefined) return { kind: 'outpoint', txid: txid.toLowerCase(), outputIndex: Number(outputIndex) };
   return /^[0-9a-f]{4,64}$/i.test(ref) ? { kind: 'channelId', prefix: ref.toLowerCase() } : undefined;
 }
-
-const MULTIADDR = /^(\/[a-z0-9-]{1,32}\/[^/\s]{1,128}){1,8}$/;
-
-/**
- * Tells whether a text is an address to connect to: a multiaddr (mesh), or `host:port` or `[ipv6]:port` (Lightning).
- */
-export function isPeerAddress(text: string): boolean {
-  return text.length <= 512 && (MULTIADDR.test(text) || (fromHostPort(text)?.port ?? 0) > 0);
-}
-
-export const isMultiaddr = (text: string): boolean => MULTIADDR.test(text);
 
 export const peerAddress = z
   .string()

@@ -14,15 +14,10 @@ import { answerTo } from './error-answer.ts';
 import { ApiError } from './errors.ts';
 import { Guard, noLimitedTokens, type LimitedTokens } from './guard.ts';
 import { readJsonBodies } from './json-body.ts';
-import {
-  BODY_LIMIT_BYTES,
-  PATH_FIELD_LIMIT,
-  rawAnswer,
-  refuseUnreadable,
-  REQUEST_TIMEOUT_MS,
-} from './request-limits.ts';
+import { BODY_LIMIT_BYTES, PATH_FIELD_LIMIT, REQUEST_TIMEOUT_MS } from './request-limits.ts';
 import { requireRight, type Needs } from './rights.ts';
 import { TlsListeners, type RemoteAccess } from './tls-listeners.ts';
+import { rawAnswer, refuseUnreadable } from './unreadable-requests.ts';
 
 /** When the server closes, requests that are under way have this long to end. Then their connections are closed. */
 export const CLOSE_GRACE_MS = 5_000;

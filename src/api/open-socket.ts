@@ -1,5 +1,6 @@
 import type { WebSocket } from 'ws';
-import { errorOfAnswer, parseJson } from './errors.ts';
+import { parseJson } from '../../protocols/json.ts';
+import { errorOfAnswer } from './errors.ts';
 import { pinnedConnection } from './pinned-connection.ts';
 import { connectionError, type ClientOptions } from './transport.ts';
 

@@ -1,10 +1,10 @@
 /** Derives the OpenAPI 3.1 description of the API from the contract. */
 import { z } from 'zod';
-import { CALLS_PATH, MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from './calls/frames.ts';
 import { contract, methodNames } from './contract.ts';
 import { errorBody } from './errors.ts';
 import { eventSchema, eventTypes } from './events.ts';
 import { pathFields, type MethodSpec } from './method.ts';
+import { CALLS_PATH, MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from './request-limits.ts';
 import { needsText } from './rights.ts';
 
 type Json = Record<string, unknown>;

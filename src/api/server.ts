@@ -6,7 +6,6 @@ import type { Logger } from '../logging.ts';
 import { systemClock, type Clock } from '../runtime/clock.ts';
 import { Answerer } from './answerer.ts';
 import { CallStream } from './calls/call-stream.ts';
-import { CALLS_PATH } from './calls/frames.ts';
 import { methodNames, type Api, type Output } from './contract.ts';
 import { EventStream } from './event-stream.ts';
 import type { NodeEvents } from './events.ts';
@@ -15,6 +14,7 @@ import { noLimitedTokens, type LimitedTokens } from './guard.ts';
 import { createHttpServer, type HttpServer } from './http-server.ts';
 import { addRoute } from './method-route.ts';
 import { describeApi } from './openapi.ts';
+import { CALLS_PATH } from './request-limits.ts';
 import { rights } from './rights.ts';
 import type { RemoteAccess } from './tls-listeners.ts';
 

@@ -7,7 +7,7 @@ import { toHostPort, type NodeAddress } from '../../protocols/gossip/node-addres
 import type { Logger } from '../logging.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { fingerprintOf } from './fingerprint.ts';
-import { refuseUnreadable } from './request-limits.ts';
+import { refuseUnreadable } from './unreadable-requests.ts';
 
 /** A private key and its certificate, as PEM. */
 export interface TlsCredentials {

@@ -1,6 +1,6 @@
 /** Cuts the bytes of an audit file into lines. This code runs in Node.js and in the viewer's page. */
 import { concat } from 'uint8arrays';
-import { parseJson } from '../api/errors.ts';
+import { parseJson } from '../../protocols/json.ts';
 import { AuditError } from './errors.ts';
 import { refuseOtherForm } from './other-forms.ts';
 

@@ -1,9 +1,9 @@
-import { setImmediate } from 'node:timers/promises';
 import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { HtlcState } from '../../machines/htlc/htlc.machine.ts';
 import type { OutputRow } from '../../machines/onchain/output.ts';
 import type { ChannelStore } from '../channels/channel-store.ts';
 import type { JournalEntry } from '../channels/journal.ts';
+import { letOthersWork } from '../runtime/other-work.ts';
 
 /** This many entries are read at a time. Then other tasks of the process have their turn. */
 const PAGE = 100;
@@ -64,7 +64,7 @@ export async function firstWithPreimage(
       if (open.size > 0 && holdsOne(entry, open)) first = entry.sequence;
       for (const id of open) if (notYetOurs.has(entry.htlcs[`received:${id}`] ?? '')) open.delete(id);
     }
-    await setImmediate();
+    await letOthersWork();
   }
   return first;
 }

@@ -1,4 +1,6 @@
+import { base64 } from '@scure/base';
 import { toString, fromString } from 'uint8arrays';
+import { concat } from 'uint8arrays/concat';
 import { hexOf } from '../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
 import type { BackupCipher } from '../keys/signer-api.ts';
@@ -38,7 +40,7 @@ export function encodeBackup(content: BackupContent, { network, cipher }: Backup
   const version = content.streams === undefined ? VERSIONS.plain : VERSIONS.withStreams;
   const header = `runnel-channel-backup v${version} ${network} ${hexOf(cipher.fingerprint)}`;
   const sealed = cipher.seal(bytes(encodeJson(content)), nonce, bytes(header));
-  return `${header} ${Buffer.concat([nonce, sealed]).toString('base64')}\n`;
+  return `${header} ${base64.encode(concat([nonce, sealed]))}\n`;
 }
 
 /**
@@ -96,10 +98,12 @@ function open(base64: string, cipher: BackupCipher, header: string): BackupConte
 }
 
 /** Decodes base64 and accepts only one text for the same bytes: the unused bits of the last character must be zero. */
-function fromBase64(base64: string): Uint8Array {
-  const decoded = Buffer.from(base64, 'base64');
-  if (decoded.toString('base64') !== base64) throw damaged('it is not valid base64');
-  return decoded;
+function fromBase64(text: string): Uint8Array {
+  try {
+    return base64.decode(text);
+  } catch {
+    throw damaged('it is not valid base64');
+  }
 }
 
 const bytes = (text: string): Uint8Array => fromString(text);

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import type { SideParameters } from '../../machines/channel/data.ts';
 import type { StaticChannel } from '../../machines/channel/recovering.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
-import { isPeerAddress } from '../api/fields.ts';
-import type { BackupStream } from '../streams/backup.ts';
+import { isPeerAddress } from '../input/peer-address.ts';
+import type { BackupStream } from './backup-stream.ts';
 
 /** Describes one channel of a backup: the facts about it that never change, and the addresses of its peer. */
 export interface BackupChannel extends StaticChannel {

@@ -5,28 +5,10 @@ import { readTextFile } from '../input/read-file.ts';
 import { toStorageError } from '../storage/errors.ts';
 import { writeFileDurably } from '../storage/files.ts';
 import { MAX_BACKUP_BYTES } from './backup-codec.ts';
+import type { BackupFile } from './backup-writer.ts';
 import { BackupError } from './errors.ts';
 
 export const BACKUP_FILE = 'channel.backup';
-
-/** Stores the backup of the node's channels. A simulation has its own implementation, without a disk. */
-export interface BackupFile {
-  /**
-   * Returns the backup's text, or undefined if there is no backup. Throws `StorageError`, or `BackupError` if the file
-   * is too large.
-   */
-  read(): string | undefined;
-  /**
-   * Writes the backup that `encode` returns. It is on disk once this returns; a crash before that leaves the old one.
-   * Throws `StorageError`, and what `encode` throws.
-   */
-  write(encode: () => string): void;
-  /**
-   * Renames the present backup and returns its new name. It does not belong to this node, but somebody may still want
-   * it.
-   */
-  setAside(): string;
-}
 
 /** Returns the backup file of a data folder. */
 export function backupFileIn(dataDir: string): BackupFile {

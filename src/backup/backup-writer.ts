@@ -2,14 +2,13 @@ import { channelIdOfFunding } from '../../machines/channel/channel-id.ts';
 import { staticChannelOf } from '../../machines/channel/recovering.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
-import { isPeerAddress } from '../api/fields.ts';
 import { MAX_REORG_DEPTH } from '../chain/follower.ts';
 import type { Lifecycle, LiveChannel } from '../channels/live-channel.ts';
+import { isPeerAddress } from '../input/peer-address.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
-import type { BackupStream } from '../streams/backup.ts';
 import { decodeBackup, encodeBackup, NONCE_BYTES, type BackupOwner } from './backup-codec.ts';
 import { MAX_ADDRESSES, type BackupChannel, type BackupContent } from './backup-content.ts';
-import type { BackupFile } from './backup-file.ts';
+import type { BackupStream } from './backup-stream.ts';
 import { BackupError } from './errors.ts';
 
 /** What identifies a channel of any kind in a backup. */
@@ -200,4 +199,23 @@ function notRestored(lost: readonly KnownInBackup[]): BackupError {
       'replaced by an older one. The node did not start, and changed nothing',
     { channelIds },
   );
+}
+
+/** Stores the backup of the node's channels. A simulation has its own implementation, without a disk. */
+export interface BackupFile {
+  /**
+   * Returns the backup's text, or undefined if there is no backup. Throws `StorageError`, or `BackupError` if the file
+   * is too large.
+   */
+  read(): string | undefined;
+  /**
+   * Writes the backup that `encode` returns. It is on disk once this returns; a crash before that leaves the old one.
+   * Throws `StorageError`, and what `encode` throws.
+   */
+  write(encode: () => string): void;
+  /**
+   * Renames the present backup and returns its new name. It does not belong to this node, but somebody may still want
+   * it.
+   */
+  setAside(): string;
 }

@@ -1,13 +1,13 @@
-/** Makes and reads the copies of the channel backup that peers store (BOLT 1, "Peer storage"). */
-import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { concat, fromString } from 'uint8arrays';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../protocols/json.ts';
 import type { NodeId } from '../../protocols/units.ts';
-import type { BackupStream } from '../streams/backup.ts';
+/** Makes and reads the copies of the channel backup that peers store (BOLT 1, "Peer storage"). */
+import { deflateText, inflateText } from '../storage/deflate.ts';
 import { NONCE_BYTES, TAG_BYTES, type BackupOwner } from './backup-codec.ts';
 import { backupContent, type BackupChannel, type BackupContent } from './backup-content.ts';
+import type { BackupStream } from './backup-stream.ts';
 
 /** Each copy has the largest size that BOLT 1 allows, so that its size tells nothing. */
 export const COPY_BYTES = 65_531;
@@ -20,7 +20,7 @@ const PLAIN_BYTES = COPY_BYTES - NONCE_BYTES - TAG_BYTES;
 const headerOf = ({ network }: BackupOwner, holder: NodeId): Uint8Array =>
   fromString(`runnel-peer-copy ${network} ${holder}`);
 
-const packed = (content: BackupContent): Uint8Array => deflateRawSync(encodeJson(content));
+const packed = (content: BackupContent): Uint8Array => deflateText(encodeJson(content));
 
 export const numChannelsIn = ({ channels, streams = [] }: Pick<BackupContent, 'channels' | 'streams'>): number =>
   channels.length + streams.length;
@@ -94,6 +94,6 @@ export function decodeCopy(
   if (plain === undefined) return 'foreign';
   const [version, high = 0, low = 0] = plain;
   if (version !== VERSION) return 'unreadable';
-  const text = inflateRawSync(plain.subarray(HEAD_BYTES, HEAD_BYTES + ((high << 8) | low))).toString();
+  const text = inflateText(plain.subarray(HEAD_BYTES, HEAD_BYTES + ((high << 8) | low)));
   return backupContent.safeParse(decodeJson(text)).data ?? 'unreadable';
 }

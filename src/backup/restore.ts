@@ -2,8 +2,8 @@ import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { StaticChannel } from '../../machines/channel/recovering.ts';
 import type { ChannelSigner } from '../keys/signer-api.ts';
-import type { BackupStream } from '../streams/backup.ts';
 import type { BackupChannel, BackupContent } from './backup-content.ts';
+import type { BackupStream } from './backup-stream.ts';
 import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
 import { BackupError } from './errors.ts';
 

@@ -1,9 +1,10 @@
+import type { Block, Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
 /**
  * Checks a block's transactions against its header. bitcoinjs-lib can do so too, but serializes each transaction twice
  * and hashes in JavaScript, which stalls the node for each full block. Here the block's own bytes are hashed natively.
  */
-import type { Block, Transaction } from 'bitcoinjs-lib';
-import { equals } from 'uint8arrays';
+import { concat } from 'uint8arrays/concat';
 import { hash256 } from '../../protocols/crypto/hash.ts';
 import { witnessCommitmentOf } from './witness-commitment.ts';
 
@@ -41,7 +42,7 @@ export function hasItsRoots(block: Block, raw: Uint8Array): boolean {
 function withoutWitnesses(transaction: Transaction, bytes: Uint8Array): Uint8Array {
   if (!transaction.hasWitnesses()) return bytes;
   const witnessesAt = transaction.byteLength(false) + MARKER_BYTES - LOCK_TIME_BYTES;
-  return Buffer.concat([
+  return concat([
     bytes.subarray(0, VERSION_BYTES),
     bytes.subarray(VERSION_BYTES + MARKER_BYTES, witnessesAt),
     bytes.subarray(-LOCK_TIME_BYTES),
@@ -63,4 +64,4 @@ function rootOf(hashes: readonly Uint8Array[]): Uint8Array | undefined {
   return rootOf(parents);
 }
 
-const hashPair = (left: Uint8Array, right: Uint8Array): Uint8Array => hash256(Buffer.concat([left, right]));
+const hashPair = (left: Uint8Array, right: Uint8Array): Uint8Array => hash256(concat([left, right]));

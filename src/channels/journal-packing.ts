@@ -1,8 +1,10 @@
-import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { hexOf } from '../../protocols/hex.ts';
+import { concat } from 'uint8arrays/concat';
+import { bytesOf, hexOf } from '../../protocols/hex.ts';
 import { decodeJson } from '../../protocols/json.ts';
+import { NodeBuffer } from '../../protocols/platform.ts';
 import { Reader } from '../../protocols/wire/reader.ts';
 import { StorageError } from '../storage/database.ts';
+import { deflateText, inflateText } from '../storage/deflate.ts';
 import type { NewEntry, ChainedEntry, JournalEntry } from './journal.ts';
 
 /** The first byte of a row names its format. Earlier versions packed a single entry, without its wire bytes. */
@@ -13,7 +15,6 @@ const SINGLE = 1;
  * entry in their order, and then its hash. Onions and signatures are random, so deflating them would only take time.
  */
 export const SEVERAL = 2;
-const HEADER_BYTES = 5;
 const HASH_BYTES = 32;
 /** `encodeJson` writes this before hex and nowhere else, since the quotes in strings are escaped. */
 const BEFORE_HEX = '{"$x":"';
@@ -22,7 +23,7 @@ const BEFORE_HEX = '{"$x":"';
  * The parts that entries are made of, the most frequent last, since near matches cost least (RFC 1951). The dictionary
  * must never change: entries on disk could not be read with another one.
  */
-const DICTIONARY = Buffer.from(
+const DICTIONARY = new TextEncoder().encode(
   [
     'checkpoint,"previous":{"$x":"","revokedSecrets":[{"index":281474976710655,"secret":{"$x":"","snapshot":{"data":{',
     '{"event":{"feeratePerKw":,"type":"setFeerate"},"htlcs":{},',
@@ -64,16 +65,16 @@ export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[])
   const raw: Uint8Array[] = [];
   const lines = entries.map(({ text, hash }) => {
     const line = replaceHex(text, (hex) => {
-      raw.push(Buffer.from(hex, 'hex'));
+      raw.push(NodeBuffer?.from(hex, 'hex') ?? bytesOf(hex));
       return String(hex.length / 2);
     });
     raw.push(hash);
     return line;
   });
-  const deflated = deflateRawSync(lines.join('\n'), OPTIONS);
-  const header = Buffer.alloc(HEADER_BYTES, SEVERAL);
-  header.writeUInt32BE(deflated.length, 1);
-  return Buffer.concat([header, deflated, ...raw]);
+  const deflated = deflateText(lines.join('\n'), OPTIONS);
+  const { length } = deflated;
+  const header = Uint8Array.of(SEVERAL, length >>> 24, length >>> 16, length >>> 8, length);
+  return concat([header, deflated, ...raw]);
 }
 
 /** Returns the entries of a row that any version wrote. Throws `StorageError` if the row is damaged. */
@@ -115,7 +116,7 @@ function replaceHex(text: string, replace: (content: string) => string): string 
   return result + text.slice(end);
 }
 
-const inflate = (deflated: Uint8Array): string => inflateRawSync(deflated, OPTIONS).toString('utf8');
+const inflate = (deflated: Uint8Array): string => inflateText(deflated, OPTIONS);
 
 function readEntry(text: string, wire: Uint8Array | null): JournalEntry {
   const entry = decodeJson(text) as JournalEntry;

@@ -2,7 +2,7 @@
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { packageVersion } from '../cli/version.ts';
-import { createLogger } from '../logging.ts';
+import { createLogger } from '../pino-logger.ts';
 import { Cheats } from './cheat/cheats.ts';
 import type { Cluster } from './cluster.ts';
 import { ClusterControl } from './control/control.ts';

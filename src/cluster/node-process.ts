@@ -1,7 +1,7 @@
 /** Runs a node of the cluster. */
 import { rmSync } from 'node:fs';
 import type { Client } from '../api/client.ts';
-import { isMultiaddr } from '../api/fields.ts';
+import { isMultiaddr } from '../input/peer-address.ts';
 import type { Implementation } from './choices.ts';
 import { DaemonProcess, type DaemonOptions } from './daemon-process.ts';
 import { programFlags } from './foreign/mixed.ts';

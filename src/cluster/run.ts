@@ -3,7 +3,7 @@
  * balances, stays up and stops.
  */
 import { RunnelError } from '../../protocols/errors.ts';
-import { openPage } from '../cli/local/dashboard.ts';
+import { openPage } from '../cli/browser.ts';
 import { readMeshFile } from '../testing/mesh-file.ts';
 import { readTopology } from '../topology/file.ts';
 import { planOnBalances } from './balance-plan.ts';

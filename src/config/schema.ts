@@ -6,9 +6,10 @@ import { z } from 'zod';
 import { DEFAULT_UPDATE_RATE } from '../../machines/forwarding/balance-fee.ts';
 import { DEFAULT_PEER_SHARES } from '../../machines/forwarding/peer-share.ts';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
+import { MAX_SATOSHIS } from '../../protocols/units.ts';
 import { TOWER_PORT } from '../../protocols/watchtower/tower-address.ts';
 import { logLevel } from '../api/contract/node.ts';
-import { MAX_SAT, nodeId } from '../api/fields.ts';
+import { nodeId } from '../api/fields.ts';
 import { defaultJournalLimits } from '../channels/journal.ts';
 import { defaultNetworkLimits } from '../network/limits.ts';
 import {
@@ -202,8 +203,8 @@ export const configSchema = z.strictObject({
       minDepth: integer(1, 144)
         .default(3)
         .describe('Confirmations that a channel needs before use, if a peer opened it; a large one needs at least 6'),
-      minFundingSat: amount(1_000n, MAX_SAT).default(20_000n).describe('Smallest channel to accept, in sat'),
-      maxFundingSat: amount(1_000n, MAX_SAT)
+      minFundingSat: amount(1_000n, MAX_SATOSHIS).default(20_000n).describe('Smallest channel to accept, in sat'),
+      maxFundingSat: amount(1_000n, MAX_SATOSHIS)
         .default(16_777_215n)
         .describe('Largest channel to open or accept, in sat; more than the default allows large channels'),
       zeroConfPeers: list(nodeId, 256, '<node id>')
@@ -224,7 +225,7 @@ export const configSchema = z.strictObject({
         .describe('Maximum total of the HTLCs that the peer has in flight, in millionths of the capacity'),
       // BOLT 2, same section: max_accepted_htlcs above 483 is refused.
       maxAcceptedHtlcs: integer(1, 483).default(483).describe('Maximum number of HTLCs that the peer has in flight'),
-      maxUnbackedSat: amount(0n, MAX_SAT)
+      maxUnbackedSat: amount(0n, MAX_SATOSHIS)
         .default(250_000n)
         .describe('Payments in flight that the node takes while its coins could not claim them on chain, in sat'),
       toSelfDelay: integer(6, 2_016)
@@ -265,7 +266,7 @@ export const configSchema = z.strictObject({
         .describe(
           "Address to put into invitations, as host:port (default: this machine's own, with the port listened on)",
         ),
-      minGainSat: amount(0n, MAX_SAT)
+      minGainSat: amount(0n, MAX_SATOSHIS)
         .default(0n)
         .describe(
           "Send a revoked state to somebody else's tower only once it would give the peer this much more than it has, in sat; 0 sends every state",

@@ -2,7 +2,8 @@
 import { z } from 'zod';
 import { fromHostPort, toHostPort } from '../../protocols/gossip/node-address.ts';
 import { ANCHOR } from '../addresses/dns/trust-anchors.ts';
-import { isMultiaddr, nodeId } from '../api/fields.ts';
+import { nodeId } from '../api/fields.ts';
+import { isMultiaddr } from '../input/peer-address.ts';
 
 export const integer = (min: number, max: number) =>
   z

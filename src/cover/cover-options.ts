@@ -1,5 +1,6 @@
 import type { Sat } from '../../protocols/units.ts';
 import type { Alarms } from '../alarms/alarms.ts';
+import type { ScriptVerifier } from '../chain/embedded/script/verifier.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { Signer } from '../keys/signer-api.ts';
@@ -20,6 +21,7 @@ export interface CoverOptions {
   readonly chainHash: Uint8Array;
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
+  readonly loadScriptVerifier: () => Promise<ScriptVerifier>;
   readonly logger: Logger;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   /** Between two turns the channels are as they are on disk. */

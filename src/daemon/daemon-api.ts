@@ -1,7 +1,8 @@
 import { methodNames, type Api, type MethodName, type Output } from '../api/contract.ts';
 import type { RunningNode } from '../api/facade.ts';
 import type { Config } from '../config/config.ts';
-import { setLogLevel, type Logger } from '../logging.ts';
+import type { Logger } from '../logging.ts';
+import { setLogLevel } from '../pino-logger.ts';
 import type { Token } from '../tokens/token.ts';
 
 /** The ports and addresses at which the API answers. */

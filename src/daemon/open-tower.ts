@@ -13,7 +13,7 @@ import { NetworkError } from '../network/errors.ts';
 import { TcpTowerTransport } from '../network/towers/tcp-transport.ts';
 import { systemClock } from '../runtime/clock.ts';
 import { pooledRandomBytes } from '../runtime/random.ts';
-import { openDatabase } from '../storage/database.ts';
+import { openDatabase } from '../storage/sqlite-database.ts';
 import type { Cashier } from '../tower/guests/cashier.ts';
 import { Tower } from '../tower/tower.ts';
 import { TOWER_DATABASE_FILE } from './data-files.ts';

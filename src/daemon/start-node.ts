@@ -7,6 +7,8 @@ import { EventHub } from '../api/events.ts';
 import type { StartNode } from '../api/facade.ts';
 import { backupFileIn, readBackupFile } from '../backup/backup-file.ts';
 import { CHAIN_HASHES } from '../chain/chain-hashes.ts';
+import { loadScriptVerifier } from '../chain/embedded/script/load-verifier.ts';
+import { packageVersion } from '../cli/version.ts';
 import { ConfigError, type Config } from '../config/config.ts';
 import { announcedAddresses } from '../gossip/announced-addresses.ts';
 import type { Logger } from '../logging.ts';
@@ -15,13 +17,14 @@ import { joinNetworks } from '../network/joined-network.ts';
 import { createLibp2pNetwork } from '../network/libp2p-network.ts';
 import { LightningNetwork } from '../network/lightning/lightning-network.ts';
 import { TcpTowerTransport } from '../network/towers/tcp-transport.ts';
+import { dialable } from '../node/api/dialable.ts';
 import { nodeApi } from '../node/api/node-api.ts';
 import { createNode, type Node } from '../node/node.ts';
 import { systemClock } from '../runtime/clock.ts';
 import { pooledRandomBytes } from '../runtime/random.ts';
 import { SignaturePool } from '../signatures/signature-pool.ts';
-import { openDatabase } from '../storage/database.ts';
 import { lockDataFolder } from '../storage/lock.ts';
+import { openDatabase } from '../storage/sqlite-database.ts';
 import { nodeCashier } from '../tower/guests/node-cashier.ts';
 import { behaviourOf } from './behaviour.ts';
 import { connectChain } from './chain-connection.ts';
@@ -92,6 +95,9 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     const addresses = addressResolver(config);
     release.push(() => addresses?.close());
     const started = (node = createNode({
+      version: packageVersion(),
+      loadScriptVerifier,
+      dialable,
       database,
       signer,
       chain: connection.chain,

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { fastifyStatic } from '@fastify/static';
 import type { FastifyInstance } from 'fastify';
 import { RunnelError } from '../../protocols/errors.ts';
-import { openPage } from '../cli/local/dashboard.ts';
+import { openPage } from '../cli/browser.ts';
 import { hasDesktop } from '../cluster/dashboard.ts';
 import { assertPortFree, freePorts } from '../cluster/ports.ts';
 

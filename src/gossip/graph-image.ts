@@ -1,4 +1,5 @@
-import { crc32 } from 'node:zlib';
+import CRC32 from 'crc-32';
+import { nodeZlib } from '../../protocols/platform.ts';
 import type { GraphColumns } from '../routing/graph/graph-arrays.ts';
 import type { TypedArray } from '../routing/graph/typed-arrays.ts';
 import type { KnownColumns } from './known-channels.ts';
@@ -12,6 +13,8 @@ export interface GraphImage extends GraphColumns, KnownColumns {
 
 export const NOT_ANNOUNCED = 0xffff_ffff;
 export const ALIAS_BYTES = 32;
+
+const crc32 = (bytes: Uint8Array): number => nodeZlib?.crc32(bytes) ?? CRC32.buf(bytes) >>> 0;
 
 type ColumnType = new (buffer: ArrayBuffer, byteOffset: number, length: number) => TypedArray;
 

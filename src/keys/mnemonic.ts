@@ -1,6 +1,6 @@
-import { pbkdf2Sync } from 'node:crypto';
-import { entropyToMnemonic, validateMnemonic } from '@scure/bip39';
+import { entropyToMnemonic, mnemonicToSeedSync, validateMnemonic } from '@scure/bip39';
 import { wordlist } from '@scure/bip39/wordlists/english.js';
+import { nodeCrypto } from '../../protocols/platform.ts';
 import type { RandomBytes } from '../runtime/clock.ts';
 import { KeysError } from './errors.ts';
 
@@ -32,5 +32,6 @@ export function normalizeMnemonic(words: string): string {
  */
 export function seedFromMnemonic(mnemonic: string): Uint8Array {
   // BIP 39, "From mnemonic to seed". Node.js does it some twenty times as fast as JavaScript.
-  return new Uint8Array(pbkdf2Sync(mnemonic.normalize('NFKD'), 'mnemonic', 2_048, 64, 'sha512'));
+  if (nodeCrypto === undefined) return mnemonicToSeedSync(mnemonic);
+  return new Uint8Array(nodeCrypto.pbkdf2Sync(mnemonic.normalize('NFKD'), 'mnemonic', 2_048, 64, 'sha512'));
 }

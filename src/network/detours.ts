@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { z } from 'zod';
-import { isThisMachine } from './inbound-rate.ts';
+import { isThisMachine } from '../runtime/ip-address.ts';
 
 /** The file is read at this interval while a direct connection stands, and at each dial. */
 export const DETOURS_POLL_MS = 100;

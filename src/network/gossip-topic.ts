@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import { TopicValidatorResult, gossipsub } from '@libp2p/gossipsub';
-import type { GossipSub, GossipSubComponents } from '@libp2p/gossipsub';
+import { TopicValidatorResult, gossipsub, type GossipSub, type GossipSubComponents } from '@libp2p/gossipsub';
 import { createTopicScoreParams } from '@libp2p/gossipsub/score';
 import { toString as bytesToString } from 'uint8arrays/to-string';
 import type { NodeId } from '../../protocols/units.ts';
+import { isThisMachine } from '../runtime/ip-address.ts';
 import { MAX_BOLT_MESSAGE_BYTES, messageTooLarge } from './errors.ts';
-import { isNeighbour, isThisMachine } from './inbound-rate.ts';
+import { isNeighbour } from './inbound-rate.ts';
 import type { Liars } from './liars.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { GossipVerdict } from './network.ts';

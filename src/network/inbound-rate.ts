@@ -1,5 +1,6 @@
 import { BlockList, isIP } from 'node:net';
 import type { Clock } from '../runtime/clock.ts';
+import { hostOf, isThisMachine } from '../runtime/ip-address.ts';
 import { RateLimiter } from '../runtime/rate-limiter.ts';
 import type { NetworkLimits } from './limits.ts';
 
@@ -38,8 +39,6 @@ export class InboundRate {
   }
 }
 
-export const isThisMachine = (address: string): boolean => address === '::1' || hostOf(address).startsWith('127.');
-
 /** Addresses that are given out within one network (RFC 1918, 3927, 4193, 4291 and 6598). */
 const privateNetworks = new BlockList();
 for (const [network, prefix] of [
@@ -62,20 +61,4 @@ export function isNeighbour(address: string): boolean {
   const bare = address.replace(/%.*$/, '');
   const version = isIP(bare);
   return version !== 0 && privateNetworks.check(bare, version === 4 ? 'ipv4' : 'ipv6');
-}
-
-/**
- * Returns the part of an address that identifies one machine: a whole IPv4 address, in whatever notation, or the 64
- * bits of an IPv6 address that name a network.
- */
-export function hostOf(address: string): string {
-  const mapped = /^::ffff:([0-9.]+)$/i.exec(address)?.[1];
-  if (mapped !== undefined) return mapped;
-  if (!address.includes(':')) return address;
-  const [head = '', tail] = address.replace(/%.*$/, '').split('::');
-  const groups = head === '' ? [] : head.split(':');
-  const after = tail === undefined || tail === '' ? [] : tail.split(':');
-  const zeros =
-    tail === undefined ? [] : Array.from({ length: Math.max(0, 8 - groups.length - after.length) }, () => '0');
-  return [...groups, ...zeros, ...after].slice(0, 4).join(':');
 }

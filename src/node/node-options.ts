@@ -3,10 +3,11 @@ import type { UpdateRate } from '../../machines/forwarding/balance-fee.ts';
 import type { PeerShares } from '../../machines/forwarding/peer-share.ts';
 import type { PeerTiming } from '../../machines/peer/peer.machine.ts';
 import type { NodeId, Sat } from '../../protocols/units.ts';
-import type { Addresses } from '../addresses/address-resolver.ts';
+import type { Addresses } from '../addresses/addresses.ts';
 import type { EventHub } from '../api/events.ts';
-import type { BackupFile } from '../backup/backup-file.ts';
+import type { BackupFile } from '../backup/backup-writer.ts';
 import type { Chain } from '../chain/chain.ts';
+import type { ScriptVerifier } from '../chain/embedded/script/verifier.ts';
 import type { JournalLimits } from '../channels/journal.ts';
 import type { AnnouncerTimes } from '../gossip/announcer-times.ts';
 import type { Signer } from '../keys/signer-api.ts';
@@ -38,10 +39,16 @@ export interface NodeOptions {
   readonly chainHash: Uint8Array;
   readonly network: Network;
   readonly towerTransport: TowerTransport;
+  /** The node checks an own tower's penalties with this. */
+  readonly loadScriptVerifier: () => Promise<ScriptVerifier>;
   /** See `CoverOptions.minGainSat` (default 0). */
   readonly towerMinGainSat?: Sat;
   /** Looks up Lightning addresses and LNURLs. Without it the node pays none. */
   readonly addresses?: Addresses | undefined;
+  /** Turns an address to listen at, such as `0.0.0.0:9735`, into those that peers can dial. Default: itself. */
+  readonly dialable?: (address: string) => string[];
+  /** The version of Runnel, which audit files name. */
+  readonly version: string;
   readonly clock: Clock;
   /** Checks the signatures of gossip. A daemon uses threads for it. */
   readonly signatures: SignatureChecker;

@@ -1,7 +1,8 @@
 import { minOf, sumOf, type Msat } from '../../protocols/units.ts';
 import { formatMsat } from '../amounts.ts';
+import { ALLOWANCE_MS } from '../trade/allowance-terms.ts';
 import { PayError } from './errors.ts';
-import { ALLOWANCE_MS, type Allowed, type AllowanceInput, type DayLimits, type PayerNode } from './node.ts';
+import type { Allowed, AllowanceInput, DayLimits, PayerNode } from './node.ts';
 import { refusedBy } from './settle.ts';
 
 const DAY_MS = 86_400_000;

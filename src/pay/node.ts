@@ -1,6 +1,7 @@
-/** Calls a node's API from Node.js or a browser, without the schemas of the whole API. */
 import type { Msat, Sat } from '../../protocols/units.ts';
 import { ApiError, ConnectionError, kindOfStatus } from '../api/api-error.ts';
+/** Calls a node's API from Node.js or a browser, without the schemas of the whole API. */
+import type { Standing } from '../trade/allowance-terms.ts';
 
 export interface PayInput {
   readonly invoice: string;
@@ -55,17 +56,6 @@ export interface DayLimits {
   readonly perDayMsat: Msat;
   readonly perHostDayMsat: Msat;
 }
-
-/** How far a program has come in a stream channel. */
-export interface Standing {
-  readonly totalMsat: Msat;
-  readonly spentMsat: Msat;
-  /** What the server has taken without serving anything for it. */
-  readonly unservedMsat: Msat;
-}
-
-/** A program may sign from an allowance for this long after it has first asked for it. */
-export const ALLOWANCE_MS = 600_000;
 
 /** How a node is asked for a part of the day's budget, which is then paid through a stream channel. */
 export interface AllowanceInput extends DayLimits {

@@ -1,11 +1,10 @@
 import { minOf, type Msat } from '../../protocols/units.ts';
 import { formatMsat } from '../amounts.ts';
 import type { Clock } from '../runtime/clock.ts';
-import type { TokenStore } from '../tokens/token-store.ts';
-import { periodsMs, type Budget, type Token } from '../tokens/token.ts';
 import type { AllowanceRecord } from '../trade/allowances.ts';
 import { placeOf } from '../trade/place.ts';
 import type { Buyer, Purchases, PurchaseTerms } from '../trade/purchases.ts';
+import { periodsMs, type Spenders, type Spender } from './budget.ts';
 import { PaymentError } from './errors.ts';
 import type { LivePayment } from './live-payment.ts';
 import type { PaymentStore, StoredPayment } from './payment-store.ts';
@@ -37,7 +36,7 @@ export function costOf({ state, data, search }: Pick<StoredPayment, 'state' | 'd
 export type DayLimits = Pick<PurchaseTerms, 'perDayMsat' | 'perHostDayMsat'>;
 
 export interface BudgetsOptions {
-  readonly tokens: Pick<TokenStore, 'valid'>;
+  readonly tokens: Spenders;
   readonly purchases: Pick<Purchases, 'buyerOf' | 'chargedSince' | 'allowances'>;
   readonly store: Pick<PaymentStore, 'charges'>;
   /** The payments in flight, and those that have ended in the present turn. */
@@ -118,7 +117,7 @@ export class Budgets {
   }
 
   /** Returns what counts against the budget now. */
-  spentMsat({ id, budget }: Pick<Token, 'id'> & { readonly budget: Budget | undefined }): Msat {
+  spentMsat({ id, budget }: Omit<Spender, 'name'>): Msat {
     const { store, live, clock, lockedSince } = this.#options;
     const sinceMs = budget === undefined ? 0 : Math.max(0, clock.now() - periodsMs[budget.per]);
     let spentMsat = store.charges.since(id, sinceMs) + lockedSince(id, sinceMs);

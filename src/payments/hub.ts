@@ -6,9 +6,9 @@ import type { RouteRequest } from '../routing/route-request.ts';
 import type { PaymentsEvent, Turn, TurnParticipant } from '../runtime/turn.ts';
 import type { Tip } from '../tips/tip-store.ts';
 import type { TipRequest } from '../tips/tips.ts';
-import type { Token } from '../tokens/token.ts';
 import type { AllowanceRecord } from '../trade/allowances.ts';
 import { Purchases } from '../trade/purchases.ts';
+import type { Spender } from './budget.ts';
 import type { DayLimits } from './budgets.ts';
 import type { PaymentsDesk } from './desk.ts';
 import { PaymentError, stillInFlight } from './errors.ts';
@@ -269,7 +269,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /** Returns what counts against the budget of a token now. */
-  spentMsat(token: Token): Msat {
+  spentMsat(token: Spender): Msat {
     return this.#actors.payments.budgets.spentMsat(token);
   }
 

@@ -5,8 +5,8 @@ import type { PaymentsEvent, Turn, TurnParticipant } from '../runtime/turn.ts';
 import type { Database } from '../storage/database.ts';
 import { TipStore } from '../tips/tip-store.ts';
 import { Tips } from '../tips/tips.ts';
-import type { TokenStore } from '../tokens/token-store.ts';
 import type { Purchases } from '../trade/purchases.ts';
+import type { Spenders } from './budget.ts';
 import { Circuits } from './circuits.ts';
 import type { PaymentsDesk, PaymentsListener } from './desk.ts';
 import { HtlcKeeper } from './htlc-keeper.ts';
@@ -35,7 +35,7 @@ export interface PaymentActorsOptions
   readonly labels: Labels;
   readonly purchases: Purchases;
   readonly database: Database;
-  readonly tokens: Pick<TokenStore, 'valid'>;
+  readonly tokens: Spenders;
   readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId' | 'signInvoice'>;
   /**
    * Runs `work` in a turn. Resolves with its result once the turn is on disk. Rejects with what `work` threw, or if the

@@ -7,8 +7,8 @@ import { sha256 } from '../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../protocols/errors.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../routing/liquidity/interpret-outcome.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
-import type { TokenStore } from '../tokens/token-store.ts';
 import type { Purchases } from '../trade/purchases.ts';
+import type { Spenders } from './budget.ts';
 import { Budgets, type BudgetsOptions } from './budgets.ts';
 import { isBolt12, type PaymentsListener } from './desk.ts';
 import type { ChannelDirectory } from './directory.ts';
@@ -45,7 +45,7 @@ import { Timers } from './timers.ts';
 
 export interface PaymentsOptions {
   readonly store: PaymentStore;
-  readonly tokens: Pick<TokenStore, 'valid'>;
+  readonly tokens: Spenders;
   readonly purchases: Purchases;
   readonly lockedSince: BudgetsOptions['lockedSince'];
   readonly presentTurn: PresentTurn;

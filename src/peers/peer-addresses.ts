@@ -1,6 +1,6 @@
 import { RunnelError } from '../../protocols/errors.ts';
 import type { NodeId } from '../../protocols/units.ts';
-import { isPeerAddress } from '../api/fields.ts';
+import { isPeerAddress } from '../input/peer-address.ts';
 import type { Logger } from '../logging.ts';
 import type { PeerStore } from './peer-store.ts';
 

@@ -1,23 +1,6 @@
 import type Libsql from 'libsql';
+import type { SqlParameter, SqlValue } from './database.ts';
 import { StorageError } from './errors.ts';
-
-/**
- * Lists the types that a parameter may have. Integers are numbers or bigints, `undefined` stands for NULL, and booleans
- * for 0 and 1.
- */
-export type SqlParameter = null | undefined | boolean | number | bigint | string | Uint8Array;
-/** Lists the types that a column may have when it is read. */
-export type SqlValue = null | number | bigint | string | Uint8Array;
-
-/**
- * Converts an unsigned 64-bit value to the signed one with the same bits, to be bound to a `_u64` column. Throws for
- * values outside of 0 to 2^64-1.
- */
-export function u64(value: bigint): bigint {
-  if (BigInt.asUintN(64, value) !== value)
-    throw new StorageError('storage_misuse', `${value} is not an unsigned 64-bit integer`);
-  return BigInt.asIntN(64, value);
-}
 
 type Column = { readonly name: string; readonly kind: 'number' | 'signed' | 'unsigned' };
 

@@ -1,20 +1,6 @@
-import type { Outpoint } from '../../machines/onchain/claim.ts';
-import type { Sat } from '../../protocols/units.ts';
+import type { BackupStream } from '../backup/backup-stream.ts';
 import type { StreamSigner } from '../keys/signer-api.ts';
 import { isEnded, type PayerStream, type Stream } from './stream.ts';
-
-/** What a backup holds of a stream channel over which its node pays. With the seed, it is enough for the refund. */
-export interface BackupStream {
-  readonly channelIndex: number;
-  readonly funding: Outpoint;
-  readonly capacitySat: Sat;
-  readonly expiryHeight: number;
-  readonly payee: string;
-  readonly payeeKey: Uint8Array;
-  readonly payeeSalt: Uint8Array;
-  readonly openedAtHeight: number;
-  readonly createdAtMs: number;
-}
 
 /** Whether the backup must know the channel: it may still owe this node money. */
 export const isBackedUp = (stream: Stream): stream is PayerStream => stream.role === 'payer' && !isEnded(stream);

@@ -1,11 +1,12 @@
-import { createHash } from 'node:crypto';
+import { sha256 } from '../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../protocols/errors.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { Right } from '../api/rights.ts';
+import type { Period } from '../payments/budget.ts';
 import type { Clock, RandomBytes } from '../runtime/clock.ts';
 import type { Database, Migration } from '../storage/database.ts';
-import type { Period, Token, TokenLimits } from './token.ts';
+import type { Token, TokenLimits } from './token.ts';
 
 /**
  * A token is refused for one of these reasons.
@@ -168,7 +169,7 @@ export class TokenStore {
 const unknown = (nameOrId: string | number): TokenError =>
   new TokenError('token_unknown', `no token has the name or number ${nameOrId}`, { token: nameOrId });
 
-const hashOf = (secret: string): Uint8Array => createHash('sha256').update(secret).digest();
+const hashOf = (secret: string): Uint8Array => sha256(new TextEncoder().encode(secret));
 
 function fromRow(row: TokenRow): Token {
   const { budget_msat: amountMsat, budget_per: per } = row;

@@ -1,24 +1,5 @@
-import type { Msat } from '../../protocols/units.ts';
 import type { Right } from '../api/rights.ts';
-
-/**
- * A payment counts against a budget for this time after it has ended, in milliseconds. A payment in flight always
- * counts. So no stretch of this length has more payments than the budget, wherever it begins: a calendar day would
- * allow twice as much around midnight.
- */
-export const periodsMs = {
-  hour: 3_600_000,
-  day: 86_400_000,
-  week: 7 * 86_400_000,
-  month: 30 * 86_400_000,
-  total: Infinity,
-} as const;
-export type Period = keyof typeof periodsMs;
-
-export interface Budget {
-  readonly amountMsat: Msat;
-  readonly per: Period;
-}
+import type { Budget } from '../payments/budget.ts';
 
 /** The owner of the node chooses these limits for a new token. */
 export interface TokenLimits {

@@ -1,6 +1,6 @@
 /** Defines the scalar fields of a topology. They take values as code, JSON, YAML and the command line give them. */
 import { z } from 'zod';
-import { MAX_SAT } from '../api/fields.ts';
+import { MAX_SATOSHIS } from '../../protocols/units.ts';
 import { readAmountMsat } from '../input/amounts.ts';
 import { pastedWord } from '../input/clean.ts';
 import { InputError } from '../input/errors.ts';
@@ -22,7 +22,7 @@ export const nodeName = z
 export type AmountInput = bigint | number | string;
 
 /** Returns the schema of an amount in this unit, which is also the unit of `least`, `most` and the result. */
-export function amount(unit: 'sat' | 'msat', least = 0n, most = MAX_SAT) {
+export function amount(unit: 'sat' | 'msat', least = 0n, most: bigint = MAX_SATOSHIS) {
   return z
     .union([z.string(), z.number(), z.bigint()], { error: `expected an amount, such as 50000 ${unit}` })
     .transform((input: AmountInput, context): bigint => {

@@ -4,8 +4,7 @@
  */
 import { z } from 'zod';
 import { RunnelError } from '../../protocols/errors.ts';
-import { toMsat, type Msat, type Sat } from '../../protocols/units.ts';
-import { MAX_SAT } from '../api/fields.ts';
+import { toMsat, MAX_SATOSHIS, type Msat, type Sat } from '../../protocols/units.ts';
 import { implementations } from '../cluster/choices.ts';
 import { configSchema } from '../config/schema.ts';
 import { firstProblems } from '../input/error-size.ts';
@@ -72,7 +71,7 @@ const share = z
 const push = shortOrLong(
   (input) => typeof input === 'string' && input.includes('%'),
   share,
-  amount('msat', 0n, toMsat(MAX_SAT)),
+  amount('msat', 0n, toMsat(MAX_SATOSHIS)),
 );
 
 const HALF = { ppm: 500_000n };

@@ -1,6 +1,6 @@
 import type { Msat } from '../../protocols/units.ts';
-import { ALLOWANCE_MS, type Standing } from '../pay/node.ts';
 import type { Database } from '../storage/database.ts';
+import { ALLOWANCE_MS, type Standing } from './allowance-terms.ts';
 import type { Buyer } from './purchases.ts';
 
 /** A part of a day's budget that a program may sign in a stream channel, or that the fees of a channel take. */

@@ -1,5 +1,4 @@
-import { toMsat, type Msat } from '../../protocols/units.ts';
-import { MAX_SAT } from '../api/fields.ts';
+import { toMsat, MAX_SATOSHIS, type Msat } from '../../protocols/units.ts';
 import { PaymentError } from '../payments/errors.ts';
 import { readPage, type Condition } from '../payments/list-page.ts';
 import type { Page } from '../payments/records.ts';
@@ -70,7 +69,7 @@ const OTHER_ROUTES = 'other routes';
  */
 const QUARTER_MS = 900_000;
 
-const MAX_SOLD_MSAT = toMsat(MAX_SAT);
+const MAX_SOLD_MSAT = toMsat(MAX_SATOSHIS);
 
 /**
  * Keeps what the owner's paywalls have sold, by route and quarter of an hour. So a busy route has some 35,000 rows a

@@ -1,4 +1,3 @@
-/* A whole node on loopback, and peers without a channel that send faster than it works. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../machines/channel/policy.ts';
@@ -6,7 +5,10 @@ import { hexOf } from '../../protocols/hex.ts';
 import { encodeMessage, readMessage } from '../../protocols/wire/messages.ts';
 import { EventHub } from '../../src/api/events.ts';
 import { embeddedRpc } from '../../src/chain/embedded/in-process.ts';
+import { loadScriptVerifier } from '../../src/chain/embedded/script/load-verifier.ts';
 import { RpcChain } from '../../src/chain/rpc-chain.ts';
+/* A whole node on loopback, and peers without a channel that send faster than it works. */
+import { packageVersion } from '../../src/cli/version.ts';
 import { createLibp2pNetwork } from '../../src/network/libp2p-network.ts';
 import { LightningNetwork } from '../../src/network/lightning/lightning-network.ts';
 import type { Network } from '../../src/network/network.ts';
@@ -17,7 +19,7 @@ import type { NodeOptions } from '../../src/node/node-options.ts';
 import { createNode, type Node } from '../../src/node/node.ts';
 import { systemClock as clock } from '../../src/runtime/clock.ts';
 import { inlineSignatures } from '../../src/signatures/signature-checker.ts';
-import { openDatabase } from '../../src/storage/database.ts';
+import { openDatabase } from '../../src/storage/sqlite-database.ts';
 import { signerOf } from '../../src/testing/simulated/signers.ts';
 import { Key, TestChain } from '../harness/chain/fixtures.ts';
 import { REGTEST_CHAIN_HASH as chainHash } from '../harness/channel/pair.ts';
@@ -55,6 +57,8 @@ async function start(network: Network, options: Partial<NodeOptions> = {}) {
   const rpc = embeddedRpc(TestChain.funded(1).chain);
   const { logger, lines } = noteLog();
   const node = (running = createNode({
+    version: packageVersion(),
+    loadScriptVerifier,
     database: openDatabase({ path: ':memory:' }),
     signer,
     chain: new RpcChain({ rpc, clock, pollIntervalMs: 10 }),

@@ -8,9 +8,10 @@ import { ApiError } from '../errors.ts';
 import type { LimitedTokens } from '../guard.ts';
 import { Hangup } from '../hangup.ts';
 import { CLOSE_GRACE_MS } from '../http-server.ts';
+import { MAX_CALLS_UNDERWAY } from '../request-limits.ts';
 import { PING_INTERVAL_MS } from '../socket-clients.ts';
 import { CallIntake } from './call-intake.ts';
-import { FrameWriter, MAX_CALLS_UNDERWAY, type Item } from './frames.ts';
+import { FrameWriter, type Item } from './frames.ts';
 import { readCall } from './read-call.ts';
 
 const STOPPING = 'the node is stopping';

@@ -4,9 +4,9 @@ import { WebSocketServer } from 'ws';
 import type { Token } from '../../tokens/token.ts';
 import { ApiError } from '../errors.ts';
 import type { Stream } from '../http-server.ts';
+import { CALLS_PATH, MAX_FRAME_BYTES } from '../request-limits.ts';
 import { MAX_CLIENTS_PER_TOKEN, SUBPROTOCOL } from '../socket-clients.ts';
 import { CallConnection, type CallParts } from './call-connection.ts';
-import { CALLS_PATH, MAX_FRAME_BYTES } from './frames.ts';
 
 /** Accepts the WebSockets on which clients call methods. The server has already checked who they are. */
 export class CallStream implements Stream {

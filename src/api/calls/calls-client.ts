@@ -3,8 +3,9 @@ import { typedMethods, type Methods } from '../client-methods.ts';
 import type { MethodName } from '../contract.ts';
 import { ApiError, ConnectionError, errorOfAnswer } from '../errors.ts';
 import { openSocket } from '../open-socket.ts';
+import { CALLS_PATH, MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from '../request-limits.ts';
 import type { ClientOptions } from '../transport.ts';
-import { CALLS_PATH, fitsInFrame, FrameWriter, MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES, readFrame } from './frames.ts';
+import { fitsInFrame, FrameWriter, readFrame } from './frames.ts';
 
 const LOST_HINT = 'the node may have carried out calls that got no answer: look before you repeat one';
 

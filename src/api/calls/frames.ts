@@ -1,11 +1,6 @@
+import { parseJson } from '../../../protocols/json.ts';
 /** Defines what both ends of a stream of calls agree on. A frame is a JSON list of calls, or of answers. */
-import { parseJson } from '../errors.ts';
-
-export const CALLS_PATH = '/v1/calls';
-/** A frame of this size holds some 2,000 invoices to pay. */
-export const MAX_FRAME_BYTES = 1_048_576;
-/** One stream may wait for this many answers, which is enough to fill eight channels with HTLCs. */
-export const MAX_CALLS_UNDERWAY = 4_096;
+import { MAX_FRAME_BYTES } from '../request-limits.ts';
 
 /** An item is a call or an answer, of which only the id is checked. */
 export interface Item {

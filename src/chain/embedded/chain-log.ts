@@ -1,5 +1,5 @@
 import { pino, type Logger } from 'pino';
-import { readableLine } from '../../logging.ts';
+import { readableLine } from '../../pino-logger.ts';
 
 /** Makes the log of the embedded chain: readable on a terminal, and JSON lines for programs. */
 export function createChainLog(output: { readonly isTTY?: boolean; write(line: string): unknown }): Logger {

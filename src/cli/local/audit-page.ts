@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { Argument, Option } from 'commander';
 import type { PageContent } from '../../viewer/page.ts';
+import { openInBrowser } from '../browser.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { writeNamedFile } from '../files.ts';
 import { json } from '../text.ts';
 import { verifier } from './audit.ts';
-import { openInBrowser } from './dashboard.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 const otherFiles = () =>

@@ -1,9 +1,10 @@
-/** Renders channels and their journals for people. */
 import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../amounts.ts';
-import type { Output, StateValue } from '../../api/client.ts';
+import type { Output } from '../../api/client.ts';
 import { entryTitle } from '../../entry-title.ts';
 import { localTimeToMs } from '../../local-time.ts';
+/** Renders channels and their journals for people. */
+import { renderChanges, renderState } from '../../state-text.ts';
 import { list, section, table, time, type Cell } from '../text.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
@@ -11,14 +12,6 @@ import { renderPendingBody } from './pending.ts';
 
 type Channel = Output<'channel'>;
 type JournalEntry = Output<'journal'>['entries'][number];
-
-/** Returns a state value on one line: `{ a: 'b', c: { d: 'e' } }` becomes `a:b c:(d:e)`. */
-export function renderState(value: StateValue): string {
-  if (typeof value === 'string') return value;
-  return Object.entries(value)
-    .map(([part, inner]) => `${part}:${typeof inner === 'string' ? inner : `(${renderState(inner)})`}`)
-    .join(' ');
-}
 
 export function renderChannels({ channels }: Output<'channels'>): string {
   return table(
@@ -215,16 +208,6 @@ function renderDecodedEntries(entries: readonly JournalEntry[]): string {
       return section(`${sequence}  ${localTimeToMs(timeMs)}  ${entryTitle(entry)}`, [...fields, changes].join('\n'));
     })
     .join('\n\n');
-}
-
-/** Renders the changes of an entry on one line. */
-export function renderChanges(
-  transitions: Readonly<Record<string, StateValue>>,
-  htlcs: Readonly<Record<string, string | null>>,
-): string {
-  const regions = Object.entries(transitions).map(([region, state]) => `${region} → ${renderState(state)}`);
-  const changed = Object.entries(htlcs).map(([htlc, state]) => `HTLC ${htlc} → ${state ?? 'ended'}`);
-  return [...regions, ...changed].join('; ');
 }
 
 function renderEntries(entries: readonly JournalEntry[]): string {

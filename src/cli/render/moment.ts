@@ -2,8 +2,9 @@
 import { formatMsat } from '../../amounts.ts';
 import type { Output } from '../../api/client.ts';
 import { localTimeToMs } from '../../local-time.ts';
+import { renderChanges, renderState } from '../../state-text.ts';
 import { list, section, table } from '../text.ts';
-import { renderChanges, renderCommitments, renderHtlcs, renderState } from './channels.ts';
+import { renderCommitments, renderHtlcs } from './channels.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
 

@@ -18,7 +18,8 @@ import { readSeedFile } from '../../keys/seed-file.ts';
 import type { Signer } from '../../keys/signer-api.ts';
 import { createSigner } from '../../keys/signer.ts';
 import { signedCommitment } from '../../runtime/channel-wire.ts';
-import { openDatabase, type Database } from '../../storage/database.ts';
+import type { Database } from '../../storage/database.ts';
+import { openDatabase } from '../../storage/sqlite-database.ts';
 import { WatchStore } from '../../tower/own/watch-store.ts';
 
 export interface KeptCommitment {

@@ -1,5 +1,6 @@
+import { parseJson } from '../../../protocols/json.ts';
 /** The client of a cluster's control server. */
-import { ApiError, ConnectionError, errorOfAnswer, parseJson } from '../../api/errors.ts';
+import { ApiError, ConnectionError, errorOfAnswer } from '../../api/errors.ts';
 import { send } from '../../api/transport.ts';
 import { meshSchema, type Mesh } from './contract.ts';
 

@@ -7,7 +7,8 @@ import { lstatSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
 import { z } from 'zod';
-import { ApiError, ConnectionError, parseJson } from '../../api/errors.ts';
+import { parseJson } from '../../../protocols/json.ts';
+import { ApiError, ConnectionError } from '../../api/errors.ts';
 import { pastedWord } from '../../input/clean.ts';
 import { userPath } from '../../input/paths.ts';
 import { shellWord } from '../../input/shell.ts';

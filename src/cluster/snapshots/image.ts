@@ -8,7 +8,7 @@ import type { ChainRpc } from '../../chain/chain.ts';
 import { DATABASE_FILE } from '../../daemon/data-files.ts';
 import { readSeedFile } from '../../keys/seed-file.ts';
 import { imageOf, type DatabaseImage } from '../../storage/database-image.ts';
-import { openDatabase } from '../../storage/database.ts';
+import { openDatabase } from '../../storage/sqlite-database.ts';
 import type { MeshImage, NodeImage } from '../../testing/mesh-image.ts';
 import type { TopologyNode } from '../../topology/topology.ts';
 import { hashAt, heightOf, mempoolOf, waitingTransaction } from '../chain/blocks.ts';

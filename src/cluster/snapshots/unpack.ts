@@ -10,7 +10,7 @@ import type { ChainRpc } from '../../chain/chain.ts';
 import { DATABASE_FILE } from '../../daemon/data-files.ts';
 import { writeSeedFile } from '../../keys/seed-file.ts';
 import { restoreImage } from '../../storage/database-image.ts';
-import { openDatabase } from '../../storage/database.ts';
+import { openDatabase } from '../../storage/sqlite-database.ts';
 import { loadingError } from '../../testing/mesh-file.ts';
 import type { MeshImage, NodeImage } from '../../testing/mesh-image.ts';
 import type { Topology } from '../../topology/topology.ts';

@@ -1,6 +1,5 @@
 /** Adds the verbs that steer a running cluster to `runnel cluster`. */
 import { Command } from 'commander';
-import type { Surroundings } from '../../cli/main.ts';
 import { json } from '../../cli/text.ts';
 import { shellWord } from '../../input/shell.ts';
 import { chainVerbs } from './chain-verbs.ts';
@@ -22,7 +21,10 @@ const topics: readonly (readonly [topic: string, verbs: readonly ClusterVerb[]])
   ['Lessons', lessonVerbs],
 ];
 
-type Output = Pick<Surroundings, 'environment' | 'out'>;
+interface Output {
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  out(text: string): void;
+}
 
 export function addClusterVerbs(cluster: Command, surroundings: Output): void {
   for (const [topic, verbs] of topics) {

@@ -13,12 +13,7 @@ import type { CoverOptions } from '../cover-options.ts';
 /** Two backends may be this many blocks apart while a new block spreads. */
 export const LAG_BLOCKS = 2;
 
-let interpreter: Promise<typeof import('../../chain/embedded/script/verify.ts')> | undefined;
-
-/** The script interpreter takes much memory, so only a node with an own tower loads it. */
-export const loadInterpreter = () => (interpreter ??= import('../../chain/embedded/script/verify.ts'));
-
-type DrillOptions = Pick<CoverOptions, 'randomBytes' | 'wallet' | 'blockHeight'>;
+type DrillOptions = Pick<CoverOptions, 'randomBytes' | 'wallet' | 'blockHeight' | 'loadScriptVerifier'>;
 
 /** Makes up one of the first `revocations` commitments of the peer, chosen at random. */
 export function drillCommitment(
@@ -34,7 +29,7 @@ export function drillCommitment(
 export async function drillFailure(
   commitment: Transaction,
   { height, penalty: bytes, problem }: OwnMessageOf<'drilled'>,
-  { wallet, blockHeight }: DrillOptions,
+  { wallet, blockHeight, loadScriptVerifier }: DrillOptions,
 ): Promise<string | undefined> {
   if (bytes.length === 0) return `it says “${printableText(problem)}”`;
   if (height < blockHeight() - LAG_BLOCKS)
@@ -50,7 +45,7 @@ export async function drillFailure(
   // The fee is that of the longest signature, so the feerate may be a little above the highest that a tower wants.
   if (feerate < FLOOR_FEERATE_PER_KW || feerate > 2 * MAX_FEERATE_PER_KW)
     return `its penalty pays ${feerate} sat/kw, which no node would relay or no tower should pay`;
-  const { verifyScript } = await loadInterpreter();
+  const verifyScript = await loadScriptVerifier();
   const script = commitment.outs[0]?.script ?? new Uint8Array();
   const error = verifyScript(script, STANDARD_FLAGS, { transaction: penalty, index: 0, amountSat: DRILL_SAT });
   return error === undefined ? undefined : `its penalty does not satisfy the script (${error})`;

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
-import { hostOf, type InboundRate } from '../inbound-rate.ts';
+import { hostOf } from '../../runtime/ip-address.ts';
+import type { InboundRate } from '../inbound-rate.ts';
 
 /** The number of connections whose handshake may be under way. */
 const MAX_STRANGERS = 64;

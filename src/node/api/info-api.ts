@@ -10,13 +10,12 @@ import type { ChainFeed } from '../chain/chain-feed.ts';
 import type { ChainFollower } from '../chain/chain-follower.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { alarmsOf, isClosing } from './closing/pending-api.ts';
-import { dialable } from './dialable.ts';
 import type { RaisedAlarms } from './reads.ts';
 
 /** The parts of a node that `getinfo` uses. */
 export interface InfoApiParts extends RaisedAlarms {
   readonly nodeId: NodeId;
-  readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'isChainOld'> & {
+  readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'isChainOld' | 'dialable'> & {
     readonly network: Pick<Network, 'listenAddresses'>;
   };
   readonly feed: Pick<ChainFeed, 'tip' | 'height'>;
@@ -29,7 +28,7 @@ export interface InfoApiParts extends RaisedAlarms {
 export const infoApi = (node: InfoApiParts): Pick<NodeApi, 'getinfo'> => ({ getinfo: () => getinfo(node) });
 
 async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
-  const { network, chainName, chainHash, profile, isChainOld } = node.options;
+  const { network, chainName, chainHash, profile, isChainOld, dialable = (address) => [address] } = node.options;
   const tip = node.feed.tip;
   const channels = [...node.channels.all()];
   const best = await node.follower.tip();

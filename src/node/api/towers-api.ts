@@ -5,14 +5,15 @@ import type { TowerCheck } from '../../cover/tower-store.ts';
 import type { Towers, TowerStanding } from '../../cover/towers.ts';
 import { pastedWord } from '../../input/clean.ts';
 import { readTowerAddress } from '../../input/tower-address.ts';
-import { isThisMachine } from '../../network/inbound-rate.ts';
+import { isThisMachine } from '../../runtime/ip-address.ts';
+import type { NodeOptions } from '../node-options.ts';
 import { coverOf, exposedChannels, totalOf, type CoverParts } from './cover-view.ts';
-import { dialable } from './dialable.ts';
 
 type TowerView = Output<'towers'>['towers'][number];
 
 /** The parts of a node that the methods about its towers use. */
 export interface TowersApiParts extends CoverParts {
+  readonly options: CoverParts['options'] & Pick<NodeOptions, 'dialable'>;
   readonly towers: Pick<Towers, 'list' | 'find' | 'add' | 'remove' | 'check'>;
 }
 
@@ -26,7 +27,7 @@ export const towersApi = (
   async addtower({ address: text, name, own = false }) {
     const address = readTowerAddress(text);
     const added = towerView(node, await node.towers.add({ address, name, isOwn: own }));
-    return { ...added, ...(isOnThisMachine(address) && { warning: SAME_MACHINE }) };
+    return { ...added, ...(isOnThisMachine(address, node.options) && { warning: SAME_MACHINE }) };
   },
 
   async checktowers({ tower }) {
@@ -76,5 +77,5 @@ const checkView = ({ atMs, channels, failure }: TowerCheck): NonNullable<TowerVi
   failure,
 });
 
-const isOnThisMachine = ({ host, port }: TowerAddress): boolean =>
-  host === 'localhost' || isThisMachine(host) || dialable(`0.0.0.0:${port}`).includes(`${host}:${port}`);
+const isOnThisMachine = ({ host, port }: TowerAddress, { dialable }: Pick<NodeOptions, 'dialable'>): boolean =>
+  host === 'localhost' || isThisMachine(host) || dialable?.(`0.0.0.0:${port}`).includes(`${host}:${port}`) === true;

@@ -1,6 +1,6 @@
 import { maxOf, minOf, type Msat } from '../../../protocols/units.ts';
+import { ALLOWANCE_MS, type Standing } from '../../trade/allowance-terms.ts';
 import type { DayBudget } from '../day-budget.ts';
-import { ALLOWANCE_MS, type Standing } from '../node.ts';
 import type { ChannelMeter } from './channel-meter.ts';
 
 /** A step takes at most this part of the budget, which is what a program blocks for a day if it crashes. */

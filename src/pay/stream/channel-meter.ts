@@ -1,6 +1,6 @@
 import { authorize, emptyMeter, reserve, settle, type Meter } from '../../../machines/credit/meter.ts';
 import { maxOf, minOf, toMsat, toSatCeil, type Msat } from '../../../protocols/units.ts';
-import type { Standing } from '../node.ts';
+import type { Standing } from '../../trade/allowance-terms.ts';
 
 /** With the next request, a payee that lies gets 3 prices. That is as much as a payer signs ahead of a stream. */
 const MOST_UNSERVED = 2n;

@@ -1,5 +1,5 @@
-import { hostOf, isThisMachine } from '../../network/inbound-rate.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import { hostOf, isThisMachine } from '../../runtime/ip-address.ts';
 import { RateLimiter } from '../../runtime/rate-limiter.ts';
 
 /** How many challenges a minute the paywall makes. Each costs the node an invoice, and nobody has to pay it. */

@@ -2,9 +2,10 @@ import { closeSync, fdatasync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { RandomBytes } from '../../runtime/clock.ts';
-import { openDatabase, StorageError, type Database } from '../../storage/database.ts';
+import { StorageError, type Database } from '../../storage/database.ts';
 import { syncFolder } from '../../storage/files.ts';
 import { lockDataFolder, lockHolder, type DataFolderLock } from '../../storage/lock.ts';
+import { openDatabase } from '../../storage/sqlite-database.ts';
 import { PaywallError } from '../errors.ts';
 import { paywallMigrations } from './schema.ts';
 

@@ -1,4 +1,4 @@
-import { isThisMachine } from '../../network/inbound-rate.ts';
+import { isThisMachine } from '../../runtime/ip-address.ts';
 
 /** What the paywall reads of a request, whichever framework took it. */
 export interface PaidRequest {

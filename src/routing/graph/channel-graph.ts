@@ -1,3 +1,4 @@
+import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { RoutingError } from '../errors.ts';
 import { clampMsat, msatOf } from '../msat.ts';
@@ -66,7 +67,7 @@ export class ChannelGraph {
 
   /** Returns all that the graph holds. The arrays are the graph's own: copy what must survive the next change. */
   columns(): GraphColumns {
-    const nodeId = Buffer.from(this.#nodeIds.join(''), 'hex');
+    const nodeId = bytesOf(this.#nodeIds.join(''));
     return { ...this.#arrays.columns(this.#channelSlots, this.#nodeIds.length), nodeId };
   }
 
@@ -86,7 +87,7 @@ export class ChannelGraph {
       arrays.link(2 * c);
       arrays.link(2 * c + 1);
     }
-    const digits = Buffer.from(nodeId.buffer, nodeId.byteOffset, nodeId.length).toString('hex');
+    const digits = hexOf(nodeId);
     for (let node = 0; node < arrays.firstInto.length; node++) {
       const id = digits.slice(node * NODE_ID_DIGITS, (node + 1) * NODE_ID_DIGITS);
       this.#nodeIds.push(id);

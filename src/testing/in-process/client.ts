@@ -1,9 +1,10 @@
+import { parseJson } from '../../../protocols/json.ts';
 /** Makes the typed client of a node in this process. It goes past the sockets, whose timing no seed could replay. */
 import { typedMethods } from '../../api/client-methods.ts';
 import type { Calls, Client } from '../../api/client.ts';
 import type { MethodName } from '../../api/contract.ts';
 import { answerTo } from '../../api/error-answer.ts';
-import { ApiError, ConnectionError, errorOfAnswer, parseJson } from '../../api/errors.ts';
+import { ApiError, ConnectionError, errorOfAnswer } from '../../api/errors.ts';
 import { parseTypes } from '../../api/event-stream.ts';
 import { EventQueue, typesQuery } from '../../api/event-subscription.ts';
 import { eventSchemas, type EventType, type NodeEvent } from '../../api/events.ts';

@@ -1,5 +1,6 @@
 import { BLANK_IMAGE, imageOf, restoreImage, type DatabaseImage } from '../../storage/database-image.ts';
-import { openRewindable, type Database, type Migration, type RewindableDatabase } from '../../storage/database.ts';
+import type { Database, Migration, RewindableDatabase } from '../../storage/database.ts';
+import { openRewindable } from '../../storage/sqlite-database.ts';
 import { NODE_MIGRATIONS } from './node-migrations.ts';
 
 /** This many databases wait for the next mesh, which is enough for the largest topology. */

@@ -5,6 +5,8 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { MESSAGE_TYPE_NUMBERS } from '../../../protocols/wire/messages.ts';
 import { EventHub } from '../../api/events.ts';
 import { CHAIN_HASHES } from '../../chain/chain-hashes.ts';
+import { loadScriptVerifier } from '../../chain/embedded/script/load-verifier.ts';
+import { packageVersion } from '../../cli/version.ts';
 import type { Signer } from '../../keys/signer-api.ts';
 import type { MemoryHub } from '../../network/memory-network.ts';
 import type { Network } from '../../network/network.ts';
@@ -22,6 +24,8 @@ import type { DatabaseLoans } from './databases.ts';
 import type { MeshProcess } from './process.ts';
 import { MeshProgram, type Launched, type ProgramWorld } from './program.ts';
 import { signerOf } from './signers.ts';
+
+const VERSION = packageVersion();
 
 /** All nodes of a mesh share these. */
 export interface MeshWorld extends ProgramWorld {
@@ -129,6 +133,8 @@ export class MeshNode extends MeshProgram<Node> {
     const { hub, towers, signatures, problem, isStrict } = this.#world;
     const { name } = this;
     const node: Node = createNode({
+      version: VERSION,
+      loadScriptVerifier,
       ...this.surroundings(process),
       database: this.#databaseIn(process),
       signer: this.#signer,

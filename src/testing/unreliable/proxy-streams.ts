@@ -3,10 +3,11 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { WebSocket, WebSocketServer } from 'ws';
-import { CALLS_PATH, readFrame, type Item } from '../../api/calls/frames.ts';
+import { readFrame, type Item } from '../../api/calls/frames.ts';
 import { contract, type MethodName } from '../../api/contract.ts';
 import type { ErrorBody } from '../../api/errors.ts';
-import { rawAnswer } from '../../api/request-limits.ts';
+import { CALLS_PATH } from '../../api/request-limits.ts';
+import { rawAnswer } from '../../api/unreadable-requests.ts';
 import type { Answer, EventJson, NodeFaults } from './node-faults.ts';
 
 /** RFC 6455, "Defined Status Codes": these stand for a close without a code, and must not be sent. */

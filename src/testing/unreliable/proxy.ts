@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer, request, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import { parseJson } from '../../../protocols/json.ts';
 import { contract, methodNames, type MethodName } from '../../api/contract.ts';
-import { parseJson } from '../../api/errors.ts';
 import type { NodeFaults } from './node-faults.ts';
 import { proxyStream } from './proxy-streams.ts';
 

@@ -8,9 +8,10 @@ import { contract, methodNames, type Api, type MethodName } from '../../../src/a
 import { EventHub } from '../../../src/api/events.ts';
 import { startApiServer, type ApiServer } from '../../../src/api/server.ts';
 import type { RemoteAccess } from '../../../src/api/tls-listeners.ts';
-import { createLogger, type Logger } from '../../../src/logging.ts';
+import type { Logger } from '../../../src/logging.ts';
+import { createLogger } from '../../../src/pino-logger.ts';
 import { systemClock, type Clock } from '../../../src/runtime/clock.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { TokenStore } from '../../../src/tokens/token-store.ts';
 import type { Token } from '../../../src/tokens/token.ts';
 

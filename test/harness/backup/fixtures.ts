@@ -4,7 +4,7 @@ import { staticChannelOf } from '../../../machines/channel/recovering.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { BackupOwner } from '../../../src/backup/backup-codec.ts';
 import type { BackupChannel, BackupContent } from '../../../src/backup/backup-content.ts';
-import type { BackupFile } from '../../../src/backup/backup-file.ts';
+import type { BackupFile } from '../../../src/backup/backup-writer.ts';
 import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 

@@ -16,7 +16,7 @@ import { Links } from '../../../src/cluster/links/links.ts';
 import type { NodeState } from '../../../src/cluster/node-life.ts';
 import { SeededRandom } from '../../../src/cluster/seeded-random.ts';
 import { Traffic } from '../../../src/cluster/traffic.ts';
-import { createLogger } from '../../../src/logging.ts';
+import { createLogger } from '../../../src/pino-logger.ts';
 import { fakeNode, serve, TOKEN, type FakeNode } from '../api/fake-node.ts';
 
 /** A node whose process is a server in this one. */

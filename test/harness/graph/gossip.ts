@@ -19,7 +19,8 @@ import { ChannelGraph } from '../../../src/routing/graph/channel-graph.ts';
 import { applyGraphChange } from '../../../src/routing/graph/graph-change.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 import { inlineSignatures } from '../../../src/signatures/signature-checker.ts';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 export const CHAIN_HASH = new Uint8Array(32).fill(6);
 /** Each test starts at this time, in seconds since 1970. */

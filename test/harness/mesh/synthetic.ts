@@ -8,7 +8,7 @@ import { SocketClients } from '../../../src/api/socket-clients.ts';
 import type { Mesh } from '../../../src/cluster/control/contract.ts';
 import { SeededRandom } from '../../../src/cluster/seeded-random.ts';
 import { addDashboard } from '../../../src/dashboard/serve.ts';
-import { createLogger } from '../../../src/logging.ts';
+import { createLogger } from '../../../src/pino-logger.ts';
 import { TOKEN } from '../api/fake-node.ts';
 
 export interface SyntheticMesh {

@@ -4,14 +4,16 @@ import { decodeMessage, encodeMessage, type Message } from '../../../protocols/w
 import { EventHub } from '../../../src/api/events.ts';
 import type { ChainRpc } from '../../../src/chain/chain.ts';
 import { embeddedRpc } from '../../../src/chain/embedded/in-process.ts';
+import { loadScriptVerifier } from '../../../src/chain/embedded/script/load-verifier.ts';
 import { ChainUnavailableError } from '../../../src/chain/errors.ts';
 import { RpcChain } from '../../../src/chain/rpc-chain.ts';
+import { packageVersion } from '../../../src/cli/version.ts';
 import { TcpTowerTransport } from '../../../src/network/towers/tcp-transport.ts';
 import { initFeatures } from '../../../src/node/network/features.ts';
 import { createNode, type Node } from '../../../src/node/node.ts';
 import type { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 import { inlineSignatures } from '../../../src/signatures/signature-checker.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { signerOf } from '../../../src/testing/simulated/signers.ts';
 import { TestChain } from '../chain/fixtures.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
@@ -52,6 +54,8 @@ export class LoneNode {
     };
     this.network.isLost = (nodeId) => !this.#links.has(nodeId);
     this.node = createNode({
+      version: packageVersion(),
+      loadScriptVerifier,
       database: this.database,
       signer: signerOf('bob'),
       chain: new RpcChain({ rpc, clock: this.clock, pollIntervalMs: 1_000 }),

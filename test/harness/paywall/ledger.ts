@@ -2,7 +2,7 @@ import { Ledger } from '../../../src/paywall/credit/ledger.ts';
 import { Sales } from '../../../src/paywall/credit/sales.ts';
 import { paywallMigrations } from '../../../src/paywall/credit/schema.ts';
 import type { Clock } from '../../../src/runtime/clock.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 /** A paywall's ledger without a disk. `sync` stands for that. */
 export function ledgerInMemory(clock: Clock, sync = async (): Promise<void> => undefined): Ledger {

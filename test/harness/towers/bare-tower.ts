@@ -4,7 +4,8 @@ import { decodeOwnMessage, encodeOwnMessage, type OwnMessage } from '../../../pr
 import type { Chain, ChainEvent } from '../../../src/chain/chain.ts';
 import type { ListenOptions, TowerTransport } from '../../../src/network/towers/transport.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { Seeded } from '../../../src/testing/seeded.ts';
 import type { Invitation } from '../../../src/tower/invitations.ts';
 import { Tower } from '../../../src/tower/tower.ts';

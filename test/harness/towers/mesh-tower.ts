@@ -1,7 +1,8 @@
 import type { TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
 import { Alarms } from '../../../src/alarms/alarms.ts';
-import { loadInterpreter } from '../../../src/cover/own/drill.ts';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import { loadScriptVerifier } from '../../../src/chain/embedded/script/load-verifier.ts';
+import type { Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import type { MeshProcess } from '../../../src/testing/simulated/process.ts';
@@ -13,7 +14,7 @@ import { Tower } from '../../../src/tower/tower.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 
 // Virtual time would race ahead while the first drill waits for this module.
-await loadInterpreter();
+await loadScriptVerifier();
 
 /** A tower beside a mesh, through all its lives. */
 export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly alarms: Alarms }> {

@@ -1,7 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
 import type { BlockRef } from '../../../src/chain/chain.ts';
 import { createSigner } from '../../../src/keys/signer.ts';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { type PaidTransaction, Wallet } from '../../../src/wallet/wallet.ts';
 import { Key, output, spend, TestChain, type Spendable } from '../chain/fixtures.ts';
 

@@ -3,7 +3,8 @@ import { toString } from 'uint8arrays/to-string';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { Block, ChainEvent } from '../../../src/chain/chain.ts';
 import { createSigner, type Signer } from '../../../src/keys/signer.ts';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { Wallet } from '../../../src/wallet/wallet.ts';
 
 export const seed = Uint8Array.from({ length: 64 }, (_, index) => index + 1);

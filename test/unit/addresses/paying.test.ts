@@ -1,7 +1,7 @@
 /** Whole nodes pay what an address leads to, and prove what they paid. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { readBolt12Invoice } from '../../../protocols/offer/invoice.ts';
-import type { Addresses, Resolved } from '../../../src/addresses/address-resolver.ts';
+import type { Addresses, Resolved } from '../../../src/addresses/addresses.ts';
 import { contract, type Input } from '../../../src/api/contract.ts';
 import { Hangup } from '../../../src/api/hangup.ts';
 import { payApi } from '../../../src/node/api/payments/pay-api.ts';

@@ -7,7 +7,8 @@ import { ChannelStore } from '../../../src/channels/channel-store.ts';
 import { packEntries, unpackEntries } from '../../../src/channels/journal-packing.ts';
 import type { NewEntry } from '../../../src/channels/journal.ts';
 import { channelMigrations } from '../../../src/channels/schema.ts';
-import { openDatabase, StorageError } from '../../../src/storage/database.ts';
+import { StorageError } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 const hash = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const words = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('{"$x":"00"}', '{', 'a\nb', '\\', '\ud800'));

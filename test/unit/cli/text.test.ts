@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { renderState } from '../../../src/cli/render/channels.ts';
 import { list, section, table } from '../../../src/cli/text.ts';
+import { renderState } from '../../../src/state-text.ts';
 
 describe('tables', () => {
   it('align numbers to the right and all else to the left', () => {

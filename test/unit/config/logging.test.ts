@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createLogger, journalLine, setLogLevel } from '../../../src/logging.ts';
+import { createLogger, journalLine, setLogLevel } from '../../../src/pino-logger.ts';
 
 function logged(format: 'readable' | 'json', log: (logger: ReturnType<typeof createLogger>) => void): string {
   let text = '';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { eventLog } from '../../../src/daemon/event-log.ts';
-import { createLogger } from '../../../src/logging.ts';
+import { createLogger } from '../../../src/pino-logger.ts';
 
 function linesAt(level: 'info' | 'debug'): string[] {
   const lines: string[] = [];

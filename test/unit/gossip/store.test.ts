@@ -8,7 +8,8 @@ import { decodeGossip, isGossip } from '../../../protocols/gossip/gossip-message
 import { encodeFeatureBits } from '../../../protocols/wire/features.ts';
 import type { Block } from '../../../src/chain/chain.ts';
 import type { ChannelGraph } from '../../../src/routing/graph/channel-graph.ts';
-import { openDatabase, StorageError, type Database } from '../../../src/storage/database.ts';
+import { StorageError, type Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { announcement, GossipNode, keysOf, nodeAnnouncement, scid, START, update } from '../../harness/graph/gossip.ts';
 
 const [alice, bob, carol] = [1, 2, 3].map(keysOf) as [Keys, Keys, Keys];

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/config.ts';
 import { openSeed } from '../../../src/keys/open-seed.ts';
 import { writeSeedFile } from '../../../src/keys/seed-file.ts';
-import { createLogger } from '../../../src/logging.ts';
+import { createLogger } from '../../../src/pino-logger.ts';
 import { saved } from '../../harness/input/saved.ts';
 import misreadSeeds from './misread-seeds.json' with { type: 'json' };
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { hostOf, InboundRate, isNeighbour } from '../../../src/network/inbound-rate.ts';
+import { InboundRate, isNeighbour } from '../../../src/network/inbound-rate.ts';
 import { defaultNetworkLimits } from '../../../src/network/limits.ts';
+import { hostOf } from '../../../src/runtime/ip-address.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
 
 describe('a host', () => {

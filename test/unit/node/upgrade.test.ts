@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { channelMigrations } from '../../../src/channels/schema.ts';
 import { paymentsMigrations } from '../../../src/payments/schema.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { LoneNode } from '../../harness/node/lone-node.ts';
 
 it('finds the channels of invoices that an earlier version received', async () => {

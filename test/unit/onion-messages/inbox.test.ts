@@ -1,7 +1,7 @@
 import { fromString } from 'uint8arrays';
 import { beforeEach, expect, it } from 'vitest';
 import { Inbox, SHELF, type Arrived } from '../../../src/mail/inbox.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 let inbox: Inbox;
 let made = 0;

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Msat } from '../../../protocols/units.ts';
+import { periodsMs } from '../../../src/payments/budget.ts';
 import type { PaymentRecord } from '../../../src/payments/records.ts';
 import { Seeded } from '../../../src/testing/seeded.ts';
-import { periodsMs, type Token } from '../../../src/tokens/token.ts';
+import type { Token } from '../../../src/tokens/token.ts';
 import { effort } from '../../harness/effort.ts';
 import { FakeNet, fates, finish, quietly, revive, run, type FakeNode } from '../../harness/payments/fixtures.ts';
 

@@ -3,7 +3,7 @@ import { InvoiceStore } from '../../../src/payments/invoice-store.ts';
 import { OnionsSeen } from '../../../src/payments/onions-seen.ts';
 import { PaymentStore } from '../../../src/payments/payment-store.ts';
 import { paymentsMigrations } from '../../../src/payments/schema.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 it('opens payments from before there were tokens with limits', () => {
   const database = openDatabase({ path: ':memory:' });

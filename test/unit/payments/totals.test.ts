@@ -6,7 +6,8 @@ import { PaymentStore } from '../../../src/payments/payment-store.ts';
 import { paymentsMigrations } from '../../../src/payments/schema.ts';
 import { TokenCharges } from '../../../src/payments/token-charges.ts';
 import { HOUR_MS, totalsMigration } from '../../../src/payments/totals-schema.ts';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 const STATES = [
   { payment: 'waiting', invoice: 'open', circuit: 'offered' },

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { HeldBlobs, KEPT_BLOCKS, type Standing } from '../../../src/peers/held-blobs.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 const PEER = '02'.repeat(33);
 const blob = (byte: number): Uint8Array => new Uint8Array(100).fill(byte);

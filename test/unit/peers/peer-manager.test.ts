@@ -9,7 +9,7 @@ import { PeerManager } from '../../../src/peers/peer-manager.ts';
 import { PeerStore } from '../../../src/peers/peer-store.ts';
 import { defaultPeerTiming } from '../../../src/peers/peer-timing.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { REGTEST_CHAIN_HASH } from '../../harness/channel/pair.ts';
 import { FakeNetwork, noteLog, settled } from '../../harness/node/node-parts.ts';
 import { anyMessage } from '../../harness/wire/arbitraries.ts';

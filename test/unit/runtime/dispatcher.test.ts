@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { Dispatcher, TurnDiscardedError } from '../../../src/runtime/dispatcher.ts';
 import type { TurnEvent, Turn } from '../../../src/runtime/turn.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 const event = (channelIndex: number): TurnEvent => ({ to: 'channel', channelIndex, event: { type: 'connected' } });
 

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { BLANK_IMAGE, imageOf, restoreImage } from '../../../src/storage/database-image.ts';
-import { openDatabase, u64, type Database } from '../../../src/storage/database.ts';
+import { u64, type Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 const SCHEMA = `
   CREATE TABLE child (parent INTEGER REFERENCES parent ON DELETE CASCADE, id_u64 INTEGER, data BLOB, share REAL);

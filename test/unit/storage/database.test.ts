@@ -17,7 +17,8 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import Libsql from 'libsql';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { openDatabase, StorageError, u64, type Database } from '../../../src/storage/database.ts';
+import { StorageError, u64, type Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 let folder: string;
 let path: string;

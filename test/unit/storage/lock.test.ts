@@ -2,8 +2,9 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { openDatabase, StorageError } from '../../../src/storage/database.ts';
+import { StorageError } from '../../../src/storage/database.ts';
 import { lockDataFolder, lockHolder } from '../../../src/storage/lock.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { buildChild, Child, childFolder } from '../../harness/storage/processes.ts';
 
 let script: string;

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 
 it('commits each write between shared reads at once, and keeps it if the work throws later', () => {
   const folder = mkdtempSync(join(tmpdir(), 'runnel-reading-'));

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openRewindable } from '../../../src/storage/database.ts';
+import { openRewindable } from '../../../src/storage/sqlite-database.ts';
 
 function setUp() {
   const database = openRewindable();

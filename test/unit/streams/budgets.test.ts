@@ -2,9 +2,9 @@ import { expect, it } from 'vitest';
 import { parsePurse } from '../../../protocols/stream/purse.ts';
 import { toMsat, type Sat } from '../../../protocols/units.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import type { Budget } from '../../../src/payments/budget.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { streamMigrations, StreamStore } from '../../../src/streams/stream-store.ts';
-import type { Budget } from '../../../src/tokens/token.ts';
 import { PeerPair } from '../../harness/streams/peer-pair.ts';
 import { StreamPair, walletSat } from '../../harness/streams/stream-pair.ts';
 

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { encodeJson } from '../../../protocols/json.ts';
 import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { TokenStore } from '../../../src/tokens/token-store.ts';
 import type { TokenLimits } from '../../../src/tokens/token.ts';
 

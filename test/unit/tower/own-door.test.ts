@@ -15,7 +15,7 @@ import {
   type ChannelCover,
   type OwnMessage,
 } from '../../../protocols/watchtower/own-messages.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { MAX_INVITATIONS } from '../../../src/tower/invitations.ts';
 import { REGTEST_CHAIN_HASH } from '../../harness/channel/pair.ts';
 import { BareTower } from '../../harness/towers/bare-tower.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { Purchases } from '../../../src/trade/purchases.ts';
 import { tradeMigrations } from '../../../src/trade/schema.ts';
 

@@ -2,7 +2,8 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Input } from '../../../src/api/contract.ts';
 import { EventHub, type NodeEvent } from '../../../src/api/events.ts';
 import { purchasesApi } from '../../../src/node/api/trade/purchases-api.ts';
-import { periodsMs, type Token } from '../../../src/tokens/token.ts';
+import { periodsMs } from '../../../src/payments/budget.ts';
+import type { Token } from '../../../src/tokens/token.ts';
 import type { PurchaseTerms } from '../../../src/trade/purchases.ts';
 import { FakeNet, finish, quietly, run, type FakeNode } from '../../harness/payments/fixtures.ts';
 

@@ -3,7 +3,8 @@ import type { Input } from '../../../src/api/contract.ts';
 import { EventHub, type NodeEvent } from '../../../src/api/events.ts';
 import { salesApi } from '../../../src/node/api/trade/sales-api.ts';
 import { systemClock } from '../../../src/runtime/clock.ts';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { Sales } from '../../../src/trade/sales.ts';
 
 const QUARTER = 15;

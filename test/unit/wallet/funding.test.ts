@@ -5,7 +5,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import fc from 'fast-check';
 import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it } from 'vitest';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { dustLimit, feeFor, transactionWeight } from '../../../src/wallet/coin-selection.ts';
 import { WalletError, type FundedTransaction, type Wallet } from '../../../src/wallet/wallet.ts';
 import { foreignScript, foreignTransaction, newWallet, scriptOf, TestChain } from '../../harness/wallet/fixtures.ts';

@@ -1,6 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { Wallet, WalletError, type WalletBalance } from '../../../src/wallet/wallet.ts';
 import {
   foreignScript,

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it } from 'vitest';
 import type { Block } from '../../../src/chain/chain.ts';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import type { Movement } from '../../../src/wallet/history.ts';
 import { WalletError, type Wallet } from '../../../src/wallet/wallet.ts';
 import { foreignScript, foreignTransaction, newWallet, scriptOf, TestChain } from '../../harness/wallet/fixtures.ts';

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { openDatabase, type Database } from '../../../src/storage/database.ts';
+import type { Database } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { RESTORE_GAP } from '../../../src/wallet/restore-reach.ts';
 import type { Wallet } from '../../../src/wallet/wallet.ts';
 import { foreignTransaction, newWallet, scriptOf, TestChain } from '../../harness/wallet/fixtures.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { openDatabase } from '../../../src/storage/database.ts';
+import { openDatabase } from '../../../src/storage/sqlite-database.ts';
 import { walletMigrations } from '../../../src/wallet/schema.ts';
 import { foreignScript, foreignTransaction, newWallet, scriptOf, TestChain } from '../../harness/wallet/fixtures.ts';
 

@@ -1,14 +1,13 @@
-import { opcodes, type Transaction } from 'bitcoinjs-lib';
+import { opcodes } from 'bitcoinjs-lib';
 import bitcore, { type InterpreterTransaction, type ScriptChunk } from 'bitcore-lib';
 import { concat } from 'uint8arrays';
-import type { InputSighashes } from '../../../../machines/onchain/input-sighashes.ts';
 import { SIGHASH_ALL } from '../../../../protocols/crypto/witness-signature.ts';
-import type { Sat } from '../../../../protocols/units.ts';
 import { type ScriptError, fromBitcore } from './errors.ts';
 import { ScriptFlag } from './flags.ts';
 import { parseScript } from './parse.ts';
 import { type SignatureVersion, findAndDelete, signatureHash } from './sighash.ts';
 import { checkPublicKeyEncoding, checkSignatureEncoding, verifyEcdsa } from './signature.ts';
+import type { ScriptInput } from './verifier.ts';
 
 const { Script, crypto } = bitcore;
 const { Interpreter } = Script;
@@ -17,15 +16,6 @@ const { BASE, WITNESS_V0 } = crypto.Signature.Version;
 const MAX_SCRIPT_SIZE = 10_000;
 const MAX_OPERATIONS = 201;
 const MAX_MULTISIG_KEYS = 20;
-
-/** Describes the input whose scripts are run. */
-export interface ScriptInput {
-  readonly transaction: Transaction;
-  readonly index: number;
-  readonly amountSat: Sat;
-  /** The inputs of a transaction may share these, so that it is not hashed again for each of them. */
-  readonly sighashes?: InputSighashes;
-}
 
 export type ScriptResult =
   | { readonly ok: true; readonly stack: readonly Uint8Array[] }

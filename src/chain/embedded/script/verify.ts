@@ -2,8 +2,9 @@ import { concat, equals } from 'uint8arrays';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import type { ScriptError } from './errors.ts';
 import { ScriptFlag } from './flags.ts';
-import { type ScriptInput, evaluateScript, isTrue } from './interpreter.ts';
+import { evaluateScript, isTrue } from './interpreter.ts';
 import { type WitnessProgram, isPayToScriptHash, isPushOnly, witnessProgram } from './parse.ts';
+import type { ScriptInput } from './verifier.ts';
 
 const MAX_ELEMENT_SIZE = 520;
 

@@ -1,7 +1,7 @@
 /** Answers the methods about peers and channels. */
 import type { Input, Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
-import { isMultiaddr } from '../../../api/fields.ts';
+import { isMultiaddr } from '../../../input/peer-address.ts';
 import { waitUntil } from '../../wait.ts';
 import type { Channel } from '../driver.ts';
 import type { Adapter, Methods } from './adapter.ts';

@@ -5,7 +5,7 @@ import { ApiError } from '../../../api/errors.ts';
 import { EventHub, type NodeEvent } from '../../../api/events.ts';
 import { startApiServer } from '../../../api/server.ts';
 import { packageVersion } from '../../../cli/version.ts';
-import { createLogger } from '../../../logging.ts';
+import { createLogger } from '../../../pino-logger.ts';
 import type { Adapter } from './adapter.ts';
 import { adapterApi } from './api.ts';
 import { Names } from './names.ts';

@@ -1,6 +1,6 @@
 /** Speaks to eclair's HTTP API. */
 import { z } from 'zod';
-import { parseJson } from '../../../api/errors.ts';
+import { parseJson } from '../../../../protocols/json.ts';
 import { ForeignRefusal, unreachable } from '../driver.ts';
 
 /** eclair has no API without a password. Only this machine reaches the API, and the coins are regtest's. */

@@ -1,6 +1,6 @@
 /** Speaks to lnd's REST API. */
 import { z } from 'zod';
-import { parseJson } from '../../../api/errors.ts';
+import { parseJson } from '../../../../protocols/json.ts';
 import { ForeignRefusal, unreachable } from '../driver.ts';
 
 /** Calls a method. Of a method that goes on telling, it resolves with what that tells first. */

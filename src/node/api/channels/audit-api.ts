@@ -4,7 +4,6 @@ import { ApiError } from '../../../api/errors.ts';
 import type { AuditGossip } from '../../../audit/header.ts';
 import { ExportError, makeHeader, type SignedHeader } from '../../../audit/make-header.ts';
 import type { ChannelStore } from '../../../channels/channel-store.ts';
-import { packageVersion } from '../../../cli/version.ts';
 import type { GossipStore } from '../../../gossip/store.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
@@ -17,7 +16,7 @@ export interface AuditApiParts extends OwnChannels, NodeNames {
   readonly gossip: NodeNames['gossip'] & {
     readonly store: Pick<GossipStore, 'channel' | 'update' | 'announcement' | 'nodeAnnouncement'>;
   };
-  readonly options: Pick<NodeOptions, 'clock' | 'signer'>;
+  readonly options: Pick<NodeOptions, 'clock' | 'signer' | 'version'>;
 }
 
 /** The API's method for the header of an audit file. The file's other lines come from `journal`. */
@@ -50,7 +49,7 @@ async function headerOf(node: AuditApiParts, { snapshot, htlcs }: ShownChannel):
       signer,
       gossip: gossipOf(node, snapshot.data.shortChannelId),
       now: clock.now(),
-      software: packageVersion(),
+      software: node.options.version,
     });
   } catch (error) {
     if (!(error instanceof ExportError)) throw error;

@@ -2,7 +2,7 @@ import { fromString } from 'uint8arrays';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { writeBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
 import { readOffer, type Offer } from '../../../../protocols/offer/offer.ts';
-import { noAddresses } from '../../../addresses/address-resolver.ts';
+import { noAddresses } from '../../../addresses/addresses.ts';
 import { formatMsat } from '../../../amounts.ts';
 import type { Input, NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';

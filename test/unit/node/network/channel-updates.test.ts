@@ -6,7 +6,7 @@ import { ChannelUpdates } from '../../../../src/node/network/channel-updates.ts'
 import { ChannelGraph } from '../../../../src/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../../src/routing/graph/channel.ts';
 import { VirtualClock } from '../../../../src/runtime/virtual-clock.ts';
-import { openDatabase } from '../../../../src/storage/database.ts';
+import { openDatabase } from '../../../../src/storage/sqlite-database.ts';
 import { CHAIN_HASH, keysOf, scid } from '../../../harness/graph/gossip.ts';
 
 const [alice, bob] = [keysOf(1), keysOf(2)];

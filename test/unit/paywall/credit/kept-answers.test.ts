@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { KeptAnswers } from '../../../../src/paywall/credit/kept-answers.ts';
 import { paywallMigrations } from '../../../../src/paywall/credit/schema.ts';
 import { VirtualClock } from '../../../../src/runtime/virtual-clock.ts';
-import { openDatabase } from '../../../../src/storage/database.ts';
+import { openDatabase } from '../../../../src/storage/sqlite-database.ts';
 
 const request = (number: number) => ({ creditId: 'ab0c', key: `Schlüssel ä ${number}`, requestHash: Uint8Array.of(1) });
 

@@ -7,7 +7,7 @@ import { paywallMigrations } from '../../../../src/paywall/credit/schema.ts';
 import { StreamAccounts } from '../../../../src/paywall/credit/stream-accounts.ts';
 import { StreamReporter } from '../../../../src/paywall/streams/stream-reporter.ts';
 import { VirtualClock } from '../../../../src/runtime/virtual-clock.ts';
-import { openDatabase } from '../../../../src/storage/database.ts';
+import { openDatabase } from '../../../../src/storage/sqlite-database.ts';
 import { FakeStreams } from '../../../harness/paywall/fake-streams.ts';
 
 const key = secp256k1.publicKey(new Uint8Array(32).fill(1));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { LiquidityStore } from '../../../../src/routing/liquidity/liquidity-store.ts';
 import { Liquidity, probabilityOf } from '../../../../src/routing/liquidity/liquidity.ts';
 import { VirtualClock } from '../../../../src/runtime/virtual-clock.ts';
-import { openDatabase } from '../../../../src/storage/database.ts';
+import { openDatabase } from '../../../../src/storage/sqlite-database.ts';
 import { nodeNamed } from '../../../harness/graph/graph.ts';
 
 const edge = { shortChannelId: 2n ** 63n + 5n, direction: 1 } as const;

@@ -1,0 +1,17 @@
+/**
+ * Returns the part of an address that identifies one machine: a whole IPv4 address, in whatever notation, or the 64
+ * bits of an IPv6 address that name a network.
+ */
+export function hostOf(address: string): string {
+  const mapped = /^::ffff:([0-9.]+)$/i.exec(address)?.[1];
+  if (mapped !== undefined) return mapped;
+  if (!address.includes(':')) return address;
+  const [head = '', tail] = address.replace(/%.*$/, '').split('::');
+  const groups = head === '' ? [] : head.split(':');
+  const after = tail === undefined || tail === '' ? [] : tail.split(':');
+  const zeros =
+    tail === undefined ? [] : Array.from({ length: Math.max(0, 8 - groups.length - after.length) }, () => '0');
+  return [...groups, ...zeros, ...after].slice(0, 4).join(':');
+}
+
+export const isThisMachine = (address: string): boolean => address === '::1' || hostOf(address).startsWith('127.');
