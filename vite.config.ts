@@ -1,6 +1,6 @@
 /**
- * Builds the dashboard (src/dashboard/web) into dist/dashboard. With `--mode demo`, builds the pages of `runnel
- * demo` (src/demo/web) into dist/demo.
+ * Builds the dashboard (src/web/dashboard) into dist/dashboard. With `--mode demo`, builds the pages of `runnel
+ * demo` (src/web/demo) into dist/demo.
  */
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ function compressed(): Plugin {
 }
 
 export default defineConfig(({ mode }) => ({
-  root: mode === 'demo' ? 'src/demo/web' : 'src/dashboard/web',
+  root: mode === 'demo' ? 'src/web/demo' : 'src/web/dashboard',
   publicDir: false,
   plugins: [apiMethods(), compressed()],
   esbuild: { jsx: 'automatic', jsxImportSource: 'preact' },
@@ -51,7 +51,7 @@ export default defineConfig(({ mode }) => ({
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
     rollupOptions: {
-      ...(mode === 'demo' && { input: ['src/demo/web/shop.html', 'src/demo/web/radio.html'] }),
+      ...(mode === 'demo' && { input: ['src/web/demo/shop.html', 'src/web/demo/radio.html'] }),
       onwarn(warning, warn) {
         // Comments of zod that the bundler cannot use change nothing in the result.
         if (warning.code !== 'INVALID_ANNOTATION') warn(warning);

@@ -1,4 +1,4 @@
-/** Builds the viewer of audit files (src/viewer/web) into one script and one style sheet in dist/viewer. */
+/** Builds the viewer of audit files (src/web/viewer/web) into one script and one style sheet in dist/viewer. */
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { defineConfig, type Plugin } from 'vite';
@@ -17,7 +17,7 @@ function inlineSecp256k1(): Plugin {
     name: 'inline-secp256k1',
     enforce: 'pre',
     resolveId: (id, importer = '') =>
-      join(dirname(importer), id) === NODES_SECP256K1 ? resolve('src/viewer/web/secp256k1.ts') : undefined,
+      join(dirname(importer), id) === NODES_SECP256K1 ? resolve('src/web/viewer/web/secp256k1.ts') : undefined,
     load(id) {
       if (!id.endsWith('tiny-secp256k1/lib/wasm_loader.browser.js')) return undefined;
       const base64 = readFileSync(join(dirname(id), 'secp256k1.wasm'), 'base64');
@@ -37,7 +37,7 @@ export default defineConfig({
     target: 'es2022',
     reportCompressedSize: false,
     lib: {
-      entry: 'src/viewer/web/main.tsx',
+      entry: 'src/web/viewer/web/main.tsx',
       formats: ['iife'],
       name: 'viewer',
       fileName: () => 'viewer.js',

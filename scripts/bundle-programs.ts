@@ -5,17 +5,17 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
-import { programSources } from '../src/cluster/programs.ts';
+import { programSources } from '../src/devnet/cluster/programs.ts';
 
 const DIST = resolve('dist');
 const OUT = join(DIST, 'programs');
 
 /** These libraries start whole nodes, so they are bundled with the programs. `package.json` exports them from there. */
 const TEST_LIBRARIES = {
-  testing: 'src/testing/testing.js',
-  vitest: 'src/testing/fixtures/vitest.js',
-  playwright: 'src/testing/fixtures/playwright.js',
-  'node-test': 'src/testing/fixtures/node-test.js',
+  testing: 'src/devnet/testing/testing.js',
+  vitest: 'src/devnet/testing/fixtures/vitest.js',
+  playwright: 'src/devnet/testing/fixtures/playwright.js',
+  'node-test': 'src/devnet/testing/fixtures/node-test.js',
 };
 
 /** These packages load binaries from their own folders. */
@@ -43,7 +43,7 @@ const ownUrls: Plugin = {
  * The bundles load these modules from `dist`, as the other libraries do. A test or a scenario may use both, and
  * `instanceof` fails between two copies of a class of errors.
  */
-const SHARED = ['protocols/errors.js', 'src/api/api-error.js', 'src/input/errors.js'];
+const SHARED = ['protocols/errors.js', 'src/api/api-error.js', 'src/common/input/errors.js'];
 
 const sharedErrors: Plugin = {
   name: 'shared-errors',

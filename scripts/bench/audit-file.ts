@@ -1,10 +1,10 @@
 /** A channel's audit file, straight from its store. */
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { entryLine } from '../../src/audit/entry-line.ts';
-import { headerLine } from '../../src/audit/header.ts';
-import { makeHeader } from '../../src/audit/make-header.ts';
-import { mustLoad } from '../../src/channels/channel-store.ts';
-import { entryText } from '../../src/channels/journal.ts';
+import { mustLoad } from '../../src/lightning/channels/channel-store.ts';
+import { entryText } from '../../src/lightning/channels/journal.ts';
+import { entryLine } from '../../src/services/audit/entry-line.ts';
+import { headerLine } from '../../src/services/audit/header.ts';
+import { makeHeader } from '../../src/services/audit/make-header.ts';
 import type { ChannelEnd } from './channel-ends.ts';
 
 const PAGE = 500;

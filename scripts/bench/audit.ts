@@ -9,7 +9,7 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { verifyAudit } from '../../src/audit/audit-file.ts';
+import { verifyAudit } from '../../src/adapters/files/audit-file.ts';
 import { countArgument } from './arguments.ts';
 import { writeAudit } from './audit-file.ts';
 import { ChannelEnd, openChannel } from './channel-ends.ts';

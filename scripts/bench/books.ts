@@ -3,12 +3,12 @@
  * copies of one real row each, a second apart, so the journals do not have them and the books show a remainder.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { letOthersWork } from '../../src/common/runtime/other-work.ts';
+import type { Database } from '../../src/common/storage/database.ts';
+import { startInProcess } from '../../src/devnet/testing/in-process/mesh.ts';
+import { START_MS } from '../../src/devnet/testing/simulated/chain.ts';
+import { topologyOf } from '../../src/devnet/topology/topology.ts';
 import { booksApi } from '../../src/node/api/books-api.ts';
-import { letOthersWork } from '../../src/runtime/other-work.ts';
-import type { Database } from '../../src/storage/database.ts';
-import { startInProcess } from '../../src/testing/in-process/mesh.ts';
-import { START_MS } from '../../src/testing/simulated/chain.ts';
-import { topologyOf } from '../../src/topology/topology.ts';
 import { countArgument } from './arguments.ts';
 
 const count = countArgument(process.argv[2], 100_000, 'a number of payments');

@@ -1,6 +1,6 @@
 /** What processes use while something goes on. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { metricsOf, usageOf } from './gossip-bench.ts';
 
 export interface Cost {

@@ -1,5 +1,5 @@
 /** Gives the benchmarks of test meshes their topology, and the library as users load it. */
-import type * as Testing from '../../src/testing/testing.ts';
+import type * as Testing from '../../src/devnet/testing/testing.ts';
 
 export const channels = [
   ['alice', 'bob'],

@@ -3,7 +3,7 @@ import { payments, networks, Transaction } from 'bitcoinjs-lib';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
 import { scidFromParts } from '../../protocols/gossip/short-channel-id.ts';
-import type { ChainProcess } from '../../src/cluster/chain-process.ts';
+import type { ChainProcess } from '../../src/devnet/cluster/chain-process.ts';
 import type { ChannelPlan } from './signed-gossip.ts';
 
 /** Funding outputs of one transaction, the only one of its block beside the coinbase. */

@@ -1,14 +1,14 @@
 /** A mesh of nodes that have channels and know a part of mainnet's graph: what a steady stream of updates costs it. */
 import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../../src/cluster/cluster.ts';
-import { Links } from '../../src/cluster/links/links.ts';
-import { nameOf } from '../../src/cluster/names.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { openChannels, waitForChannels } from '../../src/cluster/open-channels.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import { channelsOf, range } from '../../src/cluster/topology.ts';
-import { forEachLimited } from '../../src/cluster/wait.ts';
+import type { Cluster } from '../../src/devnet/cluster/cluster.ts';
+import { Links } from '../../src/devnet/cluster/links/links.ts';
+import { nameOf } from '../../src/devnet/cluster/names.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { openChannels, waitForChannels } from '../../src/devnet/cluster/open-channels.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { channelsOf, range } from '../../src/devnet/cluster/topology.ts';
+import { forEachLimited } from '../../src/devnet/cluster/wait.ts';
 import { costOf } from './cost.ts';
 import { percentile, table } from './figures.ts';
 import { fundChannels, fundingPlace } from './funded-chain.ts';

@@ -4,9 +4,9 @@
 import { createHash } from 'node:crypto';
 import { toString } from 'uint8arrays';
 import { encodeMessage } from '../../protocols/wire/messages.ts';
-import { NetworkError } from '../../src/network/errors.ts';
-import { createLibp2pNetwork } from '../../src/network/libp2p-network.ts';
-import type { Network } from '../../src/network/network.ts';
+import { createLibp2pNetwork } from '../../src/adapters/libp2p/libp2p-network.ts';
+import { NetworkError } from '../../src/lightning/network/errors.ts';
+import type { Network } from '../../src/lightning/network/network.ts';
 import { initFeatures } from '../../src/node/network/features.ts';
 import { REGTEST } from './gossip-bench.ts';
 

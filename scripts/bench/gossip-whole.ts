@@ -1,7 +1,7 @@
 /** The whole graph, from nodes that know it into one that knows nothing. */
 import { mkdirSync } from 'node:fs';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { table } from './figures.ts';
 import { fundChannels, fundingPlace } from './funded-chain.ts';
 import { Bench, fillStore, mainnetRows, metricsOf, note, tell, usageOf } from './gossip-bench.ts';

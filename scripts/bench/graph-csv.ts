@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 import type { NodeId } from '../../protocols/units.ts';
-import type { ChannelGraph } from '../../src/routing/graph/channel-graph.ts';
-import { directionOf, type EdgePolicy, type GraphChannel } from '../../src/routing/graph/channel.ts';
+import type { ChannelGraph } from '../../src/lightning/routing/graph/channel-graph.ts';
+import { directionOf, type EdgePolicy, type GraphChannel } from '../../src/lightning/routing/graph/channel.ts';
 
 export interface GraphRow {
   readonly channel: GraphChannel;

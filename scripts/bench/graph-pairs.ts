@@ -1,9 +1,9 @@
 /** Who pays whom on a graph. */
 import type { NodeId } from '../../protocols/units.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import type { ChannelGraph } from '../../src/routing/graph/channel-graph.ts';
-import { directionOf } from '../../src/routing/graph/channel.ts';
-import type { LocalChannel } from '../../src/routing/route-request.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import type { ChannelGraph } from '../../src/lightning/routing/graph/channel-graph.ts';
+import { directionOf } from '../../src/lightning/routing/graph/channel.ts';
+import type { LocalChannel } from '../../src/lightning/routing/route-request.ts';
 
 export interface Pair {
   readonly payer: NodeId;

@@ -2,11 +2,11 @@
  * The true balances of all channels of a network. Outside this simulation, only the two nodes of a channel know them.
  */
 import type { NodeId } from '../../protocols/units.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import type { ChannelGraph } from '../../src/routing/graph/channel-graph.ts';
-import { directionOf } from '../../src/routing/graph/channel.ts';
-import { clampMsat, msatOf } from '../../src/routing/msat.ts';
-import type { LocalChannel } from '../../src/routing/route-request.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import type { ChannelGraph } from '../../src/lightning/routing/graph/channel-graph.ts';
+import { directionOf } from '../../src/lightning/routing/graph/channel.ts';
+import { clampMsat, msatOf } from '../../src/lightning/routing/msat.ts';
+import type { LocalChannel } from '../../src/lightning/routing/route-request.ts';
 import { localChannelsOf } from './graph-pairs.ts';
 
 /**

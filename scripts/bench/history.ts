@@ -1,14 +1,14 @@
 /** Gives a node a long past in seconds. It writes through the stores, so it knows nothing of their tables. */
 import { join } from 'node:path';
+import { lockDataFolder } from '../../src/adapters/files/lock.ts';
+import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
 import { DATABASE_FILE } from '../../src/daemon/data-files.ts';
-import { CircuitStore } from '../../src/payments/circuit-store.ts';
-import { InvoiceStore } from '../../src/payments/invoice-store.ts';
-import { livePayment } from '../../src/payments/live-payment.ts';
-import { PaymentStore } from '../../src/payments/payment-store.ts';
-import { paymentsMigrations } from '../../src/payments/schema.ts';
-import { lockDataFolder } from '../../src/storage/lock.ts';
-import { openDatabase } from '../../src/storage/sqlite-database.ts';
-import { Purchases } from '../../src/trade/purchases.ts';
+import { CircuitStore } from '../../src/lightning/payments/circuit-store.ts';
+import { Purchases } from '../../src/lightning/payments/http-records/purchases.ts';
+import { InvoiceStore } from '../../src/lightning/payments/invoice-store.ts';
+import { livePayment } from '../../src/lightning/payments/live-payment.ts';
+import { PaymentStore } from '../../src/lightning/payments/payment-store.ts';
+import { paymentsMigrations } from '../../src/lightning/payments/schema.ts';
 import { paidInvoice, paidPart, settledForward, succeededPayment } from './history-rows.ts';
 
 /** A history has so many entries of each kind, by default none. */

@@ -2,8 +2,8 @@
 import { toString } from 'uint8arrays';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import type { NodeId } from '../../protocols/units.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import { directionOf } from '../../src/routing/graph/channel.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { directionOf } from '../../src/lightning/routing/graph/channel.ts';
 import type { GraphRow } from './graph-csv.ts';
 
 /** One channel in so many leads to another copy. */

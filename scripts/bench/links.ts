@@ -1,8 +1,8 @@
 /** Measures the proxy of links between two sockets of this process, against the same two without it. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
-import { LinkProxy } from '../../src/cluster/links/link-proxy.ts';
-import { LinkPlan } from '../../src/links/plan.ts';
+import { LinkProxy } from '../../src/devnet/cluster/links/link-proxy.ts';
+import { LinkPlan } from '../../src/devnet/link-shaping/plan.ts';
 import { countArgument } from './arguments.ts';
 import { percentile, table } from './figures.ts';
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { TestMesh } from '../../src/testing/testing.ts';
+import type { TestMesh } from '../../src/devnet/testing/testing.ts';
 import { countArgument } from './arguments.ts';
 import { table } from './figures.ts';
 import { channels, loadTesting } from './five-nodes.ts';

@@ -2,12 +2,12 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { choosePorts, startCluster } from '../../src/cluster/cluster.ts';
-import { openChannels, waitForChannels, waitForGossip } from '../../src/cluster/open-channels.ts';
-import { ProcessGroup } from '../../src/cluster/process.ts';
-import { StateFolder } from '../../src/cluster/state.ts';
-import { payer } from '../../src/pay/payer.ts';
-import { paywall } from '../../src/paywall/paywall.ts';
+import { choosePorts, startCluster } from '../../src/devnet/cluster/cluster.ts';
+import { openChannels, waitForChannels, waitForGossip } from '../../src/devnet/cluster/open-channels.ts';
+import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
+import { StateFolder } from '../../src/devnet/cluster/state.ts';
+import { payer } from '../../src/sdk/pay/payer.ts';
+import { paywall } from '../../src/sdk/paywall/paywall.ts';
 import { countArgument } from './arguments.ts';
 import { percentile } from './figures.ts';
 

@@ -1,14 +1,14 @@
 /** Payments over balances that nobody knows, until they arrive or nothing is left to try. */
 import type { Route } from '../../machines/payment/route.ts';
 import type { NodeId } from '../../protocols/units.ts';
-import { requestBeside } from '../../src/payments/next-request.ts';
-import { htlcsOf } from '../../src/routing/hop-payloads.ts';
-import { withAdvice } from '../../src/routing/liquidity/interpret-outcome.ts';
-import { Liquidity } from '../../src/routing/liquidity/liquidity.ts';
-import type { RouteRequest } from '../../src/routing/route-request.ts';
-import { Router } from '../../src/routing/router.ts';
-import type { Weights } from '../../src/routing/weights.ts';
-import { VirtualClock } from '../../src/runtime/virtual-clock.ts';
+import { VirtualClock } from '../../src/devnet/testing/virtual-clock.ts';
+import { requestBeside } from '../../src/lightning/payments/next-request.ts';
+import { htlcsOf } from '../../src/lightning/routing/hop-payloads.ts';
+import { withAdvice } from '../../src/lightning/routing/liquidity/interpret-outcome.ts';
+import { Liquidity } from '../../src/lightning/routing/liquidity/liquidity.ts';
+import type { RouteRequest } from '../../src/lightning/routing/route-request.ts';
+import { Router } from '../../src/lightning/routing/router.ts';
+import type { Weights } from '../../src/lightning/routing/weights.ts';
 import type { HiddenBalances, HopLoad } from './hidden-balances.ts';
 import type { LdkPath, LdkRouter } from './ldk-router.ts';
 

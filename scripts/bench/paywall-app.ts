@@ -3,7 +3,7 @@
  * is on disk.
  */
 import Fastify from 'fastify';
-import { paywall } from '../../src/paywall/paywall.ts';
+import { paywall } from '../../src/sdk/paywall/paywall.ts';
 import { serveParent } from './app-process.ts';
 import { WORK_MICROS, workOf } from './handler-work.ts';
 import { startPaywallNode } from './paywall-node.ts';

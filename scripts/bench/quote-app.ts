@@ -1,6 +1,6 @@
 /** The app that `test/e2e/streams.test.ts` puts under load. A real node takes its money. */
 import Fastify from 'fastify';
-import { paywall } from '../../src/paywall/paywall.ts';
+import { paywall } from '../../src/sdk/paywall/paywall.ts';
 import { serveParent } from './app-process.ts';
 
 const [, , folder = '', node = '', token = '', priceMsat = ''] = process.argv;

@@ -5,7 +5,7 @@
 import { fromString } from 'uint8arrays';
 import { bigsize } from '../../protocols/wire/bigsize.ts';
 import { Writer } from '../../protocols/wire/writer.ts';
-import type { EdgePolicy } from '../../src/routing/graph/channel.ts';
+import type { EdgePolicy } from '../../src/lightning/routing/graph/channel.ts';
 import type { GraphRow } from './graph-csv.ts';
 
 /** Of Bitcoin's mainnet, in the order of the wire. */

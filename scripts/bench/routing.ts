@@ -1,17 +1,17 @@
+import { systemClock } from '../../src/common/runtime/clock.ts';
 /**
  * How fast a route is found, beside LDK's router on the same graph and the same pairs in the same run, and how dear;
  * what the graph takes to load and to hold; and how the time grows with the graph.
  *
  * Arguments: how many pairs of each amount (default 500), and of a quarter as many payments in parts.
  */
-import { AdjacencyIndex } from '../../src/routing/graph/adjacency-index.ts';
-import { ChannelGraph } from '../../src/routing/graph/channel-graph.ts';
-import { Liquidity } from '../../src/routing/liquidity/liquidity.ts';
-import { findParts } from '../../src/routing/parts/find-parts.ts';
-import type { RouteRequest } from '../../src/routing/route-request.ts';
-import { findPath } from '../../src/routing/search/find-path.ts';
-import { DEFAULT_WEIGHTS, type Weights } from '../../src/routing/weights.ts';
-import { systemClock } from '../../src/runtime/clock.ts';
+import { AdjacencyIndex } from '../../src/lightning/routing/graph/adjacency-index.ts';
+import { ChannelGraph } from '../../src/lightning/routing/graph/channel-graph.ts';
+import { Liquidity } from '../../src/lightning/routing/liquidity/liquidity.ts';
+import { findParts } from '../../src/lightning/routing/parts/find-parts.ts';
+import type { RouteRequest } from '../../src/lightning/routing/route-request.ts';
+import { findPath } from '../../src/lightning/routing/search/find-path.ts';
+import { DEFAULT_WEIGHTS, type Weights } from '../../src/lightning/routing/weights.ts';
 import { countArgument } from './arguments.ts';
 import { memoryMB, percentile, plot, table } from './figures.ts';
 import { addRows, MAINNET, readGraphRows, withoutContradictions } from './graph-csv.ts';

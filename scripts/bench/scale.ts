@@ -1,8 +1,8 @@
 /** Measures the same work at one size and at ten times that size, in turns, so that a busy machine slows both alike. */
-import { choosePorts, startCluster } from '../../src/cluster/cluster.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { ProcessGroup } from '../../src/cluster/process.ts';
-import { StateFolder } from '../../src/cluster/state.ts';
+import { choosePorts, startCluster } from '../../src/devnet/cluster/cluster.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
+import { StateFolder } from '../../src/devnet/cluster/state.ts';
 import { countArgument } from './arguments.ts';
 import { percentile, table } from './figures.ts';
 import { fillHistory } from './history.ts';

@@ -14,7 +14,7 @@ import {
 import { signChannelUpdate } from '../../protocols/gossip/channel-update.ts';
 import { signNodeAnnouncement } from '../../protocols/gossip/node-announcement.ts';
 import type { NodeId } from '../../protocols/units.ts';
-import type { Direction, EdgePolicy } from '../../src/routing/graph/channel.ts';
+import type { Direction, EdgePolicy } from '../../src/lightning/routing/graph/channel.ts';
 import type { GraphRow } from './graph-csv.ts';
 
 const NO_FEATURES = new Uint8Array();

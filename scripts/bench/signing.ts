@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { createSigner } from '../../src/keys/signer.ts';
-import { openDatabase } from '../../src/storage/sqlite-database.ts';
-import { Wallet } from '../../src/wallet/wallet.ts';
+import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
+import { createSigner } from '../../src/bitcoin/keys/signer.ts';
+import { Wallet } from '../../src/bitcoin/wallet/wallet.ts';
 
 /** Makes a wallet with so many coins, each at an address of its own. The returned function signs a withdrawal of all. */
 export function signingOf(numCoins: number): () => void {

@@ -13,9 +13,9 @@
  */
 import { parseArgs } from 'node:util';
 import type { NodeId } from '../../protocols/units.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import { ChannelGraph } from '../../src/routing/graph/channel-graph.ts';
-import { DEFAULT_WEIGHTS, type Weights } from '../../src/routing/weights.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { ChannelGraph } from '../../src/lightning/routing/graph/channel-graph.ts';
+import { DEFAULT_WEIGHTS, type Weights } from '../../src/lightning/routing/weights.ts';
 import { countArgument, refuseArgument } from './arguments.ts';
 import { percentile, table } from './figures.ts';
 import { addRows, MAINNET, readGraphRows, withoutContradictions } from './graph-csv.ts';

@@ -1,6 +1,6 @@
 /** Tells whether a payment could arrive at all, for an observer who knows every balance. */
 import type { NodeId } from '../../protocols/units.ts';
-import { POLICY_KNOWN } from '../../src/routing/graph/graph-arrays.ts';
+import { POLICY_KNOWN } from '../../src/lightning/routing/graph/graph-arrays.ts';
 import type { HiddenBalances } from './hidden-balances.ts';
 
 /**

@@ -1,14 +1,14 @@
-import type { Clock } from '../runtime/clock.ts';
-import type { Token } from '../tokens/token.ts';
+import type { Hangup } from '../common/hangup.ts';
+import type { Clock } from '../common/runtime/clock.ts';
 import { safeDecode } from './compiled.ts';
 import { contract, type Api, type MethodName, type Output } from './contract.ts';
 import { ApiError, invalidRequest, problemsOf, type InputProblem } from './errors.ts';
 import type { NodeEvents } from './events.ts';
-import type { Hangup } from './hangup.ts';
 import type { MethodSpec } from './method.ts';
 import { outputJson } from './output-json.ts';
 import { PaymentWaiters, type Underway } from './payment-waiters.ts';
 import { requireRight } from './rights.ts';
+import type { Token } from './tokens/token.ts';
 
 const PAY_TIMEOUT_SECONDS = 60;
 /** The server waits this much longer than the node tries to pay, since the failure still has to come back. */

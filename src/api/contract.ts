@@ -3,7 +3,7 @@
  * interface that the node implements all derive from this table.
  */
 import type { z } from 'zod';
-import type { Token } from '../tokens/token.ts';
+import type { Hangup } from '../common/hangup.ts';
 import { auditMethods } from './contract/audit.ts';
 import { backupMethods } from './contract/backup.ts';
 import { booksMethods } from './contract/books.ts';
@@ -42,7 +42,7 @@ import { tokensMethods } from './contract/tokens.ts';
 import { towerMethods } from './contract/tower.ts';
 import { towersMethods } from './contract/towers.ts';
 import { walletMethods } from './contract/wallet.ts';
-import type { Hangup } from './hangup.ts';
+import type { Token } from './tokens/token.ts';
 
 /** The methods in the order in which the OpenAPI description lists them. */
 export const contract = {

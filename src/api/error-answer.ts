@@ -1,5 +1,5 @@
 import { RunnelError } from '../../protocols/errors.ts';
-import { abridged } from '../input/error-size.ts';
+import { abridged } from '../common/input/error-size.ts';
 import { errorKinds, hintOf, kindOf, kindOfStatus, type ErrorBody } from './errors.ts';
 import { limitRefusal } from './request-limits.ts';
 

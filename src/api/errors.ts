@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { RunnelError } from '../../protocols/errors.ts';
-import { abridged, firstProblems, MAX_PROBLEMS } from '../input/error-size.ts';
+import { abridged, firstProblems, MAX_PROBLEMS } from '../common/input/error-size.ts';
 import { ApiError, ConnectionError, kindOfStatus, type ErrorKind } from './api-error.ts';
 
 export { ApiError, ConnectionError, errorKinds, kindOfStatus, type ErrorKind } from './api-error.ts';

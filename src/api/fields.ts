@@ -9,11 +9,11 @@ import { MAX_TEXT_LENGTH } from '../../protocols/offer/limits.ts';
  * in and back on the way out. So neither the node nor a user of the client ever sees a number that has lost digits.
  */
 import { MAX_MSAT, MAX_SATOSHIS, type DisplayTxid, type Msat, type NodeId, type Sat } from '../../protocols/units.ts';
-import { feerateProblem } from '../feerates.ts';
-import { addressIn } from '../input/bitcoin-address.ts';
-import { pastedId, pastedWord } from '../input/clean.ts';
-import { codeIn, kindOf, wrongKind, type CodeKind } from '../input/payment-code.ts';
-import { isPeerAddress } from '../input/peer-address.ts';
+import { feerateProblem } from '../common/feerates.ts';
+import { addressIn } from '../common/input/bitcoin-address.ts';
+import { pastedId, pastedWord } from '../common/input/clean.ts';
+import { codeIn, kindOf, wrongKind, type CodeKind } from '../common/input/payment-code.ts';
+import { isPeerAddress } from '../common/input/peer-address.ts';
 
 const MAX_U64 = 0xffff_ffff_ffff_ffffn;
 

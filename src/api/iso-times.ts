@@ -4,7 +4,7 @@
  * get the second one when they are encoded.
  */
 import { z } from 'zod';
-import { isoTime } from '../iso-time.ts';
+import { isoTime } from '../common/iso-time.ts';
 
 const isoField = z.iso
   .datetime()

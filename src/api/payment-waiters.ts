@@ -1,6 +1,6 @@
-import type { Clock } from '../runtime/clock.ts';
+import type { Hangup } from '../common/hangup.ts';
+import type { Clock } from '../common/runtime/clock.ts';
 import type { NodeEvents } from './events.ts';
-import type { Hangup } from './hangup.ts';
 
 /** The hashes of this many ended payments are kept, which is far more than end while one begins. */
 const MAX_RECENT_ENDS = 4_096;

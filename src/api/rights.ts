@@ -1,5 +1,5 @@
-import type { Token } from '../tokens/token.ts';
 import { ApiError } from './errors.ts';
+import type { Token } from './tokens/token.ts';
 
 /** The rights that a token with limits can have. The token in the file `api-token` may do all. */
 export const rights = ['read', 'invoice', 'pay', 'refund', 'message'] as const;

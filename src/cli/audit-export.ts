@@ -3,11 +3,11 @@ import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } fro
 import { dirname } from 'node:path';
 import { equals } from 'uint8arrays';
 import { bytesOf } from '../../protocols/hex.ts';
-import type { Client, Input, Output } from '../api/client.ts';
-import { entryLine } from '../audit/entry-line.ts';
-import { headerLine } from '../audit/header.ts';
-import { hashEntry } from '../channels/journal.ts';
-import { syncFolder } from '../storage/files.ts';
+import { syncFolder } from '../adapters/files/files.ts';
+import { hashEntry } from '../lightning/channels/journal.ts';
+import type { Client, Input, Output } from '../sdk/client/client.ts';
+import { entryLine } from '../services/audit/entry-line.ts';
+import { headerLine } from '../services/audit/header.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Progress } from './follow.ts';
 

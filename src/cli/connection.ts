@@ -2,8 +2,8 @@
 import { isIP } from 'node:net';
 import { Option, type Command } from 'commander';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
-import type { ClientOptions } from '../api/client.ts';
-import { pastedId, pastedWord } from '../input/clean.ts';
+import { pastedId, pastedWord } from '../common/input/clean.ts';
+import type { ClientOptions } from '../sdk/client/client.ts';
 import { noApiError } from './exit.ts';
 import { readNamedFile } from './files.ts';
 import { UsageError } from './verbs.ts';
@@ -52,7 +52,7 @@ export async function findNode({ dataDir, flags, environment }: Whereabouts): Pr
     const fingerprint = await fingerprintIn(flags, url.startsWith('https:') ? environment : {});
     return { url, token, ...(fingerprint !== undefined && { fingerprint }) };
   }
-  const { findApi } = await import('../api/client.ts');
+  const { findApi } = await import('../sdk/client/client.ts');
   const api = findApi(dataDir);
   if (api === undefined) throw await noApiError(dataDir);
   return { ...api, ...(token !== undefined && { token }) };
@@ -91,7 +91,7 @@ async function fingerprintIn(
   }
   const path = flags.certificate ?? (environment.RUNNEL_CERTIFICATE || undefined);
   if (path === undefined) return undefined;
-  const { fingerprintOf } = await import('../api/client.ts');
+  const { fingerprintOf } = await import('../sdk/client/client.ts');
   const certificate = readNamedFile(path);
   try {
     return fingerprintOf(certificate);

@@ -1,18 +1,18 @@
 /** Runs a node as a process of its own, from its flags to its exit status. */
 import { CommanderError } from 'commander';
-import type { StartNode } from '../api/facade.ts';
-import { ConfigError, loadConfig, type Config } from '../config/config.ts';
+import { outliveReader } from '../adapters/process/outlive-reader.ts';
+import { createLogger, setLogLevel } from '../adapters/process/pino-logger.ts';
+import { isReadByJournal, withSeverity } from '../adapters/process/systemd-log-prefix.ts';
+import { packageVersion } from '../adapters/process/version.ts';
+import { KeysError, type KeysErrorCode } from '../bitcoin/keys/errors.ts';
+import type { Logger } from '../common/logging.ts';
+import { ConfigError, loadConfig, type Config } from '../daemon/config/config.ts';
+import type { StartNode } from '../daemon/facade.ts';
 import { SystemdNotices } from '../daemon/systemd-notices.ts';
-import { isReadByJournal, withSeverity } from '../journal-prefix.ts';
-import { KeysError, type KeysErrorCode } from '../keys/errors.ts';
-import type { Logger } from '../logging.ts';
-import { createLogger, setLogLevel } from '../pino-logger.ts';
 import { fatalLine } from './fatal.ts';
-import { outliveReader } from './outlive-reader.ts';
 import type { Flags } from './runneld-flags.ts';
 import { endSignal } from './signals.ts';
 import { letHeapGrow, optimizeWhenBusy } from './v8-settings.ts';
-import { packageVersion } from './version.ts';
 
 /** The severity of an error in syslog. */
 const ERROR_SEVERITY = 3;

@@ -1,11 +1,11 @@
 /** The CLI's exit statuses and error messages. */
 import { RunnelError } from '../../protocols/errors.ts';
-import { ApiAccessError } from '../api/access.ts';
+import { ApiAccessError } from '../adapters/files/access.ts';
+import { shellWord } from '../adapters/process/shell.ts';
 import { ApiError, ConnectionError, hintOf as hintOfNode, kindOf, type ErrorKind } from '../api/errors.ts';
+import { abridged } from '../common/input/error-size.ts';
+import { harmless, json } from '../common/text.ts';
 import { towerFlagOf } from '../daemon/data-files.ts';
-import { abridged } from '../input/error-size.ts';
-import { shellWord } from '../input/shell.ts';
-import { harmless, json } from './text.ts';
 import { UsageError } from './verbs.ts';
 
 export const exitStatus = {
@@ -94,7 +94,7 @@ const pick = ({ code, message, details }: RunnelError) => ({ code, message, deta
 
 /** Makes the error for a data folder that has no address of an API. */
 export async function noApiError(dataDir: string): Promise<NotDoneError> {
-  const { lockHolder } = await import('../storage/lock.ts');
+  const { lockHolder } = await import('../adapters/files/lock.ts');
   const holder = lockHolder(dataDir);
   if (holder === undefined) {
     const message = `no node runs in the data folder ${dataDir}`;

@@ -1,6 +1,6 @@
-/** Guards against fees out of proportion, as a mistyped feerate gives them, and against leaving HTLCs without coins. */
-import type { Client, Input } from '../api/client.ts';
 import { ApiError } from '../api/errors.ts';
+/** Guards against fees out of proportion, as a mistyped feerate gives them, and against leaving HTLCs without coins. */
+import type { Client, Input } from '../sdk/client/client.ts';
 import { isYes } from './ask.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Surroundings } from './main.ts';

@@ -1,9 +1,9 @@
 /** Reads and writes files that a user names on the command line. */
 import { RunnelError } from '../../protocols/errors.ts';
-import { InputError } from '../input/errors.ts';
-import { userPath } from '../input/paths.ts';
-import { readTextFile } from '../input/read-file.ts';
-import { writeFileDurably } from '../storage/files.ts';
+import { writeFileDurably } from '../adapters/files/files.ts';
+import { userPath } from '../adapters/files/paths.ts';
+import { readTextFile } from '../adapters/files/read-file.ts';
+import { InputError } from '../common/input/errors.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 
 /** No request may be larger than this. */

@@ -1,8 +1,8 @@
+import { harmless } from '../common/text.ts';
 /** Waits for the end of calls that take a while, and shows their progress. */
-import type { Client, NodeEvent, Output } from '../api/client.ts';
+import type { Client, NodeEvent, Output } from '../sdk/client/client.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Surroundings } from './main.ts';
-import { harmless } from './text.ts';
 
 /** Shows one line on a terminal, which the next text replaces. Without a terminal, nothing is shown. */
 export interface Progress {

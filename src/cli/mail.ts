@@ -1,10 +1,10 @@
 /** Does what the verbs for mail need beyond one call. */
 import { z } from 'zod';
-import type { Client, Input, Output } from '../api/client.ts';
 import { contract } from '../api/contract.ts';
+import { json } from '../common/text.ts';
+import type { Client, Input, Output } from '../sdk/client/client.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import { renderReceived } from './render/mail.ts';
-import { json } from './text.ts';
 
 /** Prints the inbox, and then each new message, until the connection ends. As JSON, each message is one line. */
 export async function followInbox(

@@ -1,16 +1,16 @@
 /** Runs a command line for a running node. `runnel.ts` has the parts that concern the process. */
 import { Command, CommanderError } from 'commander';
-import { dataDirectory } from '../config/data-directory.ts';
-import { abridged } from '../input/error-size.ts';
+import { packageVersion } from '../adapters/process/version.ts';
+import { abridged } from '../common/input/error-size.ts';
+import { json } from '../common/text.ts';
+import { dataDirectory } from '../daemon/config/data-directory.ts';
 import { requireUtf8 } from './arguments.ts';
 import type { Lookup } from './completion/complete.ts';
 import { addConnectionOptions, findNode, type ConnectionFlags } from './connection.ts';
 import { exitStatus, exitStatusHelp, reportFailure, type ExitStatus } from './exit.ts';
 import { createLocalVerbs } from './local/local-verbs.ts';
 import { createProgramVerbs, handOverOptions } from './local/program-verbs.ts';
-import { json } from './text.ts';
 import { createVerbs, inGroups, type VerbCall } from './verbs.ts';
-import { packageVersion } from './version.ts';
 
 /** The environment and the outputs of a command line. */
 export interface Surroundings {

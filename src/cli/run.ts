@@ -1,9 +1,10 @@
 /** Runs a verb against a node and prints the answer. */
 import { z } from 'zod';
-import { createClient, type Client, type ClientOptions, type Input, type Output } from '../api/client.ts';
 import { contract, type VerbName } from '../api/contract.ts';
 import { ApiError } from '../api/errors.ts';
 import type { VerbSpec } from '../api/method.ts';
+import { harmless, json } from '../common/text.ts';
+import { createClient, type Client, type ClientOptions, type Input, type Output } from '../sdk/client/client.ts';
 import { canPrintCsv, type CsvVerb } from './csv/verbs.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import { checkFee } from './fee-check.ts';
@@ -15,7 +16,6 @@ import { renderEvidence } from './render/payments.ts';
 import { render } from './render/render.ts';
 import { invitationAdvice } from './render/tower.ts';
 import { isInvoice, spendingOnce, whileFunded } from './spend-once.ts';
-import { harmless, json } from './text.ts';
 import { confirmOwnTower } from './tower-consent.ts';
 import { UsageError, type VerbCall, type Waiting } from './verbs.ts';
 

@@ -1,13 +1,13 @@
 /** Reads the command line of `runneld`. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { RecoveryFiles } from '../api/facade.ts';
-import { CONFIG_FILE } from '../config/config.ts';
-import { dataDirectory } from '../config/data-directory.ts';
-import { configKeys, type ConfigKey } from '../config/keys.ts';
-import { userPath } from '../input/paths.ts';
-import { RESTORE_GAP } from '../wallet/restore-reach.ts';
+import { userPath } from '../adapters/files/paths.ts';
+import { packageVersion } from '../adapters/process/version.ts';
+import { RESTORE_GAP } from '../bitcoin/wallet/restore-reach.ts';
+import { CONFIG_FILE } from '../daemon/config/config.ts';
+import { dataDirectory } from '../daemon/config/data-directory.ts';
+import { configKeys, type ConfigKey } from '../daemon/config/keys.ts';
+import type { RecoveryFiles } from '../daemon/facade.ts';
 import { textBelow } from './help.ts';
-import { packageVersion } from './version.ts';
 
 /** This text follows the options in `runneld --help`. */
 export const daemonHelp = `

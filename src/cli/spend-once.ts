@@ -1,11 +1,11 @@
 /** Makes sure that no verb reports a failure while its money may have left. A user would then spend it again. */
 import { randomUUID } from 'node:crypto';
-import type { Client, Input } from '../api/client.ts';
+import { shellWord } from '../adapters/process/shell.ts';
 import type { MethodName } from '../api/contract.ts';
 import { ApiError, ConnectionError } from '../api/errors.ts';
-import { isWithoutTls } from '../api/transport.ts';
-import { kindOf } from '../input/payment-code.ts';
-import { shellWord } from '../input/shell.ts';
+import { kindOf } from '../common/input/payment-code.ts';
+import type { Client, Input } from '../sdk/client/client.ts';
+import { isWithoutTls } from '../sdk/client/transport.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 
 /** An invoice has a payment hash, by which the node pays it once. Any other code gives a new invoice each time. */

@@ -1,6 +1,6 @@
 /** Reads times as people write them. */
 import type { TimeEdge } from '../api/fields.ts';
-import { unixMsOf, wallClockMs } from '../local-time.ts';
+import { unixMsOf, wallClockMs } from '../common/local-time.ts';
 
 export const TIME_FORMS = '2026-12-31, "2026-12-31 14:30", 2026-12, yesterday or 7d (seven days ago)';
 

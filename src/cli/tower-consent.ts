@@ -1,5 +1,5 @@
 /** Makes sure that nobody hands the revocation keys to a tower without knowing what that means. */
-import type { Input } from '../api/client.ts';
+import type { Input } from '../sdk/client/client.ts';
 import { isYes } from './ask.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Surroundings } from './main.ts';

@@ -6,13 +6,13 @@ import { contract, verbNames, type VerbName } from '../api/contract.ts';
 import { sat } from '../api/fields.ts';
 import type { VerbSpec } from '../api/method.ts';
 import { fieldOf, jsonFromText, type Field } from '../api/text-input.ts';
-import { feerateProblem, parseFeerate } from '../feerates.ts';
-import { readAmountMsat } from '../input/amounts.ts';
-import { firstProblems } from '../input/error-size.ts';
-import { InputError } from '../input/errors.ts';
+import { parseSeconds } from '../common/durations.ts';
+import { feerateProblem, parseFeerate } from '../common/feerates.ts';
+import { readAmountMsat } from '../common/input/amounts.ts';
+import { firstProblems } from '../common/input/error-size.ts';
+import { InputError } from '../common/input/errors.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';
-import { parseSeconds } from './durations.ts';
 import { parseTimeMs, TIME_FORMS } from './times.ts';
 import { topics } from './topics.ts';
 

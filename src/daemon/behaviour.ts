@@ -1,7 +1,7 @@
 import type { z } from 'zod';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
-import type { configSchema } from '../config/schema.ts';
 import type { NodeOptions } from '../node/node-options.ts';
+import type { configSchema } from './config/schema.ts';
 
 type Config = z.output<typeof configSchema>;
 

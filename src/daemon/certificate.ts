@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { RunnelError } from '../../protocols/errors.ts';
-import type { TlsCredentials } from '../api/tls-listeners.ts';
-import { readFileBytes } from '../input/read-file.ts';
-import { writeFileDurably } from '../storage/files.ts';
+import { writeFileDurably } from '../adapters/files/files.ts';
+import { readFileBytes } from '../adapters/files/read-file.ts';
+import type { TlsCredentials } from './http/tls-listeners.ts';
 import { selfSigned } from './self-signed.ts';
 
 export const CERTIFICATE_FILE = 'tls.cert';

@@ -1,13 +1,18 @@
-import type { ChainAlarms } from '../alarms/chain-alarms.ts';
-import { checkBeforeSeed, requireBackend } from '../chain/backend.ts';
-import { zmqBlockNotices } from '../chain/block-notices.ts';
-import type { Chain } from '../chain/chain.ts';
-import { RpcChain } from '../chain/rpc-chain.ts';
-import { GOSSIP_CONNECTIONS, HttpChainRpc, type HttpRpcOptions, type RpcCredentials } from '../chain/rpc.ts';
-import { TipAge } from '../chain/tip-age.ts';
-import { ConfigError, type Config } from '../config/config.ts';
-import type { Logger } from '../logging.ts';
-import { systemClock } from '../runtime/clock.ts';
+import { zmqBlockNotices } from '../adapters/bitcoind/block-notices.ts';
+import {
+  GOSSIP_CONNECTIONS,
+  HttpChainRpc,
+  type HttpRpcOptions,
+  type RpcCredentials,
+} from '../adapters/bitcoind/rpc.ts';
+import { checkBeforeSeed, requireBackend } from '../bitcoin/chain/backend.ts';
+import type { Chain } from '../bitcoin/chain/chain.ts';
+import { RpcChain } from '../bitcoin/chain/rpc-chain.ts';
+import { TipAge } from '../bitcoin/chain/tip-age.ts';
+import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
+import type { Logger } from '../common/logging.ts';
+import { systemClock } from '../common/runtime/clock.ts';
+import { ConfigError, type Config } from './config/config.ts';
 
 /**
  * A first start does not wait longer for an answer before it makes a seed. After this time, a backend that has not

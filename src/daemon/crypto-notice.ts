@@ -1,5 +1,5 @@
 import { secp256k1, type Secp256k1 } from '../../protocols/crypto/secp256k1.ts';
-import type { Logger } from '../logging.ts';
+import type { Logger } from '../common/logging.ts';
 
 /**
  * Logs which implementation signs and verifies. Everything in a node waits for signatures, and a platform without a

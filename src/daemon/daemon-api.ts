@@ -1,9 +1,9 @@
+import { setLogLevel } from '../adapters/process/pino-logger.ts';
 import { methodNames, type Api, type MethodName, type Output } from '../api/contract.ts';
-import type { RunningNode } from '../api/facade.ts';
-import type { Config } from '../config/config.ts';
-import type { Logger } from '../logging.ts';
-import { setLogLevel } from '../pino-logger.ts';
-import type { Token } from '../tokens/token.ts';
+import type { Token } from '../api/tokens/token.ts';
+import type { Logger } from '../common/logging.ts';
+import type { Config } from './config/config.ts';
+import type { RunningNode } from './facade.ts';
 
 /** The ports and addresses at which the API answers. */
 export type Place = Pick<Output<'getinfo'>, 'apiPort' | 'remote'>;

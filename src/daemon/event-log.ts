@@ -1,8 +1,8 @@
 import { encodeJson } from '../../protocols/json.ts';
 import type { NodeEvent } from '../api/events.ts';
-import type { Logger } from '../logging.ts';
-import { systemClock } from '../runtime/clock.ts';
-import { RateLimiter } from '../runtime/rate-limiter.ts';
+import type { Logger } from '../common/logging.ts';
+import { systemClock } from '../common/runtime/clock.ts';
+import { RateLimiter } from '../common/runtime/rate-limiter.ts';
 
 /** These events come often, and so are logged at level `debug` only. The event `payment` has what a purchase cost. */
 const DETAILS: ReadonlySet<NodeEvent['type']> = new Set(['block', 'htlc', 'message', 'purchase', 'sale']);

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import type { RecoveryFiles } from '../api/facade.ts';
-import type { Config } from '../config/config.ts';
-import { KeysError } from '../keys/errors.ts';
-import { generateMnemonic, seedFromMnemonic } from '../keys/mnemonic.ts';
-import { openSeed } from '../keys/open-seed.ts';
-import { readWordsFile, seedFileState, writeSeedFile } from '../keys/seed-file.ts';
-import type { Signer } from '../keys/signer-api.ts';
-import { createSigner } from '../keys/signer.ts';
-import type { Logger } from '../logging.ts';
+import { openSeed } from '../adapters/files/open-seed.ts';
+import { readWordsFile, seedFileState, writeSeedFile } from '../adapters/files/seed-file.ts';
+import { KeysError } from '../bitcoin/keys/errors.ts';
+import { generateMnemonic, seedFromMnemonic } from '../bitcoin/keys/mnemonic.ts';
+import type { Signer } from '../bitcoin/keys/signer-api.ts';
+import { createSigner } from '../bitcoin/keys/signer.ts';
+import type { Logger } from '../common/logging.ts';
+import type { Config } from './config/config.ts';
+import type { RecoveryFiles } from './facade.ts';
 
 /**
  * Loads the seed of the data folder. A first start makes a new seed, or takes it from the user's words, once

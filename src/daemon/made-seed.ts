@@ -1,5 +1,5 @@
 import { hexOf } from '../../protocols/hex.ts';
-import type { Database } from '../storage/database.ts';
+import type { Database } from '../common/storage/database.ts';
 
 type Origin = 'new' | 'found' | 'restored';
 

@@ -1,14 +1,14 @@
-/** The numbers that Prometheus reads of a node. */
-import { alarmAdvice } from '../alarms/alarm-advice.ts';
 import { channelState } from '../api/contract/channel-state.ts';
-import type { ChannelStore } from '../channels/channel-store.ts';
-import type { GossipService } from '../gossip/gossip-service.ts';
+/** The numbers that Prometheus reads of a node. */
+import { alarmAdvice } from '../common/alarms/alarm-advice.ts';
+import type { ChannelStore } from '../lightning/channels/channel-store.ts';
+import type { GossipService } from '../lightning/gossip/gossip-service.ts';
+import type { Messenger } from '../lightning/onion-messages/messenger.ts';
+import type { Sales } from '../lightning/payments/http-records/sales.ts';
+import type { PaymentHub } from '../lightning/payments/hub.ts';
+import type { ChannelGraph } from '../lightning/routing/graph/channel-graph.ts';
 import { overviewOf, type OverviewApiParts } from '../node/api/overview-api.ts';
-import type { Messenger } from '../onion-messages/messenger.ts';
-import type { PaymentHub } from '../payments/hub.ts';
-import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
-import { streamTotals } from '../streams/money.ts';
-import type { Sales } from '../trade/sales.ts';
+import { streamTotals } from '../services/stream-channels/money.ts';
 import { countEach, type Metric } from './metrics.ts';
 
 type Facts = ReturnType<typeof factsOf>;

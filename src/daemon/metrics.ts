@@ -1,6 +1,6 @@
 /** Gives Prometheus the numbers of a daemon. */
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
-import type { MetricsText } from '../api/facade.ts';
+import type { MetricsText } from './facade.ts';
 
 type Value = bigint | number;
 

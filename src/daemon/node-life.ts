@@ -1,4 +1,4 @@
-import '../network/polyfill.ts';
+import '../adapters/libp2p/polyfill.ts';
 import { contract, type MethodName, type NodeApi } from '../api/contract.ts';
 import { ApiError } from '../api/errors.ts';
 import type { Node } from '../node/node.ts';

@@ -1,5 +1,5 @@
 import { Histogram } from 'prom-client';
-import type { MetricsText } from '../api/facade.ts';
+import type { MetricsText } from './facade.ts';
 import { factsOf, metrics, type Measurable } from './metric-table.ts';
 import { Metrics } from './metrics.ts';
 

@@ -1,7 +1,7 @@
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
-import type { RemoteAccess } from '../api/tls-listeners.ts';
-import type { Config } from '../config/config.ts';
-import type { Clock } from '../runtime/clock.ts';
+import type { Clock } from '../common/runtime/clock.ts';
+import type { Config } from './config/config.ts';
+import type { RemoteAccess } from './http/tls-listeners.ts';
 
 /** Every certificate has these. They serve tunnels, and clients that know only the certificate (`server_name`). */
 const ALWAYS = ['localhost', '127.0.0.1', '::1'];

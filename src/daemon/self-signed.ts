@@ -26,7 +26,7 @@ import {
   Validity,
   Version,
 } from '@peculiar/asn1-x509';
-import { fingerprintOfKey } from '../api/fingerprint.ts';
+import { fingerprintOfKey } from '../adapters/tcp/fingerprint.ts';
 
 const DAY_MS = 86_400_000;
 /** Apple's systems refuse certificates that are valid for longer, and then offer no way past the warning. */

@@ -1,7 +1,7 @@
 import { hexOf } from '../../protocols/hex.ts';
-import { Dispatcher } from '../runtime/dispatcher.ts';
-import { TokenStore } from '../tokens/token-store.ts';
-import { Sales } from '../trade/sales.ts';
+import { TokenStore } from '../api/tokens/token-store.ts';
+import { Dispatcher } from '../common/runtime/dispatcher.ts';
+import { Sales } from '../lightning/payments/http-records/sales.ts';
 import { PeerStorage } from './backup/peer-storage.ts';
 import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';

@@ -1,10 +1,10 @@
 import { Block, Transaction } from 'bitcoinjs-lib';
 import { concat, fromString } from 'uint8arrays';
-import type { BlockNode } from '../../src/chain/embedded/block-node.ts';
-import { encodeCoinbaseHeight } from '../../src/chain/embedded/consensus/block.ts';
-import { REGTEST_BITS, blockSubsidySat } from '../../src/chain/embedded/consensus/params.ts';
-import { WITNESS_COMMITMENT_PREFIX } from '../../src/chain/witness-commitment.ts';
-import type { Seeded } from '../../src/testing/seeded.ts';
+import { WITNESS_COMMITMENT_PREFIX } from '../../src/bitcoin/chain/witness-commitment.ts';
+import type { BlockNode } from '../../src/devnet/regtest/block-node.ts';
+import { encodeCoinbaseHeight } from '../../src/devnet/regtest/consensus/block.ts';
+import { REGTEST_BITS, blockSubsidySat } from '../../src/devnet/regtest/consensus/params.ts';
+import type { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { someScript } from './mutations.ts';
 
 /** A block before its hashes are computed and its proof of work is done: everything in it may be wrong. */

@@ -1,8 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { concat, toString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
-import type { BlockNode } from '../../src/chain/embedded/block-node.ts';
-import { Seeded } from '../../src/testing/seeded.ts';
+import type { BlockNode } from '../../src/devnet/regtest/block-node.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { blockMutations, draftBlock, finishBlock } from './block-maker.ts';
 import { someCase } from './cases.ts';

@@ -1,6 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { toString } from 'uint8arrays';
-import { Seeded } from '../../src/testing/seeded.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { fieldMutations, mutatedBytes, planMutations, witnessMutations } from './mutations.ts';
 import { type Plan, signed } from './plan.ts';
 import type { World } from './world.ts';

@@ -18,7 +18,7 @@ import type { CommitmentHtlc } from '../../machines/commitment/spec.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { SIGHASH_SINGLE_ANYONECANPAY } from '../../protocols/crypto/witness-signature.ts';
-import type { Seeded } from '../../src/testing/seeded.ts';
+import type { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { type Coin, type InputPlan, type Output, type Plan, type Sign, WalletKey } from './plan.ts';
 
 const NO_BYTES = new Uint8Array(0);

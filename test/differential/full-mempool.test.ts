@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Seeded } from '../../src/testing/seeded.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { judge, someCase } from './cases.ts';
 import type { TestChannel } from './channel.ts';

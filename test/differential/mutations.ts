@@ -1,7 +1,7 @@
 import { Transaction, opcodes, script as bitcoinScript } from 'bitcoinjs-lib';
 import { concat, fromString } from 'uint8arrays';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
-import type { Seeded } from '../../src/testing/seeded.ts';
+import type { Seeded } from '../../src/devnet/testing/seeded.ts';
 import type { InputPlan, Output, Plan } from './plan.ts';
 
 const MAX_MONEY_SAT = 2_100_000_000_000_000n;

@@ -1,8 +1,8 @@
-import type { ChainRpc } from '../../src/chain/chain.ts';
-import { EmbeddedChain } from '../../src/chain/embedded/embedded-chain.ts';
-import { embeddedRpc } from '../../src/chain/embedded/in-process.ts';
-import { ChainRpcError } from '../../src/chain/errors.ts';
-import { VirtualClock } from '../../src/runtime/virtual-clock.ts';
+import type { ChainRpc } from '../../src/bitcoin/chain/chain.ts';
+import { ChainRpcError } from '../../src/bitcoin/chain/errors.ts';
+import { EmbeddedChain } from '../../src/devnet/regtest/embedded-chain.ts';
+import { embeddedRpc } from '../../src/devnet/regtest/in-process.ts';
+import { VirtualClock } from '../../src/devnet/testing/virtual-clock.ts';
 import { Bitcoind } from '../harness/chain/bitcoind.ts';
 import { isKnown, withoutExtraFields } from './known.ts';
 

@@ -3,7 +3,7 @@ import { fromString } from 'uint8arrays';
 import { p2wpkh } from '../../machines/commitment/scripts.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
-import type { Seeded } from '../../src/testing/seeded.ts';
+import type { Seeded } from '../../src/devnet/testing/seeded.ts';
 import type { Claim } from './channel.ts';
 
 /** An output that can be spent; `txid` in display order. */

@@ -2,7 +2,7 @@ import { opcodes } from 'bitcoinjs-lib';
 import { concat } from 'uint8arrays';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { p2wsh } from '../../machines/commitment/scripts.ts';
-import { Seeded } from '../../src/testing/seeded.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { type Coin, type InputPlan, type Output, coinOf, signed } from './plan.ts';
 import { CASES, SEED } from './size.ts';

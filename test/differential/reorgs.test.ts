@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { BlockNode } from '../../src/chain/embedded/block-node.ts';
-import { Seeded } from '../../src/testing/seeded.ts';
+import type { BlockNode } from '../../src/devnet/regtest/block-node.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { draftBlock, finishBlock } from './block-maker.ts';
 import { amountIn, amountOut, signed } from './plan.ts';

@@ -16,7 +16,7 @@ import type { StreamTerms } from '../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { hexOf, txidOf } from '../../protocols/hex.ts';
-import { createSigner } from '../../src/keys/signer.ts';
+import { createSigner } from '../../src/bitcoin/keys/signer.ts';
 import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
 
 const seed = new Uint8Array(64).fill(8);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Seeded } from '../../src/testing/seeded.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { judge, someCase } from './cases.ts';
 import { signed } from './plan.ts';

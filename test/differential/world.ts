@@ -1,7 +1,7 @@
 import { address, networks, type Transaction } from 'bitcoinjs-lib';
 import { toString } from 'uint8arrays';
-import { outpointKey } from '../../src/chain/embedded/consensus/transaction.ts';
-import type { Seeded } from '../../src/testing/seeded.ts';
+import { outpointKey } from '../../src/devnet/regtest/consensus/transaction.ts';
+import type { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { type Claim, TestChannel } from './channel.ts';
 import { ChainPair } from './pair.ts';
 import {

@@ -1,9 +1,10 @@
 /** The chain client, piece by piece, on a real bitcoind. */
 import { Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { requireBackend } from '../../src/chain/backend.ts';
-import { zmqBlockNotices } from '../../src/chain/block-notices.ts';
-import type { BlockRef, ChainEvent } from '../../src/chain/chain.ts';
+import { zmqBlockNotices } from '../../src/adapters/bitcoind/block-notices.ts';
+import { HttpChainRpc } from '../../src/adapters/bitcoind/rpc.ts';
+import { requireBackend } from '../../src/bitcoin/chain/backend.ts';
+import type { BlockRef, ChainEvent } from '../../src/bitcoin/chain/chain.ts';
 import {
   BroadcastRejectedError,
   ChainBehindError,
@@ -11,11 +12,10 @@ import {
   ChainStartingError,
   ChainUnavailableError,
   UnknownBlockError,
-} from '../../src/chain/errors.ts';
-import { RpcChain, type RpcChainOptions } from '../../src/chain/rpc-chain.ts';
-import { HttpChainRpc } from '../../src/chain/rpc.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
-import { systemClock } from '../../src/runtime/clock.ts';
+} from '../../src/bitcoin/chain/errors.ts';
+import { RpcChain, type RpcChainOptions } from '../../src/bitcoin/chain/rpc-chain.ts';
+import { systemClock } from '../../src/common/runtime/clock.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
 import { Key, output, spend, type Spendable } from '../harness/chain/fixtures.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
 import { Daemons, type Daemon } from '../harness/cluster/daemon.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';

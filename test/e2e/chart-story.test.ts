@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { viewerPage } from '../../src/viewer/page.ts';
+import { viewerPage } from '../../src/web/viewer/page.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
 import { ordinary, type Moment } from '../harness/channel/stories.ts';
 

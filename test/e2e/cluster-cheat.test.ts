@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { meshSchema, type Mesh } from '../../src/cluster/control/contract.ts';
+import { meshSchema, type Mesh } from '../../src/devnet/cluster/control/contract.ts';
 import { chainKind } from '../harness/cluster/programs.ts';
 import { ClusterRun, allGone, processesOf } from '../harness/cluster/run.ts';
 

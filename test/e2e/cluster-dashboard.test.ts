@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import { meshSchema, type ControlMessage, type Mesh } from '../../src/cluster/control/contract.ts';
-import { startDashboard, type Dashboard } from '../../src/cluster/dashboard.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import { Traffic } from '../../src/cluster/traffic.ts';
+import { meshSchema, type ControlMessage, type Mesh } from '../../src/devnet/cluster/control/contract.ts';
+import { startDashboard, type Dashboard } from '../../src/devnet/cluster/dashboard.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 120_000;

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { ChainProcess, type ChainOptions } from '../../src/cluster/chain-process.ts';
-import { ManagedProcess, ProcessGroup } from '../../src/cluster/process.ts';
+import { ChainProcess, type ChainOptions } from '../../src/devnet/cluster/chain-process.ts';
+import { ManagedProcess, ProcessGroup } from '../../src/devnet/cluster/process.ts';
 import { chainKind, compilePrograms, isAlive, repo } from '../harness/cluster/programs.ts';
 
 let folder: string;
@@ -72,7 +72,8 @@ describe('the processes of a cluster', () => {
 
   it('end when the process that started them is killed', async () => {
     const script = join(folder, 'parent.mjs');
-    const place = (path: string): string => JSON.stringify(pathToFileURL(join(repo, 'dist/src/cluster', path)).href);
+    const place = (path: string): string =>
+      JSON.stringify(pathToFileURL(join(repo, 'dist/src/devnet/cluster', path)).href);
     writeFileSync(
       script,
       `import { ProcessGroup } from ${place('process.js')};

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { meshSchema } from '../../src/cluster/control/contract.ts';
-import { programPath } from '../../src/cluster/programs.ts';
+import { meshSchema } from '../../src/devnet/cluster/control/contract.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { chainKind, compilePrograms } from '../harness/cluster/programs.ts';
 import { ClusterRun } from '../harness/cluster/run.ts';
 

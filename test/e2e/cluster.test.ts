@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { meshSchema } from '../../src/cluster/control/contract.ts';
+import { meshSchema } from '../../src/devnet/cluster/control/contract.ts';
 import { isAlive, repo } from '../harness/cluster/programs.ts';
 import { ClusterRun, allGone, processesOf } from '../harness/cluster/run.ts';
 

@@ -21,11 +21,11 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Libsql from 'libsql';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { createClient, findApi, type Client } from '../../src/api/client.ts';
-import { ChainRpcError } from '../../src/chain/errors.ts';
-import { HttpChainRpc } from '../../src/chain/rpc.ts';
-import { freePorts } from '../../src/cluster/ports.ts';
-import { programPath } from '../../src/cluster/programs.ts';
+import { HttpChainRpc } from '../../src/adapters/bitcoind/rpc.ts';
+import { ChainRpcError } from '../../src/bitcoin/chain/errors.ts';
+import { freePorts } from '../../src/devnet/cluster/ports.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
+import { createClient, findApi, type Client } from '../../src/sdk/client/client.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
 /** A process with what it has printed so far. */

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { startDashboard, type Dashboard } from '../../src/cluster/dashboard.ts';
-import { programPath } from '../../src/cluster/programs.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import { Traffic } from '../../src/cluster/traffic.ts';
+import { startDashboard, type Dashboard } from '../../src/devnet/cluster/dashboard.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 

@@ -10,10 +10,10 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { z } from 'zod';
 import { contract, type Api, type MethodName, type Output } from '../../src/api/contract.ts';
 import { ApiError } from '../../src/api/errors.ts';
-import type { ApiServer } from '../../src/api/server.ts';
+import { localTime } from '../../src/common/local-time.ts';
+import { systemClock } from '../../src/common/runtime/clock.ts';
+import type { ApiServer } from '../../src/daemon/http/server.ts';
 import { remoteAccess } from '../../src/daemon/remote-access.ts';
-import { localTime } from '../../src/local-time.ts';
-import { systemClock } from '../../src/runtime/clock.ts';
 import { exampleOutput, fakeNode, serve, TOKEN, type FakeNode } from '../harness/api/fake-node.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
 

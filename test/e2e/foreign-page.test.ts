@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ApiServer } from '../../src/api/server.ts';
+import type { ApiServer } from '../../src/daemon/http/server.ts';
 import { fakeNode, serve, TOKEN } from '../harness/api/fake-node.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
-import { bringGossip, fetchGossip } from '../../src/cluster/foreign/gossip-visit.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { NetworkError } from '../../src/network/errors.ts';
-import { signerOf } from '../../src/testing/simulated/signers.ts';
+import { bringGossip, fetchGossip } from '../../src/devnet/cluster/foreign/gossip-visit.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { signerOf } from '../../src/devnet/testing/simulated/signers.ts';
+import { NetworkError } from '../../src/lightning/network/errors.ts';
 import { startTestCluster } from '../harness/cluster/programs.ts';
 
 const hostOf = ({ id, options }: NodeProcess) => ({ id, port: options.lightningPort! });

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { programPath } from '../../src/cluster/programs.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 
 /** Runs a script under the guard, and resolves once the script runs. */

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ApiError, type Output } from '../../src/api/client.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { waitForChannels } from '../../src/cluster/open-channels.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import { channelBalance, takeSnapshot } from '../../src/cluster/snapshot.ts';
-import { TRUNK_SAT, range, type Edge } from '../../src/cluster/topology.ts';
-import { forEachLimited, waitUntil } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { waitForChannels } from '../../src/devnet/cluster/open-channels.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { channelBalance, takeSnapshot } from '../../src/devnet/cluster/snapshot.ts';
+import { TRUNK_SAT, range, type Edge } from '../../src/devnet/cluster/topology.ts';
+import { forEachLimited, waitUntil } from '../../src/devnet/cluster/wait.ts';
+import { ApiError, type Output } from '../../src/sdk/client/client.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
 

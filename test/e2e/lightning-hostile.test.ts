@@ -6,9 +6,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { initiate, type StaticKey } from '../../protocols/noise/handshake.ts';
 import { encodeMessage } from '../../protocols/wire/messages.ts';
-import { NetworkError } from '../../src/network/errors.ts';
-import { accept } from '../../src/network/lightning/secure-socket.ts';
-import { SessionCipher } from '../../src/network/lightning/session-cipher.ts';
+import { accept } from '../../src/adapters/bolt8/secure-socket.ts';
+import { SessionCipher } from '../../src/adapters/bolt8/session-cipher.ts';
+import { NetworkError } from '../../src/lightning/network/errors.ts';
 import {
   endAll,
   ended,

@@ -5,8 +5,8 @@ import { toString } from 'uint8arrays/to-string';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import type { StaticKey } from '../../protocols/noise/handshake.ts';
-import { dial, type SecureSocket } from '../../src/network/lightning/secure-socket.ts';
-import type { NetworkLimits } from '../../src/network/limits.ts';
+import { dial, type SecureSocket } from '../../src/adapters/bolt8/secure-socket.ts';
+import type { NetworkLimits } from '../../src/lightning/network/limits.ts';
 import { lightning, newKey, nodes, stopAll, type TestNode } from './network-node.ts';
 
 const sockets: Socket[] = [];

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { findBitcoind } from '../../src/cluster/bitcoind.ts';
-import { startMesh, type MeshWith, type TestNode } from '../../src/testing/testing.ts';
+import { findBitcoind } from '../../src/devnet/cluster/bitcoind.ts';
+import { startMesh, type MeshWith, type TestNode } from '../../src/devnet/testing/testing.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 
 const kinds = [

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { isAlive } from '../../src/storage/is-alive.ts';
+import { isAlive } from '../../src/adapters/files/is-alive.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 
 const program = `

@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline';
-import { createLibp2pNetwork } from '../../src/network/libp2p-network.ts';
+import { createLibp2pNetwork } from '../../src/adapters/libp2p/libp2p-network.ts';
 
 // A node in a process of its own: takes its key byte and port as arguments, prints its id, address and events as lines
 // of JSON, echoes every message, and stops when its input ends.

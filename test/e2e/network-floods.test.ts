@@ -1,8 +1,8 @@
 import type { Connection } from '@libp2p/interface';
 import { afterEach, describe, expect, it } from 'vitest';
 import { encodeMessage } from '../../protocols/wire/messages.ts';
-import { MAX_CONNECTION_BYTES } from '../../src/network/connection-guard.ts';
-import type { NetworkLimits } from '../../src/network/limits.ts';
+import { MAX_CONNECTION_BYTES } from '../../src/adapters/libp2p/connection-guard.ts';
+import type { NetworkLimits } from '../../src/lightning/network/limits.ts';
 import { endFlooders, flooder, meshConnection, times, type Flooder } from './flooding.ts';
 import {
   bytes,

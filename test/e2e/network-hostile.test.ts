@@ -6,12 +6,12 @@ import fc from 'fast-check';
 import { toString as bytesToString } from 'uint8arrays/to-string';
 import { afterEach, describe, expect, it } from 'vitest';
 import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL, gossipTopic } from '../../protocols/ids.ts';
-import { createNode, nodeKey } from '../../src/network/create-node.ts';
-import type { NodeServices } from '../../src/network/create-node.ts';
-import { encodeFrames } from '../../src/network/framing.ts';
-import { defaultNetworkLimits } from '../../src/network/limits.ts';
-import type { NetworkLimits } from '../../src/network/limits.ts';
-import { encodeAnswer, encodeHello } from '../../src/network/link-handshake.ts';
+import { createNode, nodeKey } from '../../src/adapters/libp2p/create-node.ts';
+import type { NodeServices } from '../../src/adapters/libp2p/create-node.ts';
+import { encodeFrames } from '../../src/adapters/tcp/framing.ts';
+import { encodeAnswer, encodeHello } from '../../src/adapters/tcp/link-handshake.ts';
+import { defaultNetworkLimits } from '../../src/lightning/network/limits.ts';
+import type { NetworkLimits } from '../../src/lightning/network/limits.ts';
 import type { TestNode } from './network-node.ts';
 import { bytes, chainHash, code, newKey, nobody, nodes, stopAll, until } from './network-node.ts';
 

@@ -1,10 +1,10 @@
 import { toString } from 'uint8arrays';
 import { vi } from 'vitest';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
-import { createLibp2pNetwork } from '../../src/network/libp2p-network.ts';
-import type { Libp2pNetworkOptions } from '../../src/network/libp2p-network.ts';
-import { LightningNetwork, type LightningNetworkOptions } from '../../src/network/lightning/lightning-network.ts';
-import type { GossipVerdict, Network, NetworkHandlers } from '../../src/network/network.ts';
+import { LightningNetwork, type LightningNetworkOptions } from '../../src/adapters/bolt8/lightning-network.ts';
+import { createLibp2pNetwork } from '../../src/adapters/libp2p/libp2p-network.ts';
+import type { Libp2pNetworkOptions } from '../../src/adapters/libp2p/libp2p-network.ts';
+import type { GossipVerdict, Network, NetworkHandlers } from '../../src/lightning/network/network.ts';
 
 export const chainHash = new Uint8Array(32).fill(6);
 let nextKey = 1;

@@ -6,9 +6,9 @@ import { dirname, join } from 'node:path';
 import { fromString } from 'uint8arrays/from-string';
 import { afterEach, describe, expect, it } from 'vitest';
 import { peerIdFromNodeId } from '../../protocols/ids.ts';
-import { createLibp2pNetwork } from '../../src/network/libp2p-network.ts';
-import type { Libp2pNetworkOptions } from '../../src/network/libp2p-network.ts';
-import type { Network } from '../../src/network/network.ts';
+import { createLibp2pNetwork } from '../../src/adapters/libp2p/libp2p-network.ts';
+import type { Libp2pNetworkOptions } from '../../src/adapters/libp2p/libp2p-network.ts';
+import type { Network } from '../../src/lightning/network/network.ts';
 import {
   TestNode,
   bytes,

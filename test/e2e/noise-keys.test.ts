@@ -14,7 +14,7 @@ it(
   async () => {
     compilePrograms();
     const program = `
-      import { noiseCrypto } from '${pathToFileURL(join(repo, 'dist/src/network/noise-crypto.js')).href}';
+      import { noiseCrypto } from '${pathToFileURL(join(repo, 'dist/src/adapters/libp2p/noise-crypto.js')).href}';
       let made = 0;
       for (; made < ${KEYS}; made++) noiseCrypto.generateX25519KeyPair();
       console.log(made);`;

@@ -1,10 +1,10 @@
 /** Offers and payouts go between nodes that are processes, by the verbs that people type. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runCommandLine } from '../../src/cli/main.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { waitForGossip } from '../../src/cluster/open-channels.ts';
-import { TRUNK_SAT, type Edge } from '../../src/cluster/topology.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { waitForGossip } from '../../src/devnet/cluster/open-channels.ts';
+import { TRUNK_SAT, type Edge } from '../../src/devnet/cluster/topology.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 300_000;

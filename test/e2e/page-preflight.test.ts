@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import express, { type Express } from 'express';
 import Fastify, { type FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { payer, type PayError } from '../../src/pay/payer.ts';
-import { paywall, type Paywall } from '../../src/paywall/paywall.ts';
-import { startMesh, type MeshWith } from '../../src/testing/testing.ts';
+import { startMesh, type MeshWith } from '../../src/devnet/testing/testing.ts';
+import { payer, type PayError } from '../../src/sdk/pay/payer.ts';
+import { paywall, type Paywall } from '../../src/sdk/paywall/paywall.ts';
 
 let mesh: MeshWith<'buyer' | 'shop'>;
 let pay: Paywall;

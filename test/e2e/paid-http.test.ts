@@ -7,9 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import Fastify, { type FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sumOf } from '../../protocols/units.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { payer, type PayerOptions } from '../../src/pay/payer.ts';
-import { paywall, type Paywall } from '../../src/paywall/paywall.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { payer, type PayerOptions } from '../../src/sdk/pay/payer.ts';
+import { paywall, type Paywall } from '../../src/sdk/paywall/paywall.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 400_000;

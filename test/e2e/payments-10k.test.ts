@@ -3,12 +3,12 @@ import { fromString } from 'uint8arrays';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { decodeMessage } from '../../protocols/wire/messages.ts';
-import type { Output } from '../../src/api/client.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import { takeSnapshot } from '../../src/cluster/snapshot.ts';
-import { range } from '../../src/cluster/topology.ts';
-import { forEachLimited, waitUntil } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { takeSnapshot } from '../../src/devnet/cluster/snapshot.ts';
+import { range } from '../../src/devnet/cluster/topology.ts';
+import { forEachLimited, waitUntil } from '../../src/devnet/cluster/wait.ts';
+import type { Output } from '../../src/sdk/client/client.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
 

@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { payer } from '../../src/pay/payer.ts';
-import { startMesh } from '../../src/testing/testing.ts';
+import { startMesh } from '../../src/devnet/testing/testing.ts';
+import { payer } from '../../src/sdk/pay/payer.ts';
 
 const PRICE_MSAT = 250n;
 

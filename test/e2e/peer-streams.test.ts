@@ -2,10 +2,10 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { fundWallets, waitForChain } from '../../src/cluster/funding.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { programPath } from '../../src/cluster/programs.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import { fundWallets, waitForChain } from '../../src/devnet/cluster/funding.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 300_000;

@@ -9,7 +9,7 @@ import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts'
 import { FakePayee, makePurse } from '../harness/pay/fake-payee.ts';
 import { listen } from '../harness/pay/listening-seller.ts';
 
-const ENTRY = join(import.meta.dirname, '../../src/pay/payer.ts');
+const ENTRY = join(import.meta.dirname, '../../src/sdk/pay/payer.ts');
 
 const PAGE = `<!doctype html><title>radio</title><audio id="audio" controls></audio><button>Listen</button>
 <script type="module">

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../src/cluster/ports.ts';
+import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
 /** By chance alone, two processes would share some 45 of so many ports. */
@@ -13,7 +13,7 @@ const COUNT = 1_000;
 it('gives processes different ports, although nobody listens on them yet', { timeout: 180_000 }, async () => {
   compilePrograms();
   const program = `
-    import { freePorts } from '${pathToFileURL(join(repo, 'dist/src/cluster/ports.js')).href}';
+    import { freePorts } from '${pathToFileURL(join(repo, 'dist/src/devnet/cluster/ports.js')).href}';
     console.log(JSON.stringify(await freePorts(${COUNT})));
     process.stdin.resume();`;
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program]);

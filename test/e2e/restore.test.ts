@@ -3,11 +3,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Client } from '../../src/api/client.ts';
-import { NodeProcess } from '../../src/cluster/node-process.ts';
-import { ProcessGroup } from '../../src/cluster/process.ts';
-import { programPath } from '../../src/cluster/programs.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
+import type { Client } from '../../src/sdk/client/client.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 240_000;

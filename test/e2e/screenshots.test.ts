@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { startDashboard } from '../../src/cluster/dashboard.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { SeededRandom } from '../../src/cluster/seeded-random.ts';
-import { Traffic } from '../../src/cluster/traffic.ts';
+import { startDashboard } from '../../src/devnet/cluster/dashboard.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster } from '../harness/cluster/programs.ts';
 

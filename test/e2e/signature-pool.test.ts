@@ -5,9 +5,12 @@ import { pathToFileURL } from 'node:url';
 import { afterEach, expect, it } from 'vitest';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import type { SignatureClaim } from '../../protocols/gossip/gossip-message.ts';
-import { SignaturePool as UncompiledPool, type SignaturePoolOptions } from '../../src/signatures/signature-pool.ts';
+import {
+  SignaturePool as UncompiledPool,
+  type SignaturePoolOptions,
+} from '../../src/adapters/threads/signature-pool.ts';
 
-const compiled = pathToFileURL(join(import.meta.dirname, '../../dist/src/signatures/signature-pool.js')).href;
+const compiled = pathToFileURL(join(import.meta.dirname, '../../dist/src/adapters/threads/signature-pool.js')).href;
 const { SignaturePool } = (await import(compiled)) as {
   SignaturePool: new (options: SignaturePoolOptions) => UncompiledPool;
 };

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { programPath } from '../../src/cluster/programs.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
 const SCENARIO = `
-  import { ApiError } from '${pathToFileURL(join(repo, 'dist/src/api/client.js')).href}';
+  import { ApiError } from '${pathToFileURL(join(repo, 'dist/src/sdk/client/client.js')).href}';
   import { MeshError } from '${pathToFileURL(join(repo, 'dist/programs/testing.js')).href}';
   export default {
     topology: { nodes: ['alice'] },

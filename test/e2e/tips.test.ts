@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { TRUNK_SAT, type Edge } from '../../src/cluster/topology.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { TRUNK_SAT, type Edge } from '../../src/devnet/cluster/topology.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 600_000;

@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { programPath, type Program } from '../../src/cluster/programs.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { programPath, type Program } from '../../src/devnet/cluster/programs.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 300_000;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { expiryOf, hold, learn } from '../harness/crashes/flows.ts';
 import { channelOf, isClosed, quiet, settled, tell } from '../harness/endings/endings.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';

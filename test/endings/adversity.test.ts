@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { FULFILMENT_BLOCKS } from '../../machines/channel/deadlines.ts';
-import { FeeEstimateUnavailableError } from '../../src/chain/errors.ts';
-import type { LiveChannel } from '../../src/channels/live-channel.ts';
+import { FeeEstimateUnavailableError } from '../../src/bitcoin/chain/errors.ts';
+import type { LiveChannel } from '../../src/lightning/channels/live-channel.ts';
 import { shownLive } from '../../src/node/api/channels/shown-channel.ts';
 import { closeChannel } from '../../src/node/api/closing/close-api.ts';
 import { pendingOf } from '../../src/node/api/closing/pending-api.ts';

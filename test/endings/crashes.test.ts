@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Seeded } from '../../src/testing/seeded.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { live, type FlowEnd, type Mishap } from '../harness/crashes/flow.ts';
 import { crashFlows } from '../harness/crashes/flows.ts';
 import { isThorough } from '../harness/effort.ts';

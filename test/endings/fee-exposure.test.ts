@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { FeeEstimateUnavailableError } from '../../src/chain/errors.ts';
-import { replayChannel } from '../../src/channels/replay.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../src/testing/simulated/node.ts';
+import { FeeEstimateUnavailableError } from '../../src/bitcoin/chain/errors.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
+import { replayChannel } from '../../src/lightning/channels/replay.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { channelOf, isClosed, openBetween, tell } from '../harness/endings/endings.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { sha256 } from '../../protocols/crypto/hash.ts';
-import { journalFaults } from '../../src/testing/simulated/invariants.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../src/testing/simulated/node.ts';
+import { journalFaults } from '../../src/devnet/testing/simulated/invariants.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { isClosed, mine, mineUntil, openBetween, quiet, settled, tell } from '../harness/endings/endings.ts';
 
 const CAPACITY_SAT = 1_000_000n;

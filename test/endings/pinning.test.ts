@@ -1,7 +1,7 @@
 /** A downstream peer keeps a forwarder's transactions out of blocks until the HTLC upstream has expired. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { BroadcastRejectedError } from '../../src/chain/errors.ts';
+import { BroadcastRejectedError } from '../../src/bitcoin/chain/errors.ts';
 import { nodeApi } from '../../src/node/api/node-api.ts';
 import { expiryOf, learn } from '../harness/crashes/flows.ts';
 import { channelOf, isClosed, quiet, tell } from '../harness/endings/endings.ts';

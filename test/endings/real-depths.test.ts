@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../machines/channel/policy.ts';
-import { journalFaults } from '../../src/testing/simulated/invariants.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../src/testing/simulated/node.ts';
+import { journalFaults } from '../../src/devnet/testing/simulated/invariants.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { chainFaults, sweepsOf, walletFaults } from '../harness/endings/books.ts';
 import { ChannelEnding, htlcMsatOf } from '../harness/endings/channel.ts';
 import { mine, mineUntil, openBetween, quiet, settled, usable } from '../harness/endings/endings.ts';

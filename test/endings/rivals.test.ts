@@ -1,8 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { journalFaults } from '../../src/testing/simulated/invariants.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../src/testing/simulated/node.ts';
+import { journalFaults } from '../../src/devnet/testing/simulated/invariants.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { noteTransactions } from '../harness/crashes/flow.ts';
 import { chainFaults, walletFaults } from '../harness/endings/books.ts';
 import { ChannelEnding, htlcMsatOf } from '../harness/endings/channel.ts';

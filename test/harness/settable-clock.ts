@@ -1,4 +1,4 @@
-import { VirtualClock } from '../../src/runtime/virtual-clock.ts';
+import { VirtualClock } from '../../src/devnet/testing/virtual-clock.ts';
 
 /** A clock that can be wrong: its timers go on as ever, whatever it is set to. */
 export class SettableClock extends VirtualClock {

@@ -1,6 +1,6 @@
 /** Counts what makes the picture of a chart hard to follow. */
-import type { Box, LaidOutChart, Point } from '../../src/statechart/laid-out.ts';
-import { runsWidth, styles } from '../../src/statechart/text.ts';
+import type { Box, LaidOutChart, Point } from '../../src/web/statechart/laid-out.ts';
+import { runsWidth, styles } from '../../src/web/statechart/text.ts';
 
 export interface Tangles {
   /** The places where two lines cross. Lines that join on their way to one label do not count. */

@@ -1,7 +1,7 @@
 /** Channels between Runnel and LDK that end as both agree, whatever either thinks of fees and whatever pends. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FLOOR_FEERATE_PER_KW } from '../../protocols/feerate.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { closingChannel, negotiate } from '../harness/channel/closing-negotiation.ts';
 import { closingPeers } from '../harness/channel/closing-peers.ts';
 import { chainKind } from '../harness/cluster/programs.ts';

@@ -5,9 +5,9 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { sumOf } from '../../protocols/units.ts';
-import type { Output } from '../../src/api/client.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { forEachLimited } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { forEachLimited } from '../../src/devnet/cluster/wait.ts';
+import type { Output } from '../../src/sdk/client/client.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { CoreLightning } from '../harness/foreign/core-lightning.ts';
 import { foreignPaysInvoice } from '../harness/foreign/foreign-payments.ts';

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { parseScid } from '../../protocols/gossip/short-channel-id.ts';
 import { decodeInvoice } from '../../protocols/invoice/decode.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { ForeignWorld, type RunnelChannel } from '../harness/foreign/foreign-world.ts';
 import type { Lnd } from '../harness/foreign/lnd.ts';

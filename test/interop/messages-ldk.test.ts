@@ -9,10 +9,10 @@ import { readAddress, writeAddress } from '../../protocols/mail/address.ts';
 import { encodeLetter, LETTER_TYPE, readLetter, RECEIPT_TYPE } from '../../protocols/mail/letter.ts';
 import { blindedPath } from '../../protocols/onion/blinded-path.ts';
 import { decode, encode } from '../../protocols/wire/codec.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { programPath } from '../../src/cluster/programs.ts';
-import { TRUNK_SAT } from '../../src/cluster/topology.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
+import { TRUNK_SAT } from '../../src/devnet/cluster/topology.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';
 import { Interop } from '../harness/ldk/nodes.ts';
 

@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import type { CoreLightning } from '../harness/foreign/core-lightning.ts';
 import { coreLightningOffers, eclairOffers, type ForeignOffers } from '../harness/foreign/foreign-offers.ts';

@@ -3,9 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { formatScid } from '../../protocols/gossip/short-channel-id.ts';
-import { fundWallets } from '../../src/cluster/funding.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import { fundWallets } from '../../src/devnet/cluster/funding.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';
 import { Interop, lightningAddress } from '../harness/ldk/nodes.ts';
 

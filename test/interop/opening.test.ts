@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { coreLightningOpenings, eclairOpenings, lndOpenings, type Kind } from '../harness/foreign/foreign-openings.ts';
 import { foreignPays, foreignPaysInvoice, runnelPays } from '../harness/foreign/foreign-payments.ts';

@@ -3,8 +3,8 @@
  * fees, an agreed end.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { chainKind } from '../harness/cluster/programs.ts';
 import type { LdkChannel } from '../harness/ldk/channels.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';

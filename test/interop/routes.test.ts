@@ -4,8 +4,8 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseScid } from '../../protocols/gossip/short-channel-id.ts';
-import type { NodeProcess } from '../../src/cluster/node-process.ts';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';
 import { Interop } from '../harness/ldk/nodes.ts';
 

@@ -1,6 +1,6 @@
 /** Peer storage and quiescence with the nodes of other implementations. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { waitUntil } from '../../src/cluster/wait.ts';
+import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { CoreLightning } from '../harness/foreign/core-lightning.ts';
 import { begin, commitmentDues, finish, intoBlock, type Started } from '../harness/foreign/foreign-endings.ts';

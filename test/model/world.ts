@@ -6,7 +6,7 @@ import { channelReserve, defaultPolicy, type ChannelPolicy } from '../../machine
 import { openerCost } from '../../machines/commitment/fees.ts';
 import type { HtlcRemoval } from '../../machines/htlc/htlc.machine.ts';
 import { decodeMessage } from '../../protocols/wire/messages.ts';
-import { signedClosing } from '../../src/runtime/channel-wire.ts';
+import { signedClosing } from '../../src/lightning/channels/channel-wire.ts';
 import {
   addHtlc,
   ChannelPair,

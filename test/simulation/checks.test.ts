@@ -2,13 +2,13 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { encodeMessage } from '../../protocols/wire/messages.ts';
-import { scenarioOf } from '../../src/testing/scenarios/load.ts';
-import { planOf } from '../../src/testing/scenarios/plan.ts';
-import { play } from '../../src/testing/scenarios/play.ts';
-import type { ScenarioInput } from '../../src/testing/scenarios/scenario.ts';
-import type { Stage } from '../../src/testing/scenarios/step.ts';
-import type { MeshChain } from '../../src/testing/simulated/chain.ts';
-import { Conduct } from '../../src/testing/simulated/conduct.ts';
+import { scenarioOf } from '../../src/devnet/testing/scenarios/load.ts';
+import { planOf } from '../../src/devnet/testing/scenarios/plan.ts';
+import { play } from '../../src/devnet/testing/scenarios/play.ts';
+import type { ScenarioInput } from '../../src/devnet/testing/scenarios/scenario.ts';
+import type { Stage } from '../../src/devnet/testing/scenarios/step.ts';
+import type { MeshChain } from '../../src/devnet/testing/simulated/chain.ts';
+import { Conduct } from '../../src/devnet/testing/simulated/conduct.ts';
 
 const TIMEOUT_MS = 5 * 60_000;
 const PEER = '02'.padEnd(66, 'b');

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runCommandLine } from '../../src/cli/main.ts';
+import { playLife } from '../../src/devnet/testing/hostile/life.ts';
+import { FeeMarket } from '../../src/devnet/testing/hostile/market.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { FeeReserve } from '../../src/node/fees/fee-reserve.ts';
-import { playLife } from '../../src/testing/hostile/life.ts';
-import { FeeMarket } from '../../src/testing/hostile/market.ts';
-import { Seeded } from '../../src/testing/seeded.ts';
 import { effort } from '../harness/effort.ts';
 
 const LIVES = effort('RUNNEL_HOSTILE_LIVES', { quick: 12, thorough: 500 });

@@ -1,9 +1,9 @@
 /** Tests whole nodes on virtual time over links that are slow, muted or cut. */
 import { describe, expect, it } from 'vitest';
-import { faultsOf, journalHashes } from '../../src/testing/simulated/invariants.ts';
-import { paymentsOf } from '../../src/testing/simulated/invariants/payments.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../src/testing/simulated/node.ts';
+import { faultsOf, journalHashes } from '../../src/devnet/testing/simulated/invariants.ts';
+import { paymentsOf } from '../../src/devnet/testing/simulated/invariants/payments.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 
 const MINUTE_MS = 60_000;
 const TIMEOUT_MS = 120_000;

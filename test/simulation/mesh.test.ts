@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { faultsOf, journalFaults, journalHashes } from '../../src/testing/simulated/invariants.ts';
-import { paymentsOf } from '../../src/testing/simulated/invariants/payments.ts';
-import type { Mesh } from '../../src/testing/simulated/mesh.ts';
+import { faultsOf, journalFaults, journalHashes } from '../../src/devnet/testing/simulated/invariants.ts';
+import { paymentsOf } from '../../src/devnet/testing/simulated/invariants/payments.ts';
+import type { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { effort } from '../harness/effort.ts';
 import { play } from './scenario.ts';
 

@@ -1,7 +1,7 @@
 /** Tests what other nodes hear of a node after it has started again. */
 import { expect, it, onTestFinished } from 'vitest';
 import { decodeAlias } from '../../protocols/gossip/node-announcement.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 
 const MINUTE_MS = 60_000;
 const WEEK_MS = 7 * 24 * 60 * MINUTE_MS;

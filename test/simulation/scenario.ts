@@ -1,6 +1,6 @@
-import type { Seeded } from '../../src/testing/seeded.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../src/testing/simulated/node.ts';
+import type { Seeded } from '../../src/devnet/testing/seeded.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 
 const NAMES = ['alice', 'bob', 'carol', 'dave', 'erin'];
 /** HTLCs that are out must not come near their expiry: what then happens on chain is another simulation's. */

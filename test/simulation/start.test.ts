@@ -1,8 +1,8 @@
 /** Tests the work that nodes are spared: migrations at their start, and the depths of blocks that come together. */
 import { expect, it, onTestFinished } from 'vitest';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../machines/channel/deadlines.ts';
-import { imageOf } from '../../src/storage/database-image.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
+import { imageOf } from '../../src/adapters/sqlite/database-image.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 
 async function twoNodes(): Promise<Mesh> {
   const mesh = await Mesh.create({ seed: 'start', nodes: ['alice', 'bob'], policyOf: () => ({ minimumDepth: 3 }) });

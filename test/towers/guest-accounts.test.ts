@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { towerApi } from '../../src/daemon/tower-api.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
-import { GRACE_BLOCKS } from '../../src/tower/guests/accounts.ts';
-import type { GuestOffer } from '../../src/tower/guests/guest-door.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+import { GRACE_BLOCKS } from '../../src/services/watchtower/server/guests/accounts.ts';
+import type { GuestOffer } from '../../src/services/watchtower/server/guests/guest-door.ts';
 import { Guarded } from '../harness/towers/guarded.ts';
 import { MeshTower } from '../harness/towers/mesh-tower.ts';
 import { randomStates, ScriptedGuest } from '../harness/towers/scripted-guest.ts';

@@ -2,11 +2,11 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { LndMessage } from '../../protocols/watchtower/lnd-messages.ts';
 import { encodeOwnMessage } from '../../protocols/watchtower/own-messages.ts';
 import type { TowerAddress } from '../../protocols/watchtower/tower-address.ts';
-import { Mesh } from '../../src/testing/simulated/mesh.ts';
-import { MAX_SESSIONS } from '../../src/tower/guests/accounts.ts';
-import { BLOBS_ERASED_AT_ONCE } from '../../src/tower/guests/blob-eraser.ts';
-import { GUEST_SILENCE_MS, MAX_PIPELINED } from '../../src/tower/guests/guest-connection.ts';
-import { MAX_GUEST_CONNECTIONS } from '../../src/tower/guests/guest-door.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+import { MAX_SESSIONS } from '../../src/services/watchtower/server/guests/accounts.ts';
+import { BLOBS_ERASED_AT_ONCE } from '../../src/services/watchtower/server/guests/blob-eraser.ts';
+import { GUEST_SILENCE_MS, MAX_PIPELINED } from '../../src/services/watchtower/server/guests/guest-connection.ts';
+import { MAX_GUEST_CONNECTIONS } from '../../src/services/watchtower/server/guests/guest-door.ts';
 import { REGTEST_CHAIN_HASH } from '../harness/channel/pair.ts';
 import { MeshTower } from '../harness/towers/mesh-tower.ts';
 import {

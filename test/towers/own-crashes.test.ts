@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { MeshProgram } from '../../src/testing/simulated/program.ts';
+import type { MeshProgram } from '../../src/devnet/testing/simulated/program.ts';
 import { isThorough } from '../harness/effort.ts';
 import { channelOf, mine, quiet } from '../harness/endings/endings.ts';
 import { Guarded, stolenSat } from '../harness/towers/guarded.ts';

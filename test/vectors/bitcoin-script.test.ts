@@ -1,8 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
-import { CONSENSUS_FLAGS, STANDARD_FLAGS, ScriptFlag } from '../../src/chain/embedded/script/flags.ts';
-import { verifyScript } from '../../src/chain/embedded/script/verify.ts';
+import { verifyScript } from '../../src/adapters/bitcore/verify.ts';
+import { CONSENSUS_FLAGS, STANDARD_FLAGS, ScriptFlag } from '../../src/bitcoin/script/flags.ts';
 import { parseAsm, parseFlags, readVectors } from './bitcoin-vectors.ts';
 
 interface ScriptVector {

@@ -2,9 +2,9 @@ import { Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { displayHash } from '../../protocols/hex.ts';
-import { checkTransaction, decodeTransaction, outpointKey } from '../../src/chain/embedded/consensus/transaction.ts';
-import { signatureHash } from '../../src/chain/embedded/script/sighash.ts';
-import { verifyScript } from '../../src/chain/embedded/script/verify.ts';
+import { verifyScript } from '../../src/adapters/bitcore/verify.ts';
+import { signatureHash } from '../../src/bitcoin/script/sighash.ts';
+import { checkTransaction, decodeTransaction, outpointKey } from '../../src/devnet/regtest/consensus/transaction.ts';
 import { parseAsm, parseFlags, readVectors } from './bitcoin-vectors.ts';
 
 type Prevout = [txid: string, index: number, scriptPubKey: string, amountSat?: number];

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { opcodes } from 'bitcoinjs-lib';
 import { concat, fromString } from 'uint8arrays';
-import { ScriptFlag } from '../../src/chain/embedded/script/flags.ts';
+import { ScriptFlag } from '../../src/bitcoin/script/flags.ts';
 
 /** The rows of one of Bitcoin Core's vector files that are not comments. */
 export function readVectors(name: string): unknown[][] {

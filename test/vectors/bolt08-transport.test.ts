@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { NoiseError } from '../../protocols/noise/errors.ts';
 import { answer, initiate, type SessionKeys, type StaticKey } from '../../protocols/noise/handshake.ts';
-import { SessionCodec } from '../../src/network/lightning/session-codec.ts';
+import { SessionCodec } from '../../src/adapters/bolt8/session-codec.ts';
 import vectors from './data/bolt08-transport.json' with { type: 'json' };
 
 /** BOLT 8, "Appendix A: Transport Test Vectors": what goes in and comes out, in order. */

@@ -1,6 +1,6 @@
 import type { Msat } from '../../../protocols/units.ts';
-import { ApiError, ConnectionError, type Calls, type Output } from '../../../src/api/client.ts';
-import type { NodeProcess } from '../../../src/cluster/node-process.ts';
+import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
+import { ApiError, ConnectionError, type Calls, type Output } from '../../../src/sdk/client/client.ts';
 import type { Load, Outcome, Until } from './load.ts';
 
 /** Drives the first or last node of a line, and keeps its books from the answers alone. */

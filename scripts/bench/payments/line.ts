@@ -1,5 +1,5 @@
-import type { NodeProcess } from '../../../src/cluster/node-process.ts';
-import { patienceMs, waitUntil } from '../../../src/cluster/wait.ts';
+import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
+import { patienceMs, waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import type { LineEnd } from './line-end.ts';
 import { joinOutcomes, KEPT_MSAT, MAX_HOP_FEE_MSAT, SMALL, type Load, type Outcome, type Until } from './load.ts';
 import { joinUsages, meter, usageOf, type Usage } from './usage.ts';

@@ -1,7 +1,7 @@
-import { choosePorts, startCluster, type Cluster } from '../../../src/cluster/cluster.ts';
-import { openChannels, waitForChannels, waitForGossip } from '../../../src/cluster/open-channels.ts';
-import { ProcessGroup } from '../../../src/cluster/process.ts';
-import { StateFolder } from '../../../src/cluster/state.ts';
+import { choosePorts, startCluster, type Cluster } from '../../../src/devnet/cluster/cluster.ts';
+import { openChannels, waitForChannels, waitForGossip } from '../../../src/devnet/cluster/open-channels.ts';
+import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
+import { StateFolder } from '../../../src/devnet/cluster/state.ts';
 import { LineEnd } from './line-end.ts';
 import { Line } from './line.ts';
 import { CAPACITY_SAT } from './load.ts';

@@ -11,11 +11,11 @@ import {
   type OwnMessage,
 } from '../../../protocols/watchtower/own-messages.ts';
 import type { TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
-import { CHAIN_HASHES } from '../../../src/chain/chain-hashes.ts';
-import { TcpTowerTransport } from '../../../src/network/towers/tcp-transport.ts';
-import type { TowerConnection } from '../../../src/network/towers/transport.ts';
-import { systemClock } from '../../../src/runtime/clock.ts';
-import { PAYOUT } from '../../../src/sweep/worth.ts';
+import { TcpTowerTransport } from '../../../src/adapters/tcp/tower-transport.ts';
+import { CHAIN_HASHES } from '../../../src/bitcoin/chain/chain-hashes.ts';
+import { PAYOUT } from '../../../src/bitcoin/sweep/worth.ts';
+import { systemClock } from '../../../src/common/runtime/clock.ts';
+import type { TowerConnection } from '../../../src/lightning/network/tower-transport.ts';
 
 export const CHANNELS = 5;
 /** Each channel begins after a million updates, and has this many more in each batch. */

@@ -1,10 +1,10 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeProcess } from '../../../src/cluster/node-process.ts';
-import type { TowerProcess } from '../../../src/cluster/tower-process.ts';
+import { readTowerAddress } from '../../../src/common/input/tower-address.ts';
 import { TOWER_DATABASE_FILE } from '../../../src/daemon/data-files.ts';
-import { readTowerAddress } from '../../../src/input/tower-address.ts';
+import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
+import type { TowerProcess } from '../../../src/devnet/cluster/tower-process.ts';
 import { countArgument } from '../arguments.ts';
 import { percentile, table } from '../figures.ts';
 import { joinRuns, type Line, type Run } from '../payments/line.ts';

@@ -1,7 +1,7 @@
 /** The node's books for a period. `runnel audit report` shows them. */
 import { z } from 'zod';
 import type { Msat } from '../../../protocols/units.ts';
-import { entryKinds } from '../../books/entry.ts';
+import { entryKinds } from '../../services/accounting/entry.ts';
 import { blockHeight, count, hash32, nodeId, shortChannelId, since, unixMs, until, type Unit } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { methodForPrograms } from '../method.ts';

@@ -1,7 +1,7 @@
 /** Methods that send and receive mail: bytes between people or apps, in onion messages. */
 import { z } from 'zod';
 import { DEFAULT_TOPIC, TOPIC } from '../../../protocols/mail/letter.ts';
-import { pastedId, pastedWord } from '../../input/clean.ts';
+import { pastedId, pastedWord } from '../../common/input/clean.ts';
 import { count, hex, integer, nodeId, payeeRule, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';

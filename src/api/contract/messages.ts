@@ -1,6 +1,6 @@
 /** Methods that sign texts with the node's key, and check such signatures. */
 import { z } from 'zod';
-import { pastedId } from '../../input/clean.ts';
+import { pastedId } from '../../common/input/clean.ts';
 import { nodeId } from '../fields.ts';
 import { method } from '../method.ts';
 

@@ -1,6 +1,6 @@
 /** Sends and lists probes: HTLCs that test whether a payment would arrive, without paying. */
 import { z } from 'zod';
-import { invoiceIn } from '../../input/invoice-text.ts';
+import { invoiceIn } from '../../common/input/invoice-text.ts';
 import {
   blockHeight,
   bolt11,

@@ -1,6 +1,6 @@
 /** Custom records: what a payer sends to the payee beside the money of a spontaneous payment. */
 import { z } from 'zod';
-import { pastedWord } from '../../input/clean.ts';
+import { pastedWord } from '../../common/input/clean.ts';
 import { hex, u64 } from '../fields.ts';
 
 const error = 'expected <type>=<value in hex>, such as 7629169=7b7d';

@@ -1,6 +1,6 @@
 /** Methods that make, list and revoke tokens with limits. */
 import { z } from 'zod';
-import { periodsMs, type Period } from '../../payments/budget.ts';
+import { periodsMs, type Period } from '../../lightning/payments/budget.ts';
 import { count, hash32, integer, msat, sat, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';

@@ -1,6 +1,6 @@
 /** Writes the books as CSV. Each file is one table without totals, so that a spreadsheet can add up its columns. */
 import type { Msat } from '../../../protocols/units.ts';
-import { timeInZone } from '../../local-time.ts';
+import { timeInZone } from '../../common/local-time.ts';
 import { CSV_START, csvLine, type CsvCell } from '../csv/csv.ts';
 import type { Grouping } from './options.ts';
 import type { ZonedPeriod } from './period.ts';

@@ -1,9 +1,9 @@
 /** Writes the books as one page of HTML, which has no script and loads nothing. */
 import type { Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../amounts.ts';
-import { timeInZone } from '../../local-time.ts';
-import { escapeMarkup } from '../../markup.ts';
-import { cut, harmless } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { timeInZone } from '../../common/local-time.ts';
+import { escapeMarkup } from '../../common/markup.ts';
+import { cut, harmless } from '../../common/text.ts';
 import { PAGE_STYLE } from './page-style.ts';
 import type { ZonedPeriod } from './period.ts';
 import { accountName, headOf, kinds, notesOf, partyName, tablesOf, verdictOf } from './tables.ts';

@@ -1,7 +1,7 @@
 /** Reads the period of the books and its time zone from the command line. */
 import type { TimeEdge } from '../../api/fields.ts';
-import { pastedWord } from '../../input/clean.ts';
-import { timeInZone } from '../../local-time.ts';
+import { pastedWord } from '../../common/input/clean.ts';
+import { timeInZone } from '../../common/local-time.ts';
 import { parseTimeMs } from '../times.ts';
 import { UsageError } from '../verbs.ts';
 import { BOOKS_EXAMPLE, DATE_FORMS } from './options.ts';

@@ -1,13 +1,13 @@
 /** `runnel audit report` without a file asks the node for its books, and shows them. */
 import { z } from 'zod';
-import { createClient, type Client, type Input } from '../../api/client.ts';
 import { contract } from '../../api/contract.ts';
-import { timeInZone } from '../../local-time.ts';
+import { timeInZone } from '../../common/local-time.ts';
+import { harmless, json } from '../../common/text.ts';
+import { createClient, type Client, type Input } from '../../sdk/client/client.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { writeNamedFile } from '../files.ts';
 import { createProgress, showing, type Progress } from '../follow.ts';
 import type { LocalVerb } from '../local/local-verbs.ts';
-import { harmless, json } from '../text.ts';
 import { UsageError } from '../verbs.ts';
 import { entriesCsv, sumsCsv } from './csv.ts';
 import { BOOKS_EXAMPLE, type Grouping } from './options.ts';

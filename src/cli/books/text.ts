@@ -1,6 +1,6 @@
 /** Shows the sums of the books in a terminal. */
-import { formatMsat } from '../../amounts.ts';
-import { list, paragraph, section, table } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { list, paragraph, section, table } from '../../common/text.ts';
 import type { ZonedPeriod } from './period.ts';
 import { headOf, notesOf, tablesOf, verdictOf, type BookCell, type BookTable, type Summary } from './tables.ts';
 

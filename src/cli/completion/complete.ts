@@ -1,7 +1,7 @@
 /** Finds the words that may follow on a command line, for the scripts of `runnel completion`. */
 import type { Command, Option } from 'commander';
 import { rights } from '../../api/rights.ts';
-import { harmless } from '../text.ts';
+import { harmless } from '../../common/text.ts';
 
 /** A word, and what it means. */
 export type Suggestion = readonly [word: string, meaning: string];

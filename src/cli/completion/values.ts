@@ -1,5 +1,5 @@
 /** Looks up channels, peers, payments and transactions at the running node, to complete command lines with them. */
-import { createClient, findApi, type Client } from '../../api/client.ts';
+import { createClient, findApi, type Client } from '../../sdk/client/client.ts';
 import type { Suggestion } from './complete.ts';
 
 /** Somebody who pressed Tab waits for this long at most. */
@@ -62,8 +62,8 @@ const values: Readonly<Record<string, Values>> = {
 
 /** Returns nothing unless one cluster runs, or RUNNEL_CLUSTER names one. */
 async function clusterNodes(): Promise<readonly Suggestion[]> {
-  const { ControlClient } = await import('../../cluster/control/client.ts');
-  const { findCluster } = await import('../../cluster/control/registry.ts');
+  const { ControlClient } = await import('../../devnet/cluster/control/client.ts');
+  const { findCluster } = await import('../../devnet/cluster/control/registry.ts');
   try {
     const cluster = new ControlClient(findCluster(process.env.RUNNEL_CLUSTER || undefined));
     return (await cluster.mesh(AbortSignal.timeout(PATIENCE_MS))).nodes.map(({ name, state }) => [name, state]);

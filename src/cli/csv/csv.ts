@@ -1,5 +1,5 @@
 /** Writes CSV (RFC 4180) that spreadsheets open as it is. */
-import { harmless } from '../text.ts';
+import { harmless } from '../../common/text.ts';
 
 /** An absent value gives an empty cell. */
 export type CsvCell = string | number | bigint | undefined;

@@ -1,5 +1,5 @@
 /** Prints whole lists as CSV, for bookkeeping. */
-import type { Client, Input } from '../../api/client.ts';
+import type { Client, Input } from '../../sdk/client/client.ts';
 import type { Progress } from '../follow.ts';
 import { CSV_START, csvLine } from './csv.ts';
 import { tables, type Table } from './tables.ts';

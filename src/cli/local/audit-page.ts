@@ -3,11 +3,11 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { Argument, Option } from 'commander';
-import type { PageContent } from '../../viewer/page.ts';
-import { openInBrowser } from '../browser.ts';
+import { openInBrowser } from '../../adapters/process/browser.ts';
+import { json } from '../../common/text.ts';
+import type { PageContent } from '../../web/viewer/page.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { writeNamedFile } from '../files.ts';
-import { json } from '../text.ts';
 import { verifier } from './audit.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
@@ -53,8 +53,8 @@ export const auditReportVerb: LocalVerb = {
   ],
   async run({ args, options, json: asJson, surroundings }) {
     const [{ judgeFiles }, { headlineOfAll, isFaultless }, { renderJudgement }] = await Promise.all([
-      import('../../audit/judge-files.ts'),
-      import('../../audit/report-words.ts'),
+      import('../../services/audit/judge-files.ts'),
+      import('../../services/audit/report-words.ts'),
       import('../render/audit.ts'),
     ]);
     const verify = await verifier(surroundings, asJson);
@@ -84,9 +84,9 @@ type NamedFile = PageContent['files'][number] & { readonly path: string };
 /** Throws `NotDoneError` if a file cannot be read, or if the files are too much for a page. */
 async function filesAt(args: readonly (string | undefined)[]): Promise<NamedFile[]> {
   const [{ readAll }, { readAudit }, { AuditError }] = await Promise.all([
-    import('../../viewer/limits.ts'),
-    import('../../audit/audit-file.ts'),
-    import('../../audit/errors.ts'),
+    import('../../web/viewer/limits.ts'),
+    import('../../adapters/files/audit-file.ts'),
+    import('../../services/audit/errors.ts'),
   ]);
   const paths = args.filter((path) => path !== undefined);
   try {
@@ -98,6 +98,6 @@ async function filesAt(args: readonly (string | undefined)[]): Promise<NamedFile
 }
 
 async function pageOf(files: PageContent['files'], summary: string): Promise<string> {
-  const { viewerPage } = await import('../../viewer/page.ts');
+  const { viewerPage } = await import('../../web/viewer/page.ts');
   return viewerPage({ files, summary });
 }

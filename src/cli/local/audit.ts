@@ -1,12 +1,12 @@
 /** `runnel audit verify` and `runnel audit compare` check exported channels without a node. */
 import { Argument } from 'commander';
-import type { AuditReport } from '../../audit/report.ts';
-import type { StreamProof } from '../../audit/stream-proof.ts';
-import type { VerifyOptions } from '../../audit/verify.ts';
+import { json } from '../../common/text.ts';
+import type { AuditReport } from '../../services/audit/report.ts';
+import type { StreamProof } from '../../services/audit/stream-proof.ts';
+import type { VerifyOptions } from '../../services/audit/verify.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { createProgress } from '../follow.ts';
 import type { Surroundings } from '../main.ts';
-import { json } from '../text.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
@@ -54,7 +54,7 @@ export const auditCompareVerb: LocalVerb = {
     if (one === undefined || other === undefined)
       throw new UsageError('expected the names of two files', compareExample);
     const [{ compareAudits }, { renderCompare }] = await Promise.all([
-      import('../../audit/compare.ts'),
+      import('../../services/audit/compare.ts'),
       import('../render/audit.ts'),
     ]);
     const verify = await verifier(surroundings, asJson);
@@ -72,10 +72,10 @@ export const auditCompareVerb: LocalVerb = {
 /** Checks the proof of a stream channel. Returns undefined if the file is none, also if it cannot be read. */
 async function streamProofIn(file: string): Promise<StreamProof | undefined> {
   const [{ MAX_PROOF_BYTES, verifyStreamProof }, { AuditError }, { readTextFile }, { InputError }] = await Promise.all([
-    import('../../audit/stream-proof.ts'),
-    import('../../audit/errors.ts'),
-    import('../../input/read-file.ts'),
-    import('../../input/errors.ts'),
+    import('../../services/audit/stream-proof.ts'),
+    import('../../services/audit/errors.ts'),
+    import('../../adapters/files/read-file.ts'),
+    import('../../common/input/errors.ts'),
   ]);
   try {
     return verifyStreamProof(readTextFile(file, MAX_PROOF_BYTES));
@@ -92,8 +92,8 @@ type Verify = (file: string, options: VerifyOptions) => AuditReport;
 /** Verifies with progress on a terminal. Throws `NotDoneError` if the file is not an exported channel. */
 export async function verifier({ terminal }: Surroundings, asJson: boolean): Promise<Verify> {
   const [{ verifyAudit }, { AuditError }] = await Promise.all([
-    import('../../audit/audit-file.ts'),
-    import('../../audit/errors.ts'),
+    import('../../adapters/files/audit-file.ts'),
+    import('../../services/audit/errors.ts'),
   ]);
   const progress = createProgress(asJson ? undefined : terminal);
   return (file, options) => {

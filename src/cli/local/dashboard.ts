@@ -1,7 +1,7 @@
 /** `runnel dashboard` shows the link that opens the node's dashboard, and opens it in a browser. */
 import { Option } from 'commander';
-import { openPage } from '../browser.ts';
-import { json } from '../text.ts';
+import { openPage } from '../../adapters/process/browser.ts';
+import { json } from '../../common/text.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 /** A browser knows nothing of the fingerprint with which the command line has just checked the node. */
@@ -19,7 +19,7 @@ export const dashboardVerb: LocalVerb = {
   args: [],
   options: [new Option('--open', 'Also open the dashboard in the browser')],
   async run({ options, json: asJson, dataDir, findNode, surroundings }) {
-    const { ApiError, createClient } = await import('../../api/client.ts');
+    const { ApiError, createClient } = await import('../../sdk/client/client.ts');
     const api = await findNode();
     await createClient(api)
       .getinfo({})

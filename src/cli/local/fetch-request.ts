@@ -1,7 +1,7 @@
 /** Reads the address and the options of `runnel fetch`. */
 import { readFileSync } from 'node:fs';
-import { pastedWord } from '../../input/clean.ts';
-import { harmless } from '../text.ts';
+import { pastedWord } from '../../common/input/clean.ts';
+import { harmless } from '../../common/text.ts';
 import { UsageError } from '../verbs.ts';
 
 export const example = 'runnel fetch https://api.example/quote --max-sat 10';

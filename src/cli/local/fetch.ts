@@ -1,13 +1,13 @@
 import { Argument, Option } from 'commander';
 import { MAX_MSAT, toSatCeil, type Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../amounts.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { readAmountMsat } from '../../common/input/amounts.ts';
+import { harmless, json } from '../../common/text.ts';
 /** `runnel fetch` gets a URL, and pays for it if that is needed. */
-import { isWithoutTls } from '../../api/transport.ts';
-import { readAmountMsat } from '../../input/amounts.ts';
-import type { PaidResponse, PayError, Payer, Payment } from '../../pay/payer.ts';
+import { isWithoutTls } from '../../sdk/client/transport.ts';
+import type { PaidResponse, PayError, Payer, Payment } from '../../sdk/pay/payer.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
-import { harmless, json } from '../text.ts';
 import { example, requestOf, urlOf, type RequestOptions } from './fetch-request.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
@@ -39,8 +39,8 @@ export const fetchVerb: LocalVerb = {
     const url = urlOf(place);
     const init = requestOf(rest);
     const [{ payer, PayError }, { createClient }] = await Promise.all([
-      import('../../pay/payer.ts'),
-      import('../../api/client.ts'),
+      import('../../sdk/pay/payer.ts'),
+      import('../../sdk/client/client.ts'),
     ]);
     const node = createClient(await findNode());
     const payerFor = (perRequestMsat: Msat): Payer =>

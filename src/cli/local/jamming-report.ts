@@ -1,10 +1,10 @@
+import { json } from '../../common/text.ts';
 /** `runnel simulate --jamming` prints what held HTLCs cost one node of a scenario. */
-import { compareJamming } from '../../testing/jamming/compare.ts';
-import { renderReport, type ReportTerms } from '../../testing/jamming/report.ts';
-import { loadScenario } from '../../testing/scenarios/load.ts';
-import { asJson } from '../../topology/topology.ts';
+import { compareJamming } from '../../devnet/testing/jamming/compare.ts';
+import { renderReport, type ReportTerms } from '../../devnet/testing/jamming/report.ts';
+import { loadScenario } from '../../devnet/testing/scenarios/load.ts';
+import { asJson } from '../../devnet/topology/topology.ts';
 import type { createProgress } from '../follow.ts';
-import { json } from '../text.ts';
 
 export async function jammingReport(
   name: string,

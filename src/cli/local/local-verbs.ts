@@ -1,6 +1,6 @@
 /** The CLI's verbs that are not methods of the API: they run in the CLI itself. */
 import { Argument, Command, Option } from 'commander';
-import type { ClientOptions } from '../../api/client.ts';
+import type { ClientOptions } from '../../sdk/client/client.ts';
 import { completionVerb } from '../completion/completion.ts';
 import type { Surroundings } from '../main.ts';
 import type { Verb } from '../verbs.ts';

@@ -3,11 +3,11 @@ import { randomBytes } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Option } from 'commander';
-import type { Passphrase } from '../../config/passphrase.ts';
-import { shellWord } from '../../input/shell.ts';
+import { shellWord } from '../../adapters/process/shell.ts';
+import { json } from '../../common/text.ts';
+import type { Passphrase } from '../../daemon/config/passphrase.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
-import { json } from '../text.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalCall, LocalVerb } from './local-verbs.ts';
 
@@ -31,9 +31,9 @@ export const passphraseVerb: LocalVerb = {
   ],
   async run({ options, json: asJson, dataDir, surroundings }) {
     const [{ changePassphrase, seedFileState }, { readSeed }, { lockDataFolder }] = await Promise.all([
-      import('../../keys/seed-file.ts'),
-      import('../../keys/open-seed.ts'),
-      import('../../storage/lock.ts'),
+      import('../../adapters/files/seed-file.ts'),
+      import('../../adapters/files/open-seed.ts'),
+      import('../../adapters/files/lock.ts'),
     ]);
     const state = seedFileState(dataDir);
     if (state === 'absent') {
@@ -87,8 +87,8 @@ async function readGiven(
   { environment, err }: Pick<Surroundings, 'environment' | 'err'>,
 ): Promise<{ readonly present: Passphrase; readonly next: string | undefined }> {
   const [{ ConfigError, loadConfig }, { readPassphrase }] = await Promise.all([
-    import('../../config/config.ts'),
-    import('../../config/passphrase.ts'),
+    import('../../daemon/config/config.ts'),
+    import('../../daemon/config/passphrase.ts'),
   ]);
   const { passphraseFile, newPassphraseFile } = options as Readonly<Record<string, string | undefined>>;
   const flags: Record<string, string> = passphraseFile === undefined ? {} : { passphrase_file: passphraseFile };

@@ -1,9 +1,9 @@
 /** The verbs of `runnel` that start something: a node, a cluster or a chain. Each takes over the process. */
 import type { Command, Option } from 'commander';
-import { createChainCommand } from '../../chain/embedded/command.ts';
-import { createClusterCommand, optionsOf } from '../../cluster/options.ts';
-import { addClusterVerbs, refuseUnknownVerb } from '../../cluster/verbs/verbs.ts';
-import { createDemoVerbs } from '../../demo/demo-verbs.ts';
+import { createClusterCommand, optionsOf } from '../../devnet/cluster/options.ts';
+import { addClusterVerbs, refuseUnknownVerb } from '../../devnet/cluster/verbs/verbs.ts';
+import { createDemoVerbs } from '../../devnet/demo/demo-verbs.ts';
+import { createChainCommand } from '../../devnet/regtest/command.ts';
 import { textBelow } from '../help.ts';
 import type { Surroundings } from '../main.ts';
 import { createDaemonCommand, flagsOf } from '../runneld-flags.ts';
@@ -18,7 +18,7 @@ export function createProgramVerbs(surroundings: Pick<Surroundings, 'environment
     process.exit(await runDaemonProgram(() => flagsOf(daemon)));
   });
   const cluster = createClusterCommand('runnel cluster').action(async () => {
-    const { runClusterProgram } = await import('../../cluster/program.ts');
+    const { runClusterProgram } = await import('../../devnet/cluster/program.ts');
     process.exit(await runClusterProgram(optionsOf(cluster)));
   });
   addClusterVerbs(cluster, surroundings);

@@ -4,13 +4,13 @@ import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import { Option } from 'commander';
 import { fromHostPort, toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
-import { readAmountMsat } from '../../input/amounts.ts';
-import { pastedWord } from '../../input/clean.ts';
-import { InputError } from '../../input/errors.ts';
-import type { PriceTable } from '../../paywall/proxy/price-table.ts';
+import { readAmountMsat } from '../../common/input/amounts.ts';
+import { pastedWord } from '../../common/input/clean.ts';
+import { InputError } from '../../common/input/errors.ts';
+import { harmless, json } from '../../common/text.ts';
+import type { PriceTable } from '../../sdk/paywall/proxy/price-table.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { endSignal } from '../signals.ts';
-import { harmless, json } from '../text.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
@@ -59,10 +59,10 @@ export const proxyVerb: LocalVerb = {
         ? undefined
         : flagged('--credit', () => readAmountMsat(credit, { unit: 'sat', isWholeSat: false }));
     const [{ paywall }, { PaidProxy }, { priceText }, { createClient }] = await Promise.all([
-      import('../../paywall/paywall.ts'),
-      import('../../paywall/proxy/proxy.ts'),
-      import('../../paywall/proxy/price-text.ts'),
-      import('../../api/client.ts'),
+      import('../../sdk/paywall/paywall.ts'),
+      import('../../sdk/paywall/proxy/proxy.ts'),
+      import('../../sdk/paywall/proxy/price-text.ts'),
+      import('../../sdk/client/client.ts'),
     ]);
     const node = await findNode();
     const { all, token } = await createClient(node).showtoken({});
@@ -152,8 +152,8 @@ function proxiesOf(given: Options['behindProxy']): number {
 /** No route is free by an oversight: the flag or the file must say what all others cost. */
 async function tableOf({ price, prices }: Options): Promise<PriceTable> {
   const [{ isForAll, PriceTable, readRules, ruleOf }, { readPrice }] = await Promise.all([
-    import('../../paywall/proxy/price-table.ts'),
-    import('../../paywall/proxy/price-text.ts'),
+    import('../../sdk/paywall/proxy/price-table.ts'),
+    import('../../sdk/paywall/proxy/price-text.ts'),
   ]);
   const rules = prices === undefined ? [] : await readRules(prices);
   if (rules.some(isForAll)) {

@@ -4,11 +4,11 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Option } from 'commander';
-import { programPath } from '../../cluster/programs.ts';
-import { dataDirectory } from '../../config/data-directory.ts';
-import { shellWord } from '../../input/shell.ts';
+import { shellWord } from '../../adapters/process/shell.ts';
+import { json } from '../../common/text.ts';
+import { dataDirectory } from '../../daemon/config/data-directory.ts';
+import { programPath } from '../../devnet/cluster/programs.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
-import { json } from '../text.ts';
 import type { LocalVerb } from './local-verbs.ts';
 import { systemdUnit, type SystemdService } from './systemd-unit.ts';
 
@@ -77,7 +77,7 @@ function install(file: string, unit: string, how: { readonly isForced: boolean; 
 
 /** Returns the commands that are still needed until systemd runs the node. */
 async function nextSteps({ dataDir, user }: SystemdService): Promise<string[]> {
-  const { lockHolder } = await import('../../storage/lock.ts');
+  const { lockHolder } = await import('../../adapters/files/lock.ts');
   const folder = shellWord(dataDir);
   const steps: string[] = [];
   if (user !== undefined && spawnSync('id', [user]).status !== 0) {

@@ -1,12 +1,12 @@
 /** `runnel simulate` plays a scenario of workload and faults on a mesh of its own. */
 import { availableParallelism } from 'node:os';
 import { Argument, Option } from 'commander';
-import { shellWord } from '../../input/shell.ts';
-import type { Outcome } from '../../testing/scenarios/play.ts';
+import { shellWord } from '../../adapters/process/shell.ts';
+import { json, table } from '../../common/text.ts';
+import type { Outcome } from '../../devnet/testing/scenarios/play.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { createProgress } from '../follow.ts';
 import type { Surroundings } from '../main.ts';
-import { json, table } from '../text.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
@@ -47,11 +47,11 @@ export const simulateVerb: LocalVerb = {
     }
     const settings = settingsOf(options);
     const { first, count, only, processes, isReplay } = settings;
-    const { loadScenario } = await import('../../testing/scenarios/load.ts');
-    const { planOf } = await import('../../testing/scenarios/plan.ts');
-    const { play } = await import('../../testing/scenarios/play.ts');
-    const searching = await import('../../testing/scenarios/search.ts');
-    const report = await import('../../testing/scenarios/report.ts');
+    const { loadScenario } = await import('../../devnet/testing/scenarios/load.ts');
+    const { planOf } = await import('../../devnet/testing/scenarios/plan.ts');
+    const { play } = await import('../../devnet/testing/scenarios/play.ts');
+    const searching = await import('../../devnet/testing/scenarios/search.ts');
+    const report = await import('../../devnet/testing/scenarios/report.ts');
     const scenario = await loadScenario(name);
     if (processes && scenario.world !== undefined)
       throw new UsageError(`${name} plays only in one process: leave out --processes`, example);
@@ -118,7 +118,7 @@ export const simulateVerb: LocalVerb = {
 };
 
 async function list(asJson: boolean, { out }: Surroundings): Promise<void> {
-  const { shippedScenarios } = await import('../../testing/scenarios/shipped.ts');
+  const { shippedScenarios } = await import('../../devnet/testing/scenarios/shipped.ts');
   const all = Object.entries(shippedScenarios).map(([name, { description = '' }]) => ({ name, description }));
   const rows = all.map(({ name, description }) => [name, description]);
   out(`${asJson ? json(all) : table(['NAME', 'SCENARIO'], rows, '')}\n`);

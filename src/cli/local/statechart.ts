@@ -1,9 +1,9 @@
 /** `runnel statechart` draws the node's state machines. */
 import { Argument, Option } from 'commander';
-import type { ChartFormat } from '../../statechart/drawn.ts';
-import { chartNames, chartTitles, type ChartName } from '../../statechart/names.ts';
+import { harmless, json, table } from '../../common/text.ts';
+import type { ChartFormat } from '../../web/statechart/drawn.ts';
+import { chartNames, chartTitles, type ChartName } from '../../web/statechart/names.ts';
 import { writeNamedFile } from '../files.ts';
-import { harmless, json, table } from '../text.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
@@ -41,7 +41,7 @@ export const statechartVerb: LocalVerb = {
     }
     if (!isChartName(name))
       throw new UsageError(`there is no statechart ${name}; expected one of ${chartNames.join(', ')}`, example);
-    const { drawn } = await import('../../statechart/drawn.ts');
+    const { drawn } = await import('../../web/statechart/drawn.ts');
     const content = await drawn(name, format);
     const text = asJson && format !== 'json' ? `${json({ name, format, content })}\n` : content;
     if (out === undefined) surroundings.out(text);

@@ -2,13 +2,13 @@
 import { Argument, Option } from 'commander';
 import { z } from 'zod';
 import { toSatFloor, type Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../amounts.ts';
-import type { Client, Output } from '../../api/client.ts';
-import { readAmountMsat } from '../../input/amounts.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { readAmountMsat } from '../../common/input/amounts.ts';
+import { json } from '../../common/text.ts';
+import type { Client, Output } from '../../sdk/client/client.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
 import { renderStreams } from '../render/streams.ts';
-import { json } from '../text.ts';
 import { feerateFromText, UsageError } from '../verbs.ts';
 import { urlOf } from './fetch-request.ts';
 import { noAnswer } from './fetch.ts';
@@ -46,7 +46,7 @@ export const streamOpenVerb: LocalVerb = {
     const feeratePerKw = options['feerate'] as number | undefined;
     const capacitySat = toSatFloor(readAmountMsat(amount, { unit: 'sat', isWholeSat: true }));
     const [{ createClient }, { spendingOnce }] = await Promise.all([
-      import('../../api/client.ts'),
+      import('../../sdk/client/client.ts'),
       import('../spend-once.ts'),
     ]);
     if (isNodeName(place)) {
@@ -58,7 +58,7 @@ export const streamOpenVerb: LocalVerb = {
       return print(stream, asJson, surroundings.out);
     }
     const url = urlOf(place);
-    const { fundingFor } = await import('../../pay/stream/funding.ts');
+    const { fundingFor } = await import('../../sdk/pay/stream/funding.ts');
     const { terms } = await offerAt(url);
     if (capacitySat < BigInt(terms.minCapacitySat)) {
       throw new UsageError(`<sat>: ${url.host} takes no channel below ${terms.minCapacitySat} sat`, OPEN_EXAMPLE);
@@ -84,7 +84,7 @@ export const streamCloseVerb: LocalVerb = {
     if (channel.length < LEAST_DIGITS) {
       throw new UsageError(`<channel>: expected at least ${LEAST_DIGITS} digits of an outpoint`, CLOSE_EXAMPLE);
     }
-    const { createClient } = await import('../../api/client.ts');
+    const { createClient } = await import('../../sdk/client/client.ts');
     const client = createClient(await findNode());
     const { streams } = await client.streams({ all: true });
     const [found, ...others] = streams.filter((stream) => stream.channel.startsWith(channel));
@@ -113,8 +113,8 @@ const NODE_ID = /^0[23][0-9a-f]{64}$/;
 /** Asks the server to close a channel by which this node pays it, and tells the node. Resolves with what it takes. */
 async function askServer(client: Client, { channel, expiryHeight, peer }: Stream): Promise<Msat> {
   const [{ closeChannel }, { PayError }] = await Promise.all([
-    import('../../pay/stream/close-channel.ts'),
-    import('../../pay/errors.ts'),
+    import('../../sdk/pay/stream/close-channel.ts'),
+    import('../../sdk/pay/errors.ts'),
   ]);
   const { purse } = await client.streampurse({ channel });
   try {
@@ -131,8 +131,8 @@ async function askServer(client: Client, { channel, expiryHeight, peer }: Stream
 /** Reads on which terms a server takes stream channels. */
 async function offerAt(url: URL) {
   const [{ streamOfferOf }, { isPrivate }] = await Promise.all([
-    import('../../pay/stream/stream-offer.ts'),
-    import('../../pay/hosts.ts'),
+    import('../../sdk/pay/stream/stream-offer.ts'),
+    import('../../sdk/pay/hosts.ts'),
   ]);
   const { host } = url;
   const failed = (code: string, message: string, hint: string): NotDoneError =>

@@ -1,13 +1,13 @@
-/** Renders audits for people. */
-import { formatMsat } from '../../amounts.ts';
 import type { Output } from '../../api/contract.ts';
-import type { CompareReport, ComparedRange, Divergence, Version } from '../../audit/compare.ts';
-import type { Judgement } from '../../audit/judge-files.ts';
-import { headlineOf, headlineOfAll } from '../../audit/report-words.ts';
-import type { AuditReport } from '../../audit/report.ts';
-import type { StreamProof } from '../../audit/stream-proof.ts';
-import { localTime } from '../../local-time.ts';
-import { harmless, list, section, table } from '../text.ts';
+/** Renders audits for people. */
+import { formatMsat } from '../../common/amounts.ts';
+import { localTime } from '../../common/local-time.ts';
+import { harmless, list, section, table } from '../../common/text.ts';
+import type { CompareReport, ComparedRange, Divergence, Version } from '../../services/audit/compare.ts';
+import type { Judgement } from '../../services/audit/judge-files.ts';
+import { headlineOf, headlineOfAll } from '../../services/audit/report-words.ts';
+import type { AuditReport } from '../../services/audit/report.ts';
+import type { StreamProof } from '../../services/audit/stream-proof.ts';
 
 export function renderExport({ channelId, first, numEntries, headHash, numWithheld }: Output<'audit'>): string {
   const facts = list({ channel: channelId, entries: `${first} to ${first + numEntries - 1}`, 'last hash': headHash });

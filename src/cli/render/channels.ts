@@ -1,11 +1,11 @@
 import type { Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { entryTitle } from '../../entry-title.ts';
-import { localTimeToMs } from '../../local-time.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { entryTitle } from '../../common/entry-title.ts';
+import { localTimeToMs } from '../../common/local-time.ts';
 /** Renders channels and their journals for people. */
-import { renderChanges, renderState } from '../../state-text.ts';
-import { list, section, table, time, type Cell } from '../text.ts';
+import { renderChanges, renderState } from '../../common/state-text.ts';
+import { list, section, table, time, type Cell } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
 import { renderPendingBody } from './pending.ts';

@@ -1,6 +1,6 @@
+import { harmless } from '../../common/text.ts';
 /** Renders the reason for a channel's end, and the transactions of its end, for people. */
-import type { Output } from '../../api/client.ts';
-import { harmless } from '../text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 type Channel = Output<'channel'>;
 type ClosingNode = NonNullable<Channel['closingTree']>;

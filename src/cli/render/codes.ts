@@ -1,7 +1,7 @@
-/** Renders what invoices, offers and payer proofs say. */
-import { formatMsat } from '../../amounts.ts';
 import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../api/contract/decode.ts';
-import { list, paragraph, time } from '../text.ts';
+/** Renders what invoices, offers and payer proofs say. */
+import { formatMsat } from '../../common/amounts.ts';
+import { list, paragraph, time } from '../../common/text.ts';
 import { anyOr } from './payments.ts';
 
 export const renderCode = (decoded: Decoded): string =>

@@ -1,6 +1,6 @@
+import { harmless } from '../../common/text.ts';
 /** Renders the fields of messages and events for people. */
-import type { Output } from '../../api/client.ts';
-import { harmless } from '../text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 type Decoded = Output<'moment'>['event'];
 

@@ -1,6 +1,6 @@
+import { cut, harmless, list, time } from '../../common/text.ts';
 /** Renders mail for people. */
-import type { Output } from '../../api/client.ts';
-import { cut, harmless, list, time } from '../text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 const NODE_WIDTH = 20;
 /** A line of a message has at most so many characters, so that none wraps and passes for a line of the program. */

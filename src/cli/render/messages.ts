@@ -1,6 +1,6 @@
+import { list } from '../../common/text.ts';
 /** Renders the answers about signed texts for people. */
-import type { Output } from '../../api/client.ts';
-import { list } from '../text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 export const renderSignature = ({ signature }: Output<'signmessage'>): string => signature;
 

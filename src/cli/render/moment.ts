@@ -1,9 +1,9 @@
 /** Renders a channel as it was at a moment of its journal, for people. */
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { localTimeToMs } from '../../local-time.ts';
-import { renderChanges, renderState } from '../../state-text.ts';
-import { list, section, table } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { localTimeToMs } from '../../common/local-time.ts';
+import { renderChanges, renderState } from '../../common/state-text.ts';
+import { list, section, table } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import { renderCommitments, renderHtlcs } from './channels.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';

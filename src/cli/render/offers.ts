@@ -1,7 +1,7 @@
 /** Renders offers and payouts for people. */
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { cut, list, table, time } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { cut, list, table, time } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import { anyOr, DESCRIPTION_WIDTH, renderInvoice, requestLines, SHOWN_DIGITS, withTotal } from './payments.ts';
 
 const codeLines = (code: Output<'offer' | 'payout'>) => ({

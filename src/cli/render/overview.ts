@@ -1,8 +1,8 @@
 /** Renders the overview of the node and the payments that it forwarded, for people. */
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { localTimeToMs } from '../../local-time.ts';
-import { list, section, table } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { localTimeToMs } from '../../common/local-time.ts';
+import { list, section, table } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import { withTotal } from './payments.ts';
 import { renderAlarms } from './pending.ts';
 

@@ -1,9 +1,9 @@
 /** Renders invoices, payments and routes for people. */
 import type { Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
 import { isPayeeHidden } from '../../api/hidden-payee.ts';
-import { cut, harmless, list, paragraph, section, table, time } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { cut, harmless, list, paragraph, section, table, time } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 type Payment = Output<'payment'>;
 

@@ -1,10 +1,10 @@
 /** Renders pending channels, outputs and alarms for people. */
 import { maxOf, sumOf } from '../../../protocols/units.ts';
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { perVbyte } from '../../feerates.ts';
-import { localTime } from '../../local-time.ts';
-import { list, paragraph, section, table } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { perVbyte } from '../../common/feerates.ts';
+import { localTime } from '../../common/local-time.ts';
+import { list, paragraph, section, table } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import { renderStreams } from './streams.ts';
 
 type Pending = Output<'pending'>;

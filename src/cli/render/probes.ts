@@ -1,7 +1,7 @@
 /** Renders probes for people. */
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { harmless, list, section, table, time } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { harmless, list, section, table, time } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import { renderHops, withTotal } from './payments.ts';
 
 type Probe = Output<'probe'>;

@@ -2,8 +2,8 @@
  * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
  */
 import type { Output, VerbName } from '../../api/contract.ts';
-import { isMultiaddr } from '../../input/peer-address.ts';
-import { harmless, list, section, table, time } from '../text.ts';
+import { isMultiaddr } from '../../common/input/peer-address.ts';
+import { harmless, list, section, table, time } from '../../common/text.ts';
 import { renderExport } from './audit.ts';
 import { renderBackup, renderPeerBackups } from './backup.ts';
 import {

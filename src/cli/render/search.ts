@@ -1,5 +1,5 @@
-import { SEARCHABLE_ON_A_NODE, type Found } from '../../search/matches.ts';
-import { paragraph, table } from '../text.ts';
+import { SEARCHABLE_ON_A_NODE, type Found } from '../../api/search/matches.ts';
+import { paragraph, table } from '../../common/text.ts';
 
 export function renderMatches({ matches, hasMore }: Found): string {
   const rows = matches.map(({ kind, id, text }) => [kind, id, text]);

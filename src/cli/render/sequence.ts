@@ -1,11 +1,11 @@
+import { sequenceOf } from '../../api/sequence/sequence.ts';
+import { isMessage } from '../../api/sequence/trace.ts';
+import { gapWords, OUTCOME_WORDS, PARTLY_SEARCHED, rowWords } from '../../api/sequence/words.ts';
 /** Renders a payment's way through the channels of a node, for people. */
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { localTimeToMs } from '../../local-time.ts';
-import { sequenceOf } from '../../sequence/sequence.ts';
-import { isMessage } from '../../sequence/trace.ts';
-import { gapWords, OUTCOME_WORDS, PARTLY_SEARCHED, rowWords } from '../../sequence/words.ts';
-import { paragraph, section, table } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { localTimeToMs } from '../../common/local-time.ts';
+import { paragraph, section, table } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 export function renderSequence({ paymentHash, nodeId, aliases, traces, isSearchWhole }: Output<'sequence'>): string {
   const nameOf = (id: string): string => aliases[id] ?? id.slice(0, 12);

@@ -1,6 +1,6 @@
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { cut, table } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { cut, table } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 const PEER_WIDTH = 40;
 /** The first digits of the outpoint. They are enough for `runnel stream`. */

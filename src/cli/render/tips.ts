@@ -1,6 +1,6 @@
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { cut, table, time } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { cut, table, time } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 const NODE_WIDTH = 20;
 const SUBJECT_WIDTH = 30;

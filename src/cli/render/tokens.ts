@@ -1,7 +1,7 @@
 /** Renders tokens with limits for people. */
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { table, time } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { table, time } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 export function renderTokens({ tokens }: Output<'tokens'>): string {
   return table(

@@ -1,8 +1,8 @@
 /** Renders what a daemon that is a tower says about itself, for people. */
-import { ago } from '../../ago.ts';
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { harmless, list, section, table, time } from '../text.ts';
+import { ago } from '../../common/ago.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { harmless, list, section, table, time } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import { renderAlarms } from './pending.ts';
 
 type Account = NonNullable<Output<'towerinvite'>['account']>;

@@ -1,8 +1,8 @@
 /** Renders the towers of a node for people. */
-import { ago } from '../../ago.ts';
-import type { Output } from '../../api/client.ts';
-import { localTime } from '../../local-time.ts';
-import { harmless, list, section } from '../text.ts';
+import { ago } from '../../common/ago.ts';
+import { localTime } from '../../common/local-time.ts';
+import { harmless, list, section } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 type Tower = Output<'towers'>['towers'][number];
 

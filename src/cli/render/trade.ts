@@ -1,7 +1,7 @@
 /** Renders what was bought and sold by HTTP. Strangers choose hosts and paths, so long ones are cut. */
-import { formatMsat } from '../../amounts.ts';
-import type { Output } from '../../api/client.ts';
-import { cut, table, time } from '../text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { cut, table, time } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import { withTotal } from './payments.ts';
 
 const URL_WIDTH = 60;

@@ -1,7 +1,7 @@
-/** Renders the on-chain wallet for people. */
-import { formatMsat } from '../../amounts.ts';
 import type { Output } from '../../api/contract.ts';
-import { list, table, time } from '../text.ts';
+/** Renders the on-chain wallet for people. */
+import { formatMsat } from '../../common/amounts.ts';
+import { list, table, time } from '../../common/text.ts';
 import { withTotal } from './payments.ts';
 
 export function renderBalance({ onchain, channels }: Output<'balance'>): string {

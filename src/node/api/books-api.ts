@@ -1,10 +1,10 @@
 import { sumOf } from '../../../protocols/units.ts';
 import type { Input, NodeApi, Output } from '../../api/contract.ts';
 import { invalidRequest } from '../../api/errors.ts';
-import { Books, type BooksSources, type Cutoff, type Period } from '../../books/books.ts';
-import { JournalReceipts } from '../../books/journal-receipts.ts';
-import { statementOf } from '../../books/statement.ts';
-import { Sums } from '../../books/sums.ts';
+import { Books, type BooksSources, type Cutoff, type Period } from '../../services/accounting/books.ts';
+import { JournalReceipts } from '../../services/accounting/journal-receipts.ts';
+import { statementOf } from '../../services/accounting/statement.ts';
+import { Sums } from '../../services/accounting/sums.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 import type { NodeNames } from './reads.ts';

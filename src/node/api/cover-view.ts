@@ -1,13 +1,13 @@
 import { sumOf, toSatCeil, toSatFloor } from '../../../protocols/units.ts';
-import { ago } from '../../ago.ts';
 import type { Output } from '../../api/contract.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import { hasLostState } from '../../cover/tower-link.ts';
-import type { Towers, TowerStanding } from '../../cover/towers.ts';
-import { localTime } from '../../local-time.ts';
-import { owedMsat } from '../../streams/money.ts';
-import type { Streams } from '../../streams/streams.ts';
+import { ago } from '../../common/ago.ts';
+import { localTime } from '../../common/local-time.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { owedMsat } from '../../services/stream-channels/money.ts';
+import type { Streams } from '../../services/stream-channels/streams.ts';
+import { hasLostState } from '../../services/watchtower/client/tower-link.ts';
+import type { Towers, TowerStanding } from '../../services/watchtower/client/towers.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 type Cover = Output<'towers'>['cover'];

@@ -3,11 +3,11 @@ import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
-import { announcedAddresses } from '../../gossip/announced-addresses.ts';
-import { knownNode } from '../../gossip/known-node.ts';
-import type { GossipStore } from '../../gossip/store.ts';
-import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
-import type { EdgePolicy } from '../../routing/graph/channel.ts';
+import { announcedAddresses } from '../../lightning/gossip/announced-addresses.ts';
+import { knownNode } from '../../lightning/gossip/known-node.ts';
+import type { GossipStore } from '../../lightning/gossip/store.ts';
+import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
+import type { EdgePolicy } from '../../lightning/routing/graph/channel.ts';
 import type { NodeNames } from './reads.ts';
 import { findNode, type KnownNodes } from './refs/find-node.ts';
 

@@ -1,11 +1,11 @@
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
-import type { PaymentHub } from '../../payments/hub.ts';
-import type { PeerManager } from '../../peers/peer-manager.ts';
-import { streamTotals } from '../../streams/money.ts';
-import type { Streams } from '../../streams/streams.ts';
-import { feeReserveWarning } from '../../wallet/fee-reserve.ts';
-import type { Wallet } from '../../wallet/wallet.ts';
+import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { PaymentHub } from '../../lightning/payments/hub.ts';
+import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import { streamTotals } from '../../services/stream-channels/money.ts';
+import type { Streams } from '../../services/stream-channels/streams.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { channelBalances, type ChannelMoney } from './channels/channel-balances.ts';
 import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';

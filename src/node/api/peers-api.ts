@@ -2,8 +2,8 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { PeerManager } from '../../peers/peer-manager.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 import { findNode, findPeer, type KnownNodes } from './refs/find-node.ts';
 

@@ -1,13 +1,13 @@
+import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 /**
  * Interfaces for what the API's methods read of a node. Each method asks for no more than it uses, so that a test can
  * give it just that. A `Node` offers all of it.
  */
-import type { Alarms } from '../../alarms/alarms.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { ChannelStore } from '../../channels/channel-store.ts';
-import type { GossipStore } from '../../gossip/store.ts';
-import type { Sweeper } from '../../sweep/sweeper.ts';
-import type { Wallet } from '../../wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
+import type { GossipStore } from '../../lightning/gossip/store.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /** The names that other nodes give themselves. */

@@ -1,9 +1,9 @@
 /** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
 import { sumOf, toSatFloor } from '../../../protocols/units.ts';
 import type { NodeApi } from '../../api/contract.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import { feeReserveWarning } from '../../wallet/fee-reserve.ts';
-import type { FeeReserve as Coins, Wallet } from '../../wallet/wallet.ts';
+import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
+import type { FeeReserve as Coins, Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
 
 export interface ReserveParts {

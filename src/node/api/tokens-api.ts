@@ -1,9 +1,9 @@
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
-import type { Budget } from '../../payments/budget.ts';
-import type { PaymentHub } from '../../payments/hub.ts';
-import type { TokenStore } from '../../tokens/token-store.ts';
-import type { Token } from '../../tokens/token.ts';
+import type { TokenStore } from '../../api/tokens/token-store.ts';
+import type { Token } from '../../api/tokens/token.ts';
+import type { Budget } from '../../lightning/payments/budget.ts';
+import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 type TokenView = Output<'revoketoken'>;

@@ -1,11 +1,11 @@
 import { towerAddressText, type TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
-import type { TowerCheck } from '../../cover/tower-store.ts';
-import type { Towers, TowerStanding } from '../../cover/towers.ts';
-import { pastedWord } from '../../input/clean.ts';
-import { readTowerAddress } from '../../input/tower-address.ts';
-import { isThisMachine } from '../../runtime/ip-address.ts';
+import { pastedWord } from '../../common/input/clean.ts';
+import { readTowerAddress } from '../../common/input/tower-address.ts';
+import { isThisMachine } from '../../common/runtime/ip-address.ts';
+import type { TowerCheck } from '../../services/watchtower/client/tower-store.ts';
+import type { Towers, TowerStanding } from '../../services/watchtower/client/towers.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { coverOf, exposedChannels, totalOf, type CoverParts } from './cover-view.ts';
 

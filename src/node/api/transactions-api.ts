@@ -2,12 +2,12 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import type { Sat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
-import type { Chain } from '../../chain/chain.ts';
-import { ChainRpcError, ChainUnavailableError } from '../../chain/errors.ts';
-import type { Clock } from '../../runtime/clock.ts';
-import { answerWithin } from '../../runtime/patience.ts';
-import type { Movement } from '../../wallet/history.ts';
-import type { Wallet } from '../../wallet/wallet.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { ChainRpcError, ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
+import type { Movement } from '../../bitcoin/wallet/history.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { answerWithin } from '../../common/runtime/patience.ts';
 import {
   transactionsOf,
   transactionsOfChannels,

@@ -1,5 +1,5 @@
 import type { NodeApi } from '../../api/contract.ts';
-import type { FundedTransaction, Wallet } from '../../wallet/wallet.ts';
+import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { broadcastBooked } from './closing/broadcast-booked.ts';

@@ -9,12 +9,19 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
-import { NONCE_BYTES } from '../../backup/backup-codec.ts';
-import type { BackupContent } from '../../backup/backup-content.ts';
-import { copyFor, decodeCopy, digestOf, encodeCopy, numChannelsIn, withoutUnfunded } from '../../backup/copy-codec.ts';
-import type { CopyRecord, CopyStore } from '../../backup/copy-store.ts';
-import { LiveActor } from '../../runtime/live-actor.ts';
-import { RateLimiter, type Rate } from '../../runtime/rate-limiter.ts';
+import { LiveActor } from '../../common/runtime/live-actor.ts';
+import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
+import { NONCE_BYTES } from '../../lightning/backup/backup-codec.ts';
+import type { BackupContent } from '../../lightning/backup/backup-content.ts';
+import {
+  copyFor,
+  decodeCopy,
+  digestOf,
+  encodeCopy,
+  numChannelsIn,
+  withoutUnfunded,
+} from '../../lightning/backup/copy-codec.ts';
+import type { CopyRecord, CopyStore } from '../../lightning/backup/copy-store.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodeParts } from '../node-parts.ts';
 

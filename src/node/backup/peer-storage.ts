@@ -1,10 +1,10 @@
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
-import { CopyStore } from '../../backup/copy-store.ts';
-import { lifecycleOf, type LiveChannel } from '../../channels/live-channel.ts';
-import { HeldBlobs, type Standing } from '../../peers/held-blobs.ts';
-import { StorageError } from '../../storage/database.ts';
+import { StorageError } from '../../common/storage/database.ts';
+import { CopyStore } from '../../lightning/backup/copy-store.ts';
+import { lifecycleOf, type LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { HeldBlobs, type Standing } from '../../lightning/peers/held-blobs.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { CopyRestorer, type RestorerParts } from './copy-restorer.ts';
 import { PeerCopies } from './peer-copies.ts';

@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 
 /**
  * Finds the transactions of one block that concern channels: those that make or spend a funding output, and those that

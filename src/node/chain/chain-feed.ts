@@ -3,13 +3,13 @@ import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcing.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/deadlines.ts';
 import { depthNeeded } from '../../../machines/channel/maturity.ts';
 import { revokedNumberOf } from '../../../machines/channel/spending.ts';
-import type { Block, BlockRef, ChainEvent } from '../../chain/chain.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { Turn } from '../../runtime/turn.ts';
-import type { Database, Migration } from '../../storage/database.ts';
-import type { Streams } from '../../streams/streams.ts';
-import type { Wallet } from '../../wallet/wallet.ts';
+import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
+import type { Database, Migration } from '../../common/storage/database.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { Streams } from '../../services/stream-channels/streams.ts';
 import { BlockWatch } from './block-watch.ts';
 
 export const chainMigrations: readonly Migration[] = [

@@ -1,8 +1,8 @@
-import type { Block, BlockRef, Chain, ChainEvent } from '../../chain/chain.ts';
-import type { Clock } from '../../runtime/clock.ts';
-import { TurnDiscardedError, type Dispatcher } from '../../runtime/dispatcher.ts';
-import { answerWithin } from '../../runtime/patience.ts';
-import type { Turn } from '../../runtime/turn.ts';
+import type { Block, BlockRef, Chain, ChainEvent } from '../../bitcoin/chain/chain.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { TurnDiscardedError, type Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { answerWithin } from '../../common/runtime/patience.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
 import type { ChainFeed } from './chain-feed.ts';
 
 export interface ChainFollowerOptions {

@@ -1,5 +1,5 @@
-import { Towers } from '../../cover/towers.ts';
-import type { Dispatcher } from '../../runtime/dispatcher.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { Towers } from '../../services/watchtower/client/towers.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { ChainParts } from './create-chain.ts';

@@ -6,16 +6,16 @@ import type { Claim } from '../../../machines/onchain/claim.ts';
 import { isOpenOffer } from '../../../machines/onchain/spend.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { AlarmCode, AlarmDetails, Alarms } from '../../alarms/alarms.ts';
-import type { Chain } from '../../chain/chain.ts';
-import { ChainUnavailableError } from '../../chain/errors.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { Logger } from '../../logging.ts';
-import type { Clock } from '../../runtime/clock.ts';
-import { outpointKey } from '../../sweep/sweep.ts';
-import type { ChannelBump, ChannelClaim, Sweeper, SweepRequest } from '../../sweep/sweeper.ts';
-import { isPenalty } from '../../sweep/worth.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { ChannelBump, ChannelClaim, Sweeper, SweepRequest } from '../../bitcoin/sweep/sweeper.ts';
+import { isPenalty } from '../../bitcoin/sweep/worth.ts';
+import type { AlarmCode, AlarmDetails, Alarms } from '../../common/alarms/alarms.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { MempoolView, watchedInMempool } from './mempool-view.ts';
 
 /** Blocks that a funding may be missing after a reorg before an alarm is raised. Most reorgs are over by then. */

@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Funding } from '../../../machines/channel/data.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { Block, BlockRef, ChainEvent } from '../../chain/chain.ts';
+import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 
 /** Some transactions of a block, by their places in it. */
 export interface Excerpt {

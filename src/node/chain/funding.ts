@@ -3,12 +3,12 @@ import type { FundRequest } from '../../../machines/batch/batch.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
-import type { Alarms } from '../../alarms/alarms.ts';
-import type { Block, Chain } from '../../chain/chain.ts';
-import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '../../chain/errors.ts';
-import { packageOf, packagesOf } from '../../chain/packages.ts';
-import type { Logger } from '../../logging.ts';
-import { WalletError, type Wallet } from '../../wallet/wallet.ts';
+import type { Block, Chain } from '../../bitcoin/chain/chain.ts';
+import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '../../bitcoin/chain/errors.ts';
+import { packageOf, packagesOf } from '../../bitcoin/chain/packages.ts';
+import { WalletError, type Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Logger } from '../../common/logging.ts';
 import { UnconfirmedWatch } from './unconfirmed.ts';
 
 export interface FundingOptions {

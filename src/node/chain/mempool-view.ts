@@ -3,9 +3,9 @@ import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { isOpenOffer, preimageIn } from '../../../machines/onchain/spend.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import type { Chain } from '../../chain/chain.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import { outpointKey } from '../../sweep/sweep.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 
 /** Returns the outputs of a channel whose spends matter before a block holds them. */
 export function watchedInMempool({ awaitsCommitment, data }: LiveChannel): Outpoint[] {

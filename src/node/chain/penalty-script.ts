@@ -1,5 +1,5 @@
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { Wallet } from '../../wallet/wallet.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 
 /**
  * Returns the script to which the node and its towers pay the penalties of a channel. It is the address that the

@@ -4,12 +4,12 @@ import type { Funding } from '../../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import type { Alarms } from '../../alarms/alarms.ts';
-import type { Chain } from '../../chain/chain.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import { failureWords } from '../../channels/entry-words.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { Wallet } from '../../wallet/wallet.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import { failureWords } from '../../lightning/channels/entry-words.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { nameOf } from './endings.ts';
 import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 

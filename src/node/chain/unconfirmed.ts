@@ -1,6 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import type { Alarms } from '../../alarms/alarms.ts';
-import { firstOf } from '../../chain/packages.ts';
+import { firstOf } from '../../bitcoin/chain/packages.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
 
 /** Six hours. A transaction with an estimated feerate is in a block long before that. */
 export const PATIENCE_BLOCKS = 36;

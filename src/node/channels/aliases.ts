@@ -1,9 +1,9 @@
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { uniqueIdsOf } from '../../../machines/channel/short-ids.ts';
 import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { RandomBytes } from '../../runtime/clock.ts';
+import type { RandomBytes } from '../../common/runtime/clock.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 
 /**
  * Aliases name blocks from this height on, which the chain reaches in 300 years, so no real id can be one. lnd counts

@@ -1,30 +1,41 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { Alarms } from '../../alarms/alarms.ts';
 import type { EventHub } from '../../api/events.ts';
-import { decodeBackup, type BackupOwner } from '../../backup/backup-codec.ts';
-import type { BackupChannel, BackupContent } from '../../backup/backup-content.ts';
-import { BackupWriter, channelIdIn, type BackupFile, type KnownInBackup } from '../../backup/backup-writer.ts';
-import { birthdayOf } from '../../backup/birthday.ts';
-import { numChannelsIn } from '../../backup/copy-codec.ts';
-import { BackupError } from '../../backup/errors.ts';
-import { isSame, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from '../../backup/restore.ts';
-import type { Chain } from '../../chain/chain.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import { announcedAddresses } from '../../gossip/announced-addresses.ts';
-import type { GossipService } from '../../gossip/gossip-service.ts';
-import type { Signer } from '../../keys/signer-api.ts';
-import type { Logger } from '../../logging.ts';
-import type { PeerManager } from '../../peers/peer-manager.ts';
-import type { Clock, RandomBytes } from '../../runtime/clock.ts';
-import type { Dispatcher } from '../../runtime/dispatcher.ts';
-import { fromBackup, isBackedUp, toBackup } from '../../streams/backup.ts';
-import type { StreamStore } from '../../streams/stream-store.ts';
-import type { Stream } from '../../streams/stream.ts';
-import type { Streams } from '../../streams/streams.ts';
-import { RESTORE_GAP } from '../../wallet/restore-reach.ts';
-import type { Wallet } from '../../wallet/wallet.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import type { Signer } from '../../bitcoin/keys/signer-api.ts';
+import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { decodeBackup, type BackupOwner } from '../../lightning/backup/backup-codec.ts';
+import type { BackupChannel, BackupContent } from '../../lightning/backup/backup-content.ts';
+import {
+  BackupWriter,
+  channelIdIn,
+  type BackupFile,
+  type KnownInBackup,
+} from '../../lightning/backup/backup-writer.ts';
+import { birthdayOf } from '../../lightning/backup/birthday.ts';
+import { numChannelsIn } from '../../lightning/backup/copy-codec.ts';
+import { BackupError } from '../../lightning/backup/errors.ts';
+import {
+  isSame,
+  planRestore,
+  withoutAddresses,
+  type KnownChannels,
+  type RestorePlan,
+} from '../../lightning/backup/restore.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { announcedAddresses } from '../../lightning/gossip/announced-addresses.ts';
+import type { GossipService } from '../../lightning/gossip/gossip-service.ts';
+import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import { fromBackup, isBackedUp, toBackup } from '../../services/stream-channels/backup.ts';
+import type { StreamStore } from '../../services/stream-channels/stream-store.ts';
+import type { Stream } from '../../services/stream-channels/stream.ts';
+import type { Streams } from '../../services/stream-channels/streams.ts';
 import type { ChainFeed } from '../chain/chain-feed.ts';
 
 /** A start is to restore this. */

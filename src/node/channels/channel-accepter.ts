@@ -6,11 +6,11 @@ import { bytesOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { Clock } from '../../runtime/clock.ts';
-import type { Dispatcher } from '../../runtime/dispatcher.ts';
-import type { Turn } from '../../runtime/turn.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { acceptedTerms, typeRefusal } from './opening-terms.ts';
 
 export interface ChannelAccepterOptions {

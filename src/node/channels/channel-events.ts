@@ -4,13 +4,13 @@ import type { HtlcChange, HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { Alarm } from '../../alarms/alarms.ts';
 import type { NodeEvent } from '../../api/events.ts';
-import { failureWords } from '../../channels/entry-words.ts';
-import { changedRegions } from '../../channels/journal.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import { settlementOf, type Settlement } from '../../channels/settlement.ts';
-import { outpointKey } from '../../sweep/sweep.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { Alarm } from '../../common/alarms/alarms.ts';
+import { failureWords } from '../../lightning/channels/entry-words.ts';
+import { changedRegions } from '../../lightning/channels/journal.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { settlementOf, type Settlement } from '../../lightning/channels/settlement.ts';
 
 /** The parts of a channel from which events are made. */
 export type EventfulChannel = Pick<LiveChannel, 'index' | 'data' | 'value' | 'lifecycle' | 'isEnded' | 'htlcs'>;

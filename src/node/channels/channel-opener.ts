@@ -8,13 +8,13 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { Msat, NodeId, Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import { failureWords } from '../../channels/entry-words.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { Logger } from '../../logging.ts';
-import type { Clock, RandomBytes } from '../../runtime/clock.ts';
-import type { Dispatcher } from '../../runtime/dispatcher.ts';
-import type { Turn } from '../../runtime/turn.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import { failureWords } from '../../lightning/channels/entry-words.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { offeredTerms } from './opening-terms.ts';
 
 export class OpenError extends RunnelError {

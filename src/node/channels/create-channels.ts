@@ -1,5 +1,5 @@
-import { ChannelManager } from '../../channels/channel-manager.ts';
-import { ChannelStore } from '../../channels/channel-store.ts';
+import { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { ForwardingPolicies } from '../policies/forwarding-policies.ts';
 import { ChannelEvents } from './channel-events.ts';

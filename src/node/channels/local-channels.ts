@@ -1,8 +1,8 @@
 import { affordableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { inboundIdOf, ownIdOf } from '../../../machines/channel/short-ids.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LocalChannel } from '../../routing/route-request.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LocalChannel } from '../../lightning/routing/route-request.ts';
 
 /**
  * The node's own channels as the router sees them, with the amount that each can send. A full channel counts too,

@@ -1,4 +1,4 @@
-import type { Wallet } from '../../wallet/wallet.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 
 /**
  * Gives all attempts to open a channel the same script until one attempt succeeds. Otherwise strangers could use up the

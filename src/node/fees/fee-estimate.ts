@@ -1,8 +1,8 @@
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { estimateOf, nextEstimate, USUAL_FEERATE_PER_KW } from '../../../machines/channel/fee-exposure.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { Logger } from '../../logging.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { OPEN } from './fee-updater.ts';
 import { boundingEstimate, isNear, type FeeChain } from './feerates.ts';
 

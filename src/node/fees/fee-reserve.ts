@@ -4,14 +4,14 @@ import type { StateSums } from '../../../machines/htlc/htlc-tally.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { maxOf, minOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
-import type { Alarms } from '../../alarms/alarms.ts';
-import type { Chain } from '../../chain/chain.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { Logger } from '../../logging.ts';
-import { feeOf } from '../../sweep/fee-policy.ts';
-import { feeReserveSat, feeReserveWarning } from '../../wallet/fee-reserve.ts';
-import type { Wallet } from '../../wallet/wallet.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
+import { feeReserveSat, feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 
 /** A node whose coins could not claim them still takes payments of this much in flight, unless its owner says otherwise. */
 export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;

@@ -1,12 +1,12 @@
 import { highestProposal } from '../../../machines/channel/fee-exposure.ts';
 import { namesClosingFee } from '../../../machines/channel/negotiating.ts';
-import type { Alarms } from '../../alarms/alarms.ts';
-import { RoundAlarms } from '../../alarms/round-alarms.ts';
-import type { Chain } from '../../chain/chain.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import { perVbyte } from '../../feerates.ts';
-import type { Dispatcher } from '../../runtime/dispatcher.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
+import { perVbyte } from '../../common/feerates.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { nameOf } from '../chain/endings.ts';
 import {
   CLOSING_TARGET_BLOCKS,

@@ -3,8 +3,8 @@ import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { USUAL_FEERATE_PER_KW } from '../../../machines/channel/fee-exposure.ts';
 import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
 import { toSatFloor } from '../../../protocols/units.ts';
-import type { Chain } from '../../chain/chain.ts';
-import { FeeEstimateUnavailableError } from '../../chain/errors.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { FeeEstimateUnavailableError } from '../../bitcoin/chain/errors.ts';
 
 export type FeeChain = Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
 

@@ -1,8 +1,8 @@
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import { Announcer } from '../../gossip/announcer.ts';
-import type { GossipService } from '../../gossip/gossip-service.ts';
-import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
+import { Announcer } from '../../lightning/gossip/announcer.ts';
+import type { GossipService } from '../../lightning/gossip/gossip-service.ts';
+import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { ChannelUpdates } from './channel-updates.ts';
 import { nodeFeatures, asChosen } from './features.ts';

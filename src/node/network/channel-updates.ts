@@ -4,14 +4,14 @@ import { renamedUpdate } from '../../../protocols/gossip/channel-update.ts';
 import { decodeGossip, isGossip, type Sign } from '../../../protocols/gossip/gossip-message.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { MESSAGE_TYPE_NUMBERS } from '../../../protocols/wire/messages.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { GossipStore } from '../../gossip/store.ts';
-import { directionOf, type EdgePolicy } from '../../routing/graph/channel.ts';
-import { readVerifiedUpdate } from '../../routing/graph/verified-update.ts';
-import type { Clock } from '../../runtime/clock.ts';
-import { u64, type Database, type Migration, type StorageError } from '../../storage/database.ts';
-import { WriteBehind } from '../../storage/write-behind.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { u64, type Database, type Migration, type StorageError } from '../../common/storage/database.ts';
+import { WriteBehind } from '../../common/storage/write-behind.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { GossipStore } from '../../lightning/gossip/store.ts';
+import { directionOf, type EdgePolicy } from '../../lightning/routing/graph/channel.ts';
+import { readVerifiedUpdate } from '../../lightning/routing/graph/verified-update.ts';
 
 const [TYPE_HIGH, TYPE_LOW] = [MESSAGE_TYPE_NUMBERS.channel_update >> 8, MESSAGE_TYPE_NUMBERS.channel_update & 0xff];
 

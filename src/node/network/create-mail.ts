@@ -1,8 +1,8 @@
 import { DEFAULT_TOPIC } from '../../../protocols/mail/letter.ts';
-import { Inbox } from '../../mail/inbox.ts';
-import { Mail } from '../../mail/mail.ts';
-import type { Messenger } from '../../onion-messages/messenger.ts';
-import type { TokenStore } from '../../tokens/token-store.ts';
+import type { TokenStore } from '../../api/tokens/token-store.ts';
+import type { Messenger } from '../../lightning/onion-messages/messenger.ts';
+import { Inbox } from '../../services/mail/inbox.ts';
+import { Mail } from '../../services/mail/mail.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 export function createMail(

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../protocols/units.ts';
-import { Dialler } from '../../onion-messages/dialler.ts';
-import { Messenger } from '../../onion-messages/messenger.ts';
-import { Surroundings } from '../../onion-messages/surroundings.ts';
+import { Dialler } from '../../lightning/onion-messages/dialler.ts';
+import { Messenger } from '../../lightning/onion-messages/messenger.ts';
+import { Surroundings } from '../../lightning/onion-messages/surroundings.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NetworkParts } from './create-network.ts';

@@ -5,8 +5,8 @@ import { ownIdOf } from '../../../machines/channel/short-ids.ts';
 import { signChannelAnnouncement } from '../../../protocols/gossip/channel-announcement.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toMsat } from '../../../protocols/units.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { AnnouncedChannel, Announcer } from '../../gossip/announcer.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { AnnouncedChannel, Announcer } from '../../lightning/gossip/announcer.ts';
 import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
 
 /** Gives the announcer this node's channels with their policies. */

@@ -1,6 +1,6 @@
-import { OfferHub } from '../../offers/offer-hub.ts';
-import type { Messenger } from '../../onion-messages/messenger.ts';
-import type { PaymentHub } from '../../payments/hub.ts';
+import { OfferHub } from '../../lightning/offers/offer-hub.ts';
+import type { Messenger } from '../../lightning/onion-messages/messenger.ts';
+import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import { offerEvent, payoutEvent } from '../api/payments/offer-views.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import type { NodeOptions } from '../node-options.ts';

@@ -1,12 +1,12 @@
 import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
 import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import { knownNode } from '../../gossip/known-node.ts';
-import { PaymentHub } from '../../payments/hub.ts';
-import type { Dispatcher } from '../../runtime/dispatcher.ts';
-import type { Migration } from '../../storage/database.ts';
-import type { Streams } from '../../streams/streams.ts';
-import type { TokenStore } from '../../tokens/token-store.ts';
+import type { TokenStore } from '../../api/tokens/token-store.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Migration } from '../../common/storage/database.ts';
+import { knownNode } from '../../lightning/gossip/known-node.ts';
+import { PaymentHub } from '../../lightning/payments/hub.ts';
+import type { Streams } from '../../services/stream-channels/streams.ts';
 import { nodeName } from '../api/channels/shown-channel.ts';
 import type { ChainParts } from '../chain/create-chain.ts';
 import { channelDirectory } from '../channels/channel-directory.ts';

@@ -1,11 +1,17 @@
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { formatMsat } from '../../amounts.ts';
 import type { NodeEvent } from '../../api/events.ts';
-import type { JamNotice, LossNotice, PaymentRecord, PaymentsNotice, ProbeRecord } from '../../payments/records.ts';
-import type { PurchaseRecord } from '../../trade/purchases.ts';
-import { feeReserveWarning } from '../../wallet/fee-reserve.ts';
-import type { FeeReserve } from '../../wallet/types.ts';
+import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
+import type { FeeReserve } from '../../bitcoin/wallet/types.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import type { PurchaseRecord } from '../../lightning/payments/http-records/purchases.ts';
+import type {
+  JamNotice,
+  LossNotice,
+  PaymentRecord,
+  PaymentsNotice,
+  ProbeRecord,
+} from '../../lightning/payments/records.ts';
 import { attemptFailureText, failureText } from '../api/payments/failure-text.ts';
 import type { NodeName } from '../api/payments/learnt-view.ts';
 import { failedHopOf } from '../api/payments/payment-views.ts';

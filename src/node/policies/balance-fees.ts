@@ -7,12 +7,12 @@ import {
   type UpdateRate,
 } from '../../../machines/forwarding/balance-fee.ts';
 import { toMsat } from '../../../protocols/units.ts';
-import type { ChannelManager } from '../../channels/channel-manager.ts';
-import type { LiveChannel } from '../../channels/live-channel.ts';
-import { Timers } from '../../payments/timers.ts';
-import type { Clock } from '../../runtime/clock.ts';
-import type { Dispatcher } from '../../runtime/dispatcher.ts';
-import type { Turn } from '../../runtime/turn.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { Timers } from '../../lightning/payments/timers.ts';
 import type { ChosenPolicy, ForwardingPolicies } from './forwarding-policies.ts';
 
 export interface BalanceFeesOptions {

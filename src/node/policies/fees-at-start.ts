@@ -1,4 +1,4 @@
-import { directionOf } from '../../routing/graph/channel.ts';
+import { directionOf } from '../../lightning/routing/graph/channel.ts';
 import type { NodeParts } from '../node-parts.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { ppmOf, type BalanceStep, type PpmRange } from '../../../machines/forwarding/balance-fee.ts';
 import type { Fees, ForwardingPolicy } from '../../../machines/forwarding/rules.ts';
-import type { Clock } from '../../runtime/clock.ts';
-import type { Database, Migration } from '../../storage/database.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Database, Migration } from '../../common/storage/database.ts';
 
 export const policyMigrations: readonly Migration[] = [
   {

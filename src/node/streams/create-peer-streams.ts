@@ -1,10 +1,10 @@
 import { toString } from 'uint8arrays';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { Dispatcher } from '../../runtime/dispatcher.ts';
-import { PeerLink } from '../../streams/peers/peer-link.ts';
-import { PeerPayee, type PeerPayment } from '../../streams/peers/peer-payee.ts';
-import { PeerPayer } from '../../streams/peers/peer-payer.ts';
-import { PeerStreams } from '../../streams/peers/peer-streams.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { PeerLink } from '../../services/stream-channels/peers/peer-link.ts';
+import { PeerPayee, type PeerPayment } from '../../services/stream-channels/peers/peer-payee.ts';
+import { PeerPayer } from '../../services/stream-channels/peers/peer-payer.ts';
+import { PeerStreams } from '../../services/stream-channels/peers/peer-streams.ts';
 import type { ChainParts } from '../chain/create-chain.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import type { NetworkParts } from '../network/create-network.ts';

@@ -3,7 +3,7 @@
  * `RUNNEL_CRASHES=all` tries every effect boundary, and a number so many of each ending and side.
  */
 import { describe, expect, it } from 'vitest';
-import { Seeded } from '../../../src/testing/seeded.ts';
+import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { isThorough, sampled } from '../../harness/effort.ts';
 import { expectEnding } from '../../harness/streams/endings/books.ts';
 import { SIDES } from '../../harness/streams/endings/stage.ts';

@@ -1,7 +1,7 @@
 import { ChannelEnd, openChannel } from '../../../scripts/bench/channel-ends.ts';
 import { batch } from '../../../scripts/bench/traffic.ts';
-import type { ChainedEntry } from '../../../src/channels/journal.ts';
-import { auditLines } from '../../../src/testing/simulated/audit-lines.ts';
+import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts';
+import type { ChainedEntry } from '../../../src/lightning/channels/journal.ts';
 
 export type Ends = readonly [ChannelEnd, ChannelEnd];
 

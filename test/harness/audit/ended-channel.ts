@@ -1,8 +1,8 @@
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
-import { auditLines } from '../../../src/testing/simulated/audit-lines.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { channelOf, isClosed, mineUntil, openBetween, quiet } from '../endings/endings.ts';
 
 export interface EndedChannel {

@@ -1,5 +1,11 @@
-import { entryText, GENESIS, hashEntry, type ChainedEntry, type JournalEntry } from '../../../src/channels/journal.ts';
-import type { Seeded } from '../../../src/testing/seeded.ts';
+import type { Seeded } from '../../../src/devnet/testing/seeded.ts';
+import {
+  entryText,
+  GENESIS,
+  hashEntry,
+  type ChainedEntry,
+  type JournalEntry,
+} from '../../../src/lightning/channels/journal.ts';
 
 /** The chain of these entries, made anew: what a forger does who has changed some of them. */
 export function rechained(entries: readonly JournalEntry[]): ChainedEntry[] {

@@ -2,10 +2,10 @@ import { newChannelData } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { staticChannelOf } from '../../../machines/channel/recovering.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
-import type { BackupOwner } from '../../../src/backup/backup-codec.ts';
-import type { BackupChannel, BackupContent } from '../../../src/backup/backup-content.ts';
-import type { BackupFile } from '../../../src/backup/backup-writer.ts';
-import { signerOf } from '../../../src/testing/simulated/signers.ts';
+import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
+import type { BackupOwner } from '../../../src/lightning/backup/backup-codec.ts';
+import type { BackupChannel, BackupContent } from '../../../src/lightning/backup/backup-content.ts';
+import type { BackupFile } from '../../../src/lightning/backup/backup-writer.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 
 export const ownerOf = (name: string, network = 'regtest'): BackupOwner => ({

@@ -3,9 +3,9 @@ import { negotiated } from '../../../machines/channel/context.ts';
 import { fundingOf } from '../../../machines/channel/requests.ts';
 import { anchorScript, p2wsh, toRemoteAnchorsScript } from '../../../machines/commitment/scripts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { LiveChannel } from '../../../src/channels/live-channel.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 
 /**
  * BOLT 3, "Fee Calculation": a commitment with anchors and no HTLC, and its anchors, at the feerate of these meshes.

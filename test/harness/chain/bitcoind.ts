@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ChainUnavailableError } from '../../../src/chain/errors.ts';
-import { HttpChainRpc } from '../../../src/chain/rpc.ts';
-import { findBitcoind, regtestArguments } from '../../../src/cluster/bitcoind.ts';
-import { freePorts } from '../../../src/cluster/ports.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { HttpChainRpc } from '../../../src/adapters/bitcoind/rpc.ts';
+import { ChainUnavailableError } from '../../../src/bitcoin/chain/errors.ts';
+import { findBitcoind, regtestArguments } from '../../../src/devnet/cluster/bitcoind.ts';
+import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 
 /** The program, if this machine has one: see `scripts/install-bitcoind`. */
 export const bitcoind = findBitcoind();

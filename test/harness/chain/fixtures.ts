@@ -1,15 +1,15 @@
 import { Transaction, networks, payments } from 'bitcoinjs-lib';
 import { fromString, toString } from 'uint8arrays';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
-import { decodeTransaction } from '../../../src/chain/embedded/consensus/transaction.ts';
+import { ChainRpcError } from '../../../src/bitcoin/chain/errors.ts';
+import { decodeTransaction } from '../../../src/devnet/regtest/consensus/transaction.ts';
 import {
   type ChainRecord,
   EmbeddedChain,
   type EmbeddedChainOptions,
-} from '../../../src/chain/embedded/embedded-chain.ts';
-import { callEmbedded } from '../../../src/chain/embedded/rpc/call.ts';
-import { ChainRpcError } from '../../../src/chain/errors.ts';
-import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
+} from '../../../src/devnet/regtest/embedded-chain.ts';
+import { callEmbedded } from '../../../src/devnet/regtest/rpc/call.ts';
+import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 
 const START_MS = 1_700_000_000_000;
 

@@ -6,10 +6,10 @@
  */
 import { toString } from 'uint8arrays';
 import { afterEach, beforeEach } from 'vitest';
-import { decodeTransaction } from '../../../src/chain/embedded/consensus/transaction.ts';
-import { EmbeddedChain } from '../../../src/chain/embedded/embedded-chain.ts';
-import { RejectedError } from '../../../src/chain/embedded/rejection.ts';
-import { ChainRpcError } from '../../../src/chain/errors.ts';
+import { ChainRpcError } from '../../../src/bitcoin/chain/errors.ts';
+import { decodeTransaction } from '../../../src/devnet/regtest/consensus/transaction.ts';
+import { EmbeddedChain } from '../../../src/devnet/regtest/embedded-chain.ts';
+import { RejectedError } from '../../../src/devnet/regtest/rejection.ts';
 import { Bitcoind, usualPolicy } from './bitcoind.ts';
 
 const TIMEOUT_MS = 600_000;

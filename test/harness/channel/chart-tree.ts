@@ -1,6 +1,6 @@
-import type { Tree } from '../../../src/dashboard/web/ui/chart/tree.ts';
-import { chartOf } from '../../../src/statechart/charts.ts';
-import type { ChartName } from '../../../src/statechart/names.ts';
+import type { Tree } from '../../../src/web/dashboard/ui/chart/tree.ts';
+import { chartOf } from '../../../src/web/statechart/charts.ts';
+import type { ChartName } from '../../../src/web/statechart/names.ts';
 
 /** Returns what a page knows of a chart's states and transitions, without the seconds that its layout takes. */
 export async function treeOf(name: ChartName): Promise<Tree> {

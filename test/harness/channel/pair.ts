@@ -18,9 +18,9 @@ import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
-import type { Signer } from '../../../src/keys/signer-api.ts';
-import { wireMessage } from '../../../src/runtime/channel-wire.ts';
-import { signerOf } from '../../../src/testing/simulated/signers.ts';
+import type { Signer } from '../../../src/bitcoin/keys/signer-api.ts';
+import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
+import { wireMessage } from '../../../src/lightning/channels/channel-wire.ts';
 
 export const REGTEST_CHAIN_HASH = Uint8Array.from(
   Buffer.from('06226e46111a0b59caaf126043eb5bbf28c34f3a5e332a1fc7b2b73cf188910f', 'hex'),

@@ -4,7 +4,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { TOKEN_FILE, writeApiFile } from '../../../src/api/access.ts';
+import { TOKEN_FILE, writeApiFile } from '../../../src/adapters/files/access.ts';
 import type { Api } from '../../../src/api/contract.ts';
 import { runCommandLine, type Surroundings } from '../../../src/cli/main.ts';
 import { TOKEN } from '../api/fake-node.ts';

@@ -1,18 +1,18 @@
 /** A mesh in this process on which lessons are played, by the same code as on a cluster. */
 import { expect } from 'vitest';
-import { signLatestCommitment } from '../../../src/cluster/cheat/folders.ts';
-import { layoutOf } from '../../../src/cluster/layout.ts';
-import type { Classroom } from '../../../src/cluster/lessons/classroom.ts';
-import type { LessonRun } from '../../../src/cluster/lessons/contract.ts';
-import type { Lessons } from '../../../src/cluster/lessons/lessons.ts';
-import { startInProcess } from '../../../src/testing/in-process/mesh.ts';
-import { wordsOf } from '../../../src/testing/in-process/node-options.ts';
-import { spreadGossip } from '../../../src/testing/in-process/spread-gossip.ts';
-import { siteOf } from '../../../src/testing/in-process/topology.ts';
-import { START_MS } from '../../../src/testing/simulated/chain.ts';
-import { signerOfWords } from '../../../src/testing/simulated/signers.ts';
-import type { TestMesh } from '../../../src/testing/test-mesh.ts';
-import type { Topology } from '../../../src/topology/topology.ts';
+import { signLatestCommitment } from '../../../src/devnet/cluster/cheat/folders.ts';
+import { layoutOf } from '../../../src/devnet/cluster/layout.ts';
+import type { Classroom } from '../../../src/devnet/cluster/lessons/classroom.ts';
+import type { LessonRun } from '../../../src/devnet/cluster/lessons/contract.ts';
+import type { Lessons } from '../../../src/devnet/cluster/lessons/lessons.ts';
+import { startInProcess } from '../../../src/devnet/testing/in-process/mesh.ts';
+import { wordsOf } from '../../../src/devnet/testing/in-process/node-options.ts';
+import { spreadGossip } from '../../../src/devnet/testing/in-process/spread-gossip.ts';
+import { siteOf } from '../../../src/devnet/testing/in-process/topology.ts';
+import { START_MS } from '../../../src/devnet/testing/simulated/chain.ts';
+import { signerOfWords } from '../../../src/devnet/testing/simulated/signers.ts';
+import type { TestMesh } from '../../../src/devnet/testing/test-mesh.ts';
+import type { Topology } from '../../../src/devnet/topology/topology.ts';
 
 /** The nodes and channels of `./scripts/cluster`. */
 export const DEFAULT_LAYOUT = layoutOf({ nodes: 5, topology: 'mesh', seed: '1' });

@@ -4,19 +4,19 @@
  */
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { WebSocket } from 'ws';
-import { createClient } from '../../../src/api/client.ts';
+import { createLogger } from '../../../src/adapters/process/pino-logger.ts';
 import type { Api } from '../../../src/api/contract.ts';
-import type { ApiServer } from '../../../src/api/server.ts';
-import { Miner } from '../../../src/cluster/chain/miner.ts';
-import { meshSchema, type ControlMessage, type Mesh } from '../../../src/cluster/control/contract.ts';
-import { ClusterControl } from '../../../src/cluster/control/control.ts';
-import type { ControlledNode } from '../../../src/cluster/control/controlled-node.ts';
-import { startControlServer, type ControlServer } from '../../../src/cluster/control/server.ts';
-import { Links } from '../../../src/cluster/links/links.ts';
-import type { NodeState } from '../../../src/cluster/node-life.ts';
-import { SeededRandom } from '../../../src/cluster/seeded-random.ts';
-import { Traffic } from '../../../src/cluster/traffic.ts';
-import { createLogger } from '../../../src/pino-logger.ts';
+import type { ApiServer } from '../../../src/daemon/http/server.ts';
+import { Miner } from '../../../src/devnet/cluster/chain/miner.ts';
+import { meshSchema, type ControlMessage, type Mesh } from '../../../src/devnet/cluster/control/contract.ts';
+import { ClusterControl } from '../../../src/devnet/cluster/control/control.ts';
+import type { ControlledNode } from '../../../src/devnet/cluster/control/controlled-node.ts';
+import { startControlServer, type ControlServer } from '../../../src/devnet/cluster/control/server.ts';
+import { Links } from '../../../src/devnet/cluster/links/links.ts';
+import type { NodeState } from '../../../src/devnet/cluster/node-life.ts';
+import { SeededRandom } from '../../../src/devnet/cluster/seeded-random.ts';
+import { Traffic } from '../../../src/devnet/cluster/traffic.ts';
+import { createClient } from '../../../src/sdk/client/client.ts';
 import { fakeNode, serve, TOKEN, type FakeNode } from '../api/fake-node.ts';
 
 /** A node whose process is a server in this one. */

@@ -3,9 +3,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createClient, findApi, type Client } from '../../../src/api/client.ts';
-import { ProcessGroup, type ManagedProcess } from '../../../src/cluster/process.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { ProcessGroup, type ManagedProcess } from '../../../src/devnet/cluster/process.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
+import { createClient, findApi, type Client } from '../../../src/sdk/client/client.ts';
 import type { Bitcoind } from '../chain/bitcoind.ts';
 
 const TIMEOUT_MS = 60_000;

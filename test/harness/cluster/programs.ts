@@ -1,12 +1,12 @@
 /** Nodes and a chain as processes of their own, compiled as they are shipped. */
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
-import type { ChainKind } from '../../../src/cluster/choices.ts';
-import { choosePorts, startCluster, type Cluster } from '../../../src/cluster/cluster.ts';
-import { openChannels, waitForChannels, waitForGossip } from '../../../src/cluster/open-channels.ts';
-import { ProcessGroup, type ManagedProcess } from '../../../src/cluster/process.ts';
-import { StateFolder } from '../../../src/cluster/state.ts';
-import type { Edge } from '../../../src/cluster/topology.ts';
+import type { ChainKind } from '../../../src/devnet/cluster/choices.ts';
+import { choosePorts, startCluster, type Cluster } from '../../../src/devnet/cluster/cluster.ts';
+import { openChannels, waitForChannels, waitForGossip } from '../../../src/devnet/cluster/open-channels.ts';
+import { ProcessGroup, type ManagedProcess } from '../../../src/devnet/cluster/process.ts';
+import { StateFolder } from '../../../src/devnet/cluster/state.ts';
+import type { Edge } from '../../../src/devnet/cluster/topology.ts';
 
 export const repo = resolve(import.meta.dirname, '../../..');
 

@@ -1,9 +1,9 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { Seeded } from '../../../src/testing/seeded.ts';
-import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import type { Seeded } from '../../../src/devnet/testing/seeded.ts';
+import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { walletSat } from '../endings/books.ts';
 import { isClosed, quiet } from '../endings/endings.ts';
 

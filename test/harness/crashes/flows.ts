@@ -1,9 +1,9 @@
 import { equals } from 'uint8arrays';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { LiveChannel } from '../../../src/channels/live-channel.ts';
-import type { PaymentsEvent } from '../../../src/runtime/turn.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import type { PaymentsEvent } from '../../../src/common/runtime/turn.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { channelOf, openBetween, quiet, settled, tell } from '../endings/endings.ts';
 import { copyCommitment } from '../endings/revoked.ts';
 import type { CrashFlow, Scene } from './flow.ts';

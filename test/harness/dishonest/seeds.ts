@@ -1,7 +1,7 @@
 /** Plays moves that are drawn from seeds, and shrinks those of a seed that fails. */
 import { inspect } from 'node:util';
-import { faultKind, shrink } from '../../../src/testing/scenarios/shrink.ts';
-import { Seeded } from '../../../src/testing/seeded.ts';
+import { faultKind, shrink } from '../../../src/devnet/testing/scenarios/shrink.ts';
+import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { effort } from '../effort.ts';
 
 export interface Plan<Setting, Move> {

@@ -1,13 +1,13 @@
 import { clearInterval, setInterval } from 'node:timers';
 import { vi } from 'vitest';
 import type { Msat } from '../../../protocols/units.ts';
-import { settled } from '../../../src/runtime/virtual-clock.ts';
-import type { MeshHost } from '../../../src/testing/in-process/host.ts';
-import { startInProcess } from '../../../src/testing/in-process/mesh.ts';
-import type { MeshImage } from '../../../src/testing/mesh-image.ts';
-import { START_MS } from '../../../src/testing/simulated/chain.ts';
-import type { TestMesh, TestNode } from '../../../src/testing/test-mesh.ts';
-import { topologyOf } from '../../../src/topology/topology.ts';
+import type { MeshHost } from '../../../src/devnet/testing/in-process/host.ts';
+import { startInProcess } from '../../../src/devnet/testing/in-process/mesh.ts';
+import type { MeshImage } from '../../../src/devnet/testing/mesh-image.ts';
+import { START_MS } from '../../../src/devnet/testing/simulated/chain.ts';
+import type { TestMesh, TestNode } from '../../../src/devnet/testing/test-mesh.ts';
+import { settled } from '../../../src/devnet/testing/virtual-clock.ts';
+import { topologyOf } from '../../../src/devnet/topology/topology.ts';
 
 /**
  * The nodes of a buyer and a seller, with a Lightning channel between them. Each seed begins with the same state.

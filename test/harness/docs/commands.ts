@@ -7,7 +7,7 @@ import { createProgramVerbs } from '../../../src/cli/local/program-verbs.ts';
 import { createDaemonCommand, daemonHelp } from '../../../src/cli/runneld-flags.ts';
 import { topics } from '../../../src/cli/topics.ts';
 import { createVerbs } from '../../../src/cli/verbs.ts';
-import { configKeys } from '../../../src/config/keys.ts';
+import { configKeys } from '../../../src/daemon/config/keys.ts';
 
 /*
  * Writes docs/commands.md from the programs' own command lines, the API's contract and the table of settings. So the page

@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { COIN_SAT, COINS_PER_NODE, type Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import { COIN_SAT, COINS_PER_NODE, type Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { isDust, isPaid, other, standsInIt, takingsOf, type EndingCase, type Taking, type Who } from './table.ts';
 
 /*

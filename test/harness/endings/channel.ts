@@ -1,6 +1,6 @@
-import type { LiveChannel } from '../../../src/channels/live-channel.ts';
-import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { chainFaults, closingOf, fundingOf, sweepsOf, type Facts } from './books.ts';
 import { channelOf, isClosed, loseFrom, mine, quiet, settled, tell } from './endings.ts';
 import type { Htlc } from './htlc.ts';

@@ -1,9 +1,9 @@
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { LiveChannel } from '../../../src/channels/live-channel.ts';
-import type { PaymentsEvent } from '../../../src/runtime/turn.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import type { PaymentsEvent } from '../../../src/common/runtime/turn.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 
 /*
  * What it takes to end a channel just so: HTLCs that stand for as long as one likes, messages that are lost from a certain one on, and blocks until

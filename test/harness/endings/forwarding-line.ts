@@ -1,9 +1,9 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { claimSighash, claimWitness } from '../../../machines/onchain/claim-transaction.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
-import { unsignedTransaction } from '../../../src/wallet/transaction-builder.ts';
+import { unsignedTransaction } from '../../../src/bitcoin/wallet/transaction-builder.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { expiryOf, Holder } from '../crashes/flows.ts';
 import { drain, mineAbove, payTo, trialOf } from '../mesh/adversity.ts';
 import { channelOf, openBetween, settled } from './endings.ts';

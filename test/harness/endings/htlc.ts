@@ -1,6 +1,6 @@
-import type { PaymentRecord } from '../../../src/payments/records.ts';
-import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
 import { Deaf, quiet, tell } from './endings.ts';
 
 /** The one payment of a case, whose payee answers for it when it is told to. */

@@ -1,7 +1,7 @@
 import { hexOf } from '../../../protocols/hex.ts';
-import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import { MESH_FORWARDING, type MeshNode } from '../../../src/testing/simulated/node.ts';
+import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import { MESH_FORWARDING, type MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { walletFaults } from './books.ts';
 import { ChannelEnding, delayOf, htlcMsatOf } from './channel.ts';
 import { channelOf, isClosed, mine, mineUntil, openBetween, quiet, settled, usable } from './endings.ts';

@@ -1,5 +1,5 @@
-import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { walletFaults } from './books.ts';
 import { ChannelEnding, delayOf, htlcMsatOf } from './channel.ts';
 import { mine, mineUntil, openBetween, quiet, settled } from './endings.ts';

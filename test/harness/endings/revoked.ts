@@ -3,9 +3,9 @@ import { negotiated } from '../../../machines/channel/context.ts';
 import { localCommitment } from '../../../machines/channel/requests.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { completeHtlcTransaction, htlcSighash } from '../../../machines/commitment/signatures.ts';
-import type { LiveChannel } from '../../../src/channels/live-channel.ts';
-import type { Signer } from '../../../src/keys/signer-api.ts';
-import { signedCommitment } from '../../../src/runtime/channel-wire.ts';
+import type { Signer } from '../../../src/bitcoin/keys/signer-api.ts';
+import { signedCommitment } from '../../../src/lightning/channels/channel-wire.ts';
+import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 
 /** What a cheater keeps of a state, to use it once it is revoked. */
 export interface CommitmentCopy {

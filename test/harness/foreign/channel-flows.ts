@@ -1,6 +1,6 @@
 /** Channels between Runnel and a foreign node are opened by either side here, and used over lost links and crashes. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { USUAL_SAT_PER_KW } from './foreign-bitcoind.ts';
 import { intoBlock } from './foreign-endings.ts';
 import {

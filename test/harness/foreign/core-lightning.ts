@@ -3,8 +3,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect as connectSocket } from 'node:net';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { freePorts } from '../../../src/cluster/ports.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import type {
   ForeignChannel,
   ForeignNode,

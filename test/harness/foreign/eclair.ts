@@ -2,9 +2,9 @@
 import { copyFileSync, cpSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { HttpChainRpc } from '../../../src/chain/rpc.ts';
-import { freePorts } from '../../../src/cluster/ports.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { HttpChainRpc } from '../../../src/adapters/bitcoind/rpc.ts';
+import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { USUAL_SAT_PER_KW } from './foreign-bitcoind.ts';
 import type {
   ForeignChain,

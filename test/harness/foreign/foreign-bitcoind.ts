@@ -1,11 +1,11 @@
 /** Runnel and a foreign node share this bitcoind, which has all that any of them wants of it. */
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { findBitcoind, regtestArguments, regtestCookieFile } from '../../../src/cluster/bitcoind.ts';
-import { ChainProcess } from '../../../src/cluster/chain-process.ts';
-import { freePorts } from '../../../src/cluster/ports.ts';
-import type { ProcessGroup } from '../../../src/cluster/process.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { findBitcoind, regtestArguments, regtestCookieFile } from '../../../src/devnet/cluster/bitcoind.ts';
+import { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
+import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import type { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { usualPolicy } from '../chain/bitcoind.ts';
 import { FeeRelay } from './fee-relay.ts';
 import type { ForeignChain } from './foreign-node.ts';

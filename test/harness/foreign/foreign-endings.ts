@@ -7,7 +7,7 @@ import { expect } from 'vitest';
 import { matchesState } from 'xstate';
 import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
 import { SIMPLE_CLOSE_SEQUENCE } from '../../../machines/commitment/simple-closing-transaction.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { closingChannel, negotiate } from '../channel/closing-negotiation.ts';
 import { closingPeers } from '../channel/closing-peers.ts';
 import { ANCHOR_SAT, Books, isKeyHash, type Due, type Gains } from '../ldk/books.ts';

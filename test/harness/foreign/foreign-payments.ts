@@ -1,6 +1,6 @@
 /** Runnel and a foreign node pay each other and through each other here; some payments are held at their payee. */
 import { expect } from 'vitest';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import type { LdkNode } from '../ldk/node.ts';
 import type { ForeignPayment } from './foreign-node.ts';
 import { otherSide, type ForeignWorld, type Side } from './foreign-world.ts';

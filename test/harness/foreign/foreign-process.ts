@@ -1,7 +1,7 @@
 /** This process runs a program that is no part of Runnel, and has a data folder that outlives it. */
 import { cpSync, existsSync, lstatSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ManagedProcess, ProcessGroup } from '../../../src/cluster/process.ts';
+import type { ManagedProcess, ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 
 export interface ForeignProcessOptions {
   readonly group: ProcessGroup;

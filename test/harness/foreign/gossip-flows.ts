@@ -1,7 +1,7 @@
 /** Strangers tell a foreign node and Runnel of their channels here, in words that neither has to understand. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { ForeignWorld } from './foreign-world.ts';
 import type { ForeignProgram } from './programs.ts';
 import { Stranger } from './stranger.ts';

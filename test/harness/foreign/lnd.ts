@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseScid } from '../../../protocols/gossip/short-channel-id.ts';
-import { freePorts } from '../../../src/cluster/ports.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import type {
   ForeignChannel,
   ForeignNode,

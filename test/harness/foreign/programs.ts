@@ -3,7 +3,7 @@
  * Runnel.
  */
 import { delimiter, join } from 'node:path';
-import { isExecutable } from '../../../src/cluster/bitcoind.ts';
+import { isExecutable } from '../../../src/devnet/cluster/bitcoind.ts';
 import { CoreLightning } from './core-lightning.ts';
 import { Eclair } from './eclair.ts';
 import type { ForeignNode, ForeignStart } from './foreign-node.ts';

@@ -10,8 +10,8 @@ import { decodeGossip, encodeGossip, signedHash, type Gossip } from '../../../pr
 import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { encodeFeatureBits } from '../../../protocols/wire/features.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
-import type { ChainProcess } from '../../../src/cluster/chain-process.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import type { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { lightning, TestNode } from '../../e2e/network-node.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import { keysOf, update, type Keys } from '../graph/gossip.ts';

@@ -1,5 +1,5 @@
 import { decodeMessage, encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
-import type { GossipService } from '../../../src/gossip/gossip-service.ts';
+import type { GossipService } from '../../../src/lightning/gossip/gossip-service.ts';
 import { CHAIN_HASH, FakeChain, GossipNode, keysOf, nodeAnnouncement, scid } from '../graph/gossip.ts';
 
 /**

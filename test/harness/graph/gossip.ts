@@ -11,16 +11,16 @@ import { signChannelUpdate, type ChannelPolicy } from '../../../protocols/gossip
 import { signNodeAnnouncement, type NodeDescription } from '../../../protocols/gossip/node-announcement.ts';
 import { scidFromParts, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import { GossipService, type GossipServiceOptions } from '../../../src/gossip/gossip-service.ts';
-import type { GossipOutcome } from '../../../src/gossip/outcome.ts';
-import { NetworkError } from '../../../src/network/errors.ts';
-import type { GossipNews } from '../../../src/network/network.ts';
-import { ChannelGraph } from '../../../src/routing/graph/channel-graph.ts';
-import { applyGraphChange } from '../../../src/routing/graph/graph-change.ts';
-import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
-import { inlineSignatures } from '../../../src/signatures/signature-checker.ts';
-import type { Database } from '../../../src/storage/database.ts';
-import { openDatabase } from '../../../src/storage/sqlite-database.ts';
+import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import type { Database } from '../../../src/common/storage/database.ts';
+import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
+import { GossipService, type GossipServiceOptions } from '../../../src/lightning/gossip/gossip-service.ts';
+import type { GossipOutcome } from '../../../src/lightning/gossip/outcome.ts';
+import { inlineSignatures } from '../../../src/lightning/gossip/verify/signature-checker.ts';
+import { NetworkError } from '../../../src/lightning/network/errors.ts';
+import type { GossipNews } from '../../../src/lightning/network/network.ts';
+import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
+import { applyGraphChange } from '../../../src/lightning/routing/graph/graph-change.ts';
 
 export const CHAIN_HASH = new Uint8Array(32).fill(6);
 /** Each test starts at this time, in seconds since 1970. */

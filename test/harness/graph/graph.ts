@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../protocols/units.ts';
-import { ChannelGraph } from '../../../src/routing/graph/channel-graph.ts';
-import { directionOf, type EdgePolicy } from '../../../src/routing/graph/channel.ts';
-import type { LocalChannel } from '../../../src/routing/route-request.ts';
+import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
+import { directionOf, type EdgePolicy } from '../../../src/lightning/routing/graph/channel.ts';
+import type { LocalChannel } from '../../../src/lightning/routing/route-request.ts';
 
 /** Returns a node id that sorts and reads like its name. */
 export function nodeNamed(name: string): NodeId {

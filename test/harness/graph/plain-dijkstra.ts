@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../protocols/units.ts';
-import type { ChannelGraph } from '../../../src/routing/graph/channel-graph.ts';
-import { directionOf } from '../../../src/routing/graph/channel.ts';
+import type { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
+import { directionOf } from '../../../src/lightning/routing/graph/channel.ts';
 
 /**
  * Returns the least that a payer must send for the payee to receive the amount, fees on fees included. This is

@@ -7,8 +7,8 @@ import type { Http2SecureServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../../src/cluster/ports.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { mockLnd, type Sell } from './mock-lnd.ts';
 
 const START_TIMEOUT_MS = 60_000;

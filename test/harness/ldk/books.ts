@@ -1,8 +1,8 @@
 /** The books of a channel between Runnel and another node that has ended, kept by BOLT 3 and by what blocks hold. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { toString } from 'uint8arrays';
-import { answers, ask, fetchBlock } from '../../../src/chain/answers.ts';
-import type { ChainRpc } from '../../../src/chain/chain.ts';
+import { answers, ask, fetchBlock } from '../../../src/bitcoin/chain/answers.ts';
+import type { ChainRpc } from '../../../src/bitcoin/chain/chain.ts';
 
 export const ANCHOR_SAT = 330n;
 

@@ -1,10 +1,10 @@
 /** The chain as LDK is told of it, and what it has broadcast. */
 import { Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays';
-import { answers, ask } from '../../../src/chain/answers.ts';
-import type { BlockRef, ChainEvent, ChainRpc } from '../../../src/chain/chain.ts';
-import { RpcChain } from '../../../src/chain/rpc-chain.ts';
-import { systemClock } from '../../../src/runtime/clock.ts';
+import { answers, ask } from '../../../src/bitcoin/chain/answers.ts';
+import type { BlockRef, ChainEvent, ChainRpc } from '../../../src/bitcoin/chain/chain.ts';
+import { RpcChain } from '../../../src/bitcoin/chain/rpc-chain.ts';
+import { systemClock } from '../../../src/common/runtime/clock.ts';
 
 const POLL_INTERVAL_MS = 50;
 

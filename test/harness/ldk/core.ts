@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { Block, Transaction } from 'bitcoinjs-lib';
 import * as ldk from 'lightningdevkit';
 import { fromString } from 'uint8arrays';
-import type { BlockRef } from '../../../src/chain/chain.ts';
+import type { BlockRef } from '../../../src/bitcoin/chain/chain.ts';
 import type { LdkChain, RawBlock } from './chain-sync.ts';
 import { unwrap } from './library.ts';
 import type { LdkLog } from './log.ts';

@@ -1,5 +1,5 @@
 /** A channel between Runnel and LDK with HTLCs pending both ways, ended by force, and what comes of it. */
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { ANCHOR_SAT, otherSide, type Due, type Side } from './books.ts';
 import type { Channel, EndingsWorld, Pending, Underway } from './endings.ts';
 

@@ -1,4 +1,4 @@
-import type { ChainProcess } from '../../../src/cluster/chain-process.ts';
+import type { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
 import type { LdkNode } from './node.ts';
 
 const COINBASE_MATURITY = 100;

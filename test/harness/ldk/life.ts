@@ -1,5 +1,5 @@
 /** An LDK node between a start and a stop: its timers, its sockets, and the chain that it follows. */
-import type { BlockRef, ChainEvent } from '../../../src/chain/chain.ts';
+import type { BlockRef, ChainEvent } from '../../../src/bitcoin/chain/chain.ts';
 import { LdkCore, type LdkWorld } from './core.ts';
 import type { LdkEvents } from './events.ts';
 import { LdkSockets } from './socket.ts';

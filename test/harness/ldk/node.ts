@@ -4,8 +4,8 @@
  */
 import * as ldk from 'lightningdevkit';
 import { fromString, toString } from 'uint8arrays';
-import type { ChainRpc } from '../../../src/chain/chain.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import type { ChainRpc } from '../../../src/bitcoin/chain/chain.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { LdkChain } from './chain-sync.ts';
 import { channelOf, type LdkChannel } from './channels.ts';
 import { configuration, type ChangeConfig } from './config.ts';

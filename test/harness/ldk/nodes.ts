@@ -1,8 +1,8 @@
 /** Runnel nodes as processes and LDK nodes as peers, on one chain. */
-import { fundWallets, waitForChain } from '../../../src/cluster/funding.ts';
-import type { NodeProcess } from '../../../src/cluster/node-process.ts';
-import type { Edge } from '../../../src/cluster/topology.ts';
-import { waitUntil } from '../../../src/cluster/wait.ts';
+import { fundWallets, waitForChain } from '../../../src/devnet/cluster/funding.ts';
+import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
+import type { Edge } from '../../../src/devnet/cluster/topology.ts';
+import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { startTestCluster, type TestCluster } from '../cluster/programs.ts';
 import type { LdkChannel } from './channels.ts';
 import { fundLdk } from './funding.ts';

@@ -2,7 +2,7 @@ import { Psbt, Transaction, payments } from 'bitcoinjs-lib';
 import * as ldk from 'lightningdevkit';
 import { fromString } from 'uint8arrays';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
-import type { Block } from '../../../src/chain/chain.ts';
+import type { Block } from '../../../src/bitcoin/chain/chain.ts';
 import { Key, derSignature } from '../chain/fixtures.ts';
 import { reversedHex } from './library.ts';
 

@@ -4,7 +4,7 @@ import { InMemoryTransport } from '@modelcontextprotocol/sdk/inMemory.js';
 import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js';
 import type { CallToolResult } from '@modelcontextprotocol/sdk/types.js';
 import { z } from 'zod';
-import type { Paywall } from '../../../src/paywall/paywall.ts';
+import type { Paywall } from '../../../src/sdk/paywall/paywall.ts';
 
 export const textResult = (text: string): CallToolResult => ({ content: [{ type: 'text', text }] });
 

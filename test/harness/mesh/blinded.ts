@@ -6,8 +6,8 @@ import type { BlindedPath } from '../../../protocols/onion/blinded-path.ts';
 import { readErrorPacket } from '../../../protocols/onion/error-packet.ts';
 import { encodePayload, type BlindedFinalPayload } from '../../../protocols/onion/payload.ts';
 import { createOnion, type OnionHop } from '../../../protocols/onion/sphinx.ts';
-import { Mesh, type OpenOptions } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import { Mesh, type OpenOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 
 export type Link = readonly [from: string, to: string, options?: OpenOptions];
 

@@ -1,11 +1,11 @@
 /** Reads a payment's sequence off a simulated mesh, as a cluster's dashboard does. */
 import { hexOf } from '../../../protocols/hex.ts';
+import type { Sequence } from '../../../src/api/sequence/sequence.ts';
+import type { Trace } from '../../../src/api/sequence/trace.ts';
+import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import type { Sequence } from '../../../src/sequence/sequence.ts';
-import type { Trace } from '../../../src/sequence/trace.ts';
-import { auditLines } from '../../../src/testing/simulated/audit-lines.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { usable } from '../endings/endings.ts';
 
 export const CAPACITY_MSAT = 1_000_000_000n;

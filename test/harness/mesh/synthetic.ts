@@ -1,14 +1,14 @@
+import { createLogger } from '../../../src/adapters/process/pino-logger.ts';
 /**
  * A cluster that is not there: its server answers for hundreds of made-up nodes, and tells their HTLCs, to see the
  * dashboard under load.
  */
 import { contract } from '../../../src/api/contract.ts';
-import { createHttpServer } from '../../../src/api/http-server.ts';
-import { SocketClients } from '../../../src/api/socket-clients.ts';
-import type { Mesh } from '../../../src/cluster/control/contract.ts';
-import { SeededRandom } from '../../../src/cluster/seeded-random.ts';
-import { addDashboard } from '../../../src/dashboard/serve.ts';
-import { createLogger } from '../../../src/pino-logger.ts';
+import { addDashboard } from '../../../src/daemon/http/dashboard-files.ts';
+import { createHttpServer } from '../../../src/daemon/http/http-server.ts';
+import { SocketClients } from '../../../src/daemon/http/socket-clients.ts';
+import type { Mesh } from '../../../src/devnet/cluster/control/contract.ts';
+import { SeededRandom } from '../../../src/devnet/cluster/seeded-random.ts';
 import { TOKEN } from '../api/fake-node.ts';
 
 export interface SyntheticMesh {

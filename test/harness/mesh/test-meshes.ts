@@ -1,8 +1,8 @@
 import { onTestFinished } from 'vitest';
-import { startInProcess } from '../../../src/testing/in-process/mesh.ts';
-import { START_MS } from '../../../src/testing/simulated/chain.ts';
-import { startMesh, type MeshOptions, type TestNode } from '../../../src/testing/testing.ts';
-import { topologyOf, type TopologyInput } from '../../../src/topology/topology.ts';
+import { startInProcess } from '../../../src/devnet/testing/in-process/mesh.ts';
+import { START_MS } from '../../../src/devnet/testing/simulated/chain.ts';
+import { startMesh, type MeshOptions, type TestNode } from '../../../src/devnet/testing/testing.ts';
+import { topologyOf, type TopologyInput } from '../../../src/devnet/topology/topology.ts';
 
 export const PAIR = [['alice', 'bob']] as const;
 export const LINE = [...PAIR, ['bob', 'carol']] as const;

@@ -1,4 +1,4 @@
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 
 /**
  * Makes a mesh with a channel for each pair of letters, which name its nodes. A pair with `?` after it is a channel that

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { Logger } from '../../../src/logging.ts';
-import type { Network, NetworkHandlers } from '../../../src/network/network.ts';
+import type { Logger } from '../../../src/common/logging.ts';
+import type { Network, NetworkHandlers } from '../../../src/lightning/network/network.ts';
 
 /** A log of which only the lines' messages are kept. */
 export function noteLog(): { readonly logger: Logger; readonly lines: string[] } {

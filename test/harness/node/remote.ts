@@ -8,8 +8,8 @@ import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { Message } from '../../../protocols/wire/messages.ts';
-import { wireMessage } from '../../../src/runtime/channel-wire.ts';
-import { signerOf } from '../../../src/testing/simulated/signers.ts';
+import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
+import { wireMessage } from '../../../src/lightning/channels/channel-wire.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import { digest, idOf, policy, type Bench } from './bench.ts';
 

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { build, type Rollup } from 'vite';
 import { expect } from 'vitest';
 
-const ENTRY = join(import.meta.dirname, '../../../src/pay/payer.ts');
+const ENTRY = join(import.meta.dirname, '../../../src/sdk/pay/payer.ts');
 
 /** Bundles `runnel/pay` for browsers, and returns its only file. */
 export async function bundlePayer(): Promise<string> {

@@ -8,7 +8,14 @@ import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import { readInvoiceTerms } from '../../../protocols/invoice/terms.ts';
 import { sumOf } from '../../../protocols/units.ts';
 import { ApiError } from '../../../src/api/api-error.ts';
-import type { FundInput, NodePayment, NodePurchase, NodeStream, PayerNode, PayInput } from '../../../src/pay/node.ts';
+import type {
+  FundInput,
+  NodePayment,
+  NodePurchase,
+  NodeStream,
+  PayerNode,
+  PayInput,
+} from '../../../src/sdk/pay/node.ts';
 import { makePurse } from './fake-payee.ts';
 
 const secretKey = new Uint8Array(32).fill(0x77);

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { payer, PayError, type Payer, type PayerOptions } from '../../../src/pay/payer.ts';
+import { payer, PayError, type Payer, type PayerOptions } from '../../../src/sdk/pay/payer.ts';
 import { FakeSeller, type SellerOptions } from './fake-seller.ts';
 import { FakeWallet } from './fake-wallet.ts';
 

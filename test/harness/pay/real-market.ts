@@ -5,12 +5,12 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createClient } from '../../../src/api/client.ts';
-import { payer, type Payer, type PayerOptions } from '../../../src/pay/payer.ts';
-import { fundingFor } from '../../../src/pay/stream/funding.ts';
-import { streamOfferOf } from '../../../src/pay/stream/stream-offer.ts';
-import { paywall, type Paywall } from '../../../src/paywall/paywall.ts';
-import { startMesh, type TestMesh, type TestNode } from '../../../src/testing/testing.ts';
+import { startMesh, type TestMesh, type TestNode } from '../../../src/devnet/testing/testing.ts';
+import { createClient } from '../../../src/sdk/client/client.ts';
+import { payer, type Payer, type PayerOptions } from '../../../src/sdk/pay/payer.ts';
+import { fundingFor } from '../../../src/sdk/pay/stream/funding.ts';
+import { streamOfferOf } from '../../../src/sdk/pay/stream/stream-offer.ts';
+import { paywall, type Paywall } from '../../../src/sdk/paywall/paywall.ts';
 
 export const WAYS = ['credit', 'channel'] as const;
 

@@ -3,7 +3,7 @@ import type { HtlcNotice, ReturnCode } from '../../../machines/channel/effects.t
 import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
-import type { ChannelTurnEvent, Turn, TurnParticipant } from '../../../src/runtime/turn.ts';
+import type { ChannelTurnEvent, Turn, TurnParticipant } from '../../../src/common/runtime/turn.ts';
 import type { FakeNode } from './fixtures.ts';
 
 /**

@@ -1,8 +1,8 @@
-import { Ledger } from '../../../src/paywall/credit/ledger.ts';
-import { Sales } from '../../../src/paywall/credit/sales.ts';
-import { paywallMigrations } from '../../../src/paywall/credit/schema.ts';
-import type { Clock } from '../../../src/runtime/clock.ts';
-import { openDatabase } from '../../../src/storage/sqlite-database.ts';
+import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import type { Clock } from '../../../src/common/runtime/clock.ts';
+import { Ledger } from '../../../src/sdk/paywall/credit/ledger.ts';
+import { Sales } from '../../../src/sdk/paywall/credit/sales.ts';
+import { paywallMigrations } from '../../../src/sdk/paywall/credit/schema.ts';
 
 /** A paywall's ledger without a disk. `sync` stands for that. */
 export function ledgerInMemory(clock: Clock, sync = async (): Promise<void> => undefined): Ledger {

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { paywall, type Paywall, type PaywallOptions } from '../../../src/paywall/paywall.ts';
-import type { TestNode } from '../../../src/testing/testing.ts';
+import type { TestNode } from '../../../src/devnet/testing/testing.ts';
+import { paywall, type Paywall, type PaywallOptions } from '../../../src/sdk/paywall/paywall.ts';
 
 /** Opens a paywall before a real node. It closes with the test. */
 export function paywallFor(

@@ -6,9 +6,9 @@ import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, onTestFinished, vi } from 'vitest';
-import { findTool } from '../../../src/cluster/foreign/programs.ts';
-import { freePorts } from '../../../src/cluster/ports.ts';
 import { selfSigned } from '../../../src/daemon/self-signed.ts';
+import { findTool } from '../../../src/devnet/cluster/foreign/programs.ts';
+import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 
 const installed = join(import.meta.dirname, '../../../.nginx/bin/nginx');
 /** If the variable names a program that is missing, the tests fail, and are not skipped. */

@@ -9,7 +9,7 @@ import { parseChallenges, type Challenge } from '../../../protocols/http402/chal
 import { formatL402Credential, l402ChallengeOf } from '../../../protocols/http402/l402.ts';
 import { parseReceipt, type Receipt } from '../../../protocols/http402/payment-scheme.ts';
 import type { Api } from '../../../src/api/contract.ts';
-import type { ApiServer } from '../../../src/api/server.ts';
+import type { ApiServer } from '../../../src/daemon/http/server.ts';
 import {
   paywall,
   type FetchHandler,
@@ -17,7 +17,7 @@ import {
   type PaywallError,
   type PaywallOptions,
   type PriceOf,
-} from '../../../src/paywall/paywall.ts';
+} from '../../../src/sdk/paywall/paywall.ts';
 import { fakeNode, serve, TOKEN, type FakeNode } from '../api/fake-node.ts';
 import { FakeStreams } from './fake-streams.ts';
 

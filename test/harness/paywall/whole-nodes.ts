@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach } from 'vitest';
 import { formatPaymentCredential } from '../../../protocols/http402/payment-scheme.ts';
 import { parsePurse } from '../../../protocols/stream/purse.ts';
-import { fundingFor } from '../../../src/pay/stream/funding.ts';
-import { streamOfferOf, type StreamOffer } from '../../../src/pay/stream/stream-offer.ts';
-import { paywall, type Paywall, type PaywallOptions } from '../../../src/paywall/paywall.ts';
-import { startMesh, type TestMesh, type TestNode } from '../../../src/testing/testing.ts';
+import { startMesh, type TestMesh, type TestNode } from '../../../src/devnet/testing/testing.ts';
+import { fundingFor } from '../../../src/sdk/pay/stream/funding.ts';
+import { streamOfferOf, type StreamOffer } from '../../../src/sdk/pay/stream/stream-offer.ts';
+import { paywall, type Paywall, type PaywallOptions } from '../../../src/sdk/paywall/paywall.ts';
 import { offerOf } from '../streams/stream-pair.ts';
 
 export const URL_OF_QUOTE = 'http://localhost/quote';

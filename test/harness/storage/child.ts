@@ -5,9 +5,9 @@
 import { writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
-import { writeFileDurably } from '../../../src/storage/files.ts';
-import { lockDataFolder } from '../../../src/storage/lock.ts';
-import { openDatabase } from '../../../src/storage/sqlite-database.ts';
+import { writeFileDurably } from '../../../src/adapters/files/files.ts';
+import { lockDataFolder } from '../../../src/adapters/files/lock.ts';
+import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 
 function print(value: unknown): void {
   writeSync(1, `${JSON.stringify(value)}\n`);

@@ -1,4 +1,4 @@
-import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 
 /** Returns the codes of all alarms that the payee has raised, sorted and each once, and any other problem in full. */
 export function complaintsOf({ problems }: Mesh): string[] {

@@ -1,8 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { claimSighash, claimTransaction, claimWitness } from '../../../machines/onchain/claim-transaction.ts';
 import type { Claim } from '../../../machines/onchain/claim.ts';
-import type { Stream } from '../../../src/streams/stream.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { Stream } from '../../../src/services/stream-channels/stream.ts';
 
 const FEE_SAT = 500n;
 

@@ -1,10 +1,10 @@
 import type { Msat, Sat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../src/api/events.ts';
+import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import type { StreamMargins } from '../../../src/streams/margins.ts';
-import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import type { StreamMargins } from '../../../src/services/stream-channels/margins.ts';
 import { CAPACITY_SAT, walletSat, type StreamView } from './stream-pair.ts';
 
 export type StreamPaymentEvent = Extract<NodeEvent, { type: 'streampayment' }>;

@@ -5,11 +5,11 @@ import { bytesOf, hexOf, txidOf } from '../../../protocols/hex.ts';
 import { parsePurse, type PurseContent } from '../../../protocols/stream/purse.ts';
 import type { Msat, Sat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../src/api/contract.ts';
+import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
 import type { Node } from '../../../src/node/node.ts';
-import type { StreamMargins } from '../../../src/streams/margins.ts';
-import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import type { StreamMargins } from '../../../src/services/stream-channels/margins.ts';
 
 export type StreamView = Output<'closestream'>;
 

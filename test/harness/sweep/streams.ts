@@ -6,8 +6,8 @@ import { scriptHashOutput, streamScript } from '../../../machines/stream/script.
 import type { StreamTerms } from '../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
-import { createSigner } from '../../../src/keys/signer.ts';
-import type { ChannelClaim } from '../../../src/sweep/sweeper.ts';
+import { createSigner } from '../../../src/bitcoin/keys/signer.ts';
+import type { ChannelClaim } from '../../../src/bitcoin/sweep/sweeper.ts';
 import { spend } from '../chain/fixtures.ts';
 import type { SweepRig } from './fixtures.ts';
 

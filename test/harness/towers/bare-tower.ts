@@ -1,14 +1,14 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { pino } from 'pino';
 import { decodeOwnMessage, encodeOwnMessage, type OwnMessage } from '../../../protocols/watchtower/own-messages.ts';
-import type { Chain, ChainEvent } from '../../../src/chain/chain.ts';
-import type { ListenOptions, TowerTransport } from '../../../src/network/towers/transport.ts';
-import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
-import type { Database } from '../../../src/storage/database.ts';
-import { openDatabase } from '../../../src/storage/sqlite-database.ts';
-import { Seeded } from '../../../src/testing/seeded.ts';
-import type { Invitation } from '../../../src/tower/invitations.ts';
-import { Tower } from '../../../src/tower/tower.ts';
+import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import type { Chain, ChainEvent } from '../../../src/bitcoin/chain/chain.ts';
+import type { Database } from '../../../src/common/storage/database.ts';
+import { Seeded } from '../../../src/devnet/testing/seeded.ts';
+import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
+import type { ListenOptions, TowerTransport } from '../../../src/lightning/network/tower-transport.ts';
+import type { Invitation } from '../../../src/services/watchtower/server/invitations.ts';
+import { Tower } from '../../../src/services/watchtower/server/tower.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

@@ -1,8 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import type { LiveChannel } from '../../../src/channels/live-channel.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { channelOf, openBetween, quiet, settled } from '../endings/endings.ts';
 import { copyCommitment, type CommitmentCopy } from '../endings/revoked.ts';
 import { MeshTower } from './mesh-tower.ts';

@@ -10,8 +10,8 @@ import {
   encodeLndMessage,
   type LndMessage,
 } from '../../../protocols/watchtower/lnd-messages.ts';
-import type { TowerStanding } from '../../../src/cover/towers.ts';
 import { coverOf } from '../../../src/node/api/cover-view.ts';
+import type { TowerStanding } from '../../../src/services/watchtower/client/towers.ts';
 import { channelOf, settled, usable } from '../endings/endings.ts';
 import { Guarded } from './guarded.ts';
 import type { MeshTower } from './mesh-tower.ts';

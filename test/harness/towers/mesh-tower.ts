@@ -1,16 +1,16 @@
 import type { TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
-import { Alarms } from '../../../src/alarms/alarms.ts';
-import { loadScriptVerifier } from '../../../src/chain/embedded/script/load-verifier.ts';
-import type { Database } from '../../../src/storage/database.ts';
-import { openDatabase } from '../../../src/storage/sqlite-database.ts';
-import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
-import type { MeshProcess } from '../../../src/testing/simulated/process.ts';
-import { MeshProgram } from '../../../src/testing/simulated/program.ts';
-import type { Account } from '../../../src/tower/guests/accounts.ts';
-import type { GuestOffer } from '../../../src/tower/guests/guest-door.ts';
-import { nodeCashier } from '../../../src/tower/guests/node-cashier.ts';
-import { Tower } from '../../../src/tower/tower.ts';
+import { loadScriptVerifier } from '../../../src/adapters/bitcore/load-verifier.ts';
+import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import { Alarms } from '../../../src/common/alarms/alarms.ts';
+import type { Database } from '../../../src/common/storage/database.ts';
+import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { MeshProcess } from '../../../src/devnet/testing/simulated/process.ts';
+import { MeshProgram } from '../../../src/devnet/testing/simulated/program.ts';
+import type { Account } from '../../../src/services/watchtower/server/guests/accounts.ts';
+import type { GuestOffer } from '../../../src/services/watchtower/server/guests/guest-door.ts';
+import { nodeCashier } from '../../../src/services/watchtower/server/guests/node-cashier.ts';
+import { Tower } from '../../../src/services/watchtower/server/tower.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 
 // Virtual time would race ahead while the first drill waits for this module.

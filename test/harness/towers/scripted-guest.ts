@@ -28,9 +28,9 @@ import {
   type LndMessageOf,
 } from '../../../protocols/watchtower/lnd-messages.ts';
 import type { TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
-import type { TowerConnection } from '../../../src/network/towers/transport.ts';
-import type { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import { MeshProcess } from '../../../src/testing/simulated/process.ts';
+import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import { MeshProcess } from '../../../src/devnet/testing/simulated/process.ts';
+import type { TowerConnection } from '../../../src/lightning/network/tower-transport.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import { channelOf } from '../endings/endings.ts';
 import { TO_SELF_DELAY, type Guarded } from './guarded.ts';

@@ -1,9 +1,9 @@
 import { Transaction } from 'bitcoinjs-lib';
-import type { BlockRef } from '../../../src/chain/chain.ts';
-import { createSigner } from '../../../src/keys/signer.ts';
-import type { Database } from '../../../src/storage/database.ts';
-import { openDatabase } from '../../../src/storage/sqlite-database.ts';
-import { type PaidTransaction, Wallet } from '../../../src/wallet/wallet.ts';
+import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import type { BlockRef } from '../../../src/bitcoin/chain/chain.ts';
+import { createSigner } from '../../../src/bitcoin/keys/signer.ts';
+import { type PaidTransaction, Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
+import type { Database } from '../../../src/common/storage/database.ts';
 import { Key, output, spend, TestChain, type Spendable } from '../chain/fixtures.ts';
 
 const stranger = new Key(77);

@@ -1,11 +1,11 @@
 import { payments, Transaction } from 'bitcoinjs-lib';
 import { toString } from 'uint8arrays/to-string';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
-import type { Block, ChainEvent } from '../../../src/chain/chain.ts';
-import { createSigner, type Signer } from '../../../src/keys/signer.ts';
-import type { Database } from '../../../src/storage/database.ts';
-import { openDatabase } from '../../../src/storage/sqlite-database.ts';
-import { Wallet } from '../../../src/wallet/wallet.ts';
+import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import type { Block, ChainEvent } from '../../../src/bitcoin/chain/chain.ts';
+import { createSigner, type Signer } from '../../../src/bitcoin/keys/signer.ts';
+import { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
+import type { Database } from '../../../src/common/storage/database.ts';
 
 export const seed = Uint8Array.from({ length: 64 }, (_, index) => index + 1);
 const plainSigner = createSigner(seed, 'regtest');

@@ -1,5 +1,5 @@
 import type { Sat } from '../../../protocols/units.ts';
-import type { Wallet } from '../../../src/wallet/wallet.ts';
+import type { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
 import { foreignTransaction, newWallet, scriptOf, TestChain } from './fixtures.ts';
 
 export const equalAmounts = (count: number, amountSat = 10_000n): Sat[] =>

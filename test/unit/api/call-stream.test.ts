@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { contract } from '../../../src/api/contract.ts';
 import { MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from '../../../src/api/request-limits.ts';
-import { VirtualClock } from '../../../src/runtime/virtual-clock.ts';
+import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 import { exampleOutput, TOKEN } from '../../harness/api/fake-node.ts';
 import { fake, server, start, stop } from '../../harness/api/http.ts';
 

@@ -3,10 +3,10 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { RunnelError } from '../../../protocols/errors.ts';
-import { ConnectionError, createClient, type Client } from '../../../src/api/client.ts';
 import { contract, methodNames } from '../../../src/api/contract.ts';
 import { MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from '../../../src/api/request-limits.ts';
 import { isAllowed, rights } from '../../../src/api/rights.ts';
+import { ConnectionError, createClient, type Client } from '../../../src/sdk/client/client.ts';
 import { exampleOutput, TOKEN } from '../../harness/api/fake-node.ts';
 import { fake, server, start, stop } from '../../harness/api/http.ts';
 

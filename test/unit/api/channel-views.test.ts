@@ -4,7 +4,7 @@ import { negotiated } from '../../../machines/channel/context.ts';
 import { localCommitment } from '../../../machines/channel/requests.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import type { Output } from '../../../src/api/contract.ts';
-import { signerOf } from '../../../src/testing/simulated/signers.ts';
+import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { shown, world, type World } from '../../harness/api/channels-node.ts';
 import { benches } from '../../harness/node/bench.ts';
 import { preimage, type Remote } from '../../harness/node/remote.ts';

@@ -1,5 +1,5 @@
 import { expectTypeOf, test } from 'vitest';
-import type { Client, Input, Output } from '../../../src/api/client.ts';
+import type { Client, Input, Output } from '../../../src/sdk/client/client.ts';
 
 /** What a user's program has: values of TypeScript's own types. */
 interface Plain {

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { contract, methodNames } from '../../../src/api/contract.ts';
 import { parseChannelRef } from '../../../src/api/fields.ts';
 import type { MethodSpec } from '../../../src/api/method.ts';
-import { isPeerAddress } from '../../../src/input/peer-address.ts';
+import { isPeerAddress } from '../../../src/common/input/peer-address.ts';
 
 describe('the contract', () => {
   it.each(methodNames)('%s has a summary, a CLI example and JSON examples that its schemas accept', (name) => {

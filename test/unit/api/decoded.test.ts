@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { channelTypeAnchors } from '../../../protocols/wire/features.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { decoded as decodedSchema } from '../../../src/api/contract/decoded-types.ts';
-import { decodedMessage, decodeEntry, decodeWire, type Decoded } from '../../../src/channels/decoded.ts';
+import { decodedMessage, decodeEntry, decodeWire, type Decoded } from '../../../src/lightning/channels/decoded.ts';
 import { anyMessage } from '../../harness/wire/arbitraries.ts';
 
 /** A point on the curve. */

@@ -6,8 +6,8 @@ import { localCommitment } from '../../../machines/channel/requests.ts';
 import { buildCommitment, type BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { pendingChannel } from '../../../src/api/contract/pending-types.ts';
-import type { LiveChannel } from '../../../src/channels/live-channel.ts';
 import { renderPendingBody } from '../../../src/cli/render/pending.ts';
+import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import type { Here } from '../../../src/node/api/closing/closing-view.ts';
 import { deadlinesOf } from '../../../src/node/api/closing/pending-api.ts';
 import {

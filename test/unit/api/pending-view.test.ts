@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { outputCharts } from '../../../machines/onchain/output-charts.ts';
 import type { OutputKind, OutputRow, OutputState } from '../../../machines/onchain/output.ts';
 import { pendingOutput } from '../../../src/api/contract/pending-types.ts';
-import { perVbyte } from '../../../src/feerates.ts';
+import { perVbyte } from '../../../src/common/feerates.ts';
 import {
   outputView,
   outputViews,

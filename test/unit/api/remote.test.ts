@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createClient, fingerprintOf } from '../../../src/api/client.ts';
-import type { ApiServer } from '../../../src/api/server.ts';
 import { runCommandLine } from '../../../src/cli/main.ts';
 import { ownCertificate } from '../../../src/daemon/certificate.ts';
+import type { ApiServer } from '../../../src/daemon/http/server.ts';
 import { remoteAccess } from '../../../src/daemon/remote-access.ts';
+import { createClient, fingerprintOf } from '../../../src/sdk/client/client.ts';
 import { fakeNode, serve, TOKEN, type FakeNode } from '../../harness/api/fake-node.ts';
 import { SettableClock } from '../../harness/settable-clock.ts';
 

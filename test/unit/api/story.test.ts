@@ -1,8 +1,8 @@
 /** The sentence and the lit transitions of each entry, over the whole journals of channels that end in different ways. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { StateValue } from '../../../src/api/fields.ts';
-import { takenHops } from '../../../src/dashboard/web/ui/chart/taken.ts';
-import { stepOf } from '../../../src/dashboard/web/views/channel/step.ts';
+import { takenHops } from '../../../src/web/dashboard/ui/chart/taken.ts';
+import { stepOf } from '../../../src/web/dashboard/views/channel/step.ts';
 import { treeOf } from '../../harness/channel/chart-tree.ts';
 import { ending, eventful, guarded, ordinary, restored, stuck, unfunded } from '../../harness/channel/stories.ts';
 import type { Life, Moment } from '../../harness/channel/stories.ts';

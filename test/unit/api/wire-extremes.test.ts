@@ -6,12 +6,12 @@ import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
 import { encodeMessage, type Message, type MessageName } from '../../../protocols/wire/messages.ts';
 import { streamMessages } from '../../../protocols/wire/streams.ts';
 import type { Output } from '../../../src/api/contract.ts';
-import { decodeWire } from '../../../src/channels/decoded.ts';
+import { decodeWire } from '../../../src/lightning/channels/decoded.ts';
+import { policyOf } from '../../../src/lightning/routing/graph/channel.ts';
 import { detailOf } from '../../../src/node/api/channels/channel-views.ts';
 import { shownLive } from '../../../src/node/api/channels/shown-channel.ts';
 import { graphApi } from '../../../src/node/api/graph-api.ts';
 import { decodeApi } from '../../../src/node/api/payments/decode-api.ts';
-import { policyOf } from '../../../src/routing/graph/channel.ts';
 import { world } from '../../harness/api/channels-node.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 /**

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { createClient, findApi } from '../../../src/api/client.ts';
-import type { StartNode } from '../../../src/api/facade.ts';
 import { runDaemon } from '../../../src/cli/daemon.ts';
-import { loadConfig } from '../../../src/config/config.ts';
+import { loadConfig } from '../../../src/daemon/config/config.ts';
+import type { StartNode } from '../../../src/daemon/facade.ts';
 import { SystemdNotices } from '../../../src/daemon/systemd-notices.ts';
+import { createClient, findApi } from '../../../src/sdk/client/client.ts';
 import { fakeNode } from '../../harness/api/fake-node.ts';
 
 let dataDir: string;

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { lockDataFolder } from '../../../src/adapters/files/lock.ts';
+import { readSeedFile, seedFileState, writeSeedFile } from '../../../src/adapters/files/seed-file.ts';
 import { askSecret } from '../../../src/cli/ask-secret.ts';
-import { readSeedFile, seedFileState, writeSeedFile } from '../../../src/keys/seed-file.ts';
-import { lockDataFolder } from '../../../src/storage/lock.ts';
 import { dataDir, makeFolder, run, stop, type Result } from '../../harness/cli/in-process.ts';
-import misreadSeeds from '../keys/misread-seeds.json' with { type: 'json' };
+import misreadSeeds from '../bitcoin/keys/misread-seeds.json' with { type: 'json' };
 
 const WORDS = `${'abandon '.repeat(23)}art`;
 

@@ -1,7 +1,7 @@
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { TOKEN_FILE, writeApiFile } from '../../../src/api/access.ts';
+import { TOKEN_FILE, writeApiFile } from '../../../src/adapters/files/access.ts';
 import { contract, verbNames, type VerbName } from '../../../src/api/contract.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import type { VerbSpec } from '../../../src/api/method.ts';

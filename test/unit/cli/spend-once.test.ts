@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { contract } from '../../../src/api/contract.ts';
 import { ApiError } from '../../../src/api/errors.ts';
-import { startMesh } from '../../../src/testing/testing.ts';
+import { startMesh } from '../../../src/devnet/testing/testing.ts';
 import { makeFolder, run, runnel, server, start, stop } from '../../harness/cli/in-process.ts';
 
 beforeEach(makeFolder);

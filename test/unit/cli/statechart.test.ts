@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runCommandLine } from '../../../src/cli/main.ts';
-import { chartNames } from '../../../src/statechart/names.ts';
+import { chartNames } from '../../../src/web/statechart/names.ts';
 
 let folder: string;
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'runnel-statechart-'))));

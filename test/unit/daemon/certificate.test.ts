@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { fingerprintOf } from '../../../src/api/fingerprint.ts';
+import { fingerprintOf } from '../../../src/adapters/tcp/fingerprint.ts';
 import { CERTIFICATE_FILE, KEY_FILE, ownCertificate, readCertificate } from '../../../src/daemon/certificate.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { Config } from '../../../src/config/config.ts';
 import { connectChain, rpcOptions } from '../../../src/daemon/chain-connection.ts';
+import type { Config } from '../../../src/daemon/config/config.ts';
 import { noteLog } from '../../harness/node/node-parts.ts';
 
 const login = { rpcUser: 'alice', rpcPassword: 'secret' };

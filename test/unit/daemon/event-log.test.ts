@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { createLogger } from '../../../src/adapters/process/pino-logger.ts';
 import { eventLog } from '../../../src/daemon/event-log.ts';
-import { createLogger } from '../../../src/pino-logger.ts';
 
 function linesAt(level: 'info' | 'debug'): string[] {
   const lines: string[] = [];

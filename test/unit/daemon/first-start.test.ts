@@ -2,9 +2,9 @@ import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { startChainServer, type ChainServer } from '../../../src/chain/embedded/server.ts';
-import { loadConfig } from '../../../src/config/config.ts';
+import { loadConfig } from '../../../src/daemon/config/config.ts';
 import { startNode } from '../../../src/daemon/start-node.ts';
+import { startChainServer, type ChainServer } from '../../../src/devnet/regtest/server.ts';
 import { TestChain } from '../../harness/chain/fixtures.ts';
 import { noteLog } from '../../harness/node/node-parts.ts';
 

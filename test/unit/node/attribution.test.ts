@@ -1,10 +1,10 @@
 /** Alice pays dave over bob and carol, or over the dearer erin. Whole nodes tell her who was slow and who garbled. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import { PresentTurn } from '../../../src/lightning/payments/present-turn.ts';
+import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
+import { Upstream } from '../../../src/lightning/payments/upstream.ts';
 import { learntView } from '../../../src/node/api/payments/learnt-view.ts';
-import { PresentTurn } from '../../../src/payments/present-turn.ts';
-import type { PaymentRecord } from '../../../src/payments/records.ts';
-import { Upstream } from '../../../src/payments/upstream.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
 
 const CHANNELS = ['alice bob', 'bob carol', 'carol dave', 'bob erin', 'erin dave'].map((pair) => pair.split(' '));
 

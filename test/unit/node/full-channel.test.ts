@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_QUEUED } from '../../../src/payments/payment-queue.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import { MAX_QUEUED } from '../../../src/lightning/payments/payment-queue.ts';
 
 const SLOTS = 2;
 

@@ -4,10 +4,10 @@ import { MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { decodeJson } from '../../../protocols/json.ts';
 import { decodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
+import { faultsOf } from '../../../src/devnet/testing/simulated/invariants.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import { faultsOf } from '../../../src/testing/simulated/invariants.ts';
-import { Mesh } from '../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { summaryOf } from '../../harness/books/books.ts';
 
 interface Options {

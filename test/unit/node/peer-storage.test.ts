@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RETURN_MS } from '../../../machines/backup/peer-copy.machine.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
-import { CopyStore } from '../../../src/backup/copy-store.ts';
 import { renderPeerBackups } from '../../../src/cli/render/backup.ts';
+import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import { CopyStore } from '../../../src/lightning/backup/copy-store.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import { journalFaults } from '../../../src/testing/simulated/invariants.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import { anchorOf, channelsOf, LossyMesh, statesOf, toRemoteOf, walletSat } from '../../harness/backup/lossy-mesh.ts';
 import { BLOCKS, StreamPair } from '../../harness/streams/stream-pair.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { BackupError } from '../../../src/backup/errors.ts';
-import { rowText } from '../../../src/channels/journal.ts';
-import { replayChannel } from '../../../src/channels/replay.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { BackupError } from '../../../src/lightning/backup/errors.ts';
+import { rowText } from '../../../src/lightning/channels/journal.ts';
+import { replayChannel } from '../../../src/lightning/channels/replay.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import type { MeshNode } from '../../../src/testing/simulated/node.ts';
 import {
   anchorOf,
   channelsOf,

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeAlias, encodeAlias } from '../../../protocols/gossip/node-announcement.ts';
 import { harmless } from '../../../protocols/harmless-text.ts';
-import { list } from '../../../src/cli/text.ts';
+import { list } from '../../../src/common/text.ts';
 
 const joined = [
   ['Persian, with a non-joiner inside a word', 'مي\u200cخواهم'],

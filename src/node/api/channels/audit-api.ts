@@ -1,10 +1,10 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
-import type { AuditGossip } from '../../../audit/header.ts';
-import { ExportError, makeHeader, type SignedHeader } from '../../../audit/make-header.ts';
-import type { ChannelStore } from '../../../channels/channel-store.ts';
-import type { GossipStore } from '../../../gossip/store.ts';
+import type { ChannelStore } from '../../../lightning/channels/channel-store.ts';
+import type { GossipStore } from '../../../lightning/gossip/store.ts';
+import type { AuditGossip } from '../../../services/audit/header.ts';
+import { ExportError, makeHeader, type SignedHeader } from '../../../services/audit/make-header.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { findChannel } from '../refs/find-channel.ts';

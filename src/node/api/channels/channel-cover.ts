@@ -1,7 +1,7 @@
 import type { Output } from '../../../api/contract.ts';
-import type { LiveChannel } from '../../../channels/live-channel.ts';
-import { hasLostState } from '../../../cover/tower-link.ts';
-import type { TowerStanding } from '../../../cover/towers.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { hasLostState } from '../../../services/watchtower/client/tower-link.ts';
+import type { TowerStanding } from '../../../services/watchtower/client/towers.ts';
 import { isWorking } from '../cover-view.ts';
 
 type ChannelCover = NonNullable<Output<'channel'>['cover']>;

@@ -5,8 +5,8 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
-import { ownFeeOf } from '../../../channels/own-fee.ts';
-import type { Sweeper } from '../../../sweep/sweeper.ts';
+import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
+import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import type { OwnChannels } from '../reads.ts';
 import { shownEnded, shownLive, type ShownChannel } from './shown-channel.ts';
 

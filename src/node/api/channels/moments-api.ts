@@ -3,9 +3,9 @@ import type { PerCommitmentPoint } from '../../../../machines/channel/reestablis
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
-import type { ChannelStore } from '../../../channels/channel-store.ts';
-import { replayTo } from '../../../channels/moment.ts';
-import { Waypoints } from '../../../channels/waypoints.ts';
+import type { ChannelStore } from '../../../lightning/channels/channel-store.ts';
+import { replayTo } from '../../../lightning/channels/moment.ts';
+import { Waypoints } from '../../../lightning/channels/waypoints.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hereOf } from '../closing/pending-api.ts';

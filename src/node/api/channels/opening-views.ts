@@ -5,7 +5,7 @@ import type { ChannelData, SideParameters } from '../../../../machines/channel/d
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { FEATURES, hasFeature, type FeatureName } from '../../../../protocols/wire/features.ts';
 import type { Output } from '../../../api/contract.ts';
-import { bitcoinNetwork, segwitAddress } from '../../../wallet/address.ts';
+import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 
 type Channel = Output<'channel'>;
 

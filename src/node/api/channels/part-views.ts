@@ -5,10 +5,10 @@ import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
-import { decodeEntry } from '../../../channels/decoded.ts';
-import { sentWith } from '../../../channels/entry-words.ts';
-import { entryText, type ChainedEntry } from '../../../channels/journal.ts';
-import { lifecycleOf } from '../../../channels/live-channel.ts';
+import { decodeEntry } from '../../../lightning/channels/decoded.ts';
+import { sentWith } from '../../../lightning/channels/entry-words.ts';
+import { entryText, type ChainedEntry } from '../../../lightning/channels/journal.ts';
+import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
 
 type JournalEntryView = Output<'journal'>['entries'][number];
 

@@ -4,7 +4,7 @@ import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
-import type { LiveChannel } from '../../../channels/live-channel.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Node } from '../../node.ts';
 import { findLiveChannel } from '../refs/find-channel.ts';
 

@@ -2,8 +2,8 @@ import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { HtlcTable, type HtlcRows } from '../../../../machines/htlc/htlc-table.ts';
 import { decodeAlias } from '../../../../protocols/gossip/node-announcement.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
-import { mustLoad } from '../../../channels/channel-store.ts';
-import type { LiveChannel } from '../../../channels/live-channel.ts';
+import { mustLoad } from '../../../lightning/channels/channel-store.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 
 /** A channel as the API's views read it: a live one, or one that is over and comes from disk. */

@@ -1,5 +1,5 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { BroadcastRejectedError } from '../../../chain/errors.ts';
+import { BroadcastRejectedError } from '../../../bitcoin/chain/errors.ts';
 import type { Funding } from '../../chain/funding.ts';
 import type { NodeOptions } from '../../node-options.ts';
 

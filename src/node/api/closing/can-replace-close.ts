@@ -1,6 +1,6 @@
 import { isStuck, leadingClose } from '../../../../machines/channel/simple-closes.ts';
-import type { LiveChannel } from '../../../channels/live-channel.ts';
-import type { Wallet } from '../../../wallet/wallet.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownCommitment } from './pending-api.ts';
 
 /**

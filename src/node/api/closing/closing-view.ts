@@ -12,9 +12,9 @@ import type { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
 import type { StateValue } from '../../../api/fields.ts';
-import { lifecycleOf } from '../../../channels/live-channel.ts';
-import { ownFeeOf } from '../../../channels/own-fee.ts';
-import type { PayingChild } from '../../../wallet/types.ts';
+import type { PayingChild } from '../../../bitcoin/wallet/types.ts';
+import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { blocksUntil, heightOfDepth, transactionView, type Outlook, type PendingChannel } from './pending-view.ts';
 
 export type Closing = NonNullable<PendingChannel['closing']>;

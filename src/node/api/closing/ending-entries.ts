@@ -1,7 +1,7 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
-import type { JournalEntry, Journals } from '../../../channels/journal.ts';
-import { letOthersWork } from '../../../runtime/other-work.ts';
+import { letOthersWork } from '../../../common/runtime/other-work.ts';
+import type { JournalEntry, Journals } from '../../../lightning/channels/journal.ts';
 import { isEnding } from './why.ts';
 
 /**

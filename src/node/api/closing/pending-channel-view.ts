@@ -8,10 +8,10 @@ import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
-import { peersWords } from '../../../channels/entry-words.ts';
-import { lifecycleOf } from '../../../channels/live-channel.ts';
-import { ownFeeOf } from '../../../channels/own-fee.ts';
-import { settlementOf } from '../../../channels/settlement.ts';
+import { peersWords } from '../../../lightning/channels/entry-words.ts';
+import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
+import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import {
   closingKindOf,
   closingOf,

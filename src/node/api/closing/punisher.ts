@@ -1,6 +1,6 @@
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
-import type { WalletHistory } from '../../../wallet/history.ts';
+import type { WalletHistory } from '../../../bitcoin/wallet/history.ts';
 
 /** The maker of a penalty. A `stranger` had the revocation key, and paid nothing to the wallet. */
 export type Punisher = 'node' | 'tower' | 'stranger';

@@ -14,11 +14,11 @@ import {
 import type { CloseTerms } from '../../../../machines/commitment/simple-closing-transaction.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
-import type { LiveChannel } from '../../../channels/live-channel.ts';
-import { signedSimpleClose } from '../../../runtime/channel-wire.ts';
-import type { Dispatcher } from '../../../runtime/dispatcher.ts';
-import { answerWithin } from '../../../runtime/patience.ts';
-import type { Wallet } from '../../../wallet/wallet.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
+import { answerWithin } from '../../../common/runtime/patience.ts';
+import { signedSimpleClose } from '../../../lightning/channels/channel-wire.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import type { OwnChannels } from '../reads.ts';
 

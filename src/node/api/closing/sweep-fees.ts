@@ -1,7 +1,7 @@
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf } from '../../../../protocols/units.ts';
-import { outpointKey } from '../../../sweep/sweep.ts';
+import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import type { Here } from './closing-view.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { HistoryEntry } from '../../../wallet/records.ts';
-import type { Wallet } from '../../../wallet/wallet.ts';
+import type { HistoryEntry } from '../../../bitcoin/wallet/records.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 
 /** The limit of a page that holds all transactions of any wallet. */
 export const ALL_TRANSACTIONS = 0xffff_ffff;

@@ -4,8 +4,8 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { printableText } from '../../../../protocols/wire/text.ts';
 import type { Output } from '../../../api/contract.ts';
-import { peersWords } from '../../../channels/entry-words.ts';
-import type { JournalEntry } from '../../../channels/journal.ts';
+import { peersWords } from '../../../lightning/channels/entry-words.ts';
+import type { JournalEntry } from '../../../lightning/channels/journal.ts';
 import { closingKindOf, closingText, type PendingSubject } from './closing-view.ts';
 import type { EndingEntries } from './ending-entries.ts';
 

@@ -11,10 +11,10 @@ import { isPast, MAINNET, toMs } from '../../../../protocols/offer/rules.ts';
 import type { BlindedPath, BlindedPayInfo } from '../../../../protocols/onion/blinded-path.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../../api/contract/decode.ts';
-import { networkOf } from '../../../chain/chain-hashes.ts';
-import { kindOf } from '../../../input/payment-code.ts';
-import type { PaymentHub } from '../../../payments/hub.ts';
-import type { Clock } from '../../../runtime/clock.ts';
+import { networkOf } from '../../../bitcoin/chain/chain-hashes.ts';
+import { kindOf } from '../../../common/input/payment-code.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { defined } from './payment-views.ts';
 
 type Fields = ValuesOf<typeof INVOICE_FIELDS>;

@@ -1,7 +1,7 @@
 /** Says in plain words why payments and their attempts failed, and names the nodes by their aliases. */
 import type { PaymentFailure } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
-import type { AttemptRecord, PaymentRecord, ProbeRecord } from '../../../payments/records.ts';
+import type { AttemptRecord, PaymentRecord, ProbeRecord } from '../../../lightning/payments/records.ts';
 import type { NodeName } from './learnt-view.ts';
 
 /** A failure concerns the channel between the node that reports it and the next one (BOLT 4, "Failure Messages"). */

@@ -4,8 +4,8 @@ import { uniqueIdsOf } from '../../../../machines/channel/short-ids.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
-import type { PaymentHub } from '../../../payments/hub.ts';
-import type { ForwardRecord } from '../../../payments/records.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { ForwardRecord } from '../../../lightning/payments/records.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { pageOf } from './list-query.ts';
 

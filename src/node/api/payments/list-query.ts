@@ -1,7 +1,7 @@
 import type { Input } from '../../../api/contract.ts';
 import { requireRight } from '../../../api/rights.ts';
-import type { Page } from '../../../payments/records.ts';
-import type { Token } from '../../../tokens/token.ts';
+import type { Token } from '../../../api/tokens/token.ts';
+import type { Page } from '../../../lightning/payments/records.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { findChannel } from '../refs/find-channel.ts';
 import { defined } from './payment-views.ts';

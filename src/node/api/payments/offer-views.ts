@@ -4,10 +4,10 @@ import { invoiceExpiresAtMs, writeBolt12Invoice, type Bolt12Invoice } from '../.
 import { readOffer, type Offer } from '../../../../protocols/offer/offer.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { NodeEvent } from '../../../api/events.ts';
-import type { Code } from '../../../offers/code-store.ts';
-import type { OwnOffer } from '../../../offers/offers.ts';
-import type { Payout } from '../../../offers/payouts.ts';
-import type { Token } from '../../../tokens/token.ts';
+import type { Token } from '../../../api/tokens/token.ts';
+import type { Code } from '../../../lightning/offers/code-store.ts';
+import type { OwnOffer } from '../../../lightning/offers/offers.ts';
+import type { Payout } from '../../../lightning/offers/payouts.ts';
 import { defined, seconds } from './payment-views.ts';
 import { requestFactsOf } from './request-facts.ts';
 

@@ -6,7 +6,7 @@ import { writePayerProof } from '../../../../protocols/offer/payer-proof.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import { DEFAULT_PROOF_PARTS, PROOF_PARTS } from '../../../api/contract/payer-proof.ts';
 import { ApiError } from '../../../api/errors.ts';
-import type { PaymentHub } from '../../../payments/hub.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { findHash } from '../refs/find-hash.ts';
 

@@ -3,7 +3,7 @@ import type { Route } from '../../../../machines/payment/route.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
-import type { AttemptRecord, InvoiceRecord, PaymentRecord, ProbeRecord } from '../../../payments/records.ts';
+import type { AttemptRecord, InvoiceRecord, PaymentRecord, ProbeRecord } from '../../../lightning/payments/records.ts';
 import { aliasOf, nodeName } from '../channels/shown-channel.ts';
 import type { NodeNames } from '../reads.ts';
 import { attemptFailureText, failureText } from './failure-text.ts';

@@ -1,7 +1,7 @@
 import type { PaymentFailure } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
-import type { ProbeAttemptRecord } from '../../../payments/records.ts';
+import type { ProbeAttemptRecord } from '../../../lightning/payments/records.ts';
 import type { NodeName } from './learnt-view.ts';
 import { failedHopOf } from './payment-views.ts';
 

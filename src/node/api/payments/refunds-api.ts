@@ -1,5 +1,5 @@
 import type { NodeApi, Output } from '../../../api/contract.ts';
-import type { PaymentHub } from '../../../payments/hub.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeNames } from '../reads.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { defined, paymentView } from './payment-views.ts';

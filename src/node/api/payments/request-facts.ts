@@ -5,7 +5,7 @@ import { offerId } from '../../../../protocols/offer/offer.ts';
 import { fromText } from '../../../../protocols/offer/text.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { requestFacts } from '../../../api/contract/offer-fields.ts';
-import { isBolt12 } from '../../../payments/desk.ts';
+import { isBolt12 } from '../../../lightning/payments/desk.ts';
 
 type RequestFacts = Pick<Output<'settleinvoice'>, keyof typeof requestFacts>;
 

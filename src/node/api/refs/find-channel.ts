@@ -6,7 +6,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { parseChannelRef, type ChannelRef } from '../../../api/fields.ts';
-import { lifecycleOf, type LiveChannel } from '../../../channels/live-channel.ts';
+import { lifecycleOf, type LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { nodeName, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { onlyCandidate } from './candidates.ts';

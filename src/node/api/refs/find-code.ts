@@ -1,8 +1,8 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import { readInvoiceRequest, requestId } from '../../../../protocols/offer/invoice-request.ts';
 import { offerId, readOffer } from '../../../../protocols/offer/offer.ts';
-import type { Code, CodeStore } from '../../../offers/code-store.ts';
-import { OffersError } from '../../../offers/errors.ts';
+import type { Code, CodeStore } from '../../../lightning/offers/code-store.ts';
+import { OffersError } from '../../../lightning/offers/errors.ts';
 import { onlyCandidate } from './candidates.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
-import { formatMsat } from '../../../amounts.ts';
 import { ApiError } from '../../../api/errors.ts';
-import type { HashMatch, Hashed } from '../../../payments/hash-search.ts';
-import type { PaymentHub } from '../../../payments/hub.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import type { HashMatch, Hashed } from '../../../lightning/payments/hash-search.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { onlyCandidate } from './candidates.ts';
 
 const HASH_DIGITS = 64;

@@ -1,7 +1,7 @@
 import { ApiError } from '../../../api/errors.ts';
-import type { StreamStore } from '../../../streams/stream-store.ts';
-import type { Stream } from '../../../streams/stream.ts';
-import { outpointKey } from '../../../sweep/sweep.ts';
+import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import type { StreamStore } from '../../../services/stream-channels/stream-store.ts';
+import type { Stream } from '../../../services/stream-channels/stream.ts';
 import { onlyCandidate } from '../refs/candidates.ts';
 
 export interface StreamRows {

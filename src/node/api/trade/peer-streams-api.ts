@@ -1,11 +1,11 @@
 import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
-import { leftMsat, paidMsat } from '../../../streams/money.ts';
-import { isNodeId } from '../../../streams/peers/peer-link.ts';
-import type { PeerPayer } from '../../../streams/peers/peer-payer.ts';
-import type { PayerStream, Stream } from '../../../streams/stream.ts';
-import { outpointKey } from '../../../sweep/sweep.ts';
-import type { Token } from '../../../tokens/token.ts';
+import type { Token } from '../../../api/tokens/token.ts';
+import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import { leftMsat, paidMsat } from '../../../services/stream-channels/money.ts';
+import { isNodeId } from '../../../services/stream-channels/peers/peer-link.ts';
+import type { PeerPayer } from '../../../services/stream-channels/peers/peer-payer.ts';
+import type { PayerStream, Stream } from '../../../services/stream-channels/stream.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 import { findStream, type StreamRows } from './find-stream.ts';
 import { streamView, type StreamViewParts } from './stream-views.ts';

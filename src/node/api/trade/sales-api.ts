@@ -1,5 +1,5 @@
 import type { NodeApi } from '../../../api/contract.ts';
-import { sumOf, type Sales } from '../../../trade/sales.ts';
+import { sumOf, type Sales } from '../../../lightning/payments/http-records/sales.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { defined } from '../payments/payment-views.ts';
 

@@ -1,11 +1,11 @@
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
-import { claimsOf } from '../../../streams/claims.ts';
-import type { StreamStore } from '../../../streams/stream-store.ts';
-import type { Stream } from '../../../streams/stream.ts';
-import type { Streams } from '../../../streams/streams.ts';
-import { outpointKey } from '../../../sweep/sweep.ts';
-import type { Sweeper } from '../../../sweep/sweeper.ts';
+import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
+import { claimsOf } from '../../../services/stream-channels/claims.ts';
+import type { StreamStore } from '../../../services/stream-channels/stream-store.ts';
+import type { Stream } from '../../../services/stream-channels/stream.ts';
+import type { Streams } from '../../../services/stream-channels/streams.ts';
 import type { ChannelRole } from '../channels/channel-transactions.ts';
 
 /** The parts of a node that know the transactions of its stream channels. */

@@ -3,13 +3,13 @@ import type { Voucher } from '../../../../machines/stream/terms.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { NodeEvent } from '../../../api/events.ts';
-import type { StreamSigner } from '../../../keys/signer-api.ts';
-import { claimsOf } from '../../../streams/claims.ts';
-import { leftMsat, paidMsat } from '../../../streams/money.ts';
-import type { PayeeStream, Stream } from '../../../streams/stream.ts';
-import { isSigned } from '../../../streams/vouchers.ts';
-import { outpointKey } from '../../../sweep/sweep.ts';
-import type { Sweeper } from '../../../sweep/sweeper.ts';
+import type { StreamSigner } from '../../../bitcoin/keys/signer-api.ts';
+import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
+import { claimsOf } from '../../../services/stream-channels/claims.ts';
+import { leftMsat, paidMsat } from '../../../services/stream-channels/money.ts';
+import type { PayeeStream, Stream } from '../../../services/stream-channels/stream.ts';
+import { isSigned } from '../../../services/stream-channels/vouchers.ts';
 
 export type StreamView = Output<'closestream'>;
 

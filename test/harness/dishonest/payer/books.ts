@@ -1,5 +1,5 @@
 import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
-import type { MeshChain } from '../../../../src/testing/simulated/chain.ts';
+import type { MeshChain } from '../../../../src/devnet/testing/simulated/chain.ts';
 import type { Channel } from './channel.ts';
 import { priceOf, worthMsat } from './goods.ts';
 import type { Answer } from './shop.ts';

@@ -7,7 +7,7 @@ import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { keyProofHash, type StreamRequest } from '../../../../protocols/http402/stream-method.ts';
 import { maxOf, minOf, toMsat, toSatCeil, toSatFloor, type Msat } from '../../../../protocols/units.ts';
-import type { MeshChain } from '../../../../src/testing/simulated/chain.ts';
+import type { MeshChain } from '../../../../src/devnet/testing/simulated/chain.ts';
 import type { Signing, Total } from './moves.ts';
 
 const CAPACITY_SAT = 30_000n;

@@ -1,7 +1,7 @@
 /** What the shop sells, and what that is worth. The paywall gets the prices, and the books count by the same list. */
 import { vi } from 'vitest';
 import type { Msat } from '../../../../protocols/units.ts';
-import type { Meter, Price } from '../../../../src/paywall/paywall.ts';
+import type { Meter, Price } from '../../../../src/sdk/paywall/paywall.ts';
 import { turns } from '../world.ts';
 import type { Order } from './moves.ts';
 

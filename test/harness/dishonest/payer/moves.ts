@@ -1,5 +1,5 @@
 /** Declares what a dishonest payer and the world around it can do, and draws such moves. */
-import type { Seeded } from '../../../../src/testing/seeded.ts';
+import type { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { Habits, type Plan } from '../seeds.ts';
 
 export interface Setting {

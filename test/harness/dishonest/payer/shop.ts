@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
 import express from 'express';
-import { paywall, type Paywall } from '../../../../src/paywall/paywall.ts';
+import { paywall, type Paywall } from '../../../../src/sdk/paywall/paywall.ts';
 import { turns } from '../world.ts';
 import { make, priceOf, type Wish } from './goods.ts';
 import type { Setting } from './moves.ts';

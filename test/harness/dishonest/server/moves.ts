@@ -1,7 +1,7 @@
 /** Declares what a dishonest server, a buyer's program and the world around them can do, and draws such moves. */
 import type { ProblemName } from '../../../../protocols/http402/problems.ts';
 import type { Msat } from '../../../../protocols/units.ts';
-import type { Seeded } from '../../../../src/testing/seeded.ts';
+import type { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { Habits, type Plan } from '../seeds.ts';
 
 export interface Setting {

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { toMsat } from '../../../../protocols/units.ts';
-import { COIN_SAT, COINS_PER_NODE } from '../../../../src/testing/simulated/mesh.ts';
-import { MESH_POLICY } from '../../../../src/testing/simulated/node.ts';
+import { COIN_SAT, COINS_PER_NODE } from '../../../../src/devnet/testing/simulated/mesh.ts';
+import { MESH_POLICY } from '../../../../src/devnet/testing/simulated/node.ts';
 import { complaintsOf } from '../complaints.ts';
 import { walletSat } from '../stream-pair.ts';
 import { changesOf, type Ending } from './ending.ts';

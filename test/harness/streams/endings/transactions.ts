@@ -1,5 +1,5 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { outpointKey } from '../../../../src/sweep/sweep.ts';
+import { outpointKey } from '../../../../src/bitcoin/sweep/sweep.ts';
 
 /** All endings are played at 2 sat/vB. */
 export const FEERATE_PER_KW = 500;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { closingFee, closingRelayFee } from '../../../../machines/commitment/closing-transaction.ts';
 import { decodeMessage, encodeMessage, type MessageOf } from '../../../../protocols/wire/messages.ts';
-import { signedClosing } from '../../../../src/runtime/channel-wire.ts';
+import { signedClosing } from '../../../../src/lightning/channels/channel-wire.ts';
 import { closingSigned } from '../../../harness/channel/answers.ts';
 import {
   addHtlc,

@@ -5,7 +5,7 @@ import { FULFILMENT_BLOCKS } from '../../../../machines/channel/deadlines.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { decodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
-import { preimagesNotGiven } from '../../../../src/audit/withheld.ts';
+import { preimagesNotGiven } from '../../../../src/services/audit/withheld.ts';
 import { answerTo, recover, sampleFor } from '../../../harness/channel/answers.ts';
 import { addHtlc, ChannelPair, preimageOf, reachNormal, type Party } from '../../../harness/channel/pair.ts';
 import { close, fulfil } from '../../../harness/channel/states.ts';

@@ -7,8 +7,8 @@ import { statesToRevoke } from '../../../../machines/tower/revoked-state.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
 import { settle } from '../../../../scripts/bench/channel-ends.ts';
-import { compareAudits } from '../../../../src/audit/compare.ts';
-import { verifyTexts } from '../../../../src/testing/simulated/audit-lines.ts';
+import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
+import { compareAudits } from '../../../../src/services/audit/compare.ts';
 import { auditedChannel, linesOf, more } from '../../../harness/audit/audited-channel.ts';
 import { addHtlc, ChannelPair, crossSign, reachNormal, type Party } from '../../../harness/channel/pair.ts';
 

@@ -13,7 +13,7 @@ import {
 } from '../../../../machines/commitment/simple-closing-transaction.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { decodeMessage, type Message, type MessageOf } from '../../../../protocols/wire/messages.ts';
-import { signedSimpleClose } from '../../../../src/runtime/channel-wire.ts';
+import { signedSimpleClose } from '../../../../src/lightning/channels/channel-wire.ts';
 import { answerTo, closingSigned } from '../../../harness/channel/answers.ts';
 import { ChannelPair, reachNormal, type Party } from '../../../harness/channel/pair.ts';
 

@@ -3,8 +3,8 @@ import { equals } from 'uint8arrays/equals';
 import { describe, expect, it } from 'vitest';
 import { claimSighash, claimTransaction, claimWitness } from '../../../../machines/onchain/claim-transaction.ts';
 import type { Claim } from '../../../../machines/onchain/claim.ts';
-import { createSigner } from '../../../../src/keys/signer.ts';
-import type { ChannelClaim } from '../../../../src/sweep/sweeper.ts';
+import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
+import type { ChannelClaim } from '../../../../src/bitcoin/sweep/sweeper.ts';
 import { COMMITMENT_NUMBER, htlcOf, htlcTransaction, preimageOf, SweepRig } from '../../../harness/sweep/fixtures.ts';
 
 /*

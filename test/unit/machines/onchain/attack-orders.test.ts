@@ -7,9 +7,9 @@ import { localCommitment } from '../../../../machines/channel/requests.ts';
 import { revokedNumberOf } from '../../../../machines/channel/spending.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
-import { signedCommitment } from '../../../../src/runtime/channel-wire.ts';
-import { Seeded } from '../../../../src/testing/seeded.ts';
-import { signerOf } from '../../../../src/testing/simulated/signers.ts';
+import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
+import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
+import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
 import { Bench, benches, benchWith } from '../../../harness/node/bench.ts';
 import { preimage, Remote } from '../../../harness/node/remote.ts';
 

@@ -3,8 +3,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
-import { signedCommitment } from '../../../../src/runtime/channel-wire.ts';
-import { signerOf } from '../../../../src/testing/simulated/signers.ts';
+import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
+import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
 import { Bench, benches, benchWith } from '../../../harness/node/bench.ts';
 import { preimage, Remote } from '../../../harness/node/remote.ts';
 

@@ -4,8 +4,8 @@ import { negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
-import { signedCommitment } from '../../../../src/runtime/channel-wire.ts';
-import { signerOf } from '../../../../src/testing/simulated/signers.ts';
+import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
+import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
 import { Bench, benches, benchWith, hashAt, idOf } from '../../../harness/node/bench.ts';
 import { preimage, Remote } from '../../../harness/node/remote.ts';
 

@@ -9,7 +9,7 @@ import { paymentMachine } from '../../../../machines/payment/payment.machine.ts'
 import { peerMachine } from '../../../../machines/peer/peer.machine.ts';
 import { cachedLogic } from '../../../../machines/stepping/cached-logic.ts';
 import { childrenOf } from '../../../../machines/stepping/configuration.ts';
-import { Seeded } from '../../../../src/testing/seeded.ts';
+import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 
 /** A chart with many states gets one walk from each. */
 const LEAST_WALKS = 100;

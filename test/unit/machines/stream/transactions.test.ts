@@ -15,9 +15,9 @@ import { spendableMsat, type StreamTerms } from '../../../../machines/stream/ter
 import { VoucherHashes } from '../../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { SIGHASH_SINGLE_ANYONECANPAY } from '../../../../protocols/crypto/witness-signature.ts';
-import { STANDARD_FLAGS } from '../../../../src/chain/embedded/script/flags.ts';
-import { verifyScript } from '../../../../src/chain/embedded/script/verify.ts';
-import { createSigner } from '../../../../src/keys/signer.ts';
+import { verifyScript } from '../../../../src/adapters/bitcore/verify.ts';
+import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
+import { STANDARD_FLAGS } from '../../../../src/bitcoin/script/flags.ts';
 
 const signer = createSigner(new Uint8Array(64).fill(5), 'regtest');
 const salt = new Uint8Array(16).fill(9);

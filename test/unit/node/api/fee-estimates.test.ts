@@ -2,8 +2,8 @@ import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/node/api/node-api.ts';
-import { Mesh } from '../../../../src/testing/simulated/mesh.ts';
 import { channelOf } from '../../../harness/endings/endings.ts';
 
 const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';

@@ -3,8 +3,8 @@ import { z } from 'zod';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { contract, type Output } from '../../../../src/api/contract.ts';
+import type { Token } from '../../../../src/api/tokens/token.ts';
 import { holdInvoicesApi } from '../../../../src/node/api/payments/hold-invoices-api.ts';
-import type { Token } from '../../../../src/tokens/token.ts';
 import { FakeNet, finish, quietly } from '../../../harness/payments/fixtures.ts';
 
 let net: FakeNet;

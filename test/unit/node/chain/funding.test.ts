@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Alarms } from '../../../../src/alarms/alarms.ts';
-import type { Block, Chain } from '../../../../src/chain/chain.ts';
-import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/chain/errors.ts';
+import type { Block, Chain } from '../../../../src/bitcoin/chain/chain.ts';
+import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
+import { Alarms } from '../../../../src/common/alarms/alarms.ts';
 import { Funding } from '../../../../src/node/chain/funding.ts';
 import { benches, benchWith } from '../../../harness/node/bench.ts';
 import { noteLog } from '../../../harness/node/node-parts.ts';

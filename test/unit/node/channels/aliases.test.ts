@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { decodeGossip } from '../../../../protocols/gossip/gossip-message.ts';
 import { formatScid, scidToParts } from '../../../../protocols/gossip/short-channel-id.ts';
 import { encodeMessage } from '../../../../protocols/wire/messages.ts';
-import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
+import { faultsOf, journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
+import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
+import type { ChannelDirectory } from '../../../../src/lightning/payments/directory.ts';
+import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { newAlias } from '../../../../src/node/channels/aliases.ts';
 import { channelDirectory } from '../../../../src/node/channels/channel-directory.ts';
-import type { ChannelDirectory } from '../../../../src/payments/directory.ts';
-import { ChannelGraph } from '../../../../src/routing/graph/channel-graph.ts';
-import { faultsOf, journalFaults } from '../../../../src/testing/simulated/invariants.ts';
 import { apiOf, channelWith, gatherTrio, pays, type Trio } from '../../../harness/opening/trio.ts';
 
 /** Bob, who trusts nobody, has a private channel with Alice. */

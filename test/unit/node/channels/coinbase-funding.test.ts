@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
+import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { ChannelPair, fundingDepth, reachConfirming } from '../../../harness/channel/pair.ts';
 import { apiOf, channelWith, gatherTrio, openToBob, pays } from '../../../harness/opening/trio.ts';
 

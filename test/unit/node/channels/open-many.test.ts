@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
-import { faultsOf, journalFaults } from '../../../../src/testing/simulated/invariants.ts';
-import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
+import { faultsOf, journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
+import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import { attempt } from '../../../harness/mesh/adversity.ts';
 
 const PEERS = ['bob', 'carol', 'dave'] as const;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
 import { renderPendingBody } from '../../../../src/cli/render/pending.ts';
-import { journalFaults } from '../../../../src/testing/simulated/invariants.ts';
+import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { apiOf, channelWith, gatherTrio, pays } from '../../../harness/opening/trio.ts';
 
 const LARGE = { maxFundingSatoshis: 1_000_000_000n };

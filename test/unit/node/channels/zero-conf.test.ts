@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
-import { signedCommitment } from '../../../../src/runtime/channel-wire.ts';
-import { faultsOf, journalFaults } from '../../../../src/testing/simulated/invariants.ts';
-import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
+import { faultsOf, journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
+import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
 import { sampled } from '../../../harness/effort.ts';
 import { mineOnly } from '../../../harness/mesh/adversity.ts';
 import {

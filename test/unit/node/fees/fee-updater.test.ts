@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
-import { Alarms } from '../../../../src/alarms/alarms.ts';
-import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
+import { Alarms } from '../../../../src/common/alarms/alarms.ts';
+import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import { nodeApi } from '../../../../src/node/api/node-api.ts';
 import { FeeUpdater } from '../../../../src/node/fees/fee-updater.ts';
 import { commitmentFeerate } from '../../../../src/node/fees/feerates.ts';
-import { Mesh } from '../../../../src/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';
 
 const chainAt = (estimate: number, floor = 253) => ({

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { signChannelUpdate } from '../../../../protocols/gossip/channel-update.ts';
-import type { ChannelManager } from '../../../../src/channels/channel-manager.ts';
-import type { LiveChannel } from '../../../../src/channels/live-channel.ts';
+import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
+import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
+import type { ChannelManager } from '../../../../src/lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
+import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
+import { directionOf } from '../../../../src/lightning/routing/graph/channel.ts';
 import { ChannelUpdates } from '../../../../src/node/network/channel-updates.ts';
-import { ChannelGraph } from '../../../../src/routing/graph/channel-graph.ts';
-import { directionOf } from '../../../../src/routing/graph/channel.ts';
-import { VirtualClock } from '../../../../src/runtime/virtual-clock.ts';
-import { openDatabase } from '../../../../src/storage/sqlite-database.ts';
 import { CHAIN_HASH, keysOf, scid } from '../../../harness/graph/gossip.ts';
 
 const [alice, bob] = [keysOf(1), keysOf(2)];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { renderTransactions } from '../../../../src/cli/render/wallet.ts';
-import type { MeshNode } from '../../../../src/testing/simulated/node.ts';
+import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { BLOCKS, CAPACITY_SAT, signatureOf, StreamPair } from '../../../harness/streams/stream-pair.ts';
 
 describe('a stream channel', () => {

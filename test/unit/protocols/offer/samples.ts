@@ -12,7 +12,7 @@ import { makeInvoice, type InvoiceTerms } from '../../../../protocols/offer/invo
 import type { Offer } from '../../../../protocols/offer/offer.ts';
 import type { Sign } from '../../../../protocols/offer/signature.ts';
 import type { PayablePath } from '../../../../protocols/onion/blinded-path.ts';
-import { CHAIN_HASHES } from '../../../../src/chain/chain-hashes.ts';
+import { CHAIN_HASHES } from '../../../../src/bitcoin/chain/chain-hashes.ts';
 
 function party(byte: number): { id: Uint8Array; sign: Sign } {
   const key = new Uint8Array(32).fill(byte);

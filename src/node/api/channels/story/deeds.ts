@@ -1,8 +1,8 @@
 /** Words what this node did in an entry. Each phrase follows "we". */
 import type { ChannelEffect } from '../../../../../machines/channel/effects.ts';
 import type { Message } from '../../../../../protocols/wire/messages.ts';
-import { perVbyte } from '../../../../feerates.ts';
-import { listed } from '../../../../listed.ts';
+import { perVbyte } from '../../../../common/feerates.ts';
+import { listed } from '../../../../common/listed.ts';
 import type { Scene } from './scene.ts';
 import { commitmentChanges, htlcWords, knownHtlc } from './updates.ts';
 

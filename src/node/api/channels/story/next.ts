@@ -8,8 +8,8 @@ import {
 } from '../../../../../machines/channel/deadlines.ts';
 /** Words what a channel waits for after an entry, and until when. Each phrase follows "now". */
 import { depthNeeded } from '../../../../../machines/channel/maturity.ts';
-import { lifecycleOf } from '../../../../channels/live-channel.ts';
-import { listed } from '../../../../listed.ts';
+import { listed } from '../../../../common/listed.ts';
+import { lifecycleOf } from '../../../../lightning/channels/live-channel.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
 import { chainNext } from './on-chain.ts';
 import { named, type Scene } from './scene.ts';

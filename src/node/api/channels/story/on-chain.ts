@@ -1,7 +1,7 @@
 /** Words the outputs that a channel left on chain: what an entry did to them, and what they wait for. */
 import type { OutputRow } from '../../../../../machines/onchain/output.ts';
-import { listed } from '../../../../listed.ts';
-import { outpointKey } from '../../../../sweep/sweep.ts';
+import { outpointKey } from '../../../../bitcoin/sweep/sweep.ts';
+import { listed } from '../../../../common/listed.ts';
 import { heightOfDepth, whatOf, type PendingOutput } from '../../closing/pending-view.ts';
 import { named, type Scene } from './scene.ts';
 

@@ -1,6 +1,6 @@
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
-import type { Moment } from '../../../../channels/moment.ts';
-import { listed } from '../../../../listed.ts';
+import { listed } from '../../../../common/listed.ts';
+import type { Moment } from '../../../../lightning/channels/moment.ts';
 import type { PendingOutput } from '../../closing/pending-view.ts';
 
 /** The story of one entry of a journal is told from these facts. */

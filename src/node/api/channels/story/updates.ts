@@ -4,9 +4,9 @@ import { stageOf, type Side } from '../../../../../machines/htlc/htlc-states.ts'
 import { htlcKey, type HtlcRow } from '../../../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../../../../machines/htlc/htlc.machine.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
-import { formatMsat } from '../../../../amounts.ts';
-import { perVbyte } from '../../../../feerates.ts';
-import { listed } from '../../../../listed.ts';
+import { formatMsat } from '../../../../common/amounts.ts';
+import { perVbyte } from '../../../../common/feerates.ts';
+import { listed } from '../../../../common/listed.ts';
 import type { Scene } from './scene.ts';
 
 export const htlcWords = ({ id, amountMsat }: { readonly id: bigint; readonly amountMsat: Msat }): string =>

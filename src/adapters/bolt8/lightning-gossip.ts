@@ -1,0 +1,115 @@
+import { hexOf } from '../../../protocols/hex.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { NetworkError } from '../../lightning/network/errors.ts';
+import type { Liars } from '../../lightning/network/liars.ts';
+import type { NetworkLimits } from '../../lightning/network/limits.ts';
+import type { GossipNews, NetworkHandlers } from '../../lightning/network/network.ts';
+import type { PeerLink } from '../tcp/peer-link.ts';
+import { GossipPartner } from './gossip-partner.ts';
+import { Turns } from './turns.ts';
+
+export interface LightningGossipOptions {
+  readonly self: NodeId;
+  readonly chainHash: Uint8Array;
+  readonly clock: Clock;
+  readonly limits: NetworkLimits;
+  readonly liars: Liars;
+  readonly handlers: Pick<NetworkHandlers, 'onSyncRequest' | 'isKept'>;
+}
+
+/** So many news may wait for all strangers together. Each has an equal part. */
+const MAX_WAITING_FOR_STRANGERS = 300_000;
+
+/**
+ * Gossip over Lightning links (BOLT 7): filters and queries in both directions, and news that are passed on in flushes.
+ */
+export class LightningGossip {
+  readonly #options: LightningGossipOptions;
+  readonly #partners = new Map<NodeId, GossipPartner>();
+  readonly #turns: Turns;
+  #cancelFlush: (() => void) | undefined;
+
+  constructor(options: LightningGossipOptions) {
+    this.#options = options;
+    this.#turns = new Turns(options.clock);
+  }
+
+  /**
+   * Begins gossip with a peer once both `init` messages are exchanged. `sinceSeconds` is the time from which the peer
+   * is to send its news. It sends none if that is undefined.
+   */
+  start(nodeId: NodeId, link: PeerLink, sinceSeconds: number | undefined): void {
+    const { clock, limits, chainHash, handlers, liars } = this.#options;
+    const partner = new GossipPartner({
+      link,
+      clock,
+      limits,
+      chainHash,
+      isHeard: () => !liars.isDistrusted(nodeId),
+      mayHold: (count) => count * this.#partners.size <= MAX_WAITING_FOR_STRANGERS || handlers.isKept(nodeId),
+      turn: () => this.#turns.next(),
+      answer: (request) => handlers.onSyncRequest(nodeId, request),
+    });
+    this.#partners.set(nodeId, partner);
+    if (sinceSeconds !== undefined) partner.follow(sinceSeconds);
+    this.#scheduleFlush();
+  }
+
+  /** Must be called when the link to a peer has ended. */
+  end(nodeId: NodeId): void {
+    this.#partners.get(nodeId)?.end();
+    this.#partners.delete(nodeId);
+  }
+
+  stop(): void {
+    this.#cancelFlush?.();
+    for (const nodeId of this.#partners.keys()) this.end(nodeId);
+  }
+
+  /** Takes a message of a link. Returns false if it is not gossip, or if it must be judged. */
+  take(nodeId: NodeId, message: Uint8Array): boolean {
+    return this.#partners.get(nodeId)?.take(message) ?? false;
+  }
+
+  /**
+   * Passes on gossip that was found to be true, or that is our own (`from` is this node). Calls must come in the order
+   * in which it became true.
+   */
+  tell(news: GossipNews): void {
+    for (const [nodeId, partner] of this.#partners) {
+      if (news.from === this.#options.self) partner.tellOwn(news, { isUrgent: !isAnnouncementOf(nodeId, news) });
+      else if (nodeId !== news.from) partner.tellLater(news);
+    }
+  }
+
+  /** @throws NetworkError `not_connected`, `stream_failed` */
+  ask(nodeId: NodeId, query: Uint8Array, isAnswer?: (message: Uint8Array) => boolean): AsyncIterable<Uint8Array> {
+    const partner = this.#partners.get(nodeId);
+    if (partner === undefined) throw new NetworkError('not_connected', `no gossip with ${nodeId}`, { nodeId });
+    return partner.ask(query, isAnswer);
+  }
+
+  /** Counts gossip that the peer must know to be false. */
+  distrust(nodeId: NodeId): void {
+    this.#options.liars.lied(nodeId);
+  }
+
+  /** BOLT 7, "Rebroadcasting": flushes come at regular times, whenever the news arrived. */
+  #scheduleFlush(): void {
+    this.#cancelFlush ??= this.#options.clock.setTimer(this.#options.limits.gossipFlushMs, () => {
+      this.#cancelFlush = undefined;
+      for (const partner of this.#partners.values()) partner.flush();
+      if (this.#partners.size > 0) this.#scheduleFlush();
+    });
+  }
+}
+
+/**
+ * Whether these news announce a channel to the node at its other end, which makes the announcement itself. Eclair loses
+ * the channel's updates if the announcement reaches it from outside at that moment.
+ */
+function isAnnouncementOf(nodeId: NodeId, { isFirst, introduction }: GossipNews): boolean {
+  const announcement = isFirst ? introduction()?.announcement.message : undefined;
+  return announcement !== undefined && [announcement.nodeId1, announcement.nodeId2].some((id) => hexOf(id) === nodeId);
+}

@@ -1,0 +1,171 @@
+import { fromHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
+import type { StaticKey } from '../../../protocols/noise/handshake.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import { NetworkError } from '../../lightning/network/errors.ts';
+import { Liars } from '../../lightning/network/liars.ts';
+import { defaultNetworkLimits, type NetworkLimits } from '../../lightning/network/limits.ts';
+import type { GossipNews, Network, NetworkHandlers } from '../../lightning/network/network.ts';
+import type { Detours } from '../tcp/detours.ts';
+import { LightningGossip } from './lightning-gossip.ts';
+import { LightningLinks } from './lightning-links.ts';
+
+export interface LightningNetworkOptions {
+  readonly nodeId: NodeId;
+  /** The node key. */
+  readonly key: StaticKey;
+  /** The addresses to listen on, as `host:port`. Port 0 takes any free one. */
+  readonly listen: readonly string[];
+  readonly chainHash: Uint8Array;
+  /** Returns the addresses that a peer announces, as `host:port`. They are used if no address is given. */
+  readonly findAddresses: (nodeId: NodeId) => readonly string[];
+  readonly limits?: Partial<NetworkLimits>;
+  readonly clock?: Clock;
+  readonly detours?: Detours | undefined;
+}
+
+interface Running {
+  readonly links: LightningLinks;
+  readonly gossip: LightningGossip;
+  readonly handlers: NetworkHandlers;
+}
+
+/** The Lightning Network: links over TCP (BOLT 8), and gossip over them (BOLT 7). */
+export class LightningNetwork implements Network {
+  readonly nodeId: NodeId;
+  readonly #options: LightningNetworkOptions;
+  readonly #listen: readonly NodeAddress[];
+  readonly #clock: Clock;
+  readonly #liars: Liars;
+  #running: Running | undefined;
+
+  /** @throws NetworkError `invalid_config` if an address to listen on is not valid */
+  constructor(options: LightningNetworkOptions) {
+    this.#options = options;
+    this.nodeId = options.nodeId;
+    this.#clock = options.clock ?? systemClock;
+    // The call is deferred, since handlers never run inside a call to the network.
+    this.#liars = new Liars({
+      clock: this.#clock,
+      onDistrusted: (nodeId) => queueMicrotask(() => this.#onDistrusted(nodeId)),
+    });
+    this.#listen = options.listen.map((text) => {
+      const address = fromHostPort(text);
+      if (address !== undefined) return address;
+      throw new NetworkError('invalid_config', `expected host:port such as 0.0.0.0:9735, got "${text}"`, {
+        address: text,
+      });
+    });
+  }
+
+  async start(handlers: NetworkHandlers): Promise<void> {
+    const { nodeId, key, chainHash } = this.#options;
+    const clock = this.#clock;
+    const limits = { ...defaultNetworkLimits, ...this.#options.limits };
+    const gossip = new LightningGossip({ self: nodeId, chainHash, clock, limits, liars: this.#liars, handlers });
+    const links = new LightningLinks({
+      nodeId,
+      key,
+      limits,
+      clock,
+      detours: this.#options.detours,
+      isRefused: (peer) => this.#liars.isRefused(peer),
+      handlers: {
+        onPeerConnected: (peer, info) => handlers.onPeerConnected(peer, info),
+        onPeerDisconnected: (peer, reason) => {
+          gossip.end(peer);
+          handlers.onPeerDisconnected(peer, reason);
+        },
+        isKept: (peer) => handlers.isKept(peer),
+        onMessage: (peer, message) => (gossip.take(peer, message) ? undefined : handlers.onMessage(peer, message)),
+      },
+    });
+    // Peers may come before the start is complete, and are answered.
+    this.#running = { links, gossip, handlers };
+    await links.listen(this.#listen);
+  }
+
+  async stop(): Promise<void> {
+    const running = this.#running;
+    this.#running = undefined;
+    running?.gossip.stop();
+    await running?.links.stop();
+  }
+
+  listenAddresses(): readonly string[] {
+    return this.#running?.links.listenAddresses() ?? [];
+  }
+
+  /** Connects to the peer at the address, or at one that the peer announces if none is given. */
+  async connect(nodeId: NodeId, address?: string): Promise<void> {
+    const { links } = this.#require();
+    if (nodeId === this.nodeId) throw new NetworkError('peer_is_self', `${nodeId} is this node itself`);
+    if (links.isLinked(nodeId)) return;
+    // A peer that this node dials is wanted for more than its gossip, so its lies no longer keep it out.
+    this.#liars.refuse(nodeId, false);
+    let failure: unknown = new NetworkError('peer_unknown_address', `no address of ${nodeId} is known`, { nodeId });
+    for (const candidate of address === undefined ? this.#options.findAddresses(nodeId) : [address]) {
+      try {
+        return await links.connect(nodeId, candidate);
+      } catch (error) {
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+
+  async disconnect(nodeId: NodeId, reason: string): Promise<void> {
+    await this.#running?.links.close(nodeId, reason);
+  }
+
+  send(nodeId: NodeId, messages: readonly Uint8Array[]): void {
+    this.#running?.links.send(nodeId, messages);
+  }
+
+  queuedBytes(nodeId: NodeId): number {
+    return this.#running?.links.link(nodeId)?.queuedBytes ?? 0;
+  }
+
+  startGossip(nodeId: NodeId, sinceSeconds?: number): void {
+    const link = this.#running?.links.link(nodeId);
+    if (link !== undefined) this.#running?.gossip.start(nodeId, link, sinceSeconds);
+  }
+
+  /** Lightning has no broadcast: peers are told over their links. */
+  publishGossip(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** While the network does not run, nobody is connected, and the news are dropped. */
+  tellGossip(news: GossipNews): void {
+    this.#running?.gossip.tell(news);
+  }
+
+  mayAlterUpdates(): boolean {
+    return true;
+  }
+
+  distrustGossip(nodeId: NodeId): void {
+    this.#running?.gossip.distrust(nodeId);
+  }
+
+  async *requestSync(
+    nodeId: NodeId,
+    request: Uint8Array,
+    isAnswer?: (message: Uint8Array) => boolean,
+  ): AsyncIterable<Uint8Array> {
+    yield* this.#require().gossip.ask(nodeId, request, isAnswer);
+  }
+
+  #onDistrusted(nodeId: NodeId): void {
+    const running = this.#running;
+    if (running === undefined || running.handlers.onGossipDistrusted(nodeId)) return;
+    this.#liars.refuse(nodeId, true);
+    void running.links.close(nodeId, 'its gossip is false');
+  }
+
+  #require(): Running {
+    if (this.#running === undefined) throw new NetworkError('network_stopped', 'the network is not running');
+    return this.#running;
+  }
+}

@@ -1,0 +1,160 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { connect as connectTcp, type Socket } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { randomSecretKey } from '../../../protocols/crypto/secret-key.ts';
+import { toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { NoiseError } from '../../../protocols/noise/errors.ts';
+import {
+  ACT_ONE_BYTES,
+  ACT_THREE_BYTES,
+  ACT_TWO_BYTES,
+  answer,
+  initiate,
+  type Answered,
+  type StaticKey,
+} from '../../../protocols/noise/handshake.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import { messageOf, NetworkError } from '../../lightning/network/errors.ts';
+import type { Detours } from '../tcp/detours.ts';
+import { SessionCodec } from './session-codec.ts';
+import { SocketPipe } from './socket-pipe.ts';
+
+/** A TCP connection after BOLT 8's handshake. */
+export interface SecureSocket {
+  readonly nodeId: NodeId;
+  readonly pipe: SocketPipe;
+  readonly codec: SessionCodec;
+}
+
+export interface HandshakeOptions {
+  readonly key: StaticKey;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Connects to a node at an address. Both sides prove who they are.
+ * @throws NetworkError `peer_unreachable`, or `peer_identity_mismatch` if another node answers
+ */
+export async function dial(
+  nodeId: NodeId,
+  publicKey: Uint8Array,
+  address: NodeAddress,
+  { key, signal, detours }: HandshakeOptions & { readonly detours?: Detours | undefined },
+): Promise<SecureSocket> {
+  const where = toHostPort(address);
+  const unreachable = (error: unknown): NetworkError =>
+    new NetworkError(
+      'peer_unreachable',
+      `could not reach ${nodeId} at ${where}: ${messageOf(error)}`,
+      { nodeId, address: where },
+      { cause: error },
+    );
+  let socket: Socket;
+  try {
+    const open = (host: string, port: number): Promise<Socket> => openSocket(host, port, signal);
+    socket = await (detours?.dial(address.host, address.port, open) ?? open(address.host, address.port));
+  } catch (error) {
+    throw unreachable(error);
+  }
+  try {
+    const { actOne, readActTwo } = initiate(key, publicKey, newSecret());
+    socket.write(actOne);
+    const { actThree, session } = readActTwo(await read(socket, ACT_TWO_BYTES, signal));
+    socket.write(actThree);
+    return { nodeId, pipe: new SocketPipe(socket), codec: new SessionCodec(session) };
+  } catch (error) {
+    socket.destroy();
+    // BOLT 8, "Act One": a node that does not have the dialled key ends the connection without an answer.
+    if (!(error instanceof NoiseError)) throw unreachable(error);
+    const message = `the node at ${where} is not ${nodeId}, or does not use the Lightning protocol (BOLT 8)`;
+    throw new NetworkError('peer_identity_mismatch', message, { nodeId, address: where }, { cause: error });
+  }
+}
+
+/**
+ * Makes a peer that dialled us prove who it is.
+ * @throws NoiseError, or the reason why the connection was lost. The socket is closed then.
+ */
+export const accept = (socket: Socket, { key, signal }: HandshakeOptions): Promise<SecureSocket> =>
+  acceptWithAny(socket, [key], signal);
+
+/**
+ * Does the same for a server with several keys, and says which of them the peer has dialled. Act one does not name the
+ * key, so they are tried in their order.
+ */
+export async function acceptWithAny<Key extends StaticKey>(
+  socket: Socket,
+  keys: readonly Key[],
+  signal: AbortSignal,
+): Promise<SecureSocket & { readonly key: Key }> {
+  socket.setNoDelay(true);
+  try {
+    const { key, actTwo, readActThree } = await answerWithAny(keys, await read(socket, ACT_ONE_BYTES, signal), signal);
+    socket.write(actTwo);
+    const { remotePublicKey, session } = readActThree(await read(socket, ACT_THREE_BYTES, signal));
+    return { key, nodeId: hexOf(remotePublicKey), pipe: new SocketPipe(socket), codec: new SessionCodec(session) };
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
+}
+
+async function answerWithAny<Key extends StaticKey>(
+  keys: readonly Key[],
+  actOne: Uint8Array,
+  signal: AbortSignal,
+): Promise<Answered & { readonly key: Key }> {
+  const secret = newSecret();
+  let fault = new NoiseError('act1_bad_tag', 'act1: this server has no key');
+  for (const [index, key] of keys.entries()) {
+    // A stranger's act one fits no key, and must not hold up the process while all are tried.
+    if (index > 0) await nextTurn(undefined, { signal });
+    try {
+      return { key, ...answer(key, secret, actOne) };
+    } catch (error) {
+      if (!(error instanceof NoiseError) || error.code !== 'act1_bad_tag') throw error;
+      fault = error;
+    }
+  }
+  throw fault;
+}
+
+/** BOLT 8, "Handshake State": `generateKey` returns 32 bytes that are a valid secret key. */
+const newSecret = (): Uint8Array => randomSecretKey((size) => new Uint8Array(randomBytes(size)));
+
+async function openSocket(host: string, port: number, signal: AbortSignal): Promise<Socket> {
+  const socket = connectTcp({ host, port, allowHalfOpen: true, noDelay: true, signal });
+  // The error may come when nobody waits for it any more, and must not end the process.
+  socket.on('error', () => {});
+  await once(socket, 'connect', { signal });
+  return socket;
+}
+
+/**
+ * Reads `length` bytes, or fewer if the peer ends the connection before.
+ *
+ * It leaves no listener behind, since one for `readable` would keep the socket from being read otherwise. It also keeps
+ * its listener until all bytes are there. A socket calls each new listener at once if some bytes wait, so a peer that
+ * sends a single byte would keep the process busy without end.
+ */
+function read(socket: Socket, length: number, signal: AbortSignal): Promise<Uint8Array> {
+  const events = ['readable', 'end', 'close'];
+  return new Promise((resolve, reject) => {
+    const settle = (action: () => void): void => {
+      for (const event of events) socket.off(event, look);
+      signal.removeEventListener('abort', look);
+      action();
+    };
+    const look = (): void => {
+      if (signal.aborted) return settle(() => reject(signal.reason as Error));
+      const bytes = socket.read(length) as Uint8Array | null;
+      if (bytes !== null) settle(() => resolve(new Uint8Array(bytes)));
+      else if (socket.readableEnded || socket.destroyed) settle(() => resolve(new Uint8Array()));
+    };
+    for (const event of events) socket.on(event, look);
+    signal.addEventListener('abort', look);
+    look();
+  });
+}

@@ -1,0 +1,53 @@
+import type { Socket } from 'node:net';
+import { hostOf } from '../../common/runtime/ip-address.ts';
+import type { InboundRate } from '../tcp/inbound-rate.ts';
+
+/** The number of connections whose handshake may be under way. */
+const MAX_STRANGERS = 64;
+
+/**
+ * Limits the connections whose other end has not proved who it is, per host and second and in total.
+ *
+ * If there are too many, the host with the most of them loses its oldest to a host with fewer. So no host can keep all
+ * others out.
+ */
+export class Strangers {
+  /** The connections in the order in which they came. */
+  readonly #hosts = new Map<Socket, string>();
+  readonly #rate: InboundRate;
+
+  constructor(rate: InboundRate) {
+    this.#rate = rate;
+  }
+
+  /**
+   * Whether a connection can stay. If there are too many, another one may be closed for it. It counts until `leaves`.
+   */
+  comes(socket: Socket, address: string): boolean {
+    const host = hostOf(address);
+    if (!this.#rate.admits(address) || (this.#hosts.size >= MAX_STRANGERS && !this.#makeRoom(host))) return false;
+    this.#hosts.set(socket, host);
+    return true;
+  }
+
+  leaves(socket: Socket): void {
+    this.#hosts.delete(socket);
+  }
+
+  /** Closes all of these connections. */
+  end(): void {
+    for (const socket of this.#hosts.keys()) socket.destroy();
+  }
+
+  #makeRoom(host: string): boolean {
+    const counts = new Map<string, number>();
+    for (const other of this.#hosts.values()) counts.set(other, (counts.get(other) ?? 0) + 1);
+    const [fullest, most] = [...counts].reduce((one, other) => (other[1] > one[1] ? other : one));
+    if (most <= (counts.get(host) ?? 0) + 1) return false;
+    const oldest = [...this.#hosts].find(([, other]) => other === fullest)?.[0];
+    if (oldest === undefined) return false;
+    oldest.destroy();
+    this.leaves(oldest);
+    return true;
+  }
+}

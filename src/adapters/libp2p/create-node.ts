@@ -1,0 +1,199 @@
+import './polyfill.ts';
+import './key-signatures.ts';
+import { noise } from '@chainsafe/libp2p-noise';
+import { privateKeyFromRaw } from '@libp2p/crypto/keys';
+import type { GossipSub } from '@libp2p/gossipsub';
+import { identify, type Identify } from '@libp2p/identify';
+import type { Libp2p, PeerId, PrivateKey } from '@libp2p/interface';
+import type { KadDHT } from '@libp2p/kad-dht';
+import { ping, type Ping } from '@libp2p/ping';
+import { CODE_UNIX, multiaddr, type Multiaddr } from '@multiformats/multiaddr';
+import { createLibp2p } from 'libp2p';
+import type { NodeId } from '../../../protocols/units.ts';
+import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import { hostOf } from '../../common/runtime/ip-address.ts';
+import { NetworkError } from '../../lightning/network/errors.ts';
+import type { Liars } from '../../lightning/network/liars.ts';
+import type { NetworkLimits } from '../../lightning/network/limits.ts';
+import { Budget } from '../tcp/budget.ts';
+import type { Detours } from '../tcp/detours.ts';
+import { InboundRate } from '../tcp/inbound-rate.ts';
+import { makeRoom, type Guest } from '../tcp/places.ts';
+import { guardConnection } from './connection-guard.ts';
+import { detouredTcp } from './detoured-tcp.ts';
+import { dhtService } from './dht.ts';
+import { wholeFrames } from './fewer-writes.ts';
+import { gossipService } from './gossip-topic.ts';
+import { abortConnection } from './hang-up.ts';
+import { muxer } from './muxer.ts';
+import { nodeIdOf } from './node-ids.ts';
+import { noiseCrypto } from './noise-crypto.ts';
+
+export type NodeServices = {
+  identify: Identify;
+  ping: Ping;
+  dht: KadDHT;
+  pubsub: GossipSub;
+};
+
+export interface Libp2pNodeOptions {
+  readonly privateKey: PrivateKey;
+  readonly listen: readonly string[];
+  readonly announce: readonly string[];
+  readonly topic: string;
+  readonly limits: NetworkLimits;
+  readonly liars: Pick<Liars, 'isDistrusted' | 'isRefused'>;
+  readonly isKept: (nodeId: NodeId) => boolean;
+  readonly clock?: Clock;
+  readonly detours?: Detours | undefined;
+}
+
+/**
+ * The bytes that a slow reader may leave in memory for one stream. Up to this limit a stream is never reset for being
+ * full.
+ */
+const STREAM_WINDOW_BYTES = 1024 * 1024;
+const STREAM_BUFFER_BYTES = 4 * STREAM_WINDOW_BYTES;
+const MAX_STREAMS_PER_CONNECTION = 256;
+/** The connection monitor's pings share this limit. A peer that is slow to answer has several open at once. */
+const MAX_PING_STREAMS = 8;
+const MAX_PENDING_INBOUND = 64;
+
+/**
+ * Makes a libp2p node whose peer id is the node id, with TCP, noise, yamux, gossipsub and kad-dht. The caller starts
+ * it.
+ * @throws NetworkError `invalid_config`
+ */
+export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<NodeServices>> {
+  const { limits, privateKey, liars, clock = systemClock } = options;
+  const isRefused = (peer: PeerId): boolean => {
+    const nodeId = nodeIdOf(peer.toString());
+    return nodeId === undefined || liars.isRefused(nodeId);
+  };
+  const rate = new InboundRate(clock, limits);
+  const listen = options.listen.map(configuredAddress);
+  const announce = options.announce.map(configuredAddress);
+  const node: Libp2p<NodeServices> = await createLibp2p({
+    start: false,
+    privateKey,
+    nodeInfo: { name: 'runnel', userAgent: 'runnel' },
+    addresses: { listen: listen.map(String), announce: announce.map(String) },
+    transports: [detouredTcp(options.detours)],
+    connectionProtector: wholeFrames,
+    connectionEncrypters: [noise({ crypto: noiseCrypto })],
+    streamMuxers: [
+      muxer({
+        maxInboundStreams: MAX_STREAMS_PER_CONNECTION,
+        maxOutboundStreams: MAX_STREAMS_PER_CONNECTION,
+        streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES, maxReadBufferLength: STREAM_BUFFER_BYTES },
+      }),
+    ],
+    connectionManager: {
+      // libp2p would refuse inbound connections before it knows who made them. `hasPlace` decides once that is known.
+      maxConnections: 2 * limits.maxConnections,
+      maxIncomingPendingConnections: MAX_PENDING_INBOUND,
+      inboundConnectionThreshold: limits.maxInboundPerSecond,
+      // Silent connections would otherwise keep their few places twice as long.
+      inboundUpgradeTimeout: limits.handshakeTimeoutMs,
+      dialTimeout: limits.connectTimeoutMs,
+      addressDialTimeout: limits.connectTimeoutMs,
+      // The peer's chart reconnects, and it is more patient than libp2p.
+      reconnectRetries: 0,
+    },
+    connectionMonitor: {
+      pingInterval: limits.pingIntervalMs,
+      pingTimeout: { minTimeout: limits.pingTimeoutMs, maxTimeout: limits.pingTimeoutMs },
+    },
+    connectionGater: {
+      denyDialPeer: isRefused,
+      // The transport would open Unix sockets of this machine, and a peer can claim any address.
+      denyDialMultiaddr: (address) => address.getComponents().some(({ code }) => code === CODE_UNIX),
+      denyInboundConnection: ({ remoteAddr }) => !rate.admits(ipOf(remoteAddr)),
+      // Nodes have secp256k1 keys. No single node may use up all connections.
+      denyInboundEncryptedConnection: (peerId, { remoteAddr }) =>
+        isRefused(peerId) ||
+        node.getConnections(peerId).length >= limits.maxConnectionsPerPeer ||
+        !hasPlace(node, peerId, remoteAddr, options),
+    },
+    services: {
+      identify: identify(),
+      ping: ping({ maxInboundStreams: MAX_PING_STREAMS, maxOutboundStreams: MAX_PING_STREAMS }),
+      dht: dhtService,
+      pubsub: gossipService(options.topic, liars, limits),
+    },
+  });
+  const budget = new Budget(limits);
+  node.addEventListener('connection:open', ({ detail: connection }) => {
+    const nodeId = nodeIdOf(connection.remotePeer.toString()) ?? '';
+    guardConnection(connection, { budget, clock, isKept: () => options.isKept(nodeId) });
+  });
+  forgetOldPeers(node, limits);
+  return node;
+}
+
+/** Deletes the records that changed longest ago, except those of connected peers. */
+function forgetOldPeers(node: Libp2p, { maxKnownPeers }: NetworkLimits): void {
+  const known = new Map<string, PeerId>();
+  node.addEventListener('peer:update', ({ detail: { peer } }) => {
+    known.delete(peer.id.toString());
+    known.set(peer.id.toString(), peer.id);
+    for (const [key, peerId] of known) {
+      if (known.size <= maxKnownPeers) return;
+      if (node.getConnections(peerId).length > 0) continue;
+      known.delete(key);
+      node.peerStore.delete(peerId).catch(() => {
+        // The store is in memory, so it fails only while the node stops.
+      });
+    }
+  });
+}
+
+/** Whether a peer that dialled this node can stay. If all places are taken, another peer may have to leave for it. */
+function hasPlace(node: Libp2p, peerId: PeerId, remoteAddr: Multiaddr, { limits, isKept }: Libp2pNodeOptions): boolean {
+  const connections = node.getConnections();
+  if (connections.length < limits.maxConnections) return true;
+  const guestOf = (peer: PeerId, address: Multiaddr): Guest => ({
+    nodeId: nodeIdOf(peer.toString()) ?? '',
+    host: hostOf(ipOf(address)),
+  });
+  const inbound = connections.filter(({ direction }) => direction === 'inbound');
+  const guests = inbound.map((connection) => guestOf(connection.remotePeer, connection.remoteAddr));
+  const { isAdmitted, leaves } = makeRoom(guests, guestOf(peerId, remoteAddr), isKept);
+  for (const [index, connection] of inbound.entries()) {
+    if (leaves !== undefined && guests[index]?.nodeId === leaves) abortConnection(connection, 'its place was needed');
+  }
+  return isAdmitted;
+}
+
+const ipOf = (address: Multiaddr): string => address.getComponents()[0]?.value ?? '';
+
+/**
+ * Returns the node key in libp2p's form.
+ * @throws NetworkError `invalid_config`
+ */
+export function nodeKey(bytes: Uint8Array): PrivateKey {
+  try {
+    const key = privateKeyFromRaw(bytes);
+    if (key.type === 'secp256k1') return key;
+  } catch {
+    // The error below says what is wrong, and leaves out the secret bytes.
+  }
+  throw new NetworkError('invalid_config', `expected a secp256k1 private key of 32 bytes, got ${bytes.length} bytes`);
+}
+
+/** @throws NetworkError `invalid_config` */
+export function configuredAddress(address: string): Multiaddr {
+  try {
+    return multiaddr(address);
+  } catch (error) {
+    const example = '/ip4/127.0.0.1/tcp/9735';
+    throw new NetworkError(
+      'invalid_config',
+      `expected a multiaddr such as ${example}, got "${address}"`,
+      { address },
+      {
+        cause: error,
+      },
+    );
+  }
+}

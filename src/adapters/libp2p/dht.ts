@@ -1,0 +1,82 @@
+import { KEEP_ALIVE, type PeerId, type PeerStore } from '@libp2p/interface';
+import { kadDHT, passthroughMapper } from '@libp2p/kad-dht';
+import type { KadDHT, KadDHTComponents } from '@libp2p/kad-dht';
+import type { Multiaddr } from '@multiformats/multiaddr';
+import { KAD_PROTOCOL } from '../../../protocols/ids.ts';
+
+/**
+ * Sets up kad-dht for one purpose: to find the addresses of a node id. Every node answers queries, on private networks
+ * too, and stores no records for others.
+ */
+export function dhtService(components: KadDHTComponents): KadDHT {
+  const { peerId, privateKey, registrar, addressManager, peerStore, connectionManager } = components;
+  const { events, logger, ping } = components;
+  return kadDHT({ protocol: KAD_PROTOCOL, clientMode: false, peerInfoMapper: passthroughMapper })({
+    peerId,
+    privateKey,
+    registrar,
+    addressManager,
+    peerStore: keepingNobody(peerStore),
+    connectionManager,
+    events,
+    logger,
+    ping,
+    datastore: noRecords,
+  });
+}
+
+/**
+ * Asks other nodes for a peer's addresses, and leaves out this node's own memory. Returns an empty list if none is
+ * found.
+ */
+export async function findAddresses(dht: KadDHT, peerId: PeerId, signal: AbortSignal): Promise<readonly Multiaddr[]> {
+  try {
+    for await (const event of dht.findPeer(peerId, { signal, useCache: false })) {
+      if (event.name === 'FINAL_PEER') return event.peer.multiaddrs;
+    }
+  } catch {
+    // The peer was not found, or not in time. Either way there is no address to try.
+  }
+  return [];
+}
+
+/**
+ * A peer store in which kad-dht cannot mark peers to be kept connected. libp2p dials a marked peer at once, each time
+ * it is lost. A peer that hangs up as soon as it is dialled would be dialled some 25 times per second, without end. The
+ * peer's chart reconnects instead.
+ */
+function keepingNobody(peerStore: PeerStore): PeerStore {
+  const merge: PeerStore['merge'] = (peerId, data, options) => {
+    const tags = Object.entries(data.tags ?? {}).filter(([name]) => !name.startsWith(KEEP_ALIVE));
+    return peerStore.merge(peerId, { ...data, ...(data.tags && { tags: Object.fromEntries(tags) }) }, options);
+  };
+  return new Proxy(peerStore, {
+    get: (target, name) => {
+      const value: unknown = name === 'merge' ? merge : Reflect.get(target, name);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
+}
+
+/**
+ * A store that forgets everything. The DHT stores whatever peers ask it to, without a limit for provider records. A
+ * node needs none of it, since the peer store has the addresses.
+ */
+const noRecords: KadDHTComponents['datastore'] = {
+  has: async () => false,
+  put: async (key) => key,
+  get: async (key) => {
+    throw Object.assign(new Error(`${key.toString()} is not stored`), { name: 'NotFoundError' });
+  },
+  delete: async () => {},
+  async *putMany(source) {
+    for await (const { key } of source) yield key;
+  },
+  async *getMany() {},
+  async *deleteMany(source) {
+    yield* source;
+  },
+  async *query() {},
+  async *queryKeys() {},
+  batch: () => ({ put: () => {}, delete: () => {}, commit: async () => {} }),
+};

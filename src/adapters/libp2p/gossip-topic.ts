@@ -1,0 +1,233 @@
+import { createHash } from 'node:crypto';
+import { TopicValidatorResult, gossipsub, type GossipSub, type GossipSubComponents } from '@libp2p/gossipsub';
+import { createTopicScoreParams } from '@libp2p/gossipsub/score';
+import { toString as bytesToString } from 'uint8arrays/to-string';
+import type { NodeId } from '../../../protocols/units.ts';
+import { isThisMachine } from '../../common/runtime/ip-address.ts';
+import { MAX_BOLT_MESSAGE_BYTES, messageTooLarge } from '../../lightning/network/errors.ts';
+import type { Liars } from '../../lightning/network/liars.ts';
+import type { NetworkLimits } from '../../lightning/network/limits.ts';
+import type { GossipVerdict } from '../../lightning/network/network.ts';
+import { isNeighbour } from '../tcp/inbound-rate.ts';
+import { nodeIdOf } from './node-ids.ts';
+
+export const GOSSIP_PROTOCOL_PREFIX = '/meshsub/';
+
+/** The largest size of one RPC of gossipsub, and of everything that waits to be sent to one peer. */
+const MAX_RPC_BYTES = 4 * 1024 * 1024;
+const MAX_OUTBOUND_BYTES = 8 * 1024 * 1024;
+/** A message that waits for its verdict keeps its whole RPC in memory. All such RPCs together may have this size. */
+const MAX_WAITING_BYTES = 32 * 1024 * 1024;
+/** gossipsub remembers each message for two minutes, also a worthless one. Beyond this number it forgets them all. */
+export const MAX_REMEMBERED = 50_000;
+/** BOLT 1, "Lightning Message Format": every message starts with its 2-byte type. */
+const MIN_MESSAGE_BYTES = 2;
+/** The decay of peer scores, which gossipsub applies once per second. Its counters halve in a minute. */
+const HALF_LIFE_OF_A_MINUTE = 0.5 ** (1 / 60);
+/** gossipsub ignores everything that a peer with a lower score sends. */
+const GRAYLIST_THRESHOLD = -80;
+
+/**
+ * Sets up gossipsub for BOLT 7's messages. They carry their own signatures, so gossipsub does not sign them again, and
+ * it identifies a message by the hash of its content.
+ */
+export function gossipService(
+  topic: string,
+  liars: Pick<Liars, 'isDistrusted'>,
+  { maxGossipPeersPerHost }: Pick<NetworkLimits, 'maxGossipPeersPerHost'>,
+): (components: GossipSubComponents) => GossipSub {
+  return gossipsub({
+    globalSignaturePolicy: 'StrictNoSign',
+    msgIdFn: ({ data }) => contentHash(data),
+    msgIdToStrFn: idText,
+    fastMsgIdFn: ({ data }) => idText(contentHash(data ?? new Uint8Array())),
+    allowedTopics: [topic],
+    fallbackToFloodsub: false,
+    allowPublishToZeroTopicPeers: true,
+    ignoreDuplicatePublishError: true,
+    maxInboundDataLength: MAX_RPC_BYTES,
+    maxOutboundBufferSize: MAX_OUTBOUND_BYTES,
+    scoreThresholds: { graylistThreshold: GRAYLIST_THRESHOLD },
+    scoreParams: {
+      appSpecificScore: (peer) => {
+        const nodeId = nodeIdOf(peer);
+        return nodeId !== undefined && liars.isDistrusted(nodeId) ? 2 * GRAYLIST_THRESHOLD : 0;
+      },
+      appSpecificWeight: 1,
+      // gossipsub distrusts all peers of an address that has more than ten. Those behind one router, proxy or container
+      // bridge would hear nothing.
+      IPColocationFactorThreshold: maxGossipPeersPerHost,
+      IPColocationFactorWhitelist: new NearHosts(),
+      // A peer under load may now and then not deliver what it promised.
+      behaviourPenaltyThreshold: 6,
+      topics: {
+        [topic]: createTopicScoreParams({
+          topicWeight: 1,
+          timeInMeshWeight: 0.01,
+          timeInMeshQuantum: 1_000,
+          timeInMeshCap: 100,
+          firstMessageDeliveriesWeight: 0.01,
+          firstMessageDeliveriesDecay: HALF_LIFE_OF_A_MINUTE,
+          firstMessageDeliveriesCap: 100,
+          // A peer is not at fault if a topic is quiet.
+          meshMessageDeliveriesWeight: 0,
+          meshFailurePenaltyWeight: 0,
+          // The count is squared, so one rejected message costs a peer its place in the mesh.
+          invalidMessageDeliveriesWeight: -12,
+          invalidMessageDeliveriesDecay: HALF_LIFE_OF_A_MINUTE,
+        }),
+      },
+    },
+  });
+}
+
+/** The addresses that any number of peers may share. gossipsub asks for them through `Set`. */
+class NearHosts extends Set<string> {
+  override has(address: string): boolean {
+    return isThisMachine(address) || isNeighbour(address);
+  }
+}
+
+export interface GossipTopicOptions {
+  readonly pubsub: GossipSub;
+  readonly topic: string;
+  readonly limits: NetworkLimits;
+  readonly liars: Pick<Liars, 'lied' | 'isDistrusted'>;
+  isKept(nodeId: NodeId): boolean;
+  onGossip(message: Uint8Array, from: NodeId): Promise<GossipVerdict>;
+}
+
+/** Private parts of gossipsub. It has no public way to publish a message that it has seen. */
+interface InsideGossipsub {
+  readonly seenCache: { readonly entries: Map<string, unknown> };
+  readonly fastMsgIdCache: { readonly entries: Map<string, unknown> };
+  readonly score: { readonly deliveryRecords: { readonly records: Map<string, unknown>; clear(): void } };
+}
+
+/**
+ * The gossip topic of one chain.
+ *
+ * Each new message goes through `onGossip` before it is passed on, and only some at a time. If too many messages of the
+ * peer, or of all peers, wait already, the message is left for later: gossipsub cannot slow a peer down. The message
+ * comes again from another peer or with the next sync.
+ */
+export class GossipTopic {
+  readonly #options: GossipTopicOptions;
+  readonly #turns: (() => void)[] = [];
+  readonly #pendingOf = new Map<NodeId, number>();
+  /** The number of waiting messages in each RPC. */
+  readonly #pendingIn = new Map<ArrayBufferLike, number>();
+  #pendingBytes = 0;
+  #pending = 0;
+  #running = 0;
+
+  constructor(options: GossipTopicOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const { pubsub, topic, liars } = this.#options;
+    pubsub.topicValidators.set(topic, async (peer, { data }) => {
+      this.#limitMemory();
+      const from = nodeIdOf(peer.toString());
+      if (from === undefined) return TopicValidatorResult.Reject;
+      const verdict = await this.#validate(data, from);
+      if (verdict === 'reject') liars.lied(from);
+      // Otherwise one peer could keep a message from us, by sending it first at a moment when we have no room for it.
+      if (verdict === 'later') this.#forgetSeen(data);
+      return verdicts[verdict];
+    });
+    pubsub.subscribe(topic);
+  }
+
+  /**
+   * Publishes a message, even one that was received before. A message that came too early was ignored and went no
+   * further, so it is published when its time has come. gossipsub itself does not publish what it has seen.
+   * @throws NetworkError `message_too_large`
+   */
+  async publish(message: Uint8Array): Promise<void> {
+    if (message.length > MAX_BOLT_MESSAGE_BYTES) throw messageTooLarge(message.length);
+    this.#forgetSeen(message);
+    await this.#options.pubsub.publish(this.#options.topic, message);
+  }
+
+  #forgetSeen(message: Uint8Array): void {
+    const { seenCache, fastMsgIdCache } = this.#inside;
+    const id = idText(contentHash(message));
+    for (const { entries } of [seenCache, fastMsgIdCache]) entries.delete(id);
+  }
+
+  /** A true message that comes again after this is judged again, and goes no further, since the node knows it. */
+  #limitMemory(): void {
+    const { seenCache, fastMsgIdCache, score } = this.#inside;
+    if (Math.max(seenCache.entries.size, score.deliveryRecords.records.size) < MAX_REMEMBERED) return;
+    for (const memory of [seenCache.entries, fastMsgIdCache.entries, score.deliveryRecords]) memory.clear();
+  }
+
+  /** Strangers get no more room once half of it is taken. */
+  #hasRoom(from: NodeId): boolean {
+    const { limits, isKept } = this.#options;
+    if ((this.#pendingOf.get(from) ?? 0) >= limits.maxGossipQueuePerPeer) return false;
+    const taken = Math.max(this.#pending / limits.maxGossipQueue, this.#pendingBytes / MAX_WAITING_BYTES);
+    return taken < 0.5 || (taken < 1 && isKept(from));
+  }
+
+  get #inside(): InsideGossipsub {
+    return this.#options.pubsub as unknown as InsideGossipsub;
+  }
+
+  async #validate(message: Uint8Array, from: NodeId): Promise<GossipVerdict> {
+    // gossipsub checks a peer's score only now and then, and accepts many messages in between.
+    if (this.#options.liars.isDistrusted(from)) return 'later';
+    if (message.length < MIN_MESSAGE_BYTES || message.length > MAX_BOLT_MESSAGE_BYTES) return 'reject';
+    const { limits, liars, onGossip } = this.#options;
+    if (!this.#hasRoom(from)) return 'later';
+    this.#count(from, message, 1);
+    if (this.#running < limits.gossipConcurrency) {
+      this.#running += 1;
+    } else {
+      // A finished call passes its place on to the next one.
+      await new Promise<void>((resolve) => {
+        this.#turns.push(resolve);
+      });
+    }
+    try {
+      // An earlier message may have shown meanwhile that the peer lies.
+      if (liars.isDistrusted(from)) return 'later';
+      // The message is copied, since the data is a view into the buffer that it arrived in.
+      return await onGossip(new Uint8Array(message), from);
+    } finally {
+      this.#count(from, message, -1);
+      const next = this.#turns.shift();
+      if (next === undefined) this.#running -= 1;
+      else next();
+    }
+  }
+
+  #count(from: NodeId, { buffer }: Uint8Array, change: 1 | -1): void {
+    this.#pending += change;
+    addTo(this.#pendingOf, from, change);
+    if (this.#pendingIn.has(buffer)) this.#pendingBytes -= buffer.byteLength;
+    addTo(this.#pendingIn, buffer, change);
+    if (this.#pendingIn.has(buffer)) this.#pendingBytes += buffer.byteLength;
+  }
+}
+
+function addTo<Key>(counts: Map<Key, number>, key: Key, change: number): void {
+  const count = (counts.get(key) ?? 0) + change;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
+}
+
+const verdicts: Record<GossipVerdict, TopicValidatorResult> = {
+  accept: TopicValidatorResult.Accept,
+  reject: TopicValidatorResult.Reject,
+  ignore: TopicValidatorResult.Ignore,
+  later: TopicValidatorResult.Ignore,
+};
+
+const idText = (hash: Uint8Array): string => bytesToString(hash, 'base64');
+
+function contentHash(data: Uint8Array): Uint8Array {
+  return new Uint8Array(createHash('sha256').update(data).digest());
+}

@@ -1,0 +1,82 @@
+import type { NodeAddress } from '../../../protocols/gossip/node-address.ts';
+import { WireError } from '../../../protocols/wire/errors.ts';
+import { codeIn, kindOf } from '../../common/input/payment-code.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Addresses, Resolved, Wish } from '../../lightning/payments/addresses/addresses.ts';
+import { AddressError } from '../../lightning/payments/addresses/errors.ts';
+import { paymentLinkOf } from './bip353.ts';
+import { askResolver } from './dns/resolver-client.ts';
+import { anchorData } from './dns/trust-anchors.ts';
+import { Validator } from './dns/validator.ts';
+import { fetchInvoice, lnurlOf } from './lnurl-pay.ts';
+import { urlOf, type WebOptions } from './web-client.ts';
+
+/** A look-up takes at most this long, with all its questions and requests. */
+export const LOOK_UP_MS = 20_000;
+export const MAX_LOOK_UPS = 16;
+
+export interface AddressResolverOptions extends Pick<WebOptions, 'privateHosts' | 'authorities' | 'httpsPort'> {
+  readonly resolver: NodeAddress;
+  readonly trustAnchors: readonly string[];
+  readonly clock: Clock;
+}
+
+/** Looks up addresses in the DNS (BIP 353) and on the web (LNURL-pay). It keeps nothing between two look-ups. */
+export class AddressResolver implements Addresses {
+  readonly #options: AddressResolverOptions;
+  readonly #underWay = new Set<AbortController>();
+
+  constructor(options: AddressResolverOptions) {
+    this.#options = options;
+  }
+
+  async resolve(code: string, wish: Wish): Promise<Resolved> {
+    if (this.#underWay.size >= MAX_LOOK_UPS) {
+      throw new AddressError('address_unreachable', `${MAX_LOOK_UPS} addresses are being looked up already`);
+    }
+    const lookUp = new AbortController();
+    this.#underWay.add(lookUp);
+    const cancelTimer = this.#options.clock.setTimer(LOOK_UP_MS, () => lookUp.abort());
+    try {
+      return await this.#resolve(code, wish, lookUp.signal);
+    } catch (cause) {
+      if (!(cause instanceof WireError)) throw cause;
+      throw new AddressError('address_bad_answer', `an answer of the DNS is malformed: ${cause.message}`, { cause });
+    } finally {
+      cancelTimer();
+      this.#underWay.delete(lookUp);
+    }
+  }
+
+  /** Ends the look-ups that are under way. */
+  close(): void {
+    for (const lookUp of this.#underWay) lookUp.abort();
+  }
+
+  async #resolve(code: string, wish: Wish, signal: AbortSignal): Promise<Resolved> {
+    const { resolver, trustAnchors, clock, ...web } = this.#options;
+    const ask = askResolver(resolver, signal);
+    const byLnurl = async (url: URL): Promise<Resolved> => {
+      // A stranger's server must not send the node on to one of the owner's private hosts.
+      const privateHosts = web.privateHosts.includes(url.hostname) ? web.privateHosts : [];
+      return { invoice: await fetchInvoice(url, wish, { ...web, privateHosts, ask, signal }) };
+    };
+    if (kindOf(code) === 'lnurl') return byLnurl(lnurlOf(code));
+
+    const [name = '', domain = ''] = code.replace('₿', '').split('@');
+    // LUD-16. Making the URL first keeps the name of an onion service out of the DNS.
+    const url = urlOf(`https://${domain}/.well-known/lnurlp/${name}`);
+    const validator = new Validator(ask, trustAnchors.map(anchorData), clock.now());
+    // An invoice request cannot carry a name with `+`, and the DNS has none with an empty label.
+    const isDnsName = /^[\w-]+(?:\.[\w-]+)*$/.test(name);
+    const link = isDnsName ? await paymentLinkOf({ name, domain }, ask, validator) : undefined;
+    if (link === undefined) {
+      if (!code.startsWith('₿')) return byLnurl(url);
+      const message = `${domain} has no record of BIP 353 for ${name}. Without ₿ in front, its web server is asked too`;
+      throw new AddressError('address_unknown', message);
+    }
+    const offer = codeIn(link, ['offer']);
+    if (kindOf(offer) === 'offer') return { offer, bip353Name: { name, domain } };
+    throw new AddressError('address_unusable', `the record of ${code} has no offer that this node can use`);
+  }
+}

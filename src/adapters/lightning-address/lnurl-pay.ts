@@ -1,0 +1,99 @@
+import { bech32 } from '@scure/base';
+import { z } from 'zod';
+import { harmless } from '../../../protocols/harmless-text.ts';
+import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
+import { InvoiceError } from '../../../protocols/invoice/errors.ts';
+import type { Invoice } from '../../../protocols/invoice/invoice.ts';
+import { bolt11 } from '../../api/fields.ts';
+import { formatMsat } from '../../common/amounts.ts';
+/** Gets an invoice from a web server by LNURL-pay (LUD-06). */
+import type { Wish } from '../../lightning/payments/addresses/addresses.ts';
+import { AddressError } from '../../lightning/payments/addresses/errors.ts';
+import { getJson, urlOf, type WebOptions } from './web-client.ts';
+
+/** Returns the URL in `lnurl1…` (LUD-01) or `lnurlp://…` (LUD-17). */
+export function lnurlOf(code: string): URL {
+  if (code.startsWith('lnurlp:')) return urlOf(code.replace('lnurlp', 'https'));
+  const words = bech32.decodeUnsafe(code, false)?.words;
+  const bytes = words && bech32.fromWordsUnsafe(words);
+  if (!bytes) throw new AddressError('address_unusable', 'the LNURL is cut off or mistyped: its checksum is wrong');
+  const url = urlOf(Buffer.from(bytes).toString());
+  // A request to such a URL may already log in or withdraw.
+  if ((url.searchParams.get('tag') ?? 'payRequest') !== 'payRequest') throw notForPaying();
+  return url;
+}
+
+/** Some servers write their numbers as text. */
+const number = z
+  .union([
+    z.number(),
+    z
+      .string()
+      .regex(/^\d{1,20}$/)
+      .transform(Number),
+  ])
+  .pipe(z.number().min(0));
+
+const terms = z.object({
+  callback: z.string(),
+  minSendable: number.transform((msat) => BigInt(Math.ceil(msat))),
+  maxSendable: number.transform((msat) => BigInt(Math.floor(msat))),
+  metadata: z.string(),
+  commentAllowed: number.catch(0),
+});
+
+/**
+ * Returns an invoice for the amount. Its description is not checked: LUD-06 no longer asks for the hash of the metadata,
+ * which proves nothing, since the same server gives both.
+ */
+export async function fetchInvoice(url: URL, { amountMsat, payerNote = '' }: Wish, web: WebOptions): Promise<string> {
+  const { host } = url;
+  const first = await answerOf(url, web);
+  if (typeof first['tag'] === 'string' && first['tag'] !== 'payRequest') throw notForPaying();
+  const { data } = terms.safeParse(first);
+  if (data === undefined || first['tag'] === undefined || data.minSendable > data.maxSendable) {
+    throw badAnswer(host, 'is not one of LNURL-pay');
+  }
+  const { minSendable: least, maxSendable: most, commentAllowed } = data;
+
+  if (amountMsat === undefined || amountMsat < least || amountMsat > most || amountMsat === 0n) {
+    const range = least === most ? `exactly ${formatMsat(least)}` : `${formatMsat(least)} to ${formatMsat(most)}`;
+    throw new AddressError('address_refused', `${host} takes ${range} sat: name such an amount with --amount`);
+  }
+  // LUD-12.
+  if (Array.from(payerNote).length > commentAllowed) {
+    const allowed = commentAllowed === 0 ? 'no note' : `a note of at most ${commentAllowed} characters`;
+    throw new AddressError('address_refused', `${host} takes ${allowed}`);
+  }
+
+  const callback = urlOf(data.callback);
+  const comment = payerNote === '' ? '' : `&comment=${encodeURIComponent(Buffer.from(payerNote).toString())}`;
+  callback.search += `${callback.search === '' ? '' : '&'}amount=${amountMsat}${comment}`;
+  const { text, invoice } = invoiceOf(host, (await answerOf(callback, web))['pr']);
+  if (invoice.amountMsat !== amountMsat) throw badAnswer(host, 'is an invoice for another amount');
+  return text;
+}
+
+async function answerOf(url: URL, web: WebOptions): Promise<Record<string, unknown>> {
+  const { data } = z.record(z.string(), z.unknown()).safeParse(await getJson(url, web));
+  if (data === undefined) throw badAnswer(url.host, 'is not one of LNURL-pay');
+  if (data['status'] !== 'ERROR') return data;
+  const reason = typeof data['reason'] === 'string' ? harmless(data['reason'].slice(0, 200)) : '';
+  throw new AddressError('address_refused', `${url.host} refuses, and says: "${reason}"`);
+}
+
+function invoiceOf(host: string, given: unknown): { text: string; invoice: Invoice } {
+  const { data: text } = bolt11.safeParse(given);
+  if (text === undefined) throw badAnswer(host, 'has no invoice');
+  try {
+    return { text, invoice: decodeInvoice(text) };
+  } catch (error) {
+    throw error instanceof InvoiceError ? badAnswer(host, `has a broken invoice (${error.message})`) : error;
+  }
+}
+
+const badAnswer = (host: string, fault: string): AddressError =>
+  new AddressError('address_bad_answer', `the answer of ${host} ${fault}`);
+
+const notForPaying = (): AddressError =>
+  new AddressError('address_unusable', 'this LNURL is not for paying: open it in a wallet that knows it');

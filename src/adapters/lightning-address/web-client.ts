@@ -1,0 +1,121 @@
+/** Fetches JSON from URLs that strangers choose. */
+import type { IncomingMessage } from 'node:http';
+import { get } from 'node:https';
+import { isIP } from 'node:net';
+import { harmless } from '../../../protocols/harmless-text.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { AddressError } from '../../lightning/payments/addresses/errors.ts';
+import { followAliases } from './dns/aliases.ts';
+import { TYPES, type Ask } from './dns/message.ts';
+import { nameOf } from './dns/names.ts';
+import { isPublicAddress } from './public-address.ts';
+
+/** An answer of LNURL-pay may hold a picture of 137 kB (LUD-06). */
+export const MAX_BODY_BYTES = 262_144;
+const MAX_REDIRECTS = 3;
+const MAX_URL_LENGTH = 4_096;
+/** A host may have hundreds of addresses. */
+const MAX_ADDRESSES = 4;
+
+export interface WebOptions {
+  readonly ask: Ask;
+  readonly signal: AbortSignal;
+  /** These hosts may have any IP address. */
+  readonly privateHosts: readonly string[];
+  /** Certificates must come from these authorities, as PEM (default: those that Node.js trusts). */
+  readonly authorities?: string | undefined;
+  /** A URL without a port means this one (default 443). */
+  readonly httpsPort?: number | undefined;
+}
+
+/** Returns the JSON at a URL, whatever the status is (LUD-01). Each redirect is checked as the first URL was. */
+export async function getJson(start: URL, options: WebOptions): Promise<unknown> {
+  let url = start;
+  for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
+    const { status, location, body } = await fetchOnce(url, options);
+    if (location === undefined) {
+      try {
+        return JSON.parse(body.replace(/^\ufeff/, ''));
+      } catch {
+        if (status === 404) throw new AddressError('address_unknown', `${url.host} does not know this address`);
+        throw new AddressError('address_bad_answer', `${url.host} answers with status ${status} and no JSON`);
+      }
+    }
+    url = urlOf(location, url);
+  }
+  throw new AddressError('address_bad_answer', `${start.host} redirects more than ${MAX_REDIRECTS} times`);
+}
+
+/** Reads a URL that this node may fetch. */
+export function urlOf(text: string, base?: URL): URL {
+  const url = text.length <= MAX_URL_LENGTH && URL.canParse(text, base?.href) ? new URL(text, base) : undefined;
+  if (url !== undefined && /\.onion\.?$/.test(url.hostname)) {
+    throw new AddressError('address_unusable', 'the payee is reached through Tor, which this node does not dial');
+  }
+  if (url?.protocol === 'https:' && url.username === '' && url.password === '') return url;
+  const message = `the address leads to "${harmless(text.slice(0, 100))}", which is not a plain https URL`;
+  throw new AddressError('address_unusable', message);
+}
+
+async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: number; location?: string; body: string }> {
+  const host = url.hostname.replaceAll(/^\[|\]$|\.$/g, '');
+  const addresses = await addressesOf(host, options);
+  const { signal, authorities, httpsPort = 443 } = options;
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const request = {
+        host,
+        port: url.port === '' ? httpsPort : Number(url.port),
+        path: url.pathname + url.search,
+        headers: { accept: 'application/json', 'user-agent': 'Runnel' },
+        agent: false,
+        autoSelectFamily: true,
+        signal,
+        ...(authorities !== undefined && { ca: authorities }),
+      };
+      // The connection goes to the addresses that were checked. A second look-up could give others.
+      const found = addresses.map((address) => ({ address, family: isIP(address) }));
+      get({ ...request, lookup: (_, __, done) => process.nextTick(done, null, found) }, resolve)
+        .on('error', reject)
+        // After status 101, Node.js gives neither a response nor an error, and no longer hears the signal.
+        .on('close', () => reject(new Error('it closed the connection')));
+    });
+    const { statusCode: status = 0, headers } = response;
+    if (status < 300 || status >= 400 || headers.location === undefined)
+      return { status, body: await bodyOf(response, url) };
+    response.destroy();
+    return { status, location: headers.location, body: '' };
+  } catch (cause) {
+    if (cause instanceof AddressError) throw cause;
+    const { code, message } = cause as NodeJS.ErrnoException;
+    const reason = signal.aborted ? 'the time is over' : harmless((message || String(code)).slice(0, 200));
+    throw new AddressError('address_unreachable', `${url.host} does not answer: ${reason}`, { cause });
+  }
+}
+
+async function addressesOf(host: string, { ask, privateHosts }: WebOptions): Promise<string[]> {
+  const lookUp = async (type: number, size: number): Promise<Uint8Array[]> =>
+    (await followAliases(ask, nameOf(host), type)).data.filter(({ length }) => length === size).slice(0, MAX_ADDRESSES);
+  const addresses = isIP(host)
+    ? [host]
+    : [
+        ...(await lookUp(TYPES.A, 4)).map((bytes) => bytes.join('.')),
+        ...(await lookUp(TYPES.AAAA, 16)).map((bytes) => hexOf(bytes).replaceAll(/.{4}(?!$)/g, '$&:')),
+      ];
+  if (addresses.length === 0) throw new AddressError('address_unknown', `the DNS knows no host ${host}`);
+  if (privateHosts.includes(host) || addresses.every((address) => isPublicAddress(address))) return addresses;
+  throw new AddressError('address_forbidden', `${host} is in a private network, or in this machine's own`);
+}
+
+async function bodyOf(response: IncomingMessage, url: URL): Promise<string> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    size += chunk.length;
+    if (size > MAX_BODY_BYTES) {
+      throw new AddressError('address_bad_answer', `${url.host} answers with more than ${MAX_BODY_BYTES} bytes`);
+    }
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}

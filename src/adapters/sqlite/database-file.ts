@@ -1,0 +1,155 @@
+import { accessSync, closeSync, constants, existsSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import Libsql from 'libsql';
+import { StorageError, toStorageError } from '../../common/storage/errors.ts';
+import { syncFolder } from '../files/files.ts';
+
+/** The number spells "Runl" and marks the file as ours (https://sqlite.org/pragma.html#pragma_application_id). */
+export const APPLICATION_ID = 0x52756e6c;
+/**
+ * With these settings, committed data is on the disk. macOS would leave it in the drive's own cache without the second
+ * one (https://sqlite.org/pragma.html#pragma_fullfsync), which does nothing elsewhere. Node.js does the same for files
+ * that it syncs itself.
+ */
+const DURABLE = 'PRAGMA synchronous = FULL; PRAGMA fullfsync = ON';
+/**
+ * SQLite waits this long for a lock, since readers and a checkpoint may hold one for a moment. The data folder's lock
+ * keeps other writers out.
+ */
+const BUSY_TIMEOUT_MS = 2_000;
+/**
+ * The log is moved into the file when it has this size, four times SQLite's default. A page that many turns change is
+ * moved only once.
+ */
+const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
+
+/**
+ * Opens the database at this absolute path. Creates the file if it is missing, and checks it otherwise. Throws
+ * `StorageError`; a file that is damaged or foreign is left as it is.
+ */
+export function openFile(path: string, readonly: boolean, pageBytes: number | undefined): Libsql.Database {
+  if (!existsSync(path)) {
+    if (readonly) throw new StorageError('storage_io', `no database at ${path}`, { path });
+    createFile(path, pageBytes);
+  } else if (!statSync(path).isFile()) {
+    throw new StorageError('storage_io', `${path} is not a file`, { path });
+  } else if (statSync(path).size === 0) {
+    // `createFile` never leaves an empty file behind, so this file has lost its content.
+    throw damaged(path, 'it is empty');
+  }
+  if (!readonly) assertWritable(path);
+  check(path);
+  const native = connect(path, readonly ? readonlyName(path) : path);
+  try {
+    configure(native, readonly);
+  } catch (error) {
+    native.close();
+    throw toStorageError(error, path, 'opening');
+  }
+  return native;
+}
+
+/** Opens a database in memory, which ends with its connection. */
+export function openMemory(): Libsql.Database {
+  const native = connect(':memory:', ':memory:');
+  configure(native, false);
+  return native;
+}
+
+function damaged(path: string, how: string): StorageError {
+  return new StorageError(
+    'storage_damaged',
+    `${path} is damaged: ${how} (restore it from a backup; the damaged file was not changed)`,
+    { path },
+  );
+}
+
+/**
+ * Throws if the database cannot be written. SQLite would open it read-only and report this at the first write, when the
+ * node already runs.
+ */
+function assertWritable(path: string): void {
+  try {
+    accessSync(path, constants.W_OK);
+    accessSync(dirname(path), constants.W_OK); // the write-ahead log is a file in the same folder
+  } catch (error) {
+    throw toStorageError(error, path, 'opening');
+  }
+}
+
+function connect(path: string, name: string): Libsql.Database {
+  try {
+    const native = new Libsql(name);
+    native.defaultSafeIntegers(true);
+    return native;
+  } catch (error) {
+    throw toStorageError(error, path, 'opening');
+  }
+}
+
+/**
+ * Makes a new database under another name and moves it to its place when it is complete, so that a crash leaves nothing
+ * half made.
+ */
+function createFile(path: string, pageBytes: number | undefined): void {
+  if (existsSync(`${path}-wal`)) throw damaged(path, `it is missing, but its log ${path}-wal exists`);
+  const temporary = `${path}.new`;
+  try {
+    for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(temporary + suffix, { force: true });
+    closeSync(openSync(temporary, 'wx', 0o600));
+    const native = connect(path, temporary);
+    if (pageBytes !== undefined) native.exec(`PRAGMA page_size = ${pageBytes}`);
+    // The file uses WAL from the start. So there is never a rollback journal, which a read-only connection could not
+    // play back.
+    native.exec(`${DURABLE}; PRAGMA application_id = ${APPLICATION_ID}; PRAGMA journal_mode = WAL`);
+    native.close();
+    renameSync(temporary, path);
+    syncFolder(dirname(path));
+  } catch (error) {
+    throw toStorageError(error, path, 'creating');
+  }
+}
+
+function readonlyName(path: string): string {
+  return `${pathToFileURL(path).href}?mode=ro`;
+}
+
+/**
+ * Throws unless the file is a sound database of ours. The check uses a read-only connection, since a writing one would
+ * change the file when it closes: it moves the log into the file.
+ */
+function check(path: string): void {
+  const native = connect(path, readonlyName(path));
+  try {
+    const applicationId = pragma(native, 'application_id');
+    if (applicationId !== BigInt(APPLICATION_ID)) {
+      throw new StorageError(
+        'storage_foreign',
+        `${path} is another program's database: its application id is ${String(applicationId)}, not ${APPLICATION_ID}`,
+        { path },
+      );
+    }
+    const found = pragma(native, 'quick_check(1)');
+    if (found !== 'ok') throw damaged(path, String(found));
+  } catch (error) {
+    throw toStorageError(error, path, 'opening');
+  } finally {
+    native.close();
+  }
+}
+
+function pragma(native: Libsql.Database, name: string): unknown {
+  const row: unknown = native.prepare(`PRAGMA ${name}`).raw(true).get([]);
+  return Array.isArray(row) ? row[0] : undefined;
+}
+
+function configure(native: Libsql.Database, readonly: boolean): void {
+  native.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF`);
+  if (readonly) {
+    native.exec('PRAGMA query_only = ON');
+    return;
+  }
+  const checkpointPages = CHECKPOINT_BYTES / Number(pragma(native, 'page_size'));
+  native.exec(`PRAGMA journal_mode = WAL; ${DURABLE}; PRAGMA wal_autocheckpoint = ${checkpointPages}`);
+}

@@ -1,0 +1,112 @@
+/** Copies a whole database into plain values and back. libsql has neither SQLite's backup nor its serialization. */
+import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
+
+export interface DatabaseImage {
+  /** The statements that make tables, indexes, views and triggers, in the order in which they ran. */
+  readonly schema: readonly string[];
+  /** The tables that have rows. */
+  readonly tables: readonly TableImage[];
+}
+
+export interface TableImage {
+  readonly name: string;
+  /** Where a table has rowids, they are among its columns: rows are listed by them. */
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly SqlValue[])[];
+}
+
+interface SchemaEntry {
+  readonly type: 'table' | 'index' | 'view' | 'trigger';
+  readonly name: string;
+  readonly sql: string;
+}
+
+export const BLANK_IMAGE: DatabaseImage = { schema: [], tables: [] };
+
+/** SQLite keeps the counters of AUTOINCREMENT in this table, which it makes by itself. */
+const SEQUENCES = 'sqlite_sequence';
+/**
+ * An image may come from a file. Its statements may define things, but must not run a query or reach another file. Each
+ * name must be plain and in the main schema, or the next image could not drop it.
+ */
+const DEFINITION =
+  /^CREATE (TABLE (\w+|"\w+")\s*\(|(UNIQUE )?INDEX \w+\s+ON\s|VIEW \w+\s+AS\s|TRIGGER \w+\s+(AFTER|BEFORE|INSTEAD)\s)/;
+/** A rowid may need all 64 bits, and is read as a bigint under such a name. */
+const ROWID = 'own_rowid_u64';
+const NAME = /^\w+$/;
+
+export function imageOf(database: Database): DatabaseImage {
+  const entries = entriesOf(database);
+  const tables = entries.filter(({ type }) => type === 'table').flatMap((table) => tableImage(database, table));
+  return { schema: definitions(entries).map(({ sql }) => sql), tables };
+}
+
+/** Replaces all that a database holds by an image. Throws `StorageError` if the image is not that of a database. */
+export function restoreImage(database: Database, { schema, tables }: DatabaseImage): void {
+  const entries = entriesOf(database);
+  const present = definitions(entries);
+  // The image has the rows that triggers have made, so no trigger may fire while it is loaded.
+  const [triggers, others] = [schema.filter(isTrigger), schema.filter((sql) => !isTrigger(sql))];
+  const kept = new Set(present.map(({ sql }) => sql).filter((sql) => !isTrigger(sql)));
+  const hasSchema = kept.size === others.length && others.every((sql) => kept.has(sql));
+  const define = (sql: string): void => {
+    if (!DEFINITION.test(sql)) throw damaged(`expected a definition, got ${JSON.stringify(sql.slice(0, 60))}`);
+    database.run(sql);
+  };
+  database.run('PRAGMA foreign_keys = OFF');
+  try {
+    database.transaction(() => {
+      for (const { type, name } of present.toReversed()) {
+        if (type === 'trigger' || !hasSchema) database.run(`DROP ${type} IF EXISTS ${quoted(name)}`);
+      }
+      for (const { type, name } of entries) {
+        if (type === 'table' && (hasSchema || name === SEQUENCES)) database.run(`DELETE FROM ${quoted(name)}`);
+      }
+      if (!hasSchema) others.forEach(define);
+      const defined = new Set(entriesOf(database).map(({ name }) => name));
+      // SQLite has tables of its own that no schema lists, such as that of the database's pages.
+      const unknown = tables.find(({ name }) => !defined.has(name));
+      if (unknown !== undefined) throw damaged(`it does not define ${JSON.stringify(unknown.name.slice(0, 60))}`);
+      for (const table of tables) if (table.name !== SEQUENCES) insert(database, table);
+      for (const table of tables.filter(({ name }) => name === SEQUENCES)) {
+        database.run(`DELETE FROM ${SEQUENCES}`);
+        insert(database, table);
+      }
+      triggers.forEach(define);
+    });
+  } finally {
+    database.run('PRAGMA foreign_keys = ON');
+  }
+}
+
+const isTrigger = (sql: string): boolean => sql.startsWith('CREATE TRIGGER ');
+
+const entriesOf = (database: Database): SchemaEntry[] =>
+  database.all<SchemaEntry>('SELECT type, name, sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY rowid');
+
+const definitions = (entries: readonly SchemaEntry[]): SchemaEntry[] =>
+  entries.filter(({ name }) => !name.startsWith('sqlite_'));
+
+function tableImage(database: Database, { name, sql }: SchemaEntry): TableImage[] {
+  const rowid = /\bWITHOUT ROWID\b/i.test(sql) ? '' : `_rowid_ AS ${ROWID}, `;
+  const rows = database.all<Record<string, SqlValue>>(`SELECT ${rowid}* FROM ${quoted(name)}`);
+  if (rows[0] === undefined) return [];
+  const columns = Object.keys(rows[0]).map((column) => (column === ROWID ? '_rowid_' : column));
+  // A `_u64` is read as unsigned, and bound as signed.
+  const stored = (value: SqlValue): SqlValue => (typeof value === 'bigint' ? BigInt.asIntN(64, value) : value);
+  return [{ name, columns, rows: rows.map((row) => Object.values(row).map(stored)) }];
+}
+
+function insert(database: Database, { name, columns, rows }: TableImage): void {
+  const places = columns.map(() => '?').join(', ');
+  const sql = `INSERT INTO ${quoted(name)} (${columns.map(quoted).join(', ')}) VALUES (${places})`;
+  for (const row of rows) database.run(sql, ...row);
+}
+
+function quoted(name: string): string {
+  if (!NAME.test(name)) throw damaged(`expected a name, got ${JSON.stringify(name.slice(0, 60))}`);
+  return `"${name}"`;
+}
+
+const damaged = (how: string): StorageError =>
+  new StorageError('storage_damaged', `the image of a database is damaged: ${how}`);

@@ -1,0 +1,186 @@
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Msat } from '../../../protocols/units.ts';
+import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import type { Database, Migration } from '../../common/storage/database.ts';
+import type { Period } from '../../lightning/payments/budget.ts';
+import type { Right } from '../rights.ts';
+import type { Token, TokenLimits } from './token.ts';
+
+/**
+ * A token is refused for one of these reasons.
+ *
+ * - `token_expired`, `token_revoked`: the token was right once
+ * - `token_unknown`: no token has this name or number
+ * - `token_name_taken`: a token that is in use has the name
+ */
+export type TokenErrorCode = 'token_expired' | 'token_revoked' | 'token_unknown' | 'token_name_taken';
+
+export class TokenError extends RunnelError {
+  declare readonly code: TokenErrorCode;
+
+  constructor(code: TokenErrorCode, message: string, details: Readonly<Record<string, unknown>> = {}) {
+    super(code, message, details);
+  }
+}
+
+interface TokenRow {
+  readonly id: number;
+  readonly name: string;
+  readonly secret_hash: Uint8Array;
+  /** The rights, with commas between them. */
+  readonly can: string;
+  readonly budget_msat: Msat | null;
+  readonly budget_per: Period | null;
+  /** The topics, with commas between them. */
+  readonly topics: string | null;
+  readonly created_ms: number;
+  readonly expires_ms: number | null;
+  readonly revoked_ms: number | null;
+}
+
+export const tokenMigrations: readonly Migration[] = [
+  {
+    name: 'tokens',
+    sql: `
+      CREATE TABLE tokens (
+        id INTEGER PRIMARY KEY,
+        name TEXT NOT NULL,
+        secret_hash BLOB NOT NULL UNIQUE,
+        can TEXT NOT NULL,
+        budget_msat INTEGER,
+        budget_per TEXT,
+        created_ms INTEGER NOT NULL,
+        expires_ms INTEGER,
+        revoked_ms INTEGER
+      ) STRICT;
+    `,
+  },
+  { name: 'topics of mail', sql: 'ALTER TABLE tokens ADD COLUMN topics TEXT' },
+];
+
+export interface TokenStoreOptions {
+  readonly database: Database;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly randomBytes: RandomBytes;
+}
+
+/** A token without a name is called by its rights and its number. */
+export interface NewToken extends Omit<TokenLimits, 'name'> {
+  readonly name: string | undefined;
+}
+
+/**
+ * Keeps the tokens with limits. Rows stay after a token is revoked, since payments refer to them. Only the hash of a
+ * secret is stored: 32 random bytes need no salt and no slow hash.
+ */
+export class TokenStore {
+  readonly #options: TokenStoreOptions;
+  readonly #byId = new Map<number, Token>();
+  readonly #bySecret = new Map<string, Token>();
+
+  constructor(options: TokenStoreOptions) {
+    this.#options = options;
+    options.database.migrate('tokens', tokenMigrations);
+    this.#load();
+  }
+
+  /** Makes a token. Its secret is not shown again. Throws `TokenError` `token_name_taken`. */
+  create(limits: NewToken): { readonly token: Token; readonly secret: string } {
+    const { database, clock, randomBytes } = this.#options;
+    const { can, budget, topics, expiresAtMs } = limits;
+    // Rows are never deleted.
+    const id = this.#byId.size + 1;
+    const name = limits.name ?? `${can.join('-')}-${id}`;
+    if (this.list().some((token) => token.name === name)) {
+      throw new TokenError('token_name_taken', `a token with the name ${name} is in use`, { name });
+    }
+    const secret = hexOf(randomBytes(32));
+    database.run(
+      `INSERT INTO tokens (id, name, secret_hash, can, budget_msat, budget_per, topics, created_ms, expires_ms)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      id,
+      name,
+      hashOf(secret),
+      can.join(','),
+      budget?.amountMsat,
+      budget?.per,
+      topics?.join(','),
+      clock.now(),
+      expiresAtMs,
+    );
+    this.#load();
+    return { token: this.valid(id), secret };
+  }
+
+  /** Returns the tokens that are not revoked, oldest first. Those that have expired are among them. */
+  list(): readonly Token[] {
+    return [...this.#byId.values()].filter(({ revokedAtMs }) => revokedAtMs === undefined);
+  }
+
+  /** Revokes the token with this name or number. Throws `TokenError` `token_unknown`. */
+  revoke(nameOrId: string): Token {
+    const token = this.list().find(({ id, name }) => name === nameOrId || String(id) === nameOrId);
+    if (token === undefined) throw unknown(nameOrId);
+    this.#options.database.run('UPDATE tokens SET revoked_ms = ? WHERE id = ?', this.#options.clock.now(), token.id);
+    this.#load();
+    return token;
+  }
+
+  /** Finds the token of a secret. Throws `TokenError` if it is no longer valid. */
+  find(secret: string): Token | undefined {
+    const token = this.#bySecret.get(hexOf(hashOf(secret)));
+    return token && this.valid(token.id);
+  }
+
+  isValid({ id }: Token): boolean {
+    return this.#refusal(id) === undefined;
+  }
+
+  /** Returns the token with this number. Throws `TokenError` if it is no longer valid. */
+  valid(id: number): Token {
+    const token = this.#byId.get(id);
+    const refusal = this.#refusal(id);
+    if (token === undefined || refusal !== undefined) throw refusal ?? unknown(id);
+    return token;
+  }
+
+  #refusal(id: number): TokenError | undefined {
+    const token = this.#byId.get(id);
+    if (token === undefined) return unknown(id);
+    const { name, revokedAtMs, expiresAtMs } = token;
+    if (revokedAtMs !== undefined) return new TokenError('token_revoked', `the token ${name} was revoked`, { name });
+    if (expiresAtMs === undefined || this.#options.clock.now() < expiresAtMs) return undefined;
+    return new TokenError('token_expired', `the token ${name} has expired`, { name, expiresAtMs });
+  }
+
+  #load(): void {
+    this.#byId.clear();
+    this.#bySecret.clear();
+    for (const row of this.#options.database.all<TokenRow>('SELECT * FROM tokens ORDER BY id')) {
+      const token = fromRow(row);
+      this.#byId.set(token.id, token);
+      this.#bySecret.set(hexOf(row.secret_hash), token);
+    }
+  }
+}
+
+const unknown = (nameOrId: string | number): TokenError =>
+  new TokenError('token_unknown', `no token has the name or number ${nameOrId}`, { token: nameOrId });
+
+const hashOf = (secret: string): Uint8Array => sha256(new TextEncoder().encode(secret));
+
+function fromRow(row: TokenRow): Token {
+  const { budget_msat: amountMsat, budget_per: per } = row;
+  return {
+    id: row.id,
+    name: row.name,
+    can: row.can.split(',') as Right[],
+    budget: amountMsat === null || per === null ? undefined : { amountMsat, per },
+    ...(row.topics !== null && { topics: row.topics.split(',') }),
+    createdAtMs: row.created_ms,
+    expiresAtMs: row.expires_ms ?? undefined,
+    revokedAtMs: row.revoked_ms ?? undefined,
+  };
+}

@@ -1,0 +1,106 @@
+import { Block as RawBlock } from 'bitcoinjs-lib';
+import { z } from 'zod';
+import { bytesOf, displayHash } from '../../../protocols/hex.ts';
+import { hasItsRoots } from './block-roots.ts';
+import type { Block, ChainRpc } from './chain.ts';
+import { BlockPrunedError, ChainAnswerError, ChainRpcError } from './errors.ts';
+
+/** bitcoind uses this code for errors that have no code of their own. */
+const MISC_ERROR = -1;
+
+const hashSchema = z.string().regex(/^[0-9a-f]{64}$/);
+const heightSchema = z.number().int().min(0).max(0x7fffffff);
+
+/** A pattern with a repeated group would overflow the stack of the regular expression on a block of 4.2 MB. */
+const hexSchema = z.string().refine((text) => text.length % 2 === 0 && !/[^0-9a-f]/.test(text), 'expected hex');
+
+const txOut = z.object({
+  confirmations: z.number().int().min(0),
+  value: z.number(),
+  coinbase: z.boolean().optional(),
+  scriptPubKey: z.object({ hex: hexSchema }),
+});
+export type TxOut = z.output<typeof txOut>;
+
+/** Describes the fields of bitcoind's answers that this node reads. Other fields are not checked. */
+export const answers = {
+  hash: hashSchema,
+  hex: hexSchema,
+  blockchainInfo: z.object({ chain: z.string(), blocks: heightSchema, bestblockhash: hashSchema }),
+  /** `getblockchaininfo`, read to learn how far the backend has come. */
+  progress: z.object({
+    chain: z.string(),
+    blocks: heightSchema,
+    headers: heightSchema,
+    initialblockdownload: z.boolean(),
+  }),
+  /** `getblockchaininfo` for the tip, `getblockheader` for another block. The time is in seconds since 1970. */
+  blockTime: z.object({ time: z.number().int() }),
+  networkInfo: z.object({ version: z.number().int() }),
+  connections: z.object({ connections: z.number().int() }),
+  zmqNotifications: z.array(z.object({ type: z.string(), address: z.string() })),
+  header: z.object({
+    hash: hashSchema,
+    height: heightSchema,
+    confirmations: z.number().int(),
+    previousblockhash: hashSchema.optional(),
+    nextblockhash: hashSchema.optional(),
+  }),
+  blockTxids: z.object({ tx: z.array(hashSchema).min(1) }),
+  txOut: txOut.nullable(),
+  /** `gettxout` that looks into the mempool too. */
+  anyTxOut: txOut.extend({ bestblock: hashSchema }).nullable(),
+  smartFee: z.object({ feerate: z.number().optional() }),
+  mempoolInfo: z.object({ mempoolminfee: z.number() }),
+  spenders: z.array(z.object({ spendingtxid: hashSchema.optional() })),
+  package: z.object({
+    package_msg: z.string(),
+    'tx-results': z.record(hashSchema, z.object({ txid: hashSchema, error: z.string().optional() })),
+  }),
+  transaction: z.object({ confirmations: z.number().int().optional() }),
+} as const;
+
+/**
+ * Calls the backend and checks the form of its answer. Rejects as `ChainRpc` does, and with `ChainAnswerError` for an
+ * answer of another form.
+ */
+export async function ask<T>(
+  rpc: ChainRpc,
+  schema: z.ZodType<T>,
+  method: string,
+  params: readonly unknown[] = [],
+): Promise<T> {
+  const result = schema.safeParse(await rpc.call(method, params));
+  if (result.success) return result.data;
+  const problems = result.error.issues.map(({ path, message }) => `${path.join('.') || 'answer'}: ${message}`);
+  const message = `the chain backend's answer to ${method} is not bitcoind's: ${problems.join('; ')}`;
+  throw new ChainAnswerError(message, { method });
+}
+
+/**
+ * Returns a block with its transactions, and checks that they match the block's hash. Throws `BlockPrunedError` if the
+ * backend has deleted the block.
+ */
+export async function fetchBlock(rpc: ChainRpc, hash: string, height: number): Promise<Block> {
+  const raw = bytesOf(await blockHex(rpc, hash, height));
+  let block: RawBlock;
+  try {
+    block = RawBlock.fromBuffer(raw);
+  } catch (cause) {
+    throw new ChainAnswerError(`the chain backend's bytes of block ${hash} are no block`, { hash }, { cause });
+  }
+  const { transactions, prevHash } = block;
+  if (transactions === undefined || prevHash === undefined || block.getId() !== hash || !hasItsRoots(block, raw)) {
+    throw new ChainAnswerError(`the chain backend's bytes of block ${hash} are not that block`, { hash });
+  }
+  return { height, hash, previousHash: displayHash(prevHash), transactions };
+}
+
+async function blockHex(rpc: ChainRpc, hash: string, height: number): Promise<string> {
+  try {
+    return await ask(rpc, answers.hex, 'getblock', [hash, 0]);
+  } catch (error) {
+    const isPruned = error instanceof ChainRpcError && error.rpcCode === MISC_ERROR && error.message.includes('pruned');
+    throw isPruned ? new BlockPrunedError(hash, height) : error;
+  }
+}

@@ -1,0 +1,129 @@
+import type { z } from 'zod';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { answers, ask } from './answers.ts';
+import type { Chain, ChainRpc } from './chain.ts';
+import {
+  BackendTooOldError,
+  ChainAnswerError,
+  ChainLoginError,
+  ChainUnavailableError,
+  WrongNetworkError,
+} from './errors.ts';
+
+/** The node needs Bitcoin Core 28, the first version that relays packages of a parent and a child. */
+const LEAST_VERSION = 280_000;
+const RETRY_MS = 1_000;
+/** A message that has not changed is repeated at this interval. */
+const REPEAT_MS = 60_000;
+
+export interface BackendCheck {
+  readonly rpc: ChainRpc;
+  readonly clock: Clock;
+  /** The network's name in `getblockchaininfo`. */
+  readonly network: string;
+  /** Called now and then with what the node is waiting for. */
+  readonly onWaiting: (what: string) => void;
+  /** Called after each question with what the backend lacks now, such as `block 7 of 216`. */
+  readonly onLack?: (lack: string) => void;
+  /** Ends the waiting. `requireBackend` then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Resolves when the backend can be used: it is on the right network, new enough, started and, except on regtest, caught
+ * up with its network. The node waits for this as long as it takes. With the height of an old block, it would consider
+ * expired HTLCs good. It also waits for a backend that does not answer or refuses its password, since after a power cut
+ * both start at the same time. Rejects with `WrongNetworkError` or `BackendTooOldError`.
+ */
+export async function requireBackend({ rpc, clock, network, onWaiting, onLack, signal }: BackendCheck): Promise<void> {
+  let said: { readonly kind: string; readonly atMs: number } | undefined;
+  const wait = async (kind: string, what: string): Promise<void> => {
+    if (said?.kind !== kind || clock.now() - said.atMs >= REPEAT_MS) {
+      onWaiting(what);
+      said = { kind, atMs: clock.now() };
+    }
+    await pause(clock, RETRY_MS, signal);
+  };
+  for (;;) {
+    signal?.throwIfAborted();
+    try {
+      const { initialblockdownload, blocks, headers } = await checkBackend(rpc, network);
+      // Regtest has no network to catch up with. There the flag only means that no block has come for a day.
+      if (!initialblockdownload || network === 'regtest') return;
+      const place = `block ${blocks}${headers > blocks ? ` of ${headers}` : ''}`;
+      onLack?.(place);
+      await wait('behind', `bitcoind still downloads the chain, and is at ${place}`);
+    } catch (error) {
+      if (!mayPass(error)) throw error;
+      onLack?.(error.message);
+      await wait(error.message, error.message);
+    }
+  }
+}
+
+/**
+ * Checks a backend before a node makes its seed. So an operator who mends the login or the network can still choose a
+ * passphrase. Rejects with `ChainLoginError`, `WrongNetworkError` or `BackendTooOldError`. Does not reject if the
+ * backend is away, since both may start at the same time.
+ */
+export async function checkBeforeSeed(rpc: ChainRpc, network: string): Promise<void> {
+  try {
+    await checkBackend(rpc, network);
+  } catch (error) {
+    if (error instanceof ChainLoginError || !mayPass(error)) throw error;
+  }
+}
+
+/** Returns how far the backend has come. Rejects if it does not answer, is on another network or too old. */
+async function checkBackend(rpc: ChainRpc, network: string): Promise<z.infer<typeof answers.progress>> {
+  const { version } = await ask(rpc, answers.networkInfo, 'getnetworkinfo');
+  if (version < LEAST_VERSION) throw new BackendTooOldError(version, LEAST_VERSION);
+  const progress = await ask(rpc, answers.progress, 'getblockchaininfo');
+  if (progress.chain !== network) throw new WrongNetworkError(network, progress.chain);
+  return progress;
+}
+
+/**
+ * Returns the tip and the blocks of a chain for a node that starts. If the backend goes away in that time, the call is
+ * repeated until it answers, as in a running node. Rejects with the reason of `signal` once that is aborted.
+ */
+export function persistentChain(
+  chain: Chain,
+  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+): Pick<Chain, 'tip' | 'blockAt'> {
+  const persistently = async <T>(call: () => Promise<T>): Promise<T> => {
+    for (;;) {
+      try {
+        const answer = await call();
+        signal.throwIfAborted();
+        return answer;
+      } catch (error) {
+        if (!mayPass(error)) throw error;
+        await pause(clock, RETRY_MS, signal);
+      }
+    }
+  };
+  return { tip: () => persistently(() => chain.tip()), blockAt: (height) => persistently(() => chain.blockAt(height)) };
+}
+
+/**
+ * Tells whether an error may pass by itself. A backend that is away, or a proxy that answers in its place, may be back
+ * a moment later.
+ */
+const mayPass = (error: unknown): error is Error =>
+  error instanceof ChainUnavailableError || error instanceof ChainAnswerError;
+
+function pause(clock: Clock, delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (signal?.aborted === true) return reject(signal.reason as Error);
+    const onAbort = (): void => {
+      cancel();
+      reject(signal?.reason as Error);
+    };
+    const cancel = clock.setTimer(delayMs, () => {
+      signal?.removeEventListener('abort', onAbort);
+      resolve();
+    });
+    signal?.addEventListener('abort', onAbort, { once: true });
+  });
+}

@@ -1,0 +1,16 @@
+import { hexOf } from '../../../protocols/hex.ts';
+
+/** Holds BOLT 7's `chain_hash` of each network, as on the wire: the hash of the network's first block. */
+export const CHAIN_HASHES = {
+  main: '6fe28c0ab6f1b372c1a6a246ae63f74f931e8365e15a089c68d6190000000000',
+  test: '43497fd7f826957108f4a30fd9cec3aeba79972084e90ead01ea330900000000',
+  testnet4: '43f08bdab050e35b567c864b91f47f50ae725ae2de53bcfbbaf284da00000000',
+  signet: 'f61eee3b63a380a477a063af32b2bbc97c9ff9f01f2c4225e973988108000000',
+  regtest: '06226e46111a0b59caaf126043eb5bbf28c34f3a5e332a1fc7b2b73cf188910f',
+} as const;
+
+/** Returns the network with this hash, or undefined if it is not known here. */
+export function networkOf(chainHash: Uint8Array): string | undefined {
+  const text = hexOf(chainHash);
+  return Object.entries(CHAIN_HASHES).find(([, hash]) => hash === text)?.[0];
+}

@@ -1,0 +1,142 @@
+import { RunnelError } from '../../../protocols/errors.ts';
+import type { DisplayTxid } from '../../../protocols/units.ts';
+
+/** Thrown when the backend refused a call. `rpcCode` and the message are bitcoind's own. */
+export class ChainRpcError extends RunnelError {
+  readonly rpcCode: number;
+
+  constructor(rpcCode: number, message: string) {
+    super('chain_rpc', message, { rpcCode });
+    this.rpcCode = rpcCode;
+  }
+}
+
+/** Thrown when the backend cannot be reached, or refuses this node's password. The message says what to check. */
+export class ChainUnavailableError extends RunnelError {
+  constructor(message: string, details: Readonly<Record<string, unknown>> = {}, options?: ErrorOptions) {
+    super('chain_unavailable', message, details, options);
+  }
+}
+
+/** Thrown when bitcoind answers, but refuses this node's user and password. */
+export class ChainLoginError extends ChainUnavailableError {}
+
+/** Thrown when bitcoind answers, but is still loading its data from disk. */
+export class ChainStartingError extends ChainUnavailableError {}
+
+/**
+ * Thrown when bitcoind answers, but lacks blocks that this node has seen. It is reindexing, or downloads blocks that it
+ * lost in a crash.
+ */
+export class ChainBehindError extends ChainUnavailableError {
+  constructor(tipHeight: number, height: number) {
+    super(
+      `waiting: the chain backend is at block ${tipHeight}, and this node has seen block ${height} already ` +
+        '(if this lasts, the backend is on another chain than before, which needs a data folder of its own: --datadir)',
+      { tipHeight, height },
+    );
+  }
+}
+
+/** Thrown when the backend is on another network than the node. */
+export class WrongNetworkError extends RunnelError {
+  constructor(expected: string, actual: string) {
+    super('chain_wrong_network', `expected bitcoind to be on ${expected}, but it is on ${actual}`, {
+      expected,
+      actual,
+    });
+  }
+}
+
+/**
+ * Thrown when the backend lacks calls that the node needs. Versions have the form of `getnetworkinfo`: 280000 is 28.0.
+ */
+export class BackendTooOldError extends RunnelError {
+  constructor(version: number, least: number) {
+    const text = (number: number): string => `${Math.floor(number / 10_000)}.${Math.floor(number / 100) % 100}`;
+    super(
+      'chain_backend_too_old',
+      `bitcoind is version ${text(version)}, but version ${text(least)} or later is needed: ` +
+        'earlier ones do not relay a transaction together with the one that pays for it',
+      { version, least },
+    );
+  }
+}
+
+/** Thrown when the node needs a block that the backend has deleted. */
+export class BlockPrunedError extends RunnelError {
+  constructor(hash: string, height: number) {
+    super(
+      'chain_block_pruned',
+      `bitcoind has pruned block ${height} (${hash}), which this node has not seen yet. Start it once with -prune=0 -reindex, ` +
+        'which downloads the blocks again, or name another bitcoind that has them; then let it keep more (a larger ' +
+        'prune=)',
+      { hash, height },
+    );
+  }
+}
+
+/** Thrown when the backend's answer cannot come from a bitcoind. */
+export class ChainAnswerError extends RunnelError {
+  constructor(message: string, details: Readonly<Record<string, unknown>> = {}, options?: ErrorOptions) {
+    super('chain_answer', message, details, options);
+  }
+}
+
+/**
+ * bitcoind refuses a transaction for these reasons if its fee is too low for the mempool. The reasons for a refused
+ * replacement are not among them.
+ */
+const MINIMUM_REASONS = ['min relay fee not met', 'mempool min fee not met', 'mempool full'];
+
+/** Tells whether a transaction was refused because it pays less than the mempool accepts now. */
+export const paysTooLittle = (reason: string): boolean => MINIMUM_REASONS.some((each) => reason.includes(each));
+
+/** Thrown when the backend does not accept a transaction. `reason` is the backend's own text. */
+export class BroadcastRejectedError extends RunnelError {
+  readonly txid: DisplayTxid;
+  readonly reason: string;
+
+  constructor(txid: DisplayTxid, reason: string, options?: ErrorOptions) {
+    super('broadcast_rejected', `the chain backend refused transaction ${txid}: ${reason}`, { txid, reason }, options);
+    this.txid = txid;
+    this.reason = reason;
+  }
+}
+
+/** Thrown when the backend has no estimate of the feerate, and this network has no fallback. */
+export class FeeEstimateUnavailableError extends RunnelError {
+  constructor(targetBlocks: number) {
+    super(
+      'fee_estimate_unavailable',
+      `the chain backend has no feerate estimate for ${targetBlocks} blocks: it has not seen enough transactions yet`,
+      { targetBlocks },
+    );
+  }
+}
+
+/**
+ * Thrown when the backend does not know the block from which to follow the chain. It is on another network, or its
+ * chain was created again.
+ */
+export class UnknownBlockError extends RunnelError {
+  constructor(hash: string, height: number) {
+    super(
+      'chain_unknown_block',
+      `the chain backend does not know block ${hash} (height ${height}), which this node has already read: it is on ` +
+        'another chain than before (start a node on another chain with a data folder of its own: --datadir)',
+      { hash, height },
+    );
+  }
+}
+
+/** Thrown when a reorg removed more blocks than a node may undo by itself. */
+export class ReorgTooDeepError extends RunnelError {
+  constructor(hash: string, height: number, limit: number) {
+    super(
+      'chain_reorg_too_deep',
+      `more than ${limit} blocks up to ${hash} (height ${height}) have left the best chain: look at the chain backend`,
+      { hash, height, limit },
+    );
+  }
+}

@@ -1,0 +1,239 @@
+import { RunnelError } from '../../../protocols/errors.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { answers, ask, fetchBlock } from './answers.ts';
+import type { Block, BlockRef, ChainEvent, ChainRpc } from './chain.ts';
+import { BlockPrunedError, ChainBehindError, ChainRpcError, ReorgTooDeepError, UnknownBlockError } from './errors.ts';
+
+/**
+ * A reorg may remove this many blocks, which is one day's. If more are removed, the backend has another chain, and the
+ * node's owner must look at it.
+ */
+export const MAX_REORG_DEPTH = 144;
+/**
+ * The follower asks for a new block at least this often, unless the poll interval is longer. So it finds a block whose
+ * notice was lost, and a backend that answers again.
+ */
+const MAX_INTERVAL_MS = 30_000;
+const BLOCK_NOT_FOUND = -5;
+
+export interface FollowerOptions {
+  readonly rpc: ChainRpc;
+  readonly clock: Clock;
+  readonly pollIntervalMs: number;
+  /**
+   * Called with the reason when the backend cannot be followed, once for each kind of reason. Called with undefined
+   * when it can be followed again.
+   */
+  readonly onAvailability: (problem: Error | undefined) => void;
+  /** Called each time that the handler has had every block of the backend. */
+  readonly onCaughtUp: () => void;
+  /** The backend's own notices of new blocks, if it has any. */
+  readonly notices?: BlockNotices | undefined;
+}
+
+/**
+ * Calls `onBlock` whenever the backend reports a new block. Calls `onListening` each time that such reports begin or
+ * cease to come; at first they do not. The returned function ends the notices.
+ */
+export type BlockNotices = (onBlock: () => void, onListening: (isListening: boolean) => void) => () => void;
+
+/** Follows the best chain as `Chain.follow` describes it. The returned function stops it. */
+export function followChain(
+  options: FollowerOptions,
+  from: BlockRef | undefined,
+  onEvent: (event: ChainEvent) => Promise<void>,
+  onError: (error: Error) => void,
+): () => void {
+  const follower = new Follower(options, from, onEvent, onError);
+  follower.start();
+  return () => follower.stop();
+}
+
+/** Ends the following for good, because a handler rejected or the chain cannot be followed any further. */
+class FollowingEnded extends Error {
+  readonly reason: Error;
+
+  constructor(reason: unknown) {
+    super('following the chain has ended');
+    this.reason = toError(reason);
+  }
+}
+
+class Follower {
+  readonly #options: FollowerOptions;
+  readonly #onEvent: (event: ChainEvent) => Promise<void>;
+  readonly #onError: (error: Error) => void;
+  /** The last block that the handler was given. */
+  #current: BlockRef | undefined;
+  #stopped = false;
+  #problem: Error | undefined;
+  #failures = 0;
+  #isPolling = false;
+  /** True if there may be a new block since the current poll began. */
+  #isDue = false;
+  #isNotified = false;
+  #cancelTimer: () => void = () => {};
+  #endNotices: () => void = () => {};
+
+  constructor(
+    options: FollowerOptions,
+    from: BlockRef | undefined,
+    onEvent: (event: ChainEvent) => Promise<void>,
+    onError: (error: Error) => void,
+  ) {
+    this.#options = options;
+    this.#current = from;
+    this.#onEvent = onEvent;
+    this.#onError = onError;
+  }
+
+  start(): void {
+    this.#poll();
+    const { notices } = this.#options;
+    if (notices === undefined) return;
+    this.#endNotices = notices(
+      () => this.#poll(),
+      (isListening) => {
+        this.#isNotified = isListening;
+        // This finds blocks that came while there were no notices, and shows whether the backend still answers.
+        this.#poll();
+      },
+    );
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#cancelTimer();
+    this.#endNotices();
+  }
+
+  /** Gives the handler all blocks up to the tip, then sets the timer for the next poll. */
+  #poll(): void {
+    if (this.#stopped) return;
+    if (this.#isPolling) {
+      this.#isDue = true;
+      return;
+    }
+    this.#cancelTimer();
+    this.#isPolling = true;
+    this.#isDue = false;
+    this.#catchUp().then(
+      () => this.#schedule(undefined),
+      (error: unknown) => this.#schedule(toError(error)),
+    );
+  }
+
+  #schedule(problem: Error | undefined): void {
+    this.#isPolling = false;
+    if (this.#stopped) return;
+    if (problem instanceof FollowingEnded) {
+      this.stop();
+      this.#onError(problem.reason);
+      return;
+    }
+    const { clock, pollIntervalMs, onAvailability, onCaughtUp } = this.#options;
+    const before = this.#problem;
+    this.#problem = problem;
+    this.#failures = problem === undefined ? 0 : this.#failures + 1;
+    if (before?.constructor !== problem?.constructor) onAvailability(problem);
+    if (problem === undefined) onCaughtUp();
+    if (this.#stopped) return;
+    if (this.#isDue && problem === undefined) return this.#poll();
+    const longestMs = Math.max(MAX_INTERVAL_MS, pollIntervalMs);
+    const backoffMs = Math.min(pollIntervalMs * 2 ** Math.min(this.#failures, 16), longestMs);
+    const delayMs = this.#isNotified && problem === undefined ? longestMs : backoffMs;
+    this.#cancelTimer = clock.setTimer(delayMs, () => this.#poll());
+  }
+
+  async #catchUp(): Promise<void> {
+    const { rpc } = this.#options;
+    const best = await ask(rpc, answers.hash, 'getbestblockhash');
+    if (this.#current === undefined) {
+      const { height } = await ask(rpc, answers.header, 'getblockheader', [best]);
+      this.#current = { height, hash: best };
+      return;
+    }
+    if (best === this.#current.hash) return;
+    let header = await this.#rewind();
+    while (header?.nextblockhash !== undefined && !this.#stopped) {
+      const block = await this.#fetch(header.nextblockhash, this.#current.height + 1);
+      // The header is that of the block's parent, which has two confirmations if the block is the tip.
+      await this.#tell({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
+      // A reorg may have happened while the block was handled.
+      header = await this.#rewind();
+    }
+  }
+
+  /** Disconnects blocks until the last one that the handler was given is on the best chain. Returns its header. */
+  async #rewind() {
+    if (this.#current === undefined || this.#stopped) return undefined;
+    const left: BlockRef[] = [];
+    let header = await this.#currentHeader(this.#current);
+    while (header.confirmations < 0 && header.previousblockhash !== undefined) {
+      left.push({ height: header.height, hash: header.hash });
+      if (left.length > MAX_REORG_DEPTH) {
+        throw new FollowingEnded(new ReorgTooDeepError(this.#current.hash, this.#current.height, MAX_REORG_DEPTH));
+      }
+      header = await this.#header({ height: header.height - 1, hash: header.previousblockhash });
+    }
+    for (const [i, block] of left.entries()) {
+      const below = left[i + 1] ?? { height: header.height, hash: header.hash };
+      await this.#tell({ type: 'blockDisconnected', block, below }, below);
+    }
+    return header;
+  }
+
+  /** Gives an event to the handler. `current` is the last block of the handler's chain after that. */
+  async #tell(event: ChainEvent, current: BlockRef): Promise<void> {
+    if (this.#stopped) return;
+    try {
+      await this.#onEvent(event);
+    } catch (error) {
+      throw new FollowingEnded(error);
+    }
+    this.#current = { height: current.height, hash: current.hash };
+  }
+
+  async #fetch(hash: string, height: number): Promise<Block> {
+    try {
+      return await fetchBlock(this.#options.rpc, hash, height);
+    } catch (error) {
+      throw error instanceof BlockPrunedError ? new FollowingEnded(error) : error;
+    }
+  }
+
+  /**
+   * Returns the header of the last block that the handler was given. Rejects with `ChainBehindError` if the backend is
+   * only behind. While it reindexes, it does not know the block, or not that the block is on the best chain. After a
+   * crash it may have lost the last blocks. Neither is a reorg, so the node must wait.
+   */
+  async #currentHeader(current: BlockRef) {
+    const header = await this.#headerIfKnown(current.hash);
+    if (header !== undefined && header.confirmations >= 0) return header;
+    const { initialblockdownload, blocks } = await ask(this.#options.rpc, answers.progress, 'getblockchaininfo');
+    if (initialblockdownload || (header === undefined && blocks < current.height)) {
+      throw new ChainBehindError(blocks, current.height);
+    }
+    // The backend may have caught up between the two answers.
+    return this.#header(current);
+  }
+
+  async #header({ hash, height }: BlockRef) {
+    const header = await this.#headerIfKnown(hash);
+    if (header === undefined) throw new FollowingEnded(new UnknownBlockError(hash, height));
+    return header;
+  }
+
+  async #headerIfKnown(hash: string) {
+    try {
+      return await ask(this.#options.rpc, answers.header, 'getblockheader', [hash]);
+    } catch (error) {
+      if (error instanceof ChainRpcError && error.rpcCode === BLOCK_NOT_FOUND) return undefined;
+      throw error;
+    }
+  }
+}
+
+function toError(value: unknown): Error {
+  return value instanceof Error ? value : new RunnelError('chain_handler', String(value));
+}

@@ -1,0 +1,290 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import { bytesOf } from '../../../protocols/hex.ts';
+import type { DisplayTxid } from '../../../protocols/units.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { btcToSat } from './amounts.ts';
+import { answers, ask, type TxOut } from './answers.ts';
+import type { BlockRef, Chain, ChainEvent, ChainRpc, UnspentOutput } from './chain.ts';
+import { BroadcastRejectedError, ChainAnswerError, ChainRpcError, FeeEstimateUnavailableError } from './errors.ts';
+import { followChain, type BlockNotices } from './follower.ts';
+
+const DEFAULT_MAX_FEERATE_PER_KW = 250_000;
+const DEFAULT_POLL_INTERVAL_MS = 500;
+/**
+ * Regtest uses this feerate of 4 sat/vB. Nobody competes for blocks there, so the next block confirms the transaction.
+ */
+const REGTEST_FALLBACK_FEERATE_PER_KW = 1_000;
+const REMEMBERED_BLOCKS = 64;
+
+/** These are bitcoind's codes for "not there", "out of range", "rejected" and "already confirmed". */
+const NOT_FOUND = -5;
+const INVALID_PARAMETER = -8;
+const TRANSACTION_ERROR = -25;
+const TRANSACTION_REJECTED = -26;
+const ALREADY_IN_UTXO_SET = -27;
+const ALREADY_THERE = ['txn-already-in-mempool', 'txn-already-known'];
+const MISSING_INPUTS = 'bad-txns-inputs-missingorspent';
+/**
+ * bitcoind gives these texts for a transaction of a package that it did not judge, because it refused another one or
+ * the whole package. The reason is then in `package_msg`. Newer versions of Bitcoin Core use the second text.
+ */
+const UNEVALUATED = 'unevaluated';
+const NOT_JUDGED: ReadonlySet<string> = new Set([UNEVALUATED, 'package-not-validated']);
+/**
+ * This value of bitcoind's `maxfeerate` allows every feerate. The default of 0.1 BTC/kvB protects people from typing
+ * mistakes, but bitcoind applies it to a child alone. A child that pays for a large commitment exceeds it although the
+ * two together have an ordinary feerate. The code that makes a transaction limits its cost.
+ */
+const ANY_FEERATE = 0;
+
+export interface RpcChainOptions {
+  readonly rpc: ChainRpc;
+  readonly clock: Clock;
+  /** The interval at which `follow` looks for a new block. */
+  readonly pollIntervalMs?: number;
+  /**
+   * The feerate if the backend has no estimate. The default is 1,000 sat/kw on regtest, and the mempool's floor on the
+   * other test networks. Mainnet has no default.
+   */
+  readonly fallbackFeeratePerKw?: number;
+  /** Estimates above this feerate are lowered to it. */
+  readonly maxFeeratePerKw?: number;
+  /**
+   * Called with the reason when `follow` cannot continue for now, once for each kind of reason. Called with undefined
+   * when it can again.
+   */
+  readonly onAvailability?: (problem: Error | undefined) => void;
+  /** The backend's own notices of new blocks. With them, `follow` asks less often. */
+  readonly notices?: BlockNotices | undefined;
+}
+
+/** Implements `Chain` over any `ChainRpc`: bitcoind, or the embedded chain. */
+export class RpcChain implements Chain {
+  readonly #options: RpcChainOptions;
+  /** The txids of the last blocks that were asked for, since gossip asks for many outputs of one block. */
+  readonly #blockTxids = new Map<string, Promise<readonly string[]>>();
+
+  constructor(options: RpcChainOptions) {
+    this.#options = options;
+  }
+
+  async network(): Promise<string> {
+    return (await this.#info()).chain;
+  }
+
+  async tip(): Promise<BlockRef> {
+    const { blocks, bestblockhash } = await this.#info();
+    return { height: blocks, hash: bestblockhash };
+  }
+
+  async blockAt(height: number): Promise<BlockRef> {
+    return { height, hash: await ask(this.#options.rpc, answers.hash, 'getblockhash', [height]) };
+  }
+
+  async blockTime(height: number): Promise<number> {
+    const { hash } = await this.blockAt(height);
+    return (await ask(this.#options.rpc, answers.blockTime, 'getblockheader', [hash])).time;
+  }
+
+  follow(
+    from: BlockRef | undefined,
+    onEvent: (event: ChainEvent) => Promise<void>,
+    onError: (error: Error) => void,
+    onCaughtUp: () => void = () => {},
+  ): () => void {
+    const { rpc, clock, pollIntervalMs = DEFAULT_POLL_INTERVAL_MS, onAvailability = () => {}, notices } = this.#options;
+    return followChain({ rpc, clock, pollIntervalMs, onAvailability, notices, onCaughtUp }, from, onEvent, onError);
+  }
+
+  async broadcast(transaction: Transaction): Promise<void> {
+    const txid = transaction.getId();
+    try {
+      await this.#options.rpc.call('sendrawtransaction', [transaction.toHex(), ANY_FEERATE]);
+    } catch (error) {
+      if (!(error instanceof ChainRpcError)) throw error;
+      const { rpcCode, message } = error;
+      if (rpcCode === ALREADY_IN_UTXO_SET) return;
+      if (rpcCode === TRANSACTION_REJECTED && saysAlreadyThere(message)) return;
+      // Once all outputs of a confirmed transaction are spent, bitcoind no longer recognizes it, and only reports that
+      // its inputs are missing.
+      if (rpcCode === TRANSACTION_ERROR && (await this.#isKnown(txid))) return;
+      throw new BroadcastRejectedError(txid, message, { cause: error });
+    }
+  }
+
+  async submitPackage(transactions: readonly Transaction[]): Promise<void> {
+    const [first] = transactions;
+    if (first === undefined) return;
+    // bitcoind before version 29 accepts no package of a single transaction.
+    if (transactions.length === 1) return this.broadcast(first);
+    const { message, refusals } = await this.#submit(transactions);
+    if (refusals.size === 0) return;
+    // If the child is there, its parents are too. For a parent in a block, bitcoind cannot tell once the parent's
+    // outputs are spent.
+    const child = transactions.at(-1) ?? first;
+    if (await this.#isThere(child, refusals.get(child.getId()))) return;
+    const rest: Transaction[] = [];
+    for (const transaction of transactions) {
+      if (!(await this.#isThere(transaction, refusals.get(transaction.getId())))) rest.push(transaction);
+    }
+    // bitcoind refuses a parent that is in a block like a double spend, and the rest of the package with it. So the
+    // rest is sent again.
+    if (rest.length < transactions.length) return this.submitPackage(rest);
+    const reasons = rest.map((transaction) => [transaction, refusals.get(transaction.getId()) ?? UNEVALUATED] as const);
+    const [refused, reason] = reasons.find(([, text]) => !NOT_JUDGED.has(text)) ?? [first, message];
+    throw new BroadcastRejectedError(refused.getId(), reason);
+  }
+
+  async outputAt(
+    blockHeight: number,
+    transactionIndex: number,
+    outputIndex: number,
+  ): Promise<(UnspentOutput & { txid: DisplayTxid }) | undefined> {
+    const { rpc } = this.#options;
+    const hash = await missingAs(INVALID_PARAMETER, ask(rpc, answers.hash, 'getblockhash', [blockHeight]));
+    const txid = hash === undefined ? undefined : (await this.#txidsOf(hash))[transactionIndex];
+    if (txid === undefined) return undefined;
+    const output = await ask(rpc, answers.txOut, 'gettxout', [txid, outputIndex, false]);
+    return output === null ? undefined : { txid, ...outputOf(`${txid}:${outputIndex}`, output) };
+  }
+
+  async unspentOutput(
+    txid: DisplayTxid,
+    outputIndex: number,
+  ): Promise<(UnspentOutput & { tipHash: string }) | undefined> {
+    const output = await ask(this.#options.rpc, answers.anyTxOut, 'gettxout', [txid, outputIndex, true]);
+    if (output === null) return undefined;
+    const found = { tipHash: output.bestblock, ...outputOf(`${txid}:${outputIndex}`, output) };
+    return output.coinbase === true ? { ...found, isCoinbase: true } : found;
+  }
+
+  async mempoolSpends(outputs: readonly { txid: DisplayTxid; outputIndex: number }[]): Promise<Transaction[]> {
+    if (outputs.length === 0) return [];
+    const { rpc } = this.#options;
+    const named = outputs.map(({ txid, outputIndex }) => ({ txid, vout: outputIndex }));
+    const spenders = await ask(rpc, answers.spenders, 'gettxspendingprevout', [named]);
+    const transactions: Transaction[] = [];
+    for (const txid of new Set(spenders.flatMap(({ spendingtxid }) => spendingtxid ?? []))) {
+      // The transaction may have left the mempool since the first answer.
+      const hex = await missingAs(NOT_FOUND, ask(rpc, answers.hex, 'getrawtransaction', [txid]));
+      if (hex !== undefined) transactions.push(Transaction.fromHex(hex));
+    }
+    return transactions;
+  }
+
+  async feeratePerKw(targetBlocks: number): Promise<number> {
+    const { rpc, maxFeeratePerKw = DEFAULT_MAX_FEERATE_PER_KW } = this.#options;
+    const { feerate } = await ask(rpc, answers.smartFee, 'estimatesmartfee', [targetBlocks]);
+    const estimate = feerate === undefined ? await this.#fallback(targetBlocks) : perKw(feerate);
+    // A feerate that the backend's own mempool refuses would be of no use.
+    return Math.max(
+      FLOOR_FEERATE_PER_KW,
+      Math.min(Math.max(estimate, await this.floorFeeratePerKw()), maxFeeratePerKw),
+    );
+  }
+
+  async floorFeeratePerKw(): Promise<number> {
+    const { mempoolminfee } = await ask(this.#options.rpc, answers.mempoolInfo, 'getmempoolinfo');
+    return Math.max(FLOOR_FEERATE_PER_KW, perKw(mempoolminfee));
+  }
+
+  #info() {
+    return ask(this.#options.rpc, answers.blockchainInfo, 'getblockchaininfo');
+  }
+
+  async #fallback(targetBlocks: number): Promise<number> {
+    const { fallbackFeeratePerKw } = this.#options;
+    if (fallbackFeeratePerKw !== undefined) return fallbackFeeratePerKw;
+    const network = await this.network();
+    if (network === 'regtest') return REGTEST_FALLBACK_FEERATE_PER_KW;
+    // A test network may stay too quiet for estimates. On mainnet the floor says nothing about what blocks take.
+    if (network !== 'main') return this.floorFeeratePerKw();
+    throw new FeeEstimateUnavailableError(targetBlocks);
+  }
+
+  /**
+   * Submits a package. Resolves with bitcoind's message about the whole package, and the refusals of single
+   * transactions by txid.
+   */
+  async #submit(transactions: readonly Transaction[]) {
+    try {
+      const hex = transactions.map((transaction) => transaction.toHex());
+      const { package_msg: message, 'tx-results': results } = await ask(
+        this.#options.rpc,
+        answers.package,
+        'submitpackage',
+        [hex, ANY_FEERATE],
+      );
+      const said = new Map(Object.values(results).map(({ txid, error }) => [txid, error]));
+      const refusals = new Map<string, string>();
+      for (const txid of transactions.map((transaction) => transaction.getId())) {
+        // If the whole package is refused, bitcoind says nothing about its transactions.
+        const error = said.has(txid) ? said.get(txid) : UNEVALUATED;
+        if (error !== undefined) refusals.set(txid, error);
+      }
+      return { message, refusals };
+    } catch (error) {
+      if (!(error instanceof ChainRpcError)) throw error;
+      throw new BroadcastRejectedError(transactions.at(-1)?.getId() ?? '', error.message, { cause: error });
+    }
+  }
+
+  /**
+   * Tells whether a transaction of a package is already in the mempool or a block, from the reason why it was refused.
+   */
+  async #isThere(transaction: Transaction, refusal: string | undefined): Promise<boolean> {
+    if (refusal === undefined || saysAlreadyThere(refusal)) return true;
+    return refusal.startsWith(MISSING_INPUTS) && (await this.#isKnown(transaction.getId()));
+  }
+
+  /**
+   * Tells whether the mempool or the chain has a transaction. Without txindex, bitcoind does not find confirmed ones.
+   */
+  async #isKnown(txid: DisplayTxid): Promise<boolean> {
+    const call = ask(this.#options.rpc, answers.transaction, 'getrawtransaction', [txid, 1]);
+    return (await missingAs(NOT_FOUND, call)) !== undefined;
+  }
+
+  #txidsOf(hash: string): Promise<readonly string[]> {
+    const known = this.#blockTxids.get(hash);
+    if (known !== undefined) return known;
+    const [oldest] = this.#blockTxids.keys();
+    if (oldest !== undefined && this.#blockTxids.size >= REMEMBERED_BLOCKS) this.#blockTxids.delete(oldest);
+    const txids = ask(this.#options.rpc, answers.blockTxids, 'getblock', [hash, 1]).then(({ tx }) => tx);
+    this.#blockTxids.set(hash, txids);
+    // A failed answer is not remembered, so that the next caller asks again.
+    txids.catch(() => this.#blockTxids.delete(hash));
+    return txids;
+  }
+}
+
+/** Converts BTC per 1,000 vbytes to satoshi per 1,000 weight units, rounded up. */
+function perKw(btcPerKvb: number): number {
+  const satPerKvb = btcToSat(btcPerKvb);
+  if (satPerKvb === undefined || satPerKvb < 0n) {
+    throw new ChainAnswerError(`the chain backend's feerate of ${btcPerKvb} BTC/kvB is none`);
+  }
+  return Number((satPerKvb + 3n) / 4n);
+}
+
+function saysAlreadyThere(message: string): boolean {
+  return ALREADY_THERE.some((reason) => message.startsWith(reason));
+}
+
+/** Returns the call's answer, or undefined if the backend refused it with `rpcCode`. */
+async function missingAs<T>(rpcCode: number, call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof ChainRpcError && error.rpcCode === rpcCode) return undefined;
+    throw error;
+  }
+}
+
+function outputOf(outpoint: string, { value, scriptPubKey, confirmations }: TxOut): UnspentOutput {
+  const amountSat = btcToSat(value);
+  if (amountSat === undefined || amountSat < 0n)
+    throw new ChainAnswerError(`the chain backend gives ${outpoint} an amount of ${value} BTC`);
+  return { amountSat, script: bytesOf(scriptPubKey.hex), confirmations };
+}

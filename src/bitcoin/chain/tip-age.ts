@@ -1,0 +1,91 @@
+import { localTime } from '../../common/local-time.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { answers, ask } from './answers.ts';
+import type { ChainRpc } from './chain.ts';
+
+const MINUTE_MS = 60_000;
+/**
+ * Two blocks are this far apart once in three years. If the tip is older, bitcoind has almost certainly missed a block.
+ */
+const OLDEST_TIP_MS = 120 * MINUTE_MS;
+/** A shorter limit applies if bitcoind has no connections, or does not answer this node. */
+const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
+const LOOK_INTERVAL_MS = MINUTE_MS;
+
+export interface TipAgeOptions {
+  readonly rpc: ChainRpc;
+  readonly clock: Clock;
+  /** Called with the reason when the chain's height cannot be relied on, and with undefined when it can be again. */
+  readonly onChange: (problem: string | undefined) => void;
+}
+
+/**
+ * Compares the time of the chain's tip with the clock. Once bitcoind has reported that it has caught up, it never takes
+ * that back. If it loses its network, it still answers, but with an old height, at which expired HTLCs look good.
+ *
+ * Do not use this on regtest, where blocks come only when somebody wants one.
+ */
+export class TipAge {
+  readonly #options: TipAgeOptions;
+  /**
+   * The time in the tip's header, in milliseconds since 1970. Until bitcoind gives it, this is the time when the object
+   * was made.
+   */
+  #tipTimeMs: number;
+  /** The number of nodes that bitcoind is connected to, or undefined while it does not answer. */
+  #connections: number | undefined;
+  #said: string | undefined;
+  #isStopped = false;
+  #cancelTimer: () => void = () => {};
+
+  constructor(options: TipAgeOptions) {
+    this.#options = options;
+    this.#tipTimeMs = options.clock.now();
+  }
+
+  /** Checks the tip now and once a minute from then on. Resolves after the first check. */
+  async start(): Promise<void> {
+    await this.#look();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTimer();
+  }
+
+  /** Tells whether there must be a later block than the last one that bitcoind has. */
+  get isOld(): boolean {
+    const ageMs = this.#options.clock.now() - this.#tipTimeMs;
+    return ageMs > (this.#isApart ? OLDEST_TIP_APART_MS : OLDEST_TIP_MS);
+  }
+
+  get #isApart(): boolean {
+    return this.#connections === undefined || this.#connections === 0;
+  }
+
+  async #look(): Promise<void> {
+    const { rpc, clock, onChange } = this.#options;
+    try {
+      const { time } = await ask(rpc, answers.blockTime, 'getblockchaininfo');
+      const { connections } = await ask(rpc, answers.connections, 'getnetworkinfo');
+      this.#tipTimeMs = time * 1_000;
+      this.#connections = connections;
+    } catch {
+      // The follower of the chain reports a backend that is away. The last known tip grows old meanwhile.
+      this.#connections = undefined;
+    }
+    if (this.#isStopped) return;
+    const problem = this.isOld
+      ? `the last block is of ${localTime(this.#tipTimeMs)}, and ${this.#reason()}`
+      : undefined;
+    if (problem !== this.#said) onChange(problem);
+    this.#said = problem;
+    this.#cancelTimer = clock.setTimer(LOOK_INTERVAL_MS, () => void this.#look());
+  }
+
+  #reason(): string {
+    if (this.#connections === undefined) return 'bitcoind does not answer';
+    if (this.#connections === 0) return 'bitcoind is connected to no other node';
+    return 'none of the nodes that bitcoind is connected to has told it of another';
+  }
+}

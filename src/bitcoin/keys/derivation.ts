@@ -1,0 +1,101 @@
+import { hexOf } from '../../../protocols/hex.ts';
+import { ExtendedKey } from './extended-key.ts';
+
+/**
+ * Derives every key from the seed (BIP32). All steps are hardened except the last two of an address.
+ *
+ *     m/84'/coin'/0'/chain/index     on-chain addresses (BIP84; chain 0 receives, 1 is change)
+ *     m/9735'/coin'/0'               the node key
+ *     m/9735'/coin'/1'/channel'/k'   a channel's keys, k as in CHANNEL_KEYS (BOLT 3, "Key Derivation")
+ *     m/9735'/coin'/2'               the key that encrypts backups of the channels
+ *     m/9735'/coin'/3'/0'            the key from which those of stream channels that pay this node derive
+ *     m/9735'/coin'/3'/1'/channel'   the key to which a stream channel of this node pays back
+ *     m/9735'/coin'/3'/2'/channel'   the key that signs its payments
+ *     m/9735'/coin'/12'              the secret from which the keys of BOLT 12 derive
+ *
+ * 9735 is the port that IANA gave Lightning; coin is 0 on mainnet and 1 elsewhere (SLIP-44). These paths must never
+ * change: the funds of existing channels depend on them.
+ */
+const LIGHTNING_PURPOSE = 9735;
+const NODE_BRANCH = 0;
+const CHANNEL_BRANCH = 1;
+const BACKUP_BRANCH = 2;
+const STREAM_BRANCH = 3;
+const OFFER_BRANCH = 12;
+const STREAM_KEYS = { payee: 0, refund: 1, payer: 2 } as const;
+
+/**
+ * The numbers of a channel's keys in the last step of their path. The last one is not a signing key: it is the seed of
+ * BOLT 3's per-commitment secrets.
+ */
+const CHANNEL_KEYS = {
+  funding: 0,
+  revocation: 1,
+  payment: 2,
+  delayedPayment: 3,
+  htlc: 4,
+  perCommitmentSeed: 5,
+} as const;
+
+/** Holds the secrets of a channel, 32 bytes each. */
+export type ChannelSecrets = Readonly<Record<keyof typeof CHANNEL_KEYS, Uint8Array>>;
+
+/** The secrets of a stream channel's payer, 32 bytes each. */
+export interface StreamSecrets {
+  readonly refund: Uint8Array;
+  readonly payer: Uint8Array;
+}
+
+/** Holds the branches of the seed that the signer uses. */
+export interface KeyTree {
+  readonly nodeKey: Uint8Array;
+  readonly backupKey: Uint8Array;
+  /** The secret from which the keys of offers and invoice requests derive. */
+  readonly offerSecret: Uint8Array;
+  /** The secret key from which those of the stream channels that pay this node derive. */
+  readonly streamPayeeKey: Uint8Array;
+  /** Returns the path of a stream channel's refund key, with the fingerprint of the seed: `fingerprint/9735h/…`. */
+  streamRefundPath(channelIndex: number): string;
+  /** Returns the secrets of a stream channel that pays somebody else. */
+  streamSecrets(channelIndex: number): StreamSecrets;
+  /** Account 0 of BIP84, from which addresses are derived by chain and index. */
+  readonly account: ExtendedKey;
+  /** Returns the secrets of a channel. `channelIndex` is from 0 to 2^31-1. */
+  channelSecrets(channelIndex: number): ChannelSecrets;
+}
+
+/** Returns the branches of a BIP39 seed of 64 bytes. */
+export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
+  const coin = isMainnet ? 0 : 1;
+  const master = ExtendedKey.fromSeed(seed);
+  const lightning = master.hardened(LIGHTNING_PURPOSE).hardened(coin);
+  const channels = lightning.hardened(CHANNEL_BRANCH);
+  const streams = lightning.hardened(STREAM_BRANCH);
+  return {
+    nodeKey: lightning.hardened(NODE_BRANCH).secretKey,
+    backupKey: lightning.hardened(BACKUP_BRANCH).secretKey,
+    offerSecret: lightning.hardened(OFFER_BRANCH).secretKey,
+    streamPayeeKey: streams.hardened(STREAM_KEYS.payee).secretKey,
+    streamRefundPath(channelIndex) {
+      const steps = [LIGHTNING_PURPOSE, coin, STREAM_BRANCH, STREAM_KEYS.refund, channelIndex];
+      return [hexOf(master.fingerprint), ...steps.map((step) => `${step}h`)].join('/');
+    },
+    streamSecrets: (channelIndex) => ({
+      refund: streams.hardened(STREAM_KEYS.refund).hardened(channelIndex).secretKey,
+      payer: streams.hardened(STREAM_KEYS.payer).hardened(channelIndex).secretKey,
+    }),
+    account: master.hardened(84).hardened(coin).hardened(0),
+    channelSecrets(channelIndex) {
+      const channel = channels.hardened(channelIndex);
+      const secret = (name: keyof typeof CHANNEL_KEYS): Uint8Array => channel.hardened(CHANNEL_KEYS[name]).secretKey;
+      return {
+        funding: secret('funding'),
+        revocation: secret('revocation'),
+        payment: secret('payment'),
+        delayedPayment: secret('delayedPayment'),
+        htlc: secret('htlc'),
+        perCommitmentSeed: secret('perCommitmentSeed'),
+      };
+    },
+  };
+}

@@ -1,0 +1,28 @@
+import { RunnelError } from '../../../protocols/errors.ts';
+
+export type KeysErrorCode =
+  | 'invalid_mnemonic'
+  | 'seed_missing'
+  | 'seed_exists'
+  | 'seed_damaged'
+  | 'seed_newer'
+  | 'seed_encrypted'
+  | 'seed_not_encrypted'
+  | 'empty_passphrase'
+  /** The passphrase came in an encoding other than UTF-8, and has lost letters. */
+  | 'misread_passphrase'
+  | 'wrong_passphrase'
+  | 'commitment_not_superseded'
+  | 'commitment_revoked';
+
+/**
+ * Thrown if the seed cannot be read or made, or if the signer refuses a request. Message, details and cause never hold
+ * a secret.
+ */
+export class KeysError extends RunnelError {
+  declare readonly code: KeysErrorCode;
+
+  constructor(code: KeysErrorCode, message: string, details: Readonly<Record<string, unknown>> = {}) {
+    super(code, message, details);
+  }
+}

@@ -1,0 +1,59 @@
+import { fromString } from 'uint8arrays/from-string';
+import { hash160, hmacSha512 } from '../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+
+const HARDENED = 2 ** 31;
+
+/**
+ * Derives secret keys as BIP32 does. `@scure/bip32`, against which this is tested, computes the public key of each child
+ * in JavaScript: that takes a tenth of a second at a node's start, and several times as long as signing an input.
+ *
+ * One derivation in 2^127 gives no key, and throws `CryptoError`.
+ */
+export class ExtendedKey {
+  readonly secretKey: Uint8Array;
+  readonly #chainCode: Uint8Array;
+  #publicKey: Uint8Array | undefined;
+
+  private constructor(secretKey: Uint8Array, chainCode: Uint8Array) {
+    this.secretKey = secretKey;
+    this.#chainCode = chainCode;
+  }
+
+  /** BIP32, "Master key generation". */
+  static fromSeed(seed: Uint8Array): ExtendedKey {
+    if (seed.length < 16 || seed.length > 64) throw new RangeError(`a seed has 16 to 64 bytes, not ${seed.length}`);
+    const digest = hmacSha512(fromString('Bitcoin seed'), seed);
+    return new ExtendedKey(digest.slice(0, 32), digest.slice(32));
+  }
+
+  /** BIP32, "Key identifiers". */
+  get fingerprint(): Uint8Array {
+    return hash160(this.#point).subarray(0, 4);
+  }
+
+  /** Returns the child with an index from 0 to 2^31-1. */
+  child(index: number): ExtendedKey {
+    return this.#derive(this.#point, checkedIndex(index));
+  }
+
+  /** Returns the hardened child with an index from 0 to 2^31-1. */
+  hardened(index: number): ExtendedKey {
+    return this.#derive(Uint8Array.of(0, ...this.secretKey), HARDENED + checkedIndex(index));
+  }
+
+  get #point(): Uint8Array {
+    return (this.#publicKey ??= secp256k1.publicKey(this.secretKey));
+  }
+
+  /** BIP32, "Private parent key → private child key". */
+  #derive(key: Uint8Array, index: number): ExtendedKey {
+    const digest = hmacSha512(this.#chainCode, Uint8Array.of(...key, index >>> 24, index >>> 16, index >>> 8, index));
+    return new ExtendedKey(secp256k1.addScalars(this.secretKey, digest.subarray(0, 32)), digest.slice(32));
+  }
+}
+
+function checkedIndex(index: number): number {
+  if (Number.isInteger(index) && index >= 0 && index < HARDENED) return index;
+  throw new RangeError(`an index of a key is an integer from 0 to 2^31-1, not ${index}`);
+}

@@ -1,0 +1,37 @@
+import { entropyToMnemonic, mnemonicToSeedSync, validateMnemonic } from '@scure/bip39';
+import { wordlist } from '@scure/bip39/wordlists/english.js';
+import { nodeCrypto } from '../../../protocols/platform.ts';
+import type { RandomBytes } from '../../common/runtime/clock.ts';
+import { KeysError } from './errors.ts';
+
+/** Returns 24 new English words (BIP39, 256 bits of entropy). They are a secret. */
+export function generateMnemonic(randomBytes: RandomBytes): string {
+  return entropyToMnemonic(randomBytes(32), wordlist);
+}
+
+/**
+ * Returns the words in BIP39's own form: lower case, one space between them. Throws `KeysError` unless they are 24 with
+ * a correct checksum.
+ */
+export function normalizeMnemonic(words: string): string {
+  const list = words.normalize('NFKD').trim().toLowerCase().split(/\s+/);
+  const mnemonic = list.join(' ');
+  if (list.length !== 24) throw new KeysError('invalid_mnemonic', `expected 24 words, got ${list.length}`);
+  if (!validateMnemonic(mnemonic, wordlist)) {
+    throw new KeysError(
+      'invalid_mnemonic',
+      'the words are no BIP39 mnemonic: one is not in the English list, or the checksum is wrong',
+    );
+  }
+  return mnemonic;
+}
+
+/**
+ * Returns the 64-byte BIP39 seed of a valid mnemonic, without BIP39's own passphrase. All keys derive from the seed, so
+ * it is a secret.
+ */
+export function seedFromMnemonic(mnemonic: string): Uint8Array {
+  // BIP 39, "From mnemonic to seed". Node.js does it some twenty times as fast as JavaScript.
+  if (nodeCrypto === undefined) return mnemonicToSeedSync(mnemonic);
+  return new Uint8Array(nodeCrypto.pbkdf2Sync(mnemonic.normalize('NFKD'), 'mnemonic', 2_048, 64, 'sha512'));
+}

@@ -1,0 +1,202 @@
+import type { Basepoints } from '../../../machines/commitment/keys.ts';
+
+/**
+ * Gives the rest of the node public keys and signatures, but no secret keys. Hashes are 32 bytes, signatures 64 bytes
+ * compact, public keys 33 bytes. Malformed bytes throw `CryptoError`.
+ */
+export interface Signer {
+  readonly node: NodeSigner;
+  readonly onchain: OnchainSigner;
+  readonly backup: BackupCipher;
+  readonly streams: StreamSigner;
+  readonly offers: OfferSigner;
+  /**
+   * Derives a channel's keys. This takes some milliseconds, so keep the result. `channelIndex` is an integer from 0 to
+   * 2^31-1 and must never be used twice.
+   */
+  channel(channelIndex: number): ChannelSigner & OutputSigner;
+}
+
+/** Signs with the node key. */
+export interface NodeSigner {
+  readonly nodeId: Uint8Array;
+  /** Signs a BOLT 7 message. `hash` is the double SHA-256 of the message's signed part. */
+  signGossip(hash: Uint8Array): Uint8Array;
+  /**
+   * Signs an audit file. `hash` is that of the file's header (see `headerHash`), which no message of the Lightning
+   * protocol can have.
+   */
+  signAudit(hash: Uint8Array): Uint8Array;
+  /** Returns a signature of 65 bytes, with the recovery id last (BOLT 11, "Data Part"). */
+  signInvoice(hash: Uint8Array): Uint8Array;
+  /**
+   * Signs a text that the owner chose. Returns 65 bytes, with the recovery id last. The signer hashes the text itself,
+   * with a prefix, so that no text can bring about a signature of another kind.
+   */
+  signMessage(message: string): Uint8Array;
+  /**
+   * Returns BOLT 4's shared secret, 32 bytes: the SHA-256 of the point that the node key shares with an onion's
+   * ephemeral key.
+   */
+  ecdh(publicKey: Uint8Array): Uint8Array;
+  /** Returns 32 bytes that only this node can compute for the data. The node knows its paths for messages by them. */
+  authenticateMessagePath(data: Uint8Array): Uint8Array;
+  /**
+   * Returns the node's secret key, 32 bytes. It must leave the signer, since libp2p's noise handshake signs with the key
+   * itself. Only the payers' keys of stream channels and the revocation keys for towers leave it too.
+   */
+  libp2pPrivateKey(): Uint8Array;
+}
+
+/** Encrypts backups of the channels (XChaCha20-Poly1305) with a key of its own, which derives from the seed. */
+export interface BackupCipher {
+  /**
+   * Identifies the seed in 8 bytes that say nothing else about it. Mainnet and test networks have different
+   * fingerprints.
+   */
+  readonly fingerprint: Uint8Array;
+  /**
+   * Encrypts a backup. `nonce` has 24 bytes and must never be used twice. The header is not encrypted, but any change
+   * to it is noticed.
+   */
+  seal(plaintext: Uint8Array, nonce: Uint8Array, header: Uint8Array): Uint8Array;
+  /** Decrypts a backup. Returns undefined if another seed encrypted it, or if it was altered since. */
+  open(sealed: Uint8Array, nonce: Uint8Array, header: Uint8Array): Uint8Array | undefined;
+}
+
+/** Holds a channel's public keys, by their names in `open_channel` and `accept_channel` (BOLT 2). */
+export interface ChannelPublicKeys extends Basepoints {
+  readonly fundingPubkey: Uint8Array;
+}
+
+/** Holds what we sign for a commitment transaction of the peer. */
+export interface RemoteCommitmentToSign {
+  readonly sighash: Uint8Array;
+  /** The peer's point for this commitment. */
+  readonly perCommitmentPoint: Uint8Array;
+  /** The hashes of the commitment's HTLC transactions, in the order of its outputs. */
+  readonly htlcSighashes: readonly Uint8Array[];
+}
+
+/**
+ * Signs with one channel's keys.
+ *
+ * The signer keeps no channel state. It signs and reveals secrets within a turn that may yet be discarded. A memory of
+ * its own would then forbid a force close that is still safe, or be lost in a restart. So the caller passes the numbers
+ * on disk, and the signer refuses what would be fatal with them.
+ */
+export interface ChannelSigner {
+  readonly channelIndex: number;
+  readonly publicKeys: ChannelPublicKeys;
+  /** Returns the point of our own commitment `commitmentNumber` (0 to 2^48-1). */
+  perCommitmentPoint(commitmentNumber: number): Uint8Array;
+  /**
+   * Returns the secret that revokes our own commitment `commitmentNumber`. `latestLocalCommitment` is the highest
+   * number for which the peer's valid signatures are on disk, or are written in this turn. If it is not above
+   * `commitmentNumber`, this throws `KeysError` `commitment_not_superseded`, since we would be left without a
+   * commitment to close with.
+   */
+  perCommitmentSecret(commitmentNumber: number, latestLocalCommitment: number): Uint8Array;
+  /**
+   * Returns the signatures of `commitment_signed`: one for the commitment, and one for each HTLC transaction, with the
+   * HTLC key at the commitment's point.
+   */
+  signRemoteCommitment(commitment: RemoteCommitmentToSign): {
+    readonly signature: Uint8Array;
+    readonly htlcSignatures: Uint8Array[];
+  };
+  /**
+   * Signs our own commitment, to broadcast it. `lowestUnrevoked` is the lowest number whose secret was not released,
+   * which is the number of `revoke_and_ack` sent. Throws `KeysError` `commitment_revoked` for a commitment below it,
+   * since the peer could take everything.
+   */
+  signLocalCommitment(sighash: Uint8Array, commitmentNumber: number, lowestUnrevoked: number): Uint8Array;
+  signMutualClose(sighash: Uint8Array): Uint8Array;
+  /** Signs an audit file with the funding key. `hash` is the same as for the node's `signAudit`. */
+  signAudit(hash: Uint8Array): Uint8Array;
+  /** Returns the `bitcoin_signature` of BOLT 7's `announcement_signatures`. */
+  signChannelAnnouncement(hash: Uint8Array): Uint8Array;
+}
+
+/**
+ * Signs for the outputs of commitment transactions (BOLT 5) with one channel's keys. There is a method for each kind of
+ * claim.
+ */
+export interface OutputSigner {
+  /**
+   * Signs for `to_local` of our commitment, or for the output of an HTLC transaction on it. The key is the delayed
+   * payment key at the commitment's point.
+   */
+  signDelayedOutput(sighash: Uint8Array, perCommitmentPoint: Uint8Array): Uint8Array;
+  /**
+   * Signs for `to_remote` of the peer's commitment, with the key of the payment basepoint itself
+   * (`option_static_remotekey`).
+   */
+  signToRemote(sighash: Uint8Array): Uint8Array;
+  /** Signs for an HTLC's output on the peer's commitment, with the HTLC key at that commitment's point. */
+  signRemoteCommitmentHtlc(sighash: Uint8Array, perCommitmentPoint: Uint8Array): Uint8Array;
+  /** Signs our HTLC transaction on our own commitment. Refuses a revoked commitment. */
+  signLocalHtlcTransaction(sighash: Uint8Array, commitmentNumber: number, lowestUnrevoked: number): Uint8Array;
+  /**
+   * Signs for an output of a revoked commitment, or of an HTLC transaction on it. The key needs the secret that the
+   * peer revealed.
+   */
+  signRevokedOutput(sighash: Uint8Array, perCommitmentSecret: Uint8Array): Uint8Array;
+  /**
+   * Returns the secret of the revocation basepoint, for a tower of the node's owner. It derives by a hardened step and
+   * opens nothing but outputs of the peer's commitments, and those only together with a secret of the peer.
+   */
+  revocationBasepointSecret(): Uint8Array;
+  /** Signs for our anchor on either commitment, with the funding key. */
+  signAnchor(sighash: Uint8Array): Uint8Array;
+}
+
+/**
+ * Signs for stream channels. They have numbers of the same row as other channels, and keys of their own.
+ *
+ * The payee's key of each channel derives from one point and a salt, as `derivePublicKey` does it. So an app that sells
+ * can make a new key for each customer, and needs no secret.
+ */
+export interface StreamSigner {
+  readonly payeePoint: Uint8Array;
+  /** Signs as payee, with the key of this salt. */
+  signClosing(sighash: Uint8Array, payeeSalt: Uint8Array): Uint8Array;
+  /** Returns the payer's public keys of a channel. */
+  payerKeys(channelIndex: number): { readonly payerKey: Uint8Array; readonly refundKey: Uint8Array };
+  /**
+   * Returns the secret key that signs payments of one channel. It may be given to a page or a program: with it they can
+   * pay this payee, up to the channel's capacity, and do nothing else.
+   */
+  payerSecret(channelIndex: number): Uint8Array;
+  /** Returns the path from the seed to the refund key, which output descriptors have before the key: `[fingerprint/9735h/…]`. */
+  refundKeyOrigin(channelIndex: number): string;
+  /** Signs as payer for money that comes back, by a refund or by the payee's closing transaction. */
+  signRefund(sighash: Uint8Array, channelIndex: number): Uint8Array;
+}
+
+/**
+ * Names a key of BOLT 12: the node key, or one that nobody can link to it. `metadata` is public and random: the
+ * `offer_metadata` of an issuer's key, the `invreq_metadata` of a payer's key. So the seed and an invoice suffice to find
+ * its keys again.
+ */
+export type OfferKey = 'node' | { readonly role: 'issuer' | 'payer'; readonly metadata: Uint8Array };
+
+/** Signs invoice requests and invoices (BOLT 12, "Signature Calculation"). */
+export interface OfferSigner {
+  publicKey(key: OfferKey): Uint8Array;
+  /** Returns a signature of BIP 340. `hash` is the tagged hash of a Merkle root. */
+  sign(hash: Uint8Array, key: OfferKey): Uint8Array;
+}
+
+/** Chooses a key of BIP84's account 0. Chain 0 is for receiving, 1 for change. */
+export interface AddressPath {
+  readonly chain: 0 | 1;
+  readonly index: number;
+}
+
+/** Signs with the on-chain wallet's keys. */
+export interface OnchainSigner {
+  publicKey(path: AddressPath): Uint8Array;
+  /** Signs the BIP 143 hash of an input (SIGHASH_ALL) with the key at `path`. */
+  signInput(sighash: Uint8Array, path: AddressPath): { readonly signature: Uint8Array; readonly publicKey: Uint8Array };
+}

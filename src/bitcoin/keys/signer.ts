@@ -1,0 +1,80 @@
+import { fromString } from 'uint8arrays/from-string';
+import { derivePrivateKey } from '../../../machines/commitment/keys.ts';
+import { hmacSha256 } from '../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { backupCipher } from './backup-cipher.ts';
+import { SeedChannelSigner } from './channel-signer.ts';
+import { keyTree, type KeyTree } from './derivation.ts';
+import type { ExtendedKey } from './extended-key.ts';
+import { offerSigner } from './offer-signer.ts';
+import { messageHash } from './signed-message.ts';
+import type { AddressPath, NodeSigner, OnchainSigner, Signer, StreamSigner } from './signer-api.ts';
+
+export type {
+  AddressPath,
+  BackupCipher,
+  ChannelPublicKeys,
+  ChannelSigner,
+  NodeSigner,
+  OnchainSigner,
+  OutputSigner,
+  RemoteCommitmentToSign,
+  Signer,
+  StreamSigner,
+} from './signer-api.ts';
+
+/**
+ * Creates the signer from a 64-byte BIP39 seed (`seedFromMnemonic`). Only the signer holds the node's secrets.
+ * `network` is the chain's name as bitcoind has it ('main', 'regtest', …), since mainnet has keys of its own.
+ */
+export function createSigner(seed: Uint8Array, network: string): Signer {
+  const tree = keyTree(seed, network === 'main');
+  return {
+    node: nodeSigner(tree.nodeKey),
+    onchain: onchainSigner(tree.account),
+    backup: backupCipher(tree.backupKey),
+    streams: streamSigner(tree),
+    offers: offerSigner(tree),
+    channel: (channelIndex) => new SeedChannelSigner(channelIndex, tree.channelSecrets(channelIndex)),
+  };
+}
+
+function nodeSigner(nodeKey: Uint8Array): NodeSigner {
+  const messagePathKey = hmacSha256(fromString('runnel message path'), nodeKey);
+  return {
+    nodeId: secp256k1.publicKey(nodeKey),
+    signGossip: (hash) => secp256k1.sign(hash, nodeKey),
+    signAudit: (hash) => secp256k1.sign(hash, nodeKey),
+    signInvoice: (hash) => secp256k1.signRecoverable(hash, nodeKey),
+    signMessage: (message) => secp256k1.signRecoverable(messageHash(message), nodeKey),
+    ecdh: (publicKey) => secp256k1.ecdh(publicKey, nodeKey),
+    authenticateMessagePath: (data) => hmacSha256(messagePathKey, data),
+    libp2pPrivateKey: () => Uint8Array.from(nodeKey),
+  };
+}
+
+function onchainSigner(account: ExtendedKey): OnchainSigner {
+  const chains = [account.child(0), account.child(1)] as const;
+  const secretAt = ({ chain, index }: AddressPath): Uint8Array => chains[chain].child(index).secretKey;
+  return {
+    publicKey: (path) => secp256k1.publicKey(secretAt(path)),
+    signInput(sighash, path) {
+      const secret = secretAt(path);
+      return { signature: secp256k1.sign(sighash, secret), publicKey: secp256k1.publicKey(secret) };
+    },
+  };
+}
+
+function streamSigner({ streamPayeeKey, streamSecrets, streamRefundPath }: KeyTree): StreamSigner {
+  return {
+    payeePoint: secp256k1.publicKey(streamPayeeKey),
+    signClosing: (sighash, payeeSalt) => secp256k1.sign(sighash, derivePrivateKey(streamPayeeKey, payeeSalt)),
+    payerKeys(channelIndex) {
+      const { payer, refund } = streamSecrets(channelIndex);
+      return { payerKey: secp256k1.publicKey(payer), refundKey: secp256k1.publicKey(refund) };
+    },
+    payerSecret: (channelIndex) => streamSecrets(channelIndex).payer,
+    refundKeyOrigin: (channelIndex) => `[${streamRefundPath(channelIndex)}]`,
+    signRefund: (sighash, channelIndex) => secp256k1.sign(sighash, streamSecrets(channelIndex).refund),
+  };
+}

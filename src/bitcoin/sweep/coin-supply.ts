@@ -1,0 +1,169 @@
+import { maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
+import type { Logger } from '../../common/logging.ts';
+import { WalletError } from '../wallet/errors.ts';
+import type { Outpoint } from '../wallet/records.ts';
+import { BudgetExceededError } from './errors.ts';
+import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee, URGENT_BLOCKS } from './fee-policy.ts';
+import { isUrgent } from './grouping.ts';
+import { costSat, type Job } from './job.ts';
+import { byPriority, jobOfSweep, type Round } from './round.ts';
+import type { SweepBook } from './sweep-book.ts';
+import type { SweepWallet } from './sweep-wallet.ts';
+import { coinsOf, outpointKey, type Sweep } from './sweep.ts';
+import { isFundedByWallet } from './worth.ts';
+
+/** A job for which the free coins cannot pay this feerate. */
+export interface Shortage {
+  readonly job: Job;
+  readonly feeratePerKw: number;
+}
+
+export interface CoinSupplyOptions {
+  readonly book: SweepBook;
+  readonly wallet: SweepWallet;
+  readonly logger: Logger;
+}
+
+/** A coin that a split can take, and the transaction that it replaces thereby. */
+interface Source {
+  readonly coin: Outpoint;
+  readonly pieces: number;
+  readonly holder: Sweep | undefined;
+}
+
+const MAX_PIECES = 25;
+/** A piece can pay this many times today's fee of a job, since that fee may have to rise. */
+const PIECE_MARGIN = 4n;
+/** A transaction with so few blocks left has no time to wait for a split. */
+const LAST_BLOCKS = 2;
+/** The feerate of a split grows by this factor with each block that leaves it out. */
+const GROWTH = 1.25;
+/** The weight of a split into one piece. */
+const SPLIT_WEIGHT = 440;
+
+function isInLastBlocks({ deadline }: Job, height: number): boolean {
+  const left = blocksLeft({ deadline, height }) ?? Infinity;
+  return left >= 1 && left <= LAST_BLOCKS;
+}
+
+/** Tells whether two jobs may be parts of one group. Taking the coin from one would then bring the same shortage back. */
+const wouldJoin = ({ claims: [a] }: Job, { claims: [b] }: Job): boolean =>
+  a?.channelIndex === b?.channelIndex && a?.claim.lockTime === b?.claim.lockTime;
+
+/**
+ * Gets coins for urgent jobs when other transactions hold them all. It makes a split: a transaction that divides one coin
+ * into several, and pays for the next block. The split replaces the sweep that holds the coin, or it is a child of the
+ * wallet's unconfirmed change.
+ *
+ * The urgent job cannot take the coin directly. The child of a commitment would be a replacement with a new unconfirmed
+ * input, which BIP 125 forbids in rule 2, and the next urgent job would be without a coin again.
+ */
+export class CoinSupply {
+  readonly #options: CoinSupplyOptions;
+
+  constructor(options: CoinSupplyOptions) {
+    this.#options = options;
+  }
+
+  /** Makes a split for the jobs that lack coins in this round, or raises the fee of the one that waits. */
+  provide(shortages: readonly Shortage[], round: Round): void {
+    const { height, estimates } = round;
+    const urgent = shortages
+      .filter(({ job }) => isUrgent(job.deadline, height))
+      .sort((a, b) => byPriority(a.job, b.job, height));
+    const [first] = urgent;
+    if (first === undefined) return;
+    // This is a quarter of what is at stake.
+    const budgetSat = sumOf(urgent.map(({ job }) => job.hasteBudgetSat)) / 2n;
+    const estimate = estimateFor(estimates, 1);
+    const { book, wallet } = this.#options;
+    // A replacement would cancel what the owner has built on the split. Its other outputs are ordinary change from now on.
+    if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
+    const { split } = book;
+    if (split === undefined) {
+      for (const source of this.#sources(first, shortages.length, round))
+        if (this.#split(source, estimate, budgetSat, height)) return;
+      return;
+    }
+    const [coin] = coinsOf(split);
+    if (coin === undefined || split.madeHeight >= height) return;
+    const raised = Math.min(Math.max(estimate, Math.ceil(split.feeratePerKw * GROWTH)), MAX_FEERATE_PER_KW);
+    this.#split({ coin, pieces: split.transaction.outs.length, holder: split }, raised, budgetSat, height);
+  }
+
+  /**
+   * Tells whether a job without a deadline must leave the wallet alone. It must while the free coins are less than what
+   * urgent jobs have at stake: fees that it has offered are lost to them, since a replacement has to pay those too.
+   */
+  mustWait(job: Job, { claims, parents, height }: Round): boolean {
+    if (!job.isFunded || job.deadline !== undefined) return false;
+    const stakes = [...claims].map(([key, { claim }]) => {
+      const left = blocksLeft({ deadline: claim.deadline, height }) ?? Infinity;
+      // A claim that is long overdue must not hold up the others for ever.
+      if (Math.abs(left) > URGENT_BLOCKS) return 0n;
+      return parents.get(key)?.valueAtStakeSat ?? (isFundedByWallet(claim) ? claim.amountSat : 0n);
+    });
+    const stakeSat = sumOf(stakes);
+    return stakeSat > 0n && this.#options.wallet.balance().confirmedSat < stakeSat;
+  }
+
+  #heldSat(sweep: Sweep | undefined): Sat {
+    return sweep === undefined ? 0n : sumOf(coinsOf(sweep).map((coin) => this.#options.wallet.coinSat(coin)));
+  }
+
+  /** Returns the coins that may be split for the most important job, the largest first. */
+  #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
+    const { book, wallet } = this.#options;
+    const sourceOf = (coin: Outpoint, holder: Sweep | undefined): Source => {
+      const pieceSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
+      // The holder needs a piece too, and one is left for the next job.
+      const pieces = Math.min(Number(wallet.coinSat(coin) / pieceSat), numJobs + 2, MAX_PIECES);
+      return { coin, pieces: Math.max(pieces, 1), holder };
+    };
+    const { height, estimates } = round;
+    // A coin that cannot get the job into a block must stay where it is. A split would only burn it.
+    const estimate = Math.min(feeratePerKw, estimateFor(estimates, blocksLeft({ deadline: job.deadline, height })));
+    const own = book.takerOf(job.claims[0] === undefined ? '' : outpointKey(job.claims[0].claim.outpoint));
+    const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
+    const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
+    const helps = ({ coin, holder }: Source): boolean => {
+      // A split frees all coins of the sweep that it replaces, and confirms all change of the transaction that it pays for.
+      const siblings = wallet.ownChange().filter(({ txid }) => txid === coin.txid);
+      const freedSat = this.#heldSat(holder) + sumOf(siblings.map(({ amountSat }) => amountSat));
+      return freedSat > maxOf(missingSat, 0n) + maxOf(splitSat, holder?.feeSat ?? 0n);
+    };
+    const held = book.active().flatMap((holder) => {
+      const other = jobOfSweep(holder, round);
+      const outranks = byPriority(job, other, height) < 0 && !wouldJoin(job, other);
+      if (isInLastBlocks(other, height) && !(outranks && isInLastBlocks(job, height))) return [];
+      const sources = coinsOf(holder).map((coin) => sourceOf(coin, holder));
+      return sources.filter((source) => source.pieces > 1 || (outranks && helps(source)));
+    });
+    const change = wallet
+      .ownChange()
+      .map((coin) => sourceOf(coin, undefined))
+      .filter(helps);
+    return [...change, ...held].sort((a, b) => Number(wallet.coinSat(b.coin) - wallet.coinSat(a.coin)));
+  }
+
+  /** Builds and records a split. Returns false if the coin or the budget cannot pay for it. */
+  #split({ coin, pieces, holder }: Source, feeratePerKw: number, budgetSat: Sat, height: number): boolean {
+    const { book, wallet, logger } = this.#options;
+    const leastFeeSat = (weight: number): Sat =>
+      holder === undefined ? 0n : replacementFee({ ...holder, weight: holder.transaction.weight() }, weight);
+    try {
+      const { txid, feeSat } = book.make({ claimed: [], firstHeight: height, madeHeight: height }, holder, () => {
+        const built = wallet.buildSplit({ coin, pieces, feeratePerKw, leastFeeSat });
+        if (built.feeSat > budgetSat) throw new BudgetExceededError(built.feeSat, budgetSat);
+        return { feeratePerKw, ...built };
+      });
+      logger.info({ txid, feeSat, pieces, replaces: holder?.txid }, 'split a coin for the fees of closed channels');
+      return true;
+    } catch (error) {
+      // No fault here may keep the round's other transactions from being broadcast.
+      if (!(error instanceof BudgetExceededError || error instanceof WalletError))
+        logger.error({ err: error }, 'could not split a coin for the fees of closed channels');
+      return false;
+    }
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * How much to pay so that a transaction is in a block in time. Feerates are integers in sat per 1,000 weight units,
+ * fees are bigint satoshis. These functions read neither a clock nor a chain.
+ */
+
+import { FLOOR_FEERATE_PER_KW, INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import type { Sat } from '../../../protocols/units.ts';
+
+/** The highest feerate: 1,000 sat per virtual byte. An estimate above it must be wrong. */
+export const MAX_FEERATE_PER_KW = 250_000;
+
+/**
+ * The number of blocks before a deadline at which the fee begins to exceed the estimate. It is BOLT 5's
+ * `security_delay` and BOLT 2's fulfillment deadline.
+ */
+export const URGENT_BLOCKS = 18;
+
+/** The fewest blocks over which the fee grows, if a deadline is near or missed from the start. */
+const LEAST_GROWTH_BLOCKS = 4;
+
+/**
+ * The confirmation targets, in blocks, for which estimates are asked. The last one is for transactions that can wait.
+ */
+export const ESTIMATE_TARGETS = [2, 6, 12, 36, 144] as const;
+
+export type FeeEstimates = Readonly<Record<(typeof ESTIMATE_TARGETS)[number], number>>;
+
+/** Returns the fee for a weight, rounded up. */
+export function feeOf(weight: number, feeratePerKw: number): Sat {
+  return (relayWeight(weight) * BigInt(feeratePerKw) + 999n) / 1000n;
+}
+
+/** Returns the feerate of a fee, rounded down. */
+export function feerateOf(feeSat: Sat, weight: number): number {
+  return weight <= 0 ? 0 : Number((feeSat * 1000n) / relayWeight(weight));
+}
+
+/** Rounds a weight up to whole virtual bytes, of four weight units each, as nodes do. */
+function relayWeight(weight: number): bigint {
+  return BigInt(Math.ceil(weight / 4) * 4);
+}
+
+/** Returns the estimate for a confirmation within `blocks`: that of the longest target that is not too long. */
+export function estimateFor(estimates: FeeEstimates, blocks: number | undefined): number {
+  const [soonest, ...later] = ESTIMATE_TARGETS;
+  const target = later.filter((each) => blocks === undefined || each <= blocks).at(-1) ?? soonest;
+  return bounded(estimates[target]);
+}
+
+/**
+ * Returns the feerate of a transaction that can wait. No estimate is below the chain's minimum, so neither is this one.
+ */
+export function leastFeerate(estimates: FeeEstimates): number {
+  return Math.min(...ESTIMATE_TARGETS.map((target) => bounded(estimates[target])));
+}
+
+/** How urgent a transaction is. */
+export interface Haste {
+  /** The height of the last block. */
+  readonly height: number;
+  /** The transaction must be in a block below this height. Undefined if nothing is lost by waiting. */
+  readonly deadline: number | undefined;
+  /** The height since which the transaction has been tried. */
+  readonly sinceHeight: number;
+}
+
+/** The highest feerates that a transaction may pay. */
+export interface FeerateLimits {
+  /** The limit in any case. */
+  readonly most: number;
+  /** The limit for what urgency adds to an estimate. */
+  readonly inHaste: number;
+}
+
+/** Returns how many blocks could still hold the transaction in time. Below 1 it is too late. */
+export function blocksLeft({ height, deadline }: Pick<Haste, 'height' | 'deadline'>): number | undefined {
+  return deadline === undefined ? undefined : deadline - 1 - height;
+}
+
+/**
+ * Returns the feerate for a transaction.
+ *
+ * It begins with the estimate. In the last 18 blocks it grows towards the limit, the longer the transaction has been
+ * tried. It grows with the cube of the time that has passed, so most is spent only at the very end, and a transaction
+ * that is tried for the first time pays only the estimate. The result exceeds neither the limits nor
+ * `MAX_FEERATE_PER_KW`, so it may be below the estimate.
+ */
+export function wantedFeerate(estimates: FeeEstimates, haste: Haste, { most, inHaste }: FeerateLimits): number {
+  const estimate = Math.min(estimateFor(estimates, blocksLeft(haste)), most);
+  const limit = Math.min(most, inHaste, MAX_FEERATE_PER_KW);
+  if (haste.deadline === undefined || limit <= estimate) return estimate;
+  const end = haste.deadline - 1;
+  const start = Math.max(haste.sinceHeight, end - URGENT_BLOCKS);
+  const span = Math.max(end - start, LEAST_GROWTH_BLOCKS);
+  const gone = Math.min(Math.max(haste.height - start, 0), span);
+  return estimate + Number((BigInt(limit - estimate) * BigInt(gone) ** 3n) / BigInt(span) ** 3n);
+}
+
+/**
+ * Returns the most that may be paid in fees: half of the value at stake, or all of it for a penalty, since without the
+ * penalty nothing of that value is ours.
+ */
+export function budgetSat(valueSat: Sat, isPenalty: boolean): Sat {
+  return isPenalty ? valueSat : valueSat / 2n;
+}
+
+/**
+ * Returns the least fee of a replacement. It follows BIP 125, rules 3 and 4, and Bitcoin Core's rule that the feerate
+ * must rise too.
+ */
+export function replacementFee(old: { readonly feeSat: Sat; readonly weight: number }, weight: number): Sat {
+  const byFee = old.feeSat + feeOf(weight, INCREMENTAL_FEERATE_PER_KW);
+  const byFeerate = feeOf(weight, feerateOf(old.feeSat, old.weight) + INCREMENTAL_FEERATE_PER_KW);
+  return byFee > byFeerate ? byFee : byFeerate;
+}
+
+/**
+ * Whether a transaction that pays `current` should be replaced by one that pays `wanted`. In general `wanted` must be a
+ * quarter higher. In the last blocks the least increase that the chain accepts is enough.
+ */
+export function isWorthReplacing(current: number, wanted: number, blocksLeft: number | undefined): boolean {
+  if (blocksLeft !== undefined && blocksLeft <= URGENT_BLOCKS) return wanted >= current + INCREMENTAL_FEERATE_PER_KW;
+  return wanted >= current + Math.max(Math.ceil(current / 4), INCREMENTAL_FEERATE_PER_KW);
+}
+
+function bounded(feeratePerKw: number): number {
+  return Math.min(Math.max(Math.ceil(feeratePerKw), FLOOR_FEERATE_PER_KW), MAX_FEERATE_PER_KW);
+}

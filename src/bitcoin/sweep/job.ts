@@ -1,0 +1,119 @@
+import { claimTransactionWeight, pairedOutputs } from '../../../machines/onchain/claim-transaction.ts';
+import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
+import { minOf, type Sat } from '../../../protocols/units.ts';
+import { budgetSat, type FeerateLimits, feeOf, feerateOf } from './fee-policy.ts';
+import { earliest } from './grouping.ts';
+import type { ChannelClaim } from './sweep.ts';
+import { claimsBudgetSat, holdsUpClose, isFundedByWallet, isPenalty, PAYOUT, valueSat } from './worth.ts';
+
+/**
+ * The task of one transaction: to take these claims. If the claim is an anchor, the transaction also pays for the
+ * anchor's commitment.
+ */
+export interface Job {
+  readonly claims: readonly ChannelClaim[];
+  /** The commitment that waits for a block. Our anchor is then the only claim. */
+  readonly parent: CommitmentBump | undefined;
+  readonly deadline: number | undefined;
+  /** The most that the transaction may pay in fees, and the most that it may pay for urgency. */
+  readonly budgetSat: Sat;
+  readonly hasteBudgetSat: Sat;
+  /**
+   * Whether the wallet pays the fee. It does for HTLC transactions, whose whole input goes into outputs that the peer
+   * signed, and for outputs so small that less than dust would be left of them.
+   */
+  readonly isFunded: boolean;
+}
+
+/** The weight of a P2WPKH coin as an input. */
+const COIN_WEIGHT = 272;
+/** The weight of an HTLC-success transaction with a coin and its change. */
+const HTLC_TRANSACTION_WEIGHT = 1_102;
+/** This is the floor of feerates, with room for rounding. At this feerate even the smallest output pays for its claim. */
+const LEAST_BUDGET_PER_KW = 300;
+
+/** Returns the job that takes these claims. Claims with a paired output must come first. */
+export function claimJob(claims: readonly ChannelClaim[]): Job {
+  const all = claims.map(({ claim }) => claim);
+  const job: Job = {
+    claims,
+    parent: undefined,
+    deadline: earliest(claims.map(({ claim }) => claim.deadline)),
+    budgetSat: claimsBudgetSat(all),
+    hasteBudgetSat: claimsBudgetSat(all, isPenalty),
+    isFunded: claims.some(({ claim }) => isFundedByWallet(claim)),
+  };
+  return all.every(holdsUpClose) ? withLeastBudget(job) : job;
+}
+
+/** Returns the job that takes the more valuable half of a job's claims. */
+export function largerHalf({ claims }: Job): Job {
+  const byValue = claims.toSorted((a, b) => Number(valueSat(b.claim) - valueSat(a.claim)));
+  const half = new Set(byValue.slice(0, Math.ceil(claims.length / 2)));
+  return claimJob(claims.filter((each) => half.has(each)));
+}
+
+/**
+ * Lets a job afford at least the lowest feerate. An output near the dust limit would else never be taken, and neither
+ * its channel nor its payment would end (BOLT 5, "HTLC Output Handling").
+ */
+function withLeastBudget(job: Job): Job {
+  const leastSat = (each: Job): Sat => feeOf(jobWeight(each), LEAST_BUDGET_PER_KW);
+  if (job.budgetSat >= leastSat(job)) return job;
+  const funded = { ...job, isFunded: true };
+  return { ...funded, budgetSat: minOf(leastSat(funded), worthSat(job)) };
+}
+
+/** Returns the job that pays for a commitment through its anchor. */
+export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump): Job {
+  return {
+    claims: [anchor],
+    parent,
+    deadline: parent.deadline,
+    budgetSat: budgetSat(parent.ownSat, false),
+    hasteBudgetSat: budgetSat(parent.valueAtStakeSat, false),
+    isFunded: true,
+  };
+}
+
+/** Returns all that depends on the transaction: the most that the owner may choose to pay for it. */
+export function worthSat({ claims, parent }: Job): Sat {
+  return parent?.ownSat ?? claims.reduce((sum, { claim }) => sum + valueSat(claim), 0n);
+}
+
+/** Returns the weight of the job's transaction, if one coin is enough for the fee. */
+function jobWeight({ claims, isFunded }: Job): number {
+  const all = claims.map(({ claim }) => claim);
+  const scripts = [...pairedOutputs(all).map(({ script }) => script), PAYOUT];
+  return claimTransactionWeight(all, scripts) + (isFunded ? COIN_WEIGHT : 0);
+}
+
+/** Returns what the HTLC transactions after a commitment would cost at the feerate of its child, within their budgets. */
+export const followingSat = ({ parent, hasteBudgetSat }: Job, feeratePerKw: number): Sat =>
+  minOf(feeOf((parent?.numHtlcTransactions ?? 0) * HTLC_TRANSACTION_WEIGHT, feeratePerKw), hasteBudgetSat);
+
+/** Returns about what the job's transaction costs at a feerate. */
+export const costSat = (job: Job, feeratePerKw: number): Sat =>
+  feeOf(jobWeight(job), feeratePerKw) + parentGapSat(job, feeratePerKw);
+
+/** Returns the budgets as feerates. */
+export function budgetFeerates(job: Job): FeerateLimits {
+  const { parent, budgetSat, hasteBudgetSat } = job;
+  const weight = jobWeight(job) + (parent?.commitment.weight() ?? 0);
+  const paidSat = parent?.feeSat ?? 0n;
+  return { most: feerateOf(budgetSat + paidSat, weight), inHaste: feerateOf(hasteBudgetSat + paidSat, weight) };
+}
+
+/** Returns the fee that the transaction must pay beyond its own, so that its parent reaches the feerate too. */
+export function parentGapSat({ parent }: Job, feeratePerKw: number): Sat {
+  if (parent === undefined) return 0n;
+  const gap = feeOf(parent.commitment.weight(), feeratePerKw) - parent.feeSat;
+  return gap > 0n ? gap : 0n;
+}
+
+/** Returns the feerate of a transaction that pays `feeSat`, or the common one with its parent if that is lower. */
+export function effectiveFeerate({ parent }: Job, feeSat: Sat, weight: number): number {
+  const own = feerateOf(feeSat, weight);
+  if (parent === undefined) return own;
+  return Math.min(own, feerateOf(feeSat + parent.feeSat, weight + parent.commitment.weight()));
+}

@@ -1,0 +1,141 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import {
+  claimInputWeight,
+  claimLockTime,
+  claimSighash,
+  claimTransaction,
+  claimTransactionWeight,
+  claimWitness,
+  pairedOutputs,
+} from '../../../machines/onchain/claim-transaction.ts';
+import { remainderSat } from '../../../machines/onchain/claim.ts';
+import { inputSighashes } from '../../../machines/onchain/input-sighashes.ts';
+import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
+import { dustLimit } from '../wallet/coin-selection.ts';
+import { WalletError } from '../wallet/errors.ts';
+import type { ClaimSigner } from './claim-signer.ts';
+import { BudgetExceededError } from './errors.ts';
+import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
+import { followingSat, type Job, parentGapSat } from './job.ts';
+import type { FundedInputs, SweepWallet } from './sweep-wallet.ts';
+import { coinsOf, type Sweep } from './sweep.ts';
+
+/** The weight that rounding may add, since nodes count whole virtual bytes. */
+const ROUNDING_WEIGHT = 3;
+
+/** A signed transaction and the job that it does. */
+export interface BuiltSweep {
+  readonly transaction: Transaction;
+  readonly feeSat: Sat;
+}
+
+export interface SweepBuilderOptions {
+  /** A tower has no wallet. Each of its claims pays its own fee, and names its payout script. */
+  readonly wallet: SweepWallet | undefined;
+  readonly sign: ClaimSigner;
+}
+
+/** Builds and signs the transactions of jobs, within the database transaction that also records them. */
+export class SweepBuilder {
+  readonly #options: SweepBuilderOptions;
+
+  constructor(options: SweepBuilderOptions) {
+    this.#options = options;
+  }
+
+  get #wallet(): SweepWallet {
+    const { wallet } = this.#options;
+    if (wallet === undefined) throw new TypeError('expected claims that need no wallet');
+    return wallet;
+  }
+
+  /**
+   * Builds the transaction of a job at a feerate, or at the least feerate that a replacement needs. The wallet must
+   * have dropped the replaced transaction before.
+   *
+   * Throws `BudgetExceededError`; `WalletError` `insufficient_funds`; `CommitmentError` `wrong_preimage` and
+   * `KeysError` `commitment_revoked` if a claim cannot be signed.
+   */
+  build(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
+    const built = job.isFunded ? this.#funded(job, feeratePerKw, replaced) : this.#paying(job, feeratePerKw, replaced);
+    if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
+    this.#leaveCoins(followingSat(job, feeratePerKw), built.feeSat);
+    const sighashes = inputSighashes(built.transaction);
+    for (const [index, { channelIndex, claim }] of job.claims.entries()) {
+      const sighash = claimSighash(built.transaction, index, claim, sighashes);
+      const signature = this.#options.sign(channelIndex, claim, sighash);
+      built.transaction.setWitness(index, claimWitness(claim, signature));
+    }
+    if (job.isFunded) this.#wallet.signInputs(built.transaction);
+    return built;
+  }
+
+  /**
+   * Our commitment is of no use in a block if nothing is left for its HTLC transactions. So its child leaves them what they
+   * need, or half of the wallet.
+   */
+  #leaveCoins(wantedSat: Sat, feeSat: Sat): void {
+    if (wantedSat === 0n) return;
+    const availableSat = this.#wallet.balance().confirmedSat;
+    const neededSat = feeSat + minOf(wantedSat, availableSat / 2n);
+    if (neededSat <= availableSat) return;
+    const message = `the commitment and its HTLC transactions need ${feeSat + wantedSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`;
+    throw new WalletError('insufficient_funds', message, { neededSat, availableSat });
+  }
+
+  /** Builds a transaction whose claims pay its fee. */
+  #paying(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
+    const claims = job.claims.map(({ claim }) => claim);
+    const script = job.claims[0]?.payoutScript ?? this.#wallet.payoutScript();
+    const paired = pairedOutputs(claims);
+    const weight = claimTransactionWeight(claims, [...paired.map((output) => output.script), script]);
+    const leastSat = replaced === undefined ? 0n : replacementFee(old(replaced), weight);
+    const feeSat = maxOf(feeOf(weight, feeratePerKw), leastSat);
+    const totalSat = claims.reduce((sum, claim) => sum + remainderSat(claim), 0n);
+    const spendableSat = totalSat - dustLimit(script);
+    if (feeSat > spendableSat) throw new BudgetExceededError(feeSat, spendableSat);
+    return { transaction: claimTransaction(claims, [...paired, { script, amountSat: totalSat - feeSat }]), feeSat };
+  }
+
+  /** Builds a transaction whose fee the wallet pays. */
+  #funded(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
+    const extraFeeSat = parentGapSat(job, feeratePerKw) + feeOf(ROUNDING_WEIGHT, feeratePerKw);
+    const wanted = this.#addFunds(job, feeratePerKw, extraFeeSat, replaced);
+    if (replaced === undefined || suffices(wanted, replaced)) return wanted;
+    // BIP 125, rules 3 and 4: a replacement pays the whole earlier fee, and the relay of the new transaction.
+    const relaySat = feeOf(ROUNDING_WEIGHT, INCREMENTAL_FEERATE_PER_KW);
+    const byFee = this.#addFunds(job, INCREMENTAL_FEERATE_PER_KW, replaced.feeSat + relaySat, replaced);
+    if (suffices(byFee, replaced)) return byFee;
+    const { feeSat, weight } = old(replaced);
+    const least = feerateOf(feeSat, weight) + INCREMENTAL_FEERATE_PER_KW;
+    return this.#addFunds(job, least, feeOf(ROUNDING_WEIGHT, least), replaced);
+  }
+
+  #addFunds({ claims }: Job, feeratePerKw: number, extraFeeSat: Sat, replaced: Sweep | undefined): FundedInputs {
+    const all = claims.map(({ claim }) => claim);
+    return this.#wallet.addFunds({
+      inputs: all.map((claim) => ({
+        txid: displayTxid(claim.outpoint.txid),
+        outputIndex: claim.outpoint.outputIndex,
+        sequence: claim.sequence,
+        amountSat: claim.amountSat,
+        weight: claimInputWeight(claim),
+      })),
+      outputs: pairedOutputs(all),
+      lockTime: claimLockTime(all),
+      feeratePerKw,
+      extraFeeSat,
+      keep: replaced === undefined ? [] : coinsOf(replaced),
+    });
+  }
+}
+
+function suffices({ feeSat, weight }: FundedInputs, replaced: Sweep): boolean {
+  return feeSat >= replacementFee(old(replaced), weight);
+}
+
+function old({ feeSat, transaction }: Sweep): { feeSat: Sat; weight: number } {
+  return { feeSat, weight: transaction.weight() };
+}

@@ -1,0 +1,377 @@
+import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { RoundAlarms } from '../../common/alarms/round-alarms.ts';
+import type { Logger } from '../../common/logging.ts';
+import { WalletError } from '../wallet/errors.ts';
+import type { Rejection } from './broadcaster.ts';
+import type { CoinSupply, Shortage } from './coin-supply.ts';
+import { BudgetExceededError, FeeTooLowError } from './errors.ts';
+import {
+  blocksLeft,
+  estimateFor,
+  type FeeEstimates,
+  feerateOf,
+  isWorthReplacing,
+  leastFeerate,
+  wantedFeerate,
+} from './fee-policy.ts';
+import { byHaste, groupClaims, hasOnlyAllies, isUrgent, mayStayTogether, type Situation } from './grouping.ts';
+import { anchorJob, budgetFeerates, claimJob, effectiveFeerate, type Job, largerHalf, worthSat } from './job.ts';
+import { byPriority, jobOf, roundOf, type Round } from './round.ts';
+import type { SweepBook } from './sweep-book.ts';
+import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
+import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
+import { isEconomical, isOutpaid } from './worth.ts';
+
+export interface SweepPlannerOptions {
+  readonly book: SweepBook;
+  readonly builder: SweepBuilder;
+  /** A tower has no wallet, and so no supply of coins. */
+  readonly supply: CoinSupply | undefined;
+  /**
+   * Returns the chain's refusal by the name under which a transaction is offered: a commitment's txid, or the key of
+   * the first claim.
+   */
+  readonly rejectionOf: (name: string) => Rejection | undefined;
+  readonly alarms: RoundAlarms;
+  readonly logger: Logger;
+}
+
+/**
+ * The number of blocks for which a transaction may be refused, for another reason than its fee, before it is rebuilt.
+ */
+const STUCK_BLOCKS = 3;
+/**
+ * The number of blocks for which a rival may outbid a transaction of several claims, before these are tried one by one.
+ */
+const OUTBID_BLOCKS = 2;
+
+const TOO_EXPENSIVE = 'to get a transaction of a closed channel into a block in time would cost more than it is worth';
+
+/** The transaction that pays the higher fee, and the one that it replaced, if any. */
+export interface RaisedFee {
+  readonly sweep: Sweep;
+  readonly replaced: Sweep | undefined;
+}
+
+/** What it would cost to raise the fee of a transaction, and for what amount. */
+export interface RaiseEstimate extends BuiltSweep {
+  readonly amountSat: Sat;
+}
+
+type Outcome = 'made' | 'no_coins' | 'too_expensive' | 'failed';
+
+/** Decides in each round which transactions there should be, and builds, replaces and drops them accordingly. */
+export class SweepPlanner {
+  readonly #options: SweepPlannerOptions;
+  /** The claims that share no transaction with others, since theirs was refused. */
+  readonly #apart = new Set<string>();
+  /**
+   * How many claims may share the next transaction with this one. Set when a block took another claim of its
+   * transaction, which made that transaction invalid.
+   */
+  readonly #most = new Map<string, number>();
+  /** The height since which each claim or commitment has been broadcast, in whatever transaction. */
+  readonly #since = new Map<string, number>();
+  /** The jobs of this round that lack coins, by their first claims. */
+  readonly #shortages = new Map<ChannelClaim | undefined, Shortage>();
+  #postponed = new Set<string>();
+  #urgent = new Set<string>();
+  #round: Round | undefined;
+
+  constructor(options: SweepPlannerOptions) {
+    this.#options = options;
+  }
+
+  isPostponed(key: string): boolean {
+    return this.#postponed.has(key);
+  }
+
+  isUrgent(txid: DisplayTxid): boolean {
+    return this.#urgent.has(txid);
+  }
+
+  /** Returns the key of the anchor through which the last round paid for our commitment with this txid. */
+  anchorOf(txid: DisplayTxid): string | undefined {
+    return [...(this.#round?.parents ?? [])].find(([, { ownTxid }]) => ownTxid === txid)?.[0];
+  }
+
+  /** Returns the chain's refusal of the transaction of this name, unless it only lost against another penalty. */
+  rejectionOf(name: string): Rejection | undefined {
+    const rejection = this.#options.rejectionOf(name);
+    const round = this.#round;
+    const sweep = this.#options.book.takerOf(name);
+    if (rejection?.isOutbid !== true || round === undefined || sweep === undefined) return rejection;
+    const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
+    return hasOnlyAllies(claims, round.height) ? undefined : rejection;
+  }
+
+  /** Runs a round without a pause in between. When it returns, each transaction that it made is on disk. */
+  plan(request: SweepRequest, estimates: FeeEstimates): void {
+    const round = (this.#round = roundOf(request, estimates));
+    const { book } = this.#options;
+    const { claims, parents, height } = round;
+    this.#postponed = new Set();
+    this.#shortages.clear();
+    for (const key of this.#apart) if (!claims.has(key)) this.#apart.delete(key);
+    const names = new Set([...claims.keys()].map((key) => this.#nameOf(key)));
+    for (const name of this.#since.keys()) if (!names.has(name)) this.#since.delete(name);
+    this.#divideBroken(claims);
+    book.settle((key) => claims.has(key), height);
+    for (const key of parents.keys()) this.#sentAt(key, height);
+    for (const { claimed, firstHeight } of book.active()) for (const { key } of claimed) this.#sentAt(key, firstHeight);
+    for (const sweep of book.active()) if (sweep.claimed.length > 0) this.#improve(sweep, round);
+
+    const free = [...claims].filter(([key]) => book.takerOf(key) === undefined);
+    const anchors = free.flatMap(([key, anchor]) => {
+      const parent = parents.get(key);
+      return parent === undefined ? [] : [anchorJob(anchor, parent)];
+    });
+    const others = free.flatMap(([key, each]) => (parents.has(key) || !this.#isWorthIt(each, round) ? [] : [each]));
+    const jobs = [...anchors, ...groupClaims(others, this.#situation(round)).map(claimJob)];
+    for (const job of jobs.sort((a, b) => byPriority(a, b, height))) this.#start(job, round);
+    this.#options.supply?.provide([...this.#shortages.values()], round);
+    this.#watchDeadlines(round);
+  }
+
+  /**
+   * Raises a fee at the owner's request, up to all that depends on the transaction. It may be a transaction of the last
+   * round or a commitment that waited in it. Returns undefined if the txid is neither. Throws `FeeTooLowError` and what
+   * `SweepBuilder.build` throws.
+   */
+  raise(txid: DisplayTxid, feeratePerKw: number): RaisedFee | undefined {
+    const raising = this.#raising(txid, feeratePerKw);
+    if (raising === undefined) return undefined;
+    const { job, round, replaced } = raising;
+    return { sweep: this.#build(job, feeratePerKw, round, replaced), replaced };
+  }
+
+  /** Returns the fee that `raise` would pay, and all that depends on the transaction. Throws as `raise` does. */
+  estimateRaise(txid: DisplayTxid, feeratePerKw: number): RaiseEstimate | undefined {
+    const raising = this.#raising(txid, feeratePerKw);
+    if (raising === undefined) return undefined;
+    const { job, replaced } = raising;
+    const { book, builder } = this.#options;
+    const built = book.rehearse(replaced, () => builder.build(job, feeratePerKw, replaced));
+    return { ...built, amountSat: worthSat(job) };
+  }
+
+  /** Returns the job that a higher fee at the owner's request is for. */
+  #raising(txid: DisplayTxid, feeratePerKw: number) {
+    const round = this.#round;
+    const { book } = this.#options;
+    const anchor = this.anchorOf(txid);
+    const replaced = anchor === undefined ? book.active().find((sweep) => sweep.txid === txid) : book.takerOf(anchor);
+    const keys = replaced?.claimed.map(({ key }) => key) ?? (anchor === undefined ? [] : [anchor]);
+    const claims = keys.flatMap((key) => round?.claims.get(key) ?? []);
+    if (round === undefined || claims.length === 0) return undefined;
+    const job = jobOf(claims, round);
+    const paid = replaced?.feeratePerKw ?? feerateOf(job.parent?.feeSat ?? 0n, job.parent?.commitment.weight() ?? 0);
+    if (feeratePerKw <= paid) throw new FeeTooLowError(txid, paid + INCREMENTAL_FEERATE_PER_KW);
+    return { job: { ...job, budgetSat: worthSat(job) }, round, replaced };
+  }
+
+  /**
+   * Halves the groups whose transaction a peer has made invalid. A peer that may take some of our outputs can take one
+   * claim in each block, and so delay the others until they are lost. Since half as many go together each time, it
+   * cannot do so for long.
+   */
+  #divideBroken(claims: Round['claims']): void {
+    for (const key of this.#most.keys()) if (!claims.has(key)) this.#most.delete(key);
+    for (const { claimed } of this.#options.book.active()) {
+      const left = claimed.filter(({ key }) => claims.has(key));
+      if (left.length === claimed.length) continue;
+      for (const { key } of left) this.#most.set(key, Math.ceil(left.length / 2));
+    }
+  }
+
+  /** Replaces a transaction if its fee or its group is no longer right, or drops it if the chain refuses it. */
+  #improve(sweep: Sweep, round: Round): void {
+    const { book } = this.#options;
+    const rejection = this.rejectionOf(sweep.claimed[0]?.key ?? '');
+    if (rejection?.kind === 'other' && round.height - rejection.sinceHeight >= STUCK_BLOCKS) {
+      if (sweep.claimed.length > 1) for (const { key } of sweep.claimed) this.#apart.add(key);
+      book.drop(sweep);
+      return;
+    }
+    if (rejection?.isOutbid === true && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
+      for (const { key } of sweep.claimed) this.#apart.add(key);
+    }
+    const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
+    if (!mayStayTogether(claims, this.#situation(round)) && this.#split(sweep, claims, round)) return;
+    const job = jobOf(claims, round);
+    const wanted = this.#wanted(job, round);
+    this.#watchBudget(job, round);
+    if (rejection?.kind === 'fee') {
+      // The fee that the rival in the mempool pays is unknown. So the feerate grows by half, once per block, until it
+      // is enough.
+      if (sweep.madeHeight >= round.height) return;
+      const raised = Math.min(Math.max(wanted, Math.ceil(sweep.feeratePerKw * 1.5)), budgetFeerates(job).most);
+      this.#make(job, raised, round, sweep);
+    } else if (isOutpaid(sweep, claims)) {
+      this.#make(job, Math.max(wanted, sweep.feeratePerKw), round, sweep);
+    } else if (isWorthReplacing(sweep.feeratePerKw, wanted, blocksLeft({ ...round, deadline: job.deadline }))) {
+      this.#make(job, wanted, round, sweep);
+    }
+  }
+
+  /**
+   * Replaces a transaction by one for its most urgent claims, so that the others can have transactions of their own. If
+   * those claims cannot pay for the replacement, half of all claims share it, and the next round divides them again.
+   */
+  #split(sweep: Sweep, claims: readonly ChannelClaim[], round: Round): boolean {
+    const [first = []] = groupClaims(claims, this.#situation(round));
+    const half = [...claims].sort(byHaste).slice(0, Math.ceil(claims.length / 2));
+    return [first, half].some((part) => {
+      const job = claimJob(part);
+      return this.#make(job, this.#wanted(job, round), round, sweep) === 'made';
+    });
+  }
+
+  #situation({ height, estimates }: Round): Situation {
+    return { height, apart: this.#apart, most: this.#most, feeratePerKw: leastFeerate(estimates) };
+  }
+
+  #start(job: Job, round: Round): void {
+    const { parent } = job;
+    const wanted = this.#wanted(job, round);
+    this.#watchBudget(job, round);
+    if (parent !== undefined) {
+      const isRefused = this.#options.rejectionOf(parent.commitment.getId())?.kind === 'fee';
+      if (!isRefused && feerateOf(parent.feeSat, parent.commitment.weight()) >= wanted) return;
+    } else if (wanted < leastFeerate(round.estimates)) {
+      this.#postpone(job);
+      return;
+    }
+    const outcome = this.#make(job, wanted, round, undefined);
+    if (outcome !== 'failed' || job.claims.length === 1) return;
+    // One of the claims cannot be signed. The others may work alone.
+    for (const each of job.claims) {
+      if (this.#make(claimJob([each]), wanted, round, undefined) === 'no_coins') return;
+    }
+  }
+
+  /** Returns the feerate for a job now, within its budget. */
+  #wanted(job: Job, { estimates, height }: Round): number {
+    const { deadline, claims } = job;
+    const sinceHeight = this.#sinceHeight(claims, height);
+    return wantedFeerate(estimates, { height, deadline, sinceHeight }, budgetFeerates(job));
+  }
+
+  #sentAt(key: string, height: number): void {
+    if (!this.#since.has(this.#nameOf(key))) this.#since.set(this.#nameOf(key), height);
+  }
+
+  /** All commitments of a channel have one name, so that a peer cannot set the fee back by swapping them. */
+  #nameOf(key: string): string {
+    return this.#round?.parents.get(key)?.ownTxid ?? key;
+  }
+
+  #sinceHeight(claims: readonly ChannelClaim[], height: number): number {
+    return Math.min(
+      height,
+      ...claims.map(({ claim }) => this.#since.get(this.#nameOf(outpointKey(claim.outpoint))) ?? height),
+    );
+  }
+
+  /**
+   * Builds and records the transaction of a job. If coins or budget do not allow the feerate, it pays the highest that
+   * they allow.
+   */
+  #make(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
+    if (this.#options.supply?.mustWait(job, round) === true) return 'no_coins';
+    const floor = replaced?.feeratePerKw ?? leastFeerate(round.estimates);
+    const isShort = (outcome: Outcome): boolean => outcome === 'no_coins' || outcome === 'too_expensive';
+    let outcome = this.#try(job, feeratePerKw, round, replaced);
+    if (outcome === 'no_coins') {
+      this.#shortages.set(job.claims[0], { job, feeratePerKw });
+      const estimate = Math.min(feeratePerKw, estimateFor(round.estimates, blocksLeft({ ...round, ...job })));
+      // Some claims in a block are better than all of them in the mempool.
+      if (job.claims.length > 1 && (replaced?.feeratePerKw ?? 0) < estimate) {
+        outcome = this.#try(job, estimate, round, replaced);
+        if (outcome === 'no_coins') return this.#make(largerHalf(job), estimate, round, replaced);
+      }
+    }
+    for (let over = (feeratePerKw - floor) >> 1; isShort(outcome) && over > 0; over >>= 1) {
+      outcome = this.#try(job, floor + over, round, replaced);
+    }
+    if (isShort(outcome) && replaced === undefined) outcome = this.#try(job, floor, round, replaced);
+    if (outcome === 'too_expensive' && replaced === undefined) this.#postpone(job);
+    return outcome;
+  }
+
+  #try(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
+    const { logger } = this.#options;
+    try {
+      this.#build(job, feeratePerKw, round, replaced);
+      return 'made';
+    } catch (error) {
+      if (error instanceof WalletError && error.code === 'insufficient_funds') {
+        this.#alarm('no_fee_coins', job, `too few coins for the fees of a closed channel: ${error.message}`);
+        return 'no_coins';
+      }
+      if (error instanceof BudgetExceededError) return 'too_expensive';
+      logger.error(
+        { err: error, claims: job.claims.map(({ claim }) => outpointKey(claim.outpoint)) },
+        'could not make a transaction that collects money from closed channels',
+      );
+      return 'failed';
+    }
+  }
+
+  /**
+   * Builds and records the transaction at this feerate, or at a higher one if a replacement needs it. Throws what
+   * `SweepBuilder.build` throws.
+   */
+  #build(job: Job, feeratePerKw: number, { height }: Round, replaced: Sweep | undefined): Sweep {
+    const { book, builder, logger } = this.#options;
+    const details = {
+      claimed: job.claims.map(({ channelIndex, claim }) => ({ key: outpointKey(claim.outpoint), channelIndex })),
+      firstHeight: this.#sinceHeight(job.claims, height),
+      madeHeight: height,
+    };
+    const sweep = book.make(details, replaced, () => {
+      const built = builder.build(job, feeratePerKw, replaced);
+      return { ...built, feeratePerKw: effectiveFeerate(job, built.feeSat, built.transaction.weight()) };
+    });
+    for (const { key } of details.claimed) this.#sentAt(key, height);
+    logger.info(
+      { txid: sweep.txid, feeSat: sweep.feeSat, replaces: replaced?.txid },
+      'made a transaction that collects money from a closed channel',
+    );
+    return sweep;
+  }
+
+  #isWorthIt(each: ChannelClaim, { estimates }: Round): boolean {
+    if (isEconomical(each.claim, leastFeerate(estimates))) return true;
+    this.#postponed.add(outpointKey(each.claim.outpoint));
+    return false;
+  }
+
+  #postpone({ claims }: Job): void {
+    for (const { claim } of claims) this.#postponed.add(outpointKey(claim.outpoint));
+  }
+
+  #watchBudget(job: Job, { estimates, height }: Round): void {
+    const { deadline } = job;
+    if (!isUrgent(deadline, height)) return;
+    if (budgetFeerates(job).most >= estimateFor(estimates, blocksLeft({ height, deadline }))) return;
+    this.#alarm('fee_budget_exceeded', job, TOO_EXPENSIVE);
+  }
+
+  #watchDeadlines({ claims, height }: Round): void {
+    this.#urgent = new Set();
+    for (const [key, { channelIndex, claim }] of claims) {
+      if (!isUrgent(claim.deadline, height)) continue;
+      const sweep = this.#options.book.takerOf(key);
+      if (sweep !== undefined) this.#urgent.add(sweep.txid);
+      if ((blocksLeft({ height, deadline: claim.deadline }) ?? 1) > 0 || this.#postponed.has(key)) continue;
+      const message = `no block holds our spend of ${key} (${claim.amountSat} sat) yet: the peer can take it by now`;
+      this.#options.alarms.raise('deadline_missed', channelIndex, message);
+    }
+  }
+
+  #alarm(code: 'no_fee_coins' | 'fee_budget_exceeded', { claims }: Job, message: string): void {
+    for (const { channelIndex } of claims) this.#options.alarms.raise(code, channelIndex, message);
+  }
+}

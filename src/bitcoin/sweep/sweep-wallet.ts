@@ -1,0 +1,107 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { Payment } from '../wallet/coin-selection.ts';
+import type { Outpoint } from '../wallet/records.ts';
+
+/** An input that does not belong to the wallet: a channel's output, which the channel's keys sign. */
+export interface ForeignInput {
+  /** In hex, in display order. */
+  readonly txid: DisplayTxid;
+  readonly outputIndex: number;
+  readonly sequence: number;
+  readonly amountSat: Sat;
+  /** The weight of the whole input, with the largest possible witness. */
+  readonly weight: number;
+}
+
+export interface FundsRequest {
+  /** These inputs come first, in this order: input i of an HTLC transaction belongs to output i. */
+  readonly inputs: readonly ForeignInput[];
+  /** These outputs come first, in this order. There may be none. */
+  readonly outputs: readonly Payment[];
+  readonly lockTime: number;
+  /** The feerate for the transaction's whole weight. */
+  readonly feeratePerKw: number;
+  /** A fee beyond the feerate: a child pays it for its parent, a replacement for the transaction that it replaces. */
+  readonly extraFeeSat: Sat;
+  /** Coins to take before all others if they are still free: those of the transaction that this one replaces. */
+  readonly keep: readonly Outpoint[];
+}
+
+export interface FundedInputs {
+  /**
+   * A transaction of version 2. The foreign inputs come first, without witnesses, then the wallet's inputs. The change
+   * is last.
+   */
+  readonly transaction: Transaction;
+  /** The sum of all inputs minus the sum of all outputs. */
+  readonly feeSat: Sat;
+  /** The largest possible weight once signed. The fee was computed from it. */
+  readonly weight: number;
+  /** The wallet's own inputs, in their order. */
+  readonly coins: readonly Outpoint[];
+}
+
+/** Asks for a transaction that divides one coin into equal coins of the wallet. */
+export interface SplitRequest {
+  /** The coin is confirmed, or it is the wallet's own change. */
+  readonly coin: Outpoint;
+  readonly pieces: number;
+  /** The transaction reaches this feerate together with its unconfirmed ancestors. */
+  readonly feeratePerKw: number;
+  /** Returns the least fee for a weight, as a replacement needs it. */
+  readonly leastFeeSat: (weight: number) => Sat;
+}
+
+/**
+ * The wallet's methods that the sweeper uses. All are synchronous and run within the caller's open database
+ * transaction. So the transaction, the wallet's records and the sweeper's record are written together or not at all,
+ * and no coin needs to be reserved.
+ */
+export interface SweepWallet {
+  /**
+   * Returns the script to which sweeps pay, and to which the change of `addFunds` goes. It stays the same until a block
+   * pays to it.
+   */
+  payoutScript(): Uint8Array;
+  /**
+   * Adds coins and change to a transaction so that it pays its fee.
+   *
+   * Only confirmed coins are added: neither a replacement (BIP 125, rule 2) nor the child of a package may bring new
+   * unconfirmed ones. The fee reserve may be used. No coin is added if the foreign inputs suffice. Change below dust
+   * goes to the fee. But a transaction without another output always has change, so it may need more coins.
+   *
+   * Throws `WalletError` `insufficient_funds` (details `neededSat`, `availableSat`), `transaction_too_large`,
+   * `invalid_feerate`.
+   */
+  addFunds(request: FundsRequest): FundedInputs;
+  /** Returns the signed transaction. Throws `WalletError` `insufficient_funds` if its outputs would be dust. */
+  buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
+  balance(): { readonly confirmedSat: Sat };
+  /** Returns the unconfirmed coins that nobody else can take back. */
+  ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
+  /** Returns the amount of an output that pays the wallet, spent or not; 0 for any other output. */
+  coinSat(outpoint: Outpoint): Sat;
+  /** Whether another transaction spends an output of this one, or is about to. */
+  isBuiltOn(txid: DisplayTxid): boolean;
+  /** Whether the wallet counts on the outputs of an unconfirmed transaction. */
+  expects(txid: DisplayTxid): boolean;
+  /** Returns the height of the block that has spent the coins of an unconfirmed transaction otherwise. */
+  conflictHeight(txid: DisplayTxid): number | undefined;
+  /**
+   * Adds the witnesses of the wallet's own inputs (P2WPKH, SIGHASH_ALL) to a transaction that is otherwise complete.
+   */
+  signInputs(transaction: Transaction): void;
+  /**
+   * Records a transaction that is about to be broadcast: its coins are spent, and its payments to us are expected.
+   * Idempotent.
+   */
+  recordTransaction(transaction: Transaction): void;
+  /**
+   * Removes an unconfirmed transaction from the wallet's records, so that its coins are free again. Does nothing if the
+   * transaction is in a block or unknown.
+   */
+  abandonTransaction(txid: DisplayTxid): void;
+  /** Abandons a transaction that the wallet counts on, unless another one builds on it. */
+  abandonUnlessSpent(txid: DisplayTxid): void;
+}

@@ -1,0 +1,60 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import type { Claim, CommitmentBump, Outpoint } from '../../../machines/onchain/claim.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+
+/** A claim, and the channel whose keys sign for it. */
+export interface ChannelClaim {
+  readonly channelIndex: number;
+  readonly claim: Claim;
+  /**
+   * The claim is paid to this script instead of the wallet's usual one. Only penalties have one, which share no
+   * transaction with the claims of other channels.
+   */
+  readonly payoutScript?: Uint8Array;
+  /** True if the claim must share no transaction, since a stranger could spend its output at a time of its choice. */
+  readonly isApart?: boolean;
+}
+
+export interface ChannelBump {
+  readonly channelIndex: number;
+  readonly bump: CommitmentBump;
+}
+
+/** All claims and commitments at a height. The sweeper stops work on whatever a newer request leaves out. */
+export interface SweepRequest {
+  /** The height of the last block. */
+  readonly height: number;
+  readonly claims: readonly ChannelClaim[];
+  /** The commitments that wait for a block. */
+  readonly bumps: readonly ChannelBump[];
+}
+
+/** A transaction of the sweeper, as it is stored. */
+export interface Sweep {
+  readonly txid: DisplayTxid;
+  /** The signed transaction. */
+  readonly transaction: Transaction;
+  /** The claims that the transaction takes, by `outpointKey`. Its other inputs are the wallet's. */
+  readonly claimed: readonly { readonly key: string; readonly channelIndex: number }[];
+  readonly feeSat: Sat;
+  /** The transaction's feerate. For the child of a commitment it is the common one of both. */
+  readonly feeratePerKw: number;
+  /** The chain's height when the claims were first broadcast, in whatever transaction, and when this one was made. */
+  readonly firstHeight: number;
+  readonly madeHeight: number;
+  /** The height at which all its claims were gone: a block holds this transaction or another spend. */
+  readonly endedHeight: number | undefined;
+}
+
+/** Returns the wallet's coins in a transaction. They are the inputs after the claims. */
+export function coinsOf({ transaction, claimed }: Sweep): { txid: DisplayTxid; outputIndex: number }[] {
+  return transaction.ins
+    .slice(claimed.length)
+    .map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
+}
+
+/** Returns an outpoint as the key of a map: the txid in display order, and the index. */
+export function outpointKey({ txid, outputIndex }: Outpoint): string {
+  return `${displayTxid(txid)}:${outputIndex}`;
+}

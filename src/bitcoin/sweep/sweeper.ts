@@ -1,0 +1,254 @@
+import type { Outpoint } from '../../../machines/onchain/claim.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Database } from '../../common/storage/database.ts';
+import type { Chain } from '../chain/chain.ts';
+import { Broadcaster, type Offer } from './broadcaster.ts';
+import { CoinSupply } from './coin-supply.ts';
+import { FeeSource } from './fee-source.ts';
+import { isUrgent } from './grouping.ts';
+import { SweepBook } from './sweep-book.ts';
+import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
+import { type RaisedFee, type RaiseEstimate, SweepPlanner } from './sweep-planner.ts';
+import { type ChannelBump, outpointKey, type SweepRequest } from './sweep.ts';
+
+export type { ChannelBump, ChannelClaim, SweepRequest } from './sweep.ts';
+
+export interface SweeperOptions extends SweepBuilderOptions {
+  readonly database: Database;
+  readonly chain: Pick<Chain, 'broadcast' | 'submitPackage' | 'feeratePerKw'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly logger: Logger;
+}
+
+/** The state of a transaction that spends an output and waits for a block. */
+export interface SweepStatus {
+  readonly txid: DisplayTxid;
+  /** For the child of a commitment, the common feerate of both. */
+  readonly feeratePerKw: number;
+  readonly feeSat: Sat;
+  /** The chain's height when the output was first claimed. The transaction may have been replaced since. */
+  readonly firstHeight: number;
+}
+
+/** Transactions that are offered to the chain together. */
+interface ToOffer {
+  readonly channelIndex: number;
+  readonly transactions: readonly Offer[];
+  readonly isUrgent: boolean;
+}
+
+/**
+ * The number of blocks for which the chain may refuse a transaction before that raises an alarm: in general, and near
+ * its deadline.
+ */
+const PATIENCE_BLOCKS = 6;
+const URGENT_PATIENCE_BLOCKS = 2;
+/** The number of blocks until an alarm: two days. A transaction without a deadline pays for a block within one day. */
+const CONFIRMATION_BLOCKS = 288;
+/** Bitcoin Core 31 has no CPFP carve-out, and gives this reason for a child that exceeds the limits of a cluster. */
+const FULL_CLUSTER = 'too-large-cluster';
+
+/**
+ * Turns claims into transactions and gets these into blocks (BOLT 5). With each block it groups, funds, signs, stores
+ * and broadcasts, until nothing is left to claim. Fees rise as a deadline nears.
+ *
+ * Each request holds everything that can be claimed, and the sweeper remembers only its own transactions. These are on
+ * disk before they are broadcast. So after a crash the same request continues with the same transactions.
+ */
+export class Sweeper {
+  readonly #logger: Logger;
+  readonly #fees: FeeSource;
+  readonly #book: SweepBook;
+  readonly #planner: SweepPlanner;
+  readonly #broadcaster: Broadcaster;
+  readonly #alarms: RoundAlarms;
+  /** The commitment of each channel that the mempool holds with as many descendants as it allows. */
+  readonly #full = new Map<number, DisplayTxid>();
+  #next: SweepRequest | undefined;
+  /**
+   * The request of the last round, once its transactions are made. An older request may name outputs that a block has
+   * taken.
+   */
+  #last: SweepRequest | undefined;
+  #running: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor({ database, chain, wallet, sign, alarms, logger }: SweeperOptions) {
+    this.#logger = logger;
+    this.#fees = new FeeSource(chain, logger);
+    this.#book = new SweepBook(database, wallet);
+    this.#broadcaster = new Broadcaster(chain, logger);
+    this.#alarms = new RoundAlarms(alarms);
+    this.#planner = new SweepPlanner({
+      book: this.#book,
+      builder: new SweepBuilder({ wallet, sign }),
+      supply: wallet && new CoinSupply({ book: this.#book, wallet, logger }),
+      rejectionOf: (name) => this.#broadcaster.rejectionOf(name),
+      alarms: this.#alarms,
+      logger,
+    });
+  }
+
+  /**
+   * Does a round for this request. Resolves once this request, or a newer one that came meanwhile, is done and all
+   * transactions were offered to the chain. Never rejects.
+   */
+  update(request: SweepRequest): Promise<void> {
+    this.#next = request;
+    this.#running ??= this.#run().finally(() => (this.#running = undefined));
+    return this.#running;
+  }
+
+  /**
+   * Raises the feerate of one of the sweeper's transactions, or of a commitment that waits for a block, and offers the
+   * result to the chain. Returns undefined if the txid is neither. Throws `BudgetExceededError`, `FeeTooLowError` and
+   * `WalletError` `insufficient_funds`.
+   */
+  async raiseFee(
+    txid: DisplayTxid,
+    feeratePerKw: number,
+  ): Promise<(RaisedFee & { readonly refusal: string | undefined }) | undefined> {
+    // A round that still runs would offer the transaction that is replaced here.
+    while (this.#running !== undefined) await this.#running;
+    const raised = this.#last && this.#planner.raise(txid, feeratePerKw);
+    if (this.#last === undefined || raised === undefined) return undefined;
+    await this.update(this.#last);
+    return { ...raised, refusal: this.#broadcaster.rejectionOf(raised.sweep.claimed[0]?.key ?? '')?.reason };
+  }
+
+  /** Says what `raiseFee` would cost. Returns undefined and throws as that does. */
+  async estimateRaise(txid: DisplayTxid, feeratePerKw: number): Promise<RaiseEstimate | undefined> {
+    while (this.#running !== undefined) await this.#running;
+    return this.#last && this.#planner.estimateRaise(txid, feeratePerKw);
+  }
+
+  /**
+   * Returns undefined if no transaction of ours spends the output. The anchor of our commitment stands for that of the
+   * peer's commitment, while the sweeper pays for that one.
+   */
+  status(outpoint: Outpoint): SweepStatus | undefined {
+    const anchor = this.#planner.anchorOf(displayTxid(outpoint.txid));
+    const sweep = this.#book.takerOf(anchor ?? outpointKey(outpoint));
+    if (sweep === undefined) return undefined;
+    const { txid, feeratePerKw, feeSat, firstHeight } = sweep;
+    return { txid, feeratePerKw, feeSat, firstHeight };
+  }
+
+  /** Whether the mempool takes no child of ours for this commitment. Only a rival commitment can then help. */
+  isFull(channelIndex: number, txid: DisplayTxid): boolean {
+    return this.#full.get(channelIndex) === txid;
+  }
+
+  /** Whether the output is not taken for now, since that would cost more than it is worth. */
+  isPostponed(outpoint: Outpoint): boolean {
+    return this.#planner.isPostponed(outpointKey(outpoint));
+  }
+
+  /** Resolves once nothing more will be written or broadcast. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    for (let request = this.#take(); request !== undefined; request = this.#take()) {
+      try {
+        await this.#round(request);
+      } catch (error) {
+        this.#logger.error(
+          { err: error },
+          'could not collect all money from closed channels; the next block starts another attempt',
+        );
+      }
+    }
+  }
+
+  #take(): SweepRequest | undefined {
+    const request = this.#next;
+    this.#next = undefined;
+    return this.#isStopped ? undefined : request;
+  }
+
+  async #round(request: SweepRequest): Promise<void> {
+    this.#last = undefined;
+    if (request.claims.length === 0 && request.bumps.length === 0 && this.#book.isEmpty) return this.#alarms.settle();
+    const estimates = await this.#fees.estimates(request.height);
+    if (estimates === undefined || this.#isStopped || this.#next !== undefined) return;
+    this.#planner.plan(request, estimates);
+    this.#last = request;
+    // While the chain is away, nobody knows whether it would still refuse the transactions.
+    if (await this.#offer(request)) this.#alarms.settle();
+  }
+
+  /** Returns false if the chain is away. */
+  async #offer({ height, bumps }: SweepRequest): Promise<boolean> {
+    const offers = this.#offers(bumps, height);
+    this.#watchConfirmations(height);
+    const names = new Set(offers.flatMap(({ transactions }) => transactions.map(({ name }) => name)));
+    this.#broadcaster.keepOnly((name) => names.has(name));
+    const { split } = this.#book;
+    if (split && !(await this.#broadcaster.offer([{ name: split.txid, ...split }], height))) return false;
+    for (const { channelIndex, transactions, isUrgent } of offers) {
+      if (this.#isStopped || !(await this.#broadcaster.offer(transactions, height))) return false;
+      for (const { name } of transactions) this.#alarm(name, channelIndex, height, isUrgent);
+    }
+    for (const { channelIndex, bump } of bumps) {
+      const rejection = bump.anchor && this.#broadcaster.rejectionOf(outpointKey(bump.anchor.outpoint));
+      const txid = bump.commitment.getId();
+      if (txid !== bump.ownTxid && rejection?.reason.includes(FULL_CLUSTER)) this.#full.set(channelIndex, txid);
+    }
+    return true;
+  }
+
+  /** Returns everything that waits for a block: first the commitments with the children that pay for them. */
+  #offers(bumps: readonly ChannelBump[], height: number): ToOffer[] {
+    const children = new Set<string>();
+    const offers = bumps.map(({ channelIndex, bump: { commitment, isInMempool, anchor, deadline } }): ToOffer => {
+      const key = anchor === undefined ? '' : outpointKey(anchor.outpoint);
+      const child = this.#book.takerOf(key);
+      if (child !== undefined) children.add(child.txid);
+      // The peer may have given the commitment all the descendants that it can have. bitcoind then takes one more child,
+      // but not as part of a package (the CPFP carve-out).
+      const transactions = [
+        ...(isInMempool ? [] : [{ name: commitment.getId(), transaction: commitment }]),
+        ...(child === undefined ? [] : [{ name: key, transaction: child.transaction }]),
+      ];
+      return { channelIndex, transactions, isUrgent: isUrgent(deadline, height) };
+    });
+    for (const sweep of this.#book.active()) {
+      const [first] = sweep.claimed;
+      if (children.has(sweep.txid) || first === undefined) continue;
+      const transactions = [{ name: first.key, transaction: sweep.transaction }];
+      offers.push({ channelIndex: first.channelIndex, transactions, isUrgent: this.#planner.isUrgent(sweep.txid) });
+    }
+    return offers;
+  }
+
+  #watchConfirmations(height: number): void {
+    for (const {
+      txid,
+      firstHeight,
+      claimed: [first],
+    } of this.#book.active()) {
+      if (first === undefined || height - firstHeight < CONFIRMATION_BLOCKS) continue;
+      this.#alarms.raise(
+        'unconfirmed',
+        first.channelIndex,
+        `no block has taken transaction ${txid} of a closed channel for ${height - firstHeight} blocks`,
+      );
+    }
+  }
+
+  #alarm(name: string, channelIndex: number, height: number, isUrgent: boolean): void {
+    const rejection = this.#planner.rejectionOf(name);
+    if (rejection === undefined) return;
+    const blocks = height - rejection.sinceHeight;
+    if (blocks < (isUrgent ? URGENT_PATIENCE_BLOCKS : PATIENCE_BLOCKS)) return;
+    const message = `a closed channel's transaction has been refused for ${blocks} blocks: ${rejection.reason}`;
+    this.#alarms.raise('broadcast_rejected', channelIndex, message);
+  }
+}

@@ -1,0 +1,138 @@
+import type { Network } from 'bitcoinjs-lib';
+import { p2wpkh } from '../../../machines/commitment/scripts.ts';
+import type { AddressPath, OnchainSigner } from '../keys/signer-api.ts';
+import type { AddressStore } from './address-store.ts';
+import { segwitAddress } from './address.ts';
+import {
+  gapOfChain,
+  gapToFind,
+  RESTORE_GAP,
+  safeRange,
+  SETTLED_CONFIRMATIONS,
+  type IndexRange,
+} from './restore-reach.ts';
+
+/** An address of the wallet and its output script. */
+export interface WalletAddress {
+  readonly address: string;
+  readonly script: Uint8Array;
+  /** The address's index on its BIP84 chain. */
+  readonly index: number;
+  /** Present if the address was given out before, since a restore would not find a new one. */
+  readonly isReused?: true;
+}
+
+/** The wallet's P2WPKH addresses, on BIP84's two chains: which were given out, and which are watched. */
+export class AddressBook {
+  readonly #store: AddressStore;
+  readonly #signer: OnchainSigner;
+  readonly #network: Network;
+  readonly #gapLimit: number;
+  /** Each chain's addresses that may be given out, as last computed. That takes a walk over all payments. */
+  readonly #safe: [IndexRange, IndexRange] = [
+    safeRange([], gapOfChain(0, RESTORE_GAP)),
+    safeRange([], gapOfChain(1, RESTORE_GAP)),
+  ];
+
+  /** `gapLimit` is the number of addresses that are watched beyond the last one in use (BIP44). */
+  constructor(store: AddressStore, signer: OnchainSigner, network: Network, gapLimit: number) {
+    this.#store = store;
+    this.#signer = signer;
+    this.#network = network;
+    this.#gapLimit = gapLimit;
+  }
+
+  /**
+   * Returns the chain's next address. Before that, it writes that the address was given out. If a restore from the seed
+   * might not find that one, it returns an unpaid one again.
+   */
+  next(chain: 0 | 1): WalletAddress {
+    const index = this.#store.nextIndex(chain);
+    if (index >= this.#safe[chain].end)
+      this.#safe[chain] = safeRange(
+        this.#store.paidIndexes(chain, SETTLED_CONFIRMATIONS),
+        gapOfChain(chain, RESTORE_GAP),
+      );
+    if (index >= this.#safe[chain].end) return this.#reuse(chain);
+    this.#giveOut({ chain, index });
+    return this.#at({ chain, index });
+  }
+
+  /**
+   * Returns the change address to which channels pay out. It stays the same until a block pays to it. Otherwise
+   * transactions that are replaced again and again would leave a gap of unused addresses, and a restore from the seed
+   * would not look beyond it.
+   */
+  payout(): WalletAddress {
+    const index = this.#store.payoutIndex();
+    if (index !== undefined && !this.#store.isPaid({ chain: 1, index })) return this.#at({ chain: 1, index });
+    const fresh = this.next(1);
+    this.#store.setPayoutIndex(fresh.index);
+    return fresh;
+  }
+
+  /** Notes that the chain has a transaction for an address. Returns whether more addresses are watched than before. */
+  markUsed({ chain, index }: AddressPath): boolean {
+    return index >= this.#store.nextIndex(chain) && this.#giveOut({ chain, index });
+  }
+
+  /** Watches the addresses that the gap limit asks for. Returns whether more are watched than before. */
+  watchGap(chain: 0 | 1, nextIndex = this.#store.nextIndex(chain)): boolean {
+    const wanted = nextIndex + Math.max(this.#gapLimit, gapOfChain(chain, this.#store.restoreGap()));
+    const watched = this.#store.watchedCount(chain);
+    for (let index = watched; index < wanted; index++)
+      this.#store.watch(this.#derive({ chain, index }), { chain, index });
+    return watched < wanted;
+  }
+
+  /** Watches a gap of addresses from now on. The lost wallet may have given them out, and they may be paid any time. */
+  watchForRestore(gap: number): void {
+    this.#store.widenRestoreGap(gap);
+    for (const chain of [0, 1] as const) this.watchGap(chain);
+  }
+
+  /** Returns the gap that a restore needs to find all addresses that were given out, if `RESTORE_GAP` is too small. */
+  widerGapNeeded(): number | undefined {
+    const last = this.#store.nextIndex(0) - 1;
+    const gap = last < RESTORE_GAP ? 0 : gapToFind([...this.#store.paidIndexes(0, 1), last]);
+    return gap > RESTORE_GAP ? gap : undefined;
+  }
+
+  pathOf(script: Uint8Array): AddressPath | undefined {
+    // Only P2WPKH scripts can be ours, so most outputs of a block need no query.
+    return script.length === 22 && script[0] === 0 ? this.#store.pathOf(script) : undefined;
+  }
+
+  scriptAt(path: AddressPath): Uint8Array {
+    return this.#store.scriptAt(path) ?? this.#derive(path);
+  }
+
+  addressOf(script: Uint8Array): string {
+    return segwitAddress(script, this.#network);
+  }
+
+  /** Notes that the addresses up to this one are in use. Returns whether more are watched than before. */
+  #giveOut({ chain, index }: AddressPath): boolean {
+    this.#store.setNextIndex(chain, index + 1);
+    return this.watchGap(chain, index + 1);
+  }
+
+  /** Goes round the safe addresses, so that each one waits as long as possible before it is given out again. */
+  #reuse(chain: 0 | 1): WalletAddress {
+    const { first, end } = this.#safe[chain];
+    let index = this.#store.reusedIndex(chain);
+    if (index < first || index >= end) index = first;
+    while (index < end - 1 && this.#store.isPaid({ chain, index })) index++;
+    this.#store.setReusedIndex(chain, index + 1);
+    return { isReused: true, ...this.#at({ chain, index }) };
+  }
+
+  #at(path: AddressPath): WalletAddress {
+    const script = this.scriptAt(path);
+    return { script, address: this.addressOf(script), index: path.index };
+  }
+
+  #derive(path: AddressPath): Uint8Array {
+    return p2wpkh(this.#signer.publicKey(path));
+  }
+}

@@ -1,0 +1,108 @@
+import type { Database } from '../../common/storage/database.ts';
+import type { AddressPath } from '../keys/signer-api.ts';
+
+const NEXT_COLUMN = ['next_receive', 'next_change'] as const;
+const REUSED_COLUMN = ['reused_receive', 'reused_change'] as const;
+
+/** The rows of the wallet's addresses: which are watched, and which were given out. This class decides nothing. */
+export class AddressStore {
+  readonly #database: Database;
+
+  /** `WalletStore` makes the tables. */
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** Returns the index of the next address to give out on a chain. */
+  nextIndex(chain: 0 | 1): number {
+    return this.#database.get<{ next: number }>(`SELECT ${NEXT_COLUMN[chain]} AS next FROM wallet_state`)?.next ?? 0;
+  }
+
+  setNextIndex(chain: 0 | 1, index: number): void {
+    this.#database.run(`UPDATE wallet_state SET ${NEXT_COLUMN[chain]} = ?`, index);
+  }
+
+  /** Returns the index from which the search for an address to give out again goes on. */
+  reusedIndex(chain: 0 | 1): number {
+    return this.#database.get<{ next: number }>(`SELECT ${REUSED_COLUMN[chain]} AS next FROM wallet_state`)?.next ?? 0;
+  }
+
+  setReusedIndex(chain: 0 | 1, index: number): void {
+    this.#database.run(`UPDATE wallet_state SET ${REUSED_COLUMN[chain]} = ?`, index);
+  }
+
+  /** Returns the widest gap with which the wallet was restored, or 0. */
+  restoreGap(): number {
+    return this.#database.get<{ gap: number }>('SELECT restore_gap AS gap FROM wallet_state')?.gap ?? 0;
+  }
+
+  widenRestoreGap(gap: number): void {
+    this.#database.run('UPDATE wallet_state SET restore_gap = MAX(restore_gap, ?)', gap);
+  }
+
+  /** Returns the indexes that were paid with at least so many confirmations, in the order of the blocks. */
+  paidIndexes(chain: 0 | 1, confirmations: number): number[] {
+    return this.#database
+      .all<{ address_index: number }>(
+        `SELECT o.address_index FROM wallet_outputs o JOIN wallet_transactions t ON t.txid = o.txid
+         WHERE o.chain = ? AND t.block_height <= (SELECT tip_height FROM wallet_state) + 1 - ?
+         ORDER BY t.block_height, o.address_index`,
+        chain,
+        confirmations,
+      )
+      .map((row) => row.address_index);
+  }
+
+  /** Returns how many of a chain's scripts are watched, from index 0 on. */
+  watchedCount(chain: 0 | 1): number {
+    const sql = 'SELECT MAX(address_index) AS last FROM wallet_scripts WHERE chain = ?';
+    return (this.#database.get<{ last: number | null }>(sql, chain)?.last ?? -1) + 1;
+  }
+
+  watch(script: Uint8Array, { chain, index }: AddressPath): void {
+    this.#database.run(
+      'INSERT INTO wallet_scripts (script, chain, address_index) VALUES (?, ?, ?)',
+      script,
+      chain,
+      index,
+    );
+  }
+
+  /** Returns the address that a script belongs to, if it is one of ours. */
+  pathOf(script: Uint8Array): AddressPath | undefined {
+    return this.#database.get<{ chain: 0 | 1; index: number }>(
+      'SELECT chain, address_index AS "index" FROM wallet_scripts WHERE script = ?',
+      script,
+    );
+  }
+
+  scriptAt({ chain, index }: AddressPath): Uint8Array | undefined {
+    return this.#database.get<{ script: Uint8Array }>(
+      'SELECT script FROM wallet_scripts WHERE chain = ? AND address_index = ?',
+      chain,
+      index,
+    )?.script;
+  }
+
+  /** Returns the index of the change address that is kept for channels' payouts, if there is one. */
+  payoutIndex(): number | undefined {
+    const row = this.#database.get<{ payout_index: number | null }>('SELECT payout_index FROM wallet_state');
+    return row?.payout_index ?? undefined;
+  }
+
+  setPayoutIndex(index: number): void {
+    this.#database.run('UPDATE wallet_state SET payout_index = ?', index);
+  }
+
+  /** Whether a block holds a payment to the address. */
+  isPaid({ chain, index }: AddressPath): boolean {
+    return (
+      this.#database.get(
+        `SELECT 1 FROM wallet_outputs o JOIN wallet_transactions t ON t.txid = o.txid
+         WHERE o.chain = ? AND o.address_index = ? AND t.block_height IS NOT NULL LIMIT 1`,
+        chain,
+        index,
+      ) !== undefined
+    );
+  }
+}

@@ -1,0 +1,95 @@
+import { Transaction } from 'bitcoinjs-lib';
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { Database } from '../../common/storage/database.ts';
+import type { Replaceable } from './records.ts';
+import type { PayingChild } from './types.ts';
+
+/** A transaction whose inputs are all the wallet's. */
+export interface OwnTransaction {
+  readonly transaction: Transaction;
+  readonly weight: number;
+  readonly feeSat: Sat;
+}
+
+/**
+ * The rows that raising a fee needs: transactions without a block, their ancestors, and which of them may be replaced.
+ * This class decides nothing.
+ */
+export class BumpStore {
+  readonly #database: Database;
+
+  /** `WalletStore` makes the tables. */
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** Returns undefined if the wallet lacks the full transaction, or if some inputs belong to others. */
+  ownTransaction(txid: DisplayTxid): OwnTransaction | undefined {
+    const row = this.#database.get<{ raw: Uint8Array; fee_sat: Sat }>(
+      'SELECT raw, fee_sat FROM wallet_transactions WHERE txid = ? AND raw IS NOT NULL AND fee_sat IS NOT NULL',
+      txid,
+    );
+    if (row === undefined) return undefined;
+    const transaction = Transaction.fromBuffer(row.raw);
+    return { transaction, weight: transaction.weight(), feeSat: row.fee_sat };
+  }
+
+  /** Returns the txids of the transaction's ancestors that are in no block either. */
+  unconfirmedAncestors(txid: DisplayTxid): string[] {
+    return this.#txids(
+      `WITH RECURSIVE earlier(txid) AS (
+         SELECT i.spent_txid FROM wallet_inputs i JOIN wallet_transactions p ON p.txid = i.spent_txid
+           WHERE i.txid = ? AND p.block_height IS NULL
+         UNION SELECT i.spent_txid FROM earlier JOIN wallet_inputs i ON i.txid = earlier.txid
+           JOIN wallet_transactions p ON p.txid = i.spent_txid AND p.block_height IS NULL
+       ) SELECT txid FROM earlier`,
+      txid,
+    );
+  }
+
+  /** Returns the txids of the unconfirmed transactions that spend outputs of this one and may still be in a block. */
+  children(txid: DisplayTxid): string[] {
+    return this.#txids(
+      `SELECT DISTINCT i.txid FROM wallet_inputs i JOIN wallet_transactions t ON t.txid = i.txid
+       WHERE i.spent_txid = ? AND t.block_height IS NULL AND t.conflict_height IS NULL`,
+      txid,
+    );
+  }
+
+  /**
+   * Returns the transaction that was made to pay for this one, if it is in the block of that height, or in no block if
+   * the height is undefined. Until it is confirmed, the wallet spends nothing else of this one, so no other transaction
+   * can be meant.
+   */
+  payingChild(txid: DisplayTxid, blockHeight: number | undefined): PayingChild | undefined {
+    const [child] = this.#database.all<{ txid: DisplayTxid }>(
+      `SELECT DISTINCT i.txid FROM wallet_inputs i JOIN wallet_transactions t ON t.txid = i.txid
+       WHERE i.spent_txid = ? AND t.block_height IS ? AND t.conflict_height IS NULL`,
+      txid,
+      blockHeight ?? null,
+    );
+    const own = child && this.ownTransaction(child.txid);
+    return child && own && { txid: child.txid, feeSat: own.feeSat, weight: own.weight };
+  }
+
+  replaceable(txid: DisplayTxid): Replaceable | undefined {
+    const row = this.#database.get<{ fee_output: number | null; sends_all: number }>(
+      'SELECT fee_output, sends_all FROM wallet_replaceable WHERE txid = ?',
+      txid,
+    );
+    return row && { feeOutput: row.fee_output ?? undefined, sendsAll: row.sends_all === 1 };
+  }
+
+  setReplaceable(txid: DisplayTxid, { feeOutput, sendsAll }: Replaceable): void {
+    this.#database.run(
+      'INSERT OR REPLACE INTO wallet_replaceable (txid, fee_output, sends_all) VALUES (?, ?, ?)',
+      txid,
+      feeOutput,
+      sendsAll,
+    );
+  }
+
+  #txids(sql: string, txid: DisplayTxid): string[] {
+    return this.#database.all<{ txid: DisplayTxid }>(sql, txid).map((row) => row.txid);
+  }
+}

@@ -1,0 +1,190 @@
+import coinSelect from 'coinselect';
+import { toMsat, type Sat } from '../../../protocols/units.ts';
+import { WalletError } from './errors.ts';
+import type { Coin } from './records.ts';
+
+export interface Payment {
+  readonly script: Uint8Array;
+  readonly amountSat: Sat;
+}
+
+export interface Selection {
+  readonly coins: readonly Coin[];
+  readonly feeSat: Sat;
+  /** The change, or 0 if a change output would be dust. The fee then includes it. */
+  readonly changeSat: Sat;
+}
+
+/**
+ * The weight of an input that spends a P2WPKH output: outpoint, empty script and sequence (41 bytes), then a witness of
+ * a 72-byte signature and a public key.
+ */
+export const INPUT_WEIGHT = 4 * 41 + (1 + 1 + 72 + 1 + 33);
+export const P2WPKH_SCRIPT_LENGTH = 22;
+/** Bitcoin Core's MAX_STANDARD_TX_WEIGHT. Nodes relay no larger transaction. */
+const MAX_WEIGHT = 400_000;
+/** BOLT 3, "Dust Limits": the limit of P2WPKH, which our change pays to. */
+export const CHANGE_DUST_SAT = 294n;
+
+/** Returns the largest weight of a transaction that spends P2WPKH coins to outputs with scripts of these lengths. */
+export function transactionWeight(inputCount: number, scriptLengths: readonly number[]): number {
+  const outputs = scriptLengths.reduce((sum, length) => sum + outputWeight(length), 0);
+  // These are the version and the lock time, the two counts, and the segwit marker and flag.
+  const rest = 4 * (8 + countSize(inputCount) + countSize(scriptLengths.length)) + 2;
+  return rest + inputCount * INPUT_WEIGHT + outputs;
+}
+
+/** Returns the fee in satoshis for a weight, rounded up. */
+export function feeFor(weight: number, feeratePerKw: number): Sat {
+  return (BigInt(weight) * BigInt(feeratePerKw) + 999n) / 1000n;
+}
+
+/**
+ * Returns the dust limit of Bitcoin Core's default policy: an output is dust if spending it at 3 sat per byte costs
+ * more than a third of it. BOLT 3's "Dust Limits" has the same figures.
+ */
+export function dustLimit(script: Uint8Array): Sat {
+  const [version, programLength] = script;
+  const isWitnessProgram =
+    version !== undefined &&
+    (version === 0 || (version >= 0x51 && version <= 0x60)) &&
+    script.length >= 4 &&
+    script.length <= 42 &&
+    programLength === script.length - 2;
+  const spendingSize = 32 + 4 + 1 + (isWitnessProgram ? Math.floor(107 / 4) : 107) + 4;
+  return BigInt(3 * (outputWeight(script.length) / 4 + spendingSize));
+}
+
+/**
+ * Chooses coins for the payments and their fee. Throws `WalletError` `insufficient_funds` (details `neededSat`,
+ * `availableSat`), `transaction_too_large`, or `invalid_amount` for amounts that cannot be counted exactly.
+ */
+export function selectCoins(coins: readonly Coin[], payments: readonly Payment[], feeratePerKw: number): Selection {
+  const lengths = payments.map(({ script }) => script.length);
+  const amountSat = sumOf(payments);
+  // coinselect counts in whole numbers. With weight units for bytes and millisatoshis for values, the feerate is one
+  // too.
+  const { inputs } = coinSelect(
+    coins.map((coin) => ({ coin, value: toMsatNumber(coin.amountSat), script: { length: INPUT_WEIGHT - 41 } })),
+    payments.map((payment, index) => ({
+      value: toMsatNumber(payment.amountSat),
+      script: {
+        length:
+          outputWeight(payment.script.length) - 9 + (index === 0 ? fixedWeight(coins.length, payments.length) - 10 : 0),
+      },
+    })),
+    feeratePerKw,
+  );
+  if (inputs === undefined) throw insufficientFunds(coins, amountSat, lengths, feeratePerKw);
+  const most = maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]);
+  if (inputs.length > most) {
+    // To avoid change, coinselect may take many small coins where fewer large ones would fit.
+    const largest = largestFirst(coins).slice(0, most);
+    if (netSat(largest, lengths, feeratePerKw) >= amountSat) return selectCoins(largest, payments, feeratePerKw);
+  }
+  return complete(
+    inputs.map(({ coin }) => coin),
+    amountSat,
+    lengths,
+    feeratePerKw,
+  );
+}
+
+/**
+ * Chooses all coins that are worth their own fee, and pays them to one script. `keptSat` is left as change: 0, or an
+ * amount above dust. Throws as `selectCoins` does.
+ */
+export function selectAll(coins: readonly Coin[], script: Uint8Array, feeratePerKw: number, keptSat: Sat): Selection {
+  const worthy = worthyCoins(coins, feeratePerKw);
+  const lengths = keptSat === 0n ? [script.length] : [script.length, P2WPKH_SCRIPT_LENGTH];
+  const feeSat = feeFor(standardWeight(worthy.length, lengths), feeratePerKw);
+  if (sumOf(worthy) < feeSat + keptSat + dustLimit(script))
+    throw insufficientFunds(coins, dustLimit(script) + keptSat, lengths, feeratePerKw);
+  return { coins: worthy, feeSat, changeSat: keptSat };
+}
+
+/** Returns the coins that are worth more than the fee of their own input. */
+export function worthyCoins(coins: readonly Coin[], feeratePerKw: number): Coin[] {
+  const inputFeeSat = feeFor(INPUT_WEIGHT, feeratePerKw);
+  return coins.filter(({ amountSat }) => amountSat > inputFeeSat);
+}
+
+export const largestFirst = (coins: readonly Coin[]): Coin[] =>
+  coins.toSorted((a, b) => Number(b.amountSat - a.amountSat));
+
+/** Returns the most coins that nodes relay in one transaction to scripts of these lengths. */
+export function maxInputs(scriptLengths: readonly number[]): number {
+  const count = Math.floor((MAX_WEIGHT - transactionWeight(0, scriptLengths)) / INPUT_WEIGHT);
+  // The count of the inputs grows by two bytes, which may take the room of the last one.
+  return Math.max(0, transactionWeight(count, scriptLengths) > MAX_WEIGHT ? count - 1 : count);
+}
+
+/** Returns what the coins leave for scripts of these lengths and the change, after the fee. It may be negative. */
+export function netSat(coins: readonly Coin[], scriptLengths: readonly number[], feeratePerKw: number): Sat {
+  return sumOf(coins) - feeFor(transactionWeight(coins.length, [...scriptLengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
+}
+
+/** Computes the exact fee, and the change if it is worth an output. */
+function complete(coins: readonly Coin[], amountSat: Sat, lengths: readonly number[], feeratePerKw: number): Selection {
+  const leftSat = sumOf(coins) - amountSat;
+  const changeFeeSat = feeFor(standardWeight(coins.length, [...lengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
+  if (leftSat - changeFeeSat >= CHANGE_DUST_SAT)
+    return { coins, feeSat: changeFeeSat, changeSat: leftSat - changeFeeSat };
+  return { coins, feeSat: leftSat, changeSat: 0n };
+}
+
+export function sumOf(coins: readonly { readonly amountSat: Sat }[]): Sat {
+  return coins.reduce((sum, coin) => sum + coin.amountSat, 0n);
+}
+
+function standardWeight(inputCount: number, lengths: readonly number[]): number {
+  return relayedWeight(transactionWeight(inputCount, lengths), inputCount);
+}
+
+/** Returns the weight. Throws `WalletError` `transaction_too_large` if nodes would not relay that much. */
+export function relayedWeight(weight: number, inputCount: number): number {
+  if (weight <= MAX_WEIGHT) return weight;
+  throw new WalletError(
+    'transaction_too_large',
+    `the transaction would have ${inputCount} inputs and a weight of ${weight}, more than the maximum of ${MAX_WEIGHT}`,
+    { weight, inputCount },
+  );
+}
+
+function insufficientFunds(
+  coins: readonly Coin[],
+  amountSat: Sat,
+  lengths: readonly number[],
+  feeratePerKw: number,
+): WalletError {
+  const availableSat = sumOf(coins);
+  const neededSat = amountSat + feeFor(transactionWeight(Math.max(coins.length, 1), lengths), feeratePerKw);
+  return new WalletError(
+    'insufficient_funds',
+    `the wallet can spend ${availableSat} sat now, and needs ${neededSat} sat (${amountSat} sat and the fee)`,
+    { neededSat, amountSat, availableSat },
+  );
+}
+
+function outputWeight(scriptLength: number): number {
+  return 4 * (8 + countSize(scriptLength) + scriptLength);
+}
+
+/** Returns the part of the weight that does not depend on which coins are chosen. It allows for all of them. */
+function fixedWeight(inputCount: number, outputCount: number): number {
+  return transactionWeight(inputCount, []) - inputCount * INPUT_WEIGHT + 4 * (countSize(outputCount) - countSize(0));
+}
+
+/** Returns the size in bytes of Bitcoin's variable-length count. */
+function countSize(count: number): number {
+  return count < 0xfd ? 1 : 3;
+}
+
+/** Limits an amount to half of 2^53 msat, about 45,000 bitcoin, so that sums of a few amounts are exact as well. */
+function toMsatNumber(amountSat: Sat): number {
+  const msat = toMsat(amountSat);
+  if (msat <= 2n ** 52n) return Number(msat);
+  throw new WalletError('invalid_amount', `${amountSat} sat are more than one transaction can send`, {
+    amountSat,
+  });
+}

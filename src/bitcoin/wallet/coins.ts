@@ -1,0 +1,61 @@
+import { COINBASE_MATURITY } from '../../../machines/channel/maturity.ts';
+import type { Coin } from './records.ts';
+import type { WalletStore } from './store.ts';
+import type { WalletBalance } from './types.ts';
+
+/** Bitcoin Core's limit on the length of a chain of unconfirmed transactions, with the new one. */
+const MAX_UNCONFIRMED_CHAIN = 25;
+
+/** The wallet's unspent outputs, and which of them can be spent for what. */
+export class Coins {
+  readonly #store: WalletStore;
+
+  constructor(store: WalletStore) {
+    this.#store = store;
+  }
+
+  all(): Coin[] {
+    return this.#store.coins();
+  }
+
+  /** Returns the coins that are in blocks, mature and not reserved. */
+  confirmed(): Coin[] {
+    return this.free().filter((coin) => coin.blockHeight !== undefined && !this.#isImmature(coin));
+  }
+
+  /**
+   * Returns the unconfirmed coins that are not reserved and that nobody else can take back. Their chains of unconfirmed
+   * transactions are short enough for one more to be relayed.
+   */
+  ownChange(): Coin[] {
+    return this.free().filter((coin) => {
+      if (coin.blockHeight !== undefined) return false;
+      const { count, isOwn } = this.#store.unconfirmedAncestry(coin.txid);
+      return isOwn && count < MAX_UNCONFIRMED_CHAIN;
+    });
+  }
+
+  balance(): WalletBalance {
+    const balance = { confirmedSat: 0n, unconfirmedSat: 0n, reservedSat: 0n, immatureSat: 0n };
+    for (const coin of this.all()) {
+      if (coin.reference !== undefined) balance.reservedSat += coin.amountSat;
+      else if (coin.blockHeight === undefined) balance.unconfirmedSat += coin.amountSat;
+      else if (this.#isImmature(coin)) balance.immatureSat += coin.amountSat;
+      else balance.confirmedSat += coin.amountSat;
+    }
+    return balance;
+  }
+
+  confirmations({ blockHeight }: Coin): number {
+    return blockHeight === undefined ? 0 : (this.#store.tip().height ?? blockHeight) - blockHeight + 1;
+  }
+
+  /** Returns the coins that are not reserved, in a block or not. */
+  free(): Coin[] {
+    return this.all().filter((coin) => coin.reference === undefined);
+  }
+
+  #isImmature(coin: Coin): boolean {
+    return coin.isCoinbase && this.confirmations(coin) < COINBASE_MATURITY;
+  }
+}

@@ -1,0 +1,266 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays/equals';
+import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import { maxOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import type { OnchainSigner } from '../keys/signer-api.ts';
+import type { FundedInputs, FundsRequest, SplitRequest } from '../sweep/sweep-wallet.ts';
+import type { AddressBook } from './address-book.ts';
+import type { BumpStore, OwnTransaction } from './bump-store.ts';
+import { CHANGE_DUST_SAT, dustLimit, feeFor, INPUT_WEIGHT, transactionWeight, type Payment } from './coin-selection.ts';
+import type { Coins } from './coins.ts';
+import { WalletError } from './errors.ts';
+import { selectFunds } from './funds.ts';
+import type { Outpoint, Replaceable } from './records.ts';
+import type { WalletStore } from './store.ts';
+import { buildTransaction, REPLACEABLE, signInputs, type SpendableCoin } from './transaction-builder.ts';
+import type { FeeBump, PaidTransaction } from './types.ts';
+
+/**
+ * These texts say why the fee of a transaction cannot be raised if it has no output for a child to spend, and what to
+ * do instead.
+ */
+const NO_CHANGE =
+  'has no change that could pay a higher fee: wait until feerates fall, or ask the receiver to spend it with a ' +
+  'higher fee';
+const NOTHING_OF_CLOSE =
+  'pays nothing to this wallet that could pay a higher fee: only the receiver can spend it with a higher fee';
+
+export interface FeeBumperOptions {
+  readonly store: WalletStore;
+  readonly bumps: BumpStore;
+  readonly coins: Coins;
+  readonly addresses: AddressBook;
+  readonly signer: OnchainSigner;
+  readonly addFunds: (request: FundsRequest) => FundedInputs;
+  /** Finds a channel's mutual close that waits for a block, by its txid. */
+  readonly waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
+}
+
+/** The transaction that raises the fee, and how it can be replaced in turn. */
+export type MadeBump = FeeBump & { readonly replaceable: Replaceable };
+
+/** A withdrawal that is to be replaced. */
+interface Old extends OwnTransaction {
+  readonly txid: DisplayTxid;
+  readonly replaceable: Replaceable;
+  readonly coins: readonly SpendableCoin[];
+}
+
+/**
+ * Makes transactions that raise the fee of others. It records nothing, and runs within the caller's database
+ * transaction.
+ */
+export class FeeBumper {
+  readonly #options: FeeBumperOptions;
+
+  constructor(options: FeeBumperOptions) {
+    this.#options = options;
+  }
+
+  bump(txid: DisplayTxid, feeratePerKw: number): MadeBump {
+    const own = this.#waiting(txid);
+    const { bumps, coins } = this.#options;
+    const replaceable = bumps.replaceable(txid);
+    const children = bumps.children(txid);
+    if (replaceable !== undefined && children.length === 0) {
+      // A channel that is being opened may spend the change. After a replacement its funding could never confirm.
+      if (coins.all().some((coin) => coin.txid === txid && coin.reference !== undefined))
+        throw new WalletError('not_bumpable', `the change of ${txid} is being spent: try again in a moment`, { txid });
+      return this.#replace({ ...own, txid, replaceable, coins: this.#coinsOf(own.transaction) }, feeratePerKw);
+    }
+    const isClose = this.#options.waitingClose(txid) !== undefined;
+    const [free] = (isClose ? coins.free() : coins.ownChange()).filter((coin) => coin.txid === txid);
+    if (free !== undefined) return this.#child(own, { ...free, txid }, feeratePerKw);
+    // A higher fee of the child pays for its parent as well.
+    const [child] = children;
+    if (child !== undefined) return this.bump(child, feeratePerKw);
+    throw new WalletError('not_bumpable', `${txid} ${isClose ? NOTHING_OF_CLOSE : NO_CHANGE}`, { txid });
+  }
+
+  /** Makes several coins of one, and pays for the unconfirmed transactions that the coin comes from. */
+  split({ coin, pieces, feeratePerKw, leastFeeSat }: SplitRequest): PaidTransaction {
+    const { store, addresses, signer } = this.#options;
+    const output = store.output(coin);
+    if (output === undefined) throw new TypeError(`${coin.txid}:${coin.outputIndex} is none of the wallet's outputs`);
+    const { script } = addresses.payout();
+    const weight = transactionWeight(1, Array<number>(pieces).fill(script.length));
+    const parent = store.transaction(coin.txid)?.blockHeight === undefined ? this.#paid(coin.txid) : undefined;
+    const missingSat = parent === undefined ? 0n : missingOf([parent, ...this.#ancestors(coin.txid)], feeratePerKw);
+    const leastSat = maxOf(feeFor(weight, feeratePerKw) + maxOf(missingSat, 0n), leastFeeSat(weight));
+    const amountSat = (output.amountSat - leastSat) / BigInt(pieces);
+    if (amountSat < CHANGE_DUST_SAT) {
+      const message = `a coin of ${output.amountSat} sat cannot pay a fee of ${leastSat} sat`;
+      throw new WalletError('insufficient_funds', message, { neededSat: leastSat, availableSat: output.amountSat });
+    }
+    const outputs = Array.from({ length: pieces }, () => ({ script, amountSat }));
+    const spent = { ...coin, ...output, script: addresses.scriptAt(output) };
+    const transaction = buildTransaction([spent], outputs, store.tip().height ?? 0, signer);
+    return { transaction, feeSat: output.amountSat - valueOf(transaction) };
+  }
+
+  #waiting(txid: DisplayTxid): OwnTransaction {
+    const known = this.#options.store.transaction(txid);
+    if (known === undefined && this.#options.waitingClose(txid) !== undefined) {
+      throw new WalletError('not_bumpable', `${txid} ${NOTHING_OF_CLOSE}`, { txid });
+    }
+    if (known === undefined) {
+      throw new WalletError('unknown_transaction', `the wallet has no transaction ${txid}`, { txid });
+    }
+    const { blockHeight, conflicted } = known;
+    if (blockHeight !== undefined)
+      throw new WalletError('not_bumpable', `${txid} is confirmed already, in block ${blockHeight}`, {
+        txid,
+        blockHeight,
+      });
+    if (conflicted) throw new WalletError('not_bumpable', `another transaction replaced ${txid}`, { txid });
+    const own = this.#paid(txid);
+    if (own !== undefined) return own;
+    throw new WalletError('not_bumpable', `${txid} has inputs of others: only its sender can raise the fee`, { txid });
+  }
+
+  /** Returns undefined if some inputs belong to others, unless the transaction is a channel's mutual close. */
+  #paid(txid: DisplayTxid): OwnTransaction | undefined {
+    const close = this.#options.waitingClose(txid);
+    return close === undefined
+      ? this.#options.bumps.ownTransaction(txid)
+      : { ...close, weight: close.transaction.weight() };
+  }
+
+  /** Makes a child that spends the change and pays for its parent. */
+  #child(parent: OwnTransaction, change: Outpoint & { readonly amountSat: Sat }, feerate: number): MadeBump {
+    const parents = [parent, ...this.#ancestors(change.txid)];
+    const missingSat = missingOf(parents, feerate);
+    if (missingSat <= 0n) throw tooLow(change.txid, feerateOf(parents) + 1);
+    const input = { ...change, sequence: REPLACEABLE, weight: INPUT_WEIGHT };
+    const { transaction, feeSat } = this.#options.addFunds({
+      inputs: [input],
+      outputs: [],
+      lockTime: this.#options.store.tip().height ?? 0,
+      feeratePerKw: feerate,
+      extraFeeSat: missingSat,
+      keep: [],
+    });
+    signInputs(transaction, this.#coinsOf(transaction), this.#options.signer);
+    return {
+      kind: 'child',
+      bumpedTxid: change.txid,
+      transaction,
+      txid: transaction.getId(),
+      feeSat,
+      replaced: undefined,
+      replaceable: { feeOutput: 0, sendsAll: false },
+    };
+  }
+
+  #replace(old: Old, feeratePerKw: number): MadeBump {
+    const { store, signer } = this.#options;
+    const { coins, outputs, feeOutput, weight } = this.#replacement(old, feeratePerKw);
+    const transaction = buildTransaction(coins, outputs, store.tip().height ?? 0, signer);
+    const feeSat = coins.reduce((sum, coin) => sum + coin.amountSat, 0n) - valueOf(transaction);
+    // BIP 125, rules 3 and 4.
+    const leastFeeSat = old.feeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
+    if (feeSat < leastFeeSat) throw tooLow(old.txid, this.#leastFeerate(old.txid, leastFeeSat, weight));
+    const place = transaction.outs.findIndex(
+      ({ script, value }) => feeOutput && value === feeOutput.amountSat && equals(script, feeOutput.script),
+    );
+    return {
+      kind: 'replacement',
+      bumpedTxid: old.txid,
+      transaction,
+      txid: transaction.getId(),
+      feeSat,
+      replaced: old,
+      replaceable: { feeOutput: place < 0 ? undefined : place, sendsAll: old.replaceable.sendsAll },
+    };
+  }
+
+  #replacement(old: Old, feeratePerKw: number): Replacement {
+    const { transaction, txid, replaceable } = old;
+    const missingSat = missingOf(this.#ancestors(txid), feeratePerKw);
+    const extraFeeSat = missingSat > 0n ? missingSat : 0n;
+    const payments = transaction.outs.map(({ script, value }) => ({ script, amountSat: value }));
+    const paying = replaceable.feeOutput === undefined ? undefined : payments[replaceable.feeOutput];
+    const outputs = payments.filter((payment) => payment !== paying);
+    if (replaceable.sendsAll && paying !== undefined) {
+      const weight = transactionWeight(
+        old.coins.length,
+        payments.map(({ script }) => script.length),
+      );
+      const amountSat = paying.amountSat + old.feeSat - feeFor(weight, feeratePerKw) - extraFeeSat;
+      const limit = dustLimit(paying.script);
+      if (amountSat < limit) {
+        const neededSat = limit - amountSat;
+        const message = `${txid} sends ${neededSat} sat too little to pay this fee: name a lower feerate`;
+        throw new WalletError('insufficient_funds', message, { neededSat });
+      }
+      const feeOutput = { script: paying.script, amountSat };
+      return { coins: old.coins, outputs: [...outputs, feeOutput], feeOutput, weight };
+    }
+    const inputs = old.coins.map(({ amountSat }) => ({ amountSat, weight: INPUT_WEIGHT }));
+    const funds = selectFunds({ inputs, outputs, feeratePerKw, extraFeeSat }, [], this.#options.coins.confirmed());
+    const added = funds.coins.map((coin) => ({ ...coin, script: this.#options.addresses.scriptAt(coin) }));
+    const coins = [...old.coins, ...added];
+    if (funds.changeSat === 0n) return { coins, outputs, feeOutput: undefined, weight: funds.weight };
+    const script = paying?.script ?? this.#options.addresses.payout().script;
+    const feeOutput = { script, amountSat: funds.changeSat };
+    return { coins, outputs: [...outputs, feeOutput], feeOutput, weight: funds.weight };
+  }
+
+  /** Returns the lowest feerate at which this fee pays for the transaction and for what its ancestors lack. */
+  #leastFeerate(txid: DisplayTxid, feeSat: Sat, weight: number): number {
+    const ancestors = this.#ancestors(txid);
+    const alone = feerateOf([{ weight, feeSat }]) + 1;
+    const together = feerateOf([{ weight, feeSat }, ...ancestors]) + 1;
+    return missingOf(ancestors, together) > 0n ? together : alone;
+  }
+
+  /** Returns the unconfirmed ancestors whose fees the wallet knows. */
+  #ancestors(txid: DisplayTxid): Paid[] {
+    return this.#options.bumps.unconfirmedAncestors(txid).flatMap((ancestor) => this.#paid(ancestor) ?? []);
+  }
+
+  /** Returns the coins that a transaction spends, if all are the wallet's. */
+  #coinsOf(transaction: Transaction): SpendableCoin[] {
+    const { store, addresses } = this.#options;
+    return transaction.ins.map(({ hash, index }) => {
+      const outpoint = { txid: displayTxid(hash), outputIndex: index };
+      const output = store.output(outpoint);
+      if (output === undefined) throw new TypeError(`${outpoint.txid}:${index} is none of the wallet's outputs`);
+      return { ...outpoint, ...output, script: addresses.scriptAt(output) };
+    });
+  }
+}
+
+interface Replacement {
+  readonly coins: readonly SpendableCoin[];
+  readonly outputs: readonly Payment[];
+  /** The output from which a still higher fee could be taken. */
+  readonly feeOutput: Payment | undefined;
+  readonly weight: number;
+}
+
+type Paid = Pick<OwnTransaction, 'weight' | 'feeSat'>;
+
+/** Returns by how much the transactions together pay less than the feerate, in satoshis. Negative if they pay more. */
+function missingOf(transactions: readonly Paid[], feeratePerKw: number): Sat {
+  return transactions.reduce((sum, { weight, feeSat }) => sum + feeFor(weight, feeratePerKw) - feeSat, 0n);
+}
+
+/** Returns the common feerate of transactions, rounded down. */
+function feerateOf(transactions: readonly Paid[]): number {
+  const weight = transactions.reduce((sum, paid) => sum + paid.weight, 0);
+  return Number((transactions.reduce((sum, { feeSat }) => sum + feeSat, 0n) * 1_000n) / BigInt(weight));
+}
+
+function valueOf(transaction: Transaction): Sat {
+  return transaction.outs.reduce((sum, { value }) => sum + value, 0n);
+}
+
+function tooLow(txid: DisplayTxid, leastFeeratePerKw: number): WalletError {
+  return new WalletError(
+    'fee_too_low',
+    `${txid} pays nearly as much already: expected a feerate of at least ${leastFeeratePerKw} sat/kw`,
+    { txid, leastFeeratePerKw },
+  );
+}

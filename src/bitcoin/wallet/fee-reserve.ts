@@ -1,0 +1,62 @@
+import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
+import { feeFor, INPUT_WEIGHT, sumOf } from './coin-selection.ts';
+import { WalletError } from './errors.ts';
+import type { FeeReserve } from './types.ts';
+
+export const RESERVE_PER_CHANNEL_SAT = 10_000n;
+const MAX_RESERVE_SAT = 100_000n;
+/** The wallet wants this many coins, and a coin that it makes for the reserve has this amount if the change allows it. */
+const RESERVE_COINS = 3;
+const USUAL_COIN_SAT = 50_000n;
+
+/**
+ * Returns how much the wallet keeps for channels with anchors, in satoshis. Their commitments pay little, and their
+ * HTLC transactions no fee (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"), so the wallet pays when they must be
+ * in a block in time. The amounts are lnd's.
+ */
+export function feeReserveSat(anchorChannels: number): Sat {
+  const wantedSat = RESERVE_PER_CHANNEL_SAT * BigInt(anchorChannels);
+  return wantedSat < MAX_RESERVE_SAT ? wantedSat : MAX_RESERVE_SAT;
+}
+
+/**
+ * Returns how much these coins can pay in fees. The reserve allows for the inputs of a few coins, and each further one pays
+ * for its own. So the tiny coins that anybody can send add next to nothing.
+ */
+export function worthForFees(coins: readonly { readonly amountSat: Sat }[], feeratePerKw: number): Sat {
+  const inputSat = feeFor(INPUT_WEIGHT, feeratePerKw);
+  const worthy = coins.filter(({ amountSat }) => amountSat > inputSat);
+  return sumOf(worthy) - inputSat * BigInt(Math.max(worthy.length - RESERVE_COINS, 0));
+}
+
+/**
+ * Returns the amounts of the coins that a transaction should add to the wallet, out of `changeSat`. With several coins,
+ * channels can close side by side, and the next payment need not make the whole reserve unconfirmed. `left` are the
+ * coins that the transaction leaves alone.
+ */
+export function reserveCoins(reserveSat: Sat, changeSat: Sat, left: readonly { readonly amountSat: Sat }[]): Sat[] {
+  if (reserveSat === 0n) return [];
+  const missing = RESERVE_COINS - 1 - left.filter(({ amountSat }) => amountSat >= RESERVE_PER_CHANNEL_SAT).length;
+  const coinSat = maxOf(
+    minOf(maxOf(reserveSat, USUAL_COIN_SAT), changeSat / BigInt(RESERVE_COINS)),
+    RESERVE_PER_CHANNEL_SAT,
+  );
+  const count = Math.min(missing, Number(changeSat / coinSat) - 1);
+  return Array<Sat>(Math.max(count, 0)).fill(coinSat);
+}
+
+/** Returns the warning for the owner while the reserve is too small. */
+export function feeReserveWarning({ neededSat, availableSat }: FeeReserve): string | undefined {
+  if (availableSat >= neededSat) return undefined;
+  return `the wallet has ${availableSat} of the ${neededSat} sat that it needs for fees when channels close`;
+}
+
+/** The error of a payment that would use the reserve. `sendableSat` can be paid without it. */
+export function reserveError(reserveSat: Sat, sendableSat: Sat): WalletError {
+  return new WalletError(
+    'fee_reserve',
+    `the wallet keeps ${reserveSat} sat to pay fees when channels close (10,000 sat for each up to 100,000 sat, or what the HTLCs in flight need): ` +
+      `${sendableSat > 0n ? `at most ${sendableSat} sat` : 'nothing'} can be sent now; deposit more to send more`,
+    { reserveSat, sendableSat },
+  );
+}

@@ -1,0 +1,125 @@
+import type { Sat } from '../../../protocols/units.ts';
+import type { FundedInputs, FundsRequest } from '../sweep/sweep-wallet.ts';
+import {
+  CHANGE_DUST_SAT,
+  INPUT_WEIGHT,
+  P2WPKH_SCRIPT_LENGTH,
+  feeFor,
+  relayedWeight,
+  sumOf,
+  transactionWeight,
+  type Payment,
+  type Selection,
+} from './coin-selection.ts';
+import { WalletError } from './errors.ts';
+import type { Coin } from './records.ts';
+import { REPLACEABLE, unsignedTransaction } from './transaction-builder.ts';
+
+/** A transaction that needs coins to pay its fee. */
+export interface Shortage {
+  /** The inputs that it has, each with its largest weight. */
+  readonly inputs: readonly { readonly amountSat: Sat; readonly weight: number }[];
+  readonly outputs: readonly Payment[];
+  readonly feeratePerKw: number;
+  /** The fee beyond what the feerate asks for the weight. */
+  readonly extraFeeSat: Sat;
+}
+
+/** `weight` is the largest weight of the signed transaction. */
+export type AddedFunds = Selection & { readonly weight: number };
+
+/** Makes a transaction that coins of `confirmed` pay for: see `SweepWallet.addFunds`. */
+export function withFunds(
+  { inputs, outputs, lockTime, feeratePerKw, extraFeeSat, keep }: FundsRequest,
+  confirmed: readonly Coin[],
+  changeScript: () => Uint8Array,
+): FundedInputs {
+  const kept = keep.flatMap(
+    ({ txid, outputIndex }) => confirmed.find((coin) => coin.txid === txid && coin.outputIndex === outputIndex) ?? [],
+  );
+  const others = confirmed.filter((coin) => !kept.includes(coin));
+  const { coins, feeSat, changeSat, weight } = selectFunds(
+    { inputs, outputs, feeratePerKw, extraFeeSat },
+    kept,
+    others,
+  );
+  const change = changeSat === 0n ? [] : [{ script: changeScript(), amountSat: changeSat }];
+  const added = coins.map(({ txid, outputIndex }) => ({ txid, outputIndex }));
+  const allInputs = [...inputs, ...added.map((coin) => ({ ...coin, sequence: REPLACEABLE }))];
+  const transaction = unsignedTransaction(allInputs, [...outputs, ...change], lockTime);
+  return { transaction, feeSat, weight, coins: added };
+}
+
+/**
+ * Chooses coins to add, or none if the inputs suffice.
+ *
+ * Coins of `first` come before any of `others`, in their order. Of `others` it takes as few as possible. Coins that are
+ * not worth their fee are left out. The transaction has change if that is worth an output, and always if it has no
+ * other output.
+ *
+ * Throws `WalletError` `insufficient_funds` (details `neededSat`, `availableSat`) and `transaction_too_large`.
+ */
+export function selectFunds(shortage: Shortage, first: readonly Coin[], others: readonly Coin[]): AddedFunds {
+  const inputFeeSat = feeFor(INPUT_WEIGHT, shortage.feeratePerKw);
+  const isWorthy = ({ amountSat }: Coin): boolean => amountSat > inputFeeSat;
+  const chosen: Coin[] = [];
+  let chosenSat = 0n;
+  const choose = (coin: Coin): void => {
+    chosen.push(coin);
+    chosenSat += coin.amountSat;
+  };
+  const suffices = (coin?: Coin): boolean =>
+    complete(shortage, chosen.length + (coin ? 1 : 0), chosenSat + (coin?.amountSat ?? 0n)) !== undefined;
+  for (const coin of first.filter(isWorthy)) {
+    if (suffices()) break;
+    choose(coin);
+  }
+  const rest = others.filter(isWorthy).sort((a, b) => (a.amountSat < b.amountSat ? -1 : 1));
+  while (!suffices()) {
+    const largest = rest.pop();
+    if (largest === undefined) throw insufficientFunds(shortage, [...first, ...others]);
+    // The last coin is the smallest that suffices, so that large ones are left for later.
+    choose(suffices(largest) ? (rest.find(suffices) ?? largest) : largest);
+  }
+  const result = complete(shortage, chosen.length, chosenSat);
+  if (result === undefined) throw insufficientFunds(shortage, [...first, ...others]);
+  relayedWeight(result.weight, shortage.inputs.length + chosen.length);
+  return { ...result, coins: chosen };
+}
+
+/** Returns the transaction with so many coins of this sum, or undefined if they do not suffice. */
+function complete(shortage: Shortage, coinCount: number, coinsSat: Sat): Omit<AddedFunds, 'coins'> | undefined {
+  const { inputs, outputs, feeratePerKw, extraFeeSat } = shortage;
+  const leftSat = sumOf(inputs) + coinsSat - sumOf(outputs);
+  const changeWeight = weightOf(shortage, coinCount, true);
+  const changeFeeSat = feeFor(changeWeight, feeratePerKw) + extraFeeSat;
+  const changeSat = leftSat - changeFeeSat;
+  if (changeSat >= CHANGE_DUST_SAT) return { feeSat: changeFeeSat, changeSat, weight: changeWeight };
+  const weight = weightOf(shortage, coinCount, false);
+  if (outputs.length === 0 || leftSat < feeFor(weight, feeratePerKw) + extraFeeSat) return undefined;
+  return { feeSat: leftSat, changeSat: 0n, weight };
+}
+
+function weightOf({ inputs, outputs }: Shortage, coinCount: number, hasChange: boolean): number {
+  const lengths = outputs.map(({ script }) => script.length);
+  const foreign = inputs.reduce((sum, { weight }) => sum + weight, 0);
+  return (
+    transactionWeight(inputs.length + coinCount, hasChange ? [...lengths, P2WPKH_SCRIPT_LENGTH] : lengths) -
+    inputs.length * INPUT_WEIGHT +
+    foreign
+  );
+}
+
+function insufficientFunds(shortage: Shortage, coins: readonly Coin[]): WalletError {
+  const { inputs, outputs, feeratePerKw, extraFeeSat } = shortage;
+  const needsChange = outputs.length === 0;
+  const weight = weightOf(shortage, Math.max(coins.length, 1), needsChange);
+  const neededSat =
+    sumOf(outputs) + feeFor(weight, feeratePerKw) + extraFeeSat + (needsChange ? CHANGE_DUST_SAT : 0n) - sumOf(inputs);
+  const availableSat = sumOf(coins);
+  return new WalletError(
+    'insufficient_funds',
+    `the fee needs ${neededSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`,
+    { neededSat, availableSat },
+  );
+}

@@ -1,0 +1,183 @@
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { Database, SqlParameter } from '../../common/storage/database.ts';
+import type { Outpoint } from './records.ts';
+
+/** A transaction as the wallet's history shows it. */
+export interface Movement {
+  readonly txid: DisplayTxid;
+  /** Undefined while no block holds the transaction. */
+  readonly blockHeight: number | undefined;
+  /** The time in the block's header; undefined if it is not known yet. */
+  readonly blockTimeMs: number | undefined;
+  /** The amount of its outputs that are the wallet's, change included. */
+  readonly receivedSat: Sat;
+  /** The amount of the wallet's outputs that it spends. */
+  readonly spentSat: Sat;
+  /** Known if all inputs are the wallet's. */
+  readonly feeSat: Sat | undefined;
+  /** The owner's name for the transaction. */
+  readonly label: string | undefined;
+}
+
+export interface MovementQuery {
+  readonly limit: number;
+  readonly offset: number;
+  /** The `next` of an earlier page, at whose end this one begins. */
+  readonly cursor?: string | undefined;
+  readonly sinceMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+  /** Leaves out all other transactions. */
+  readonly txids?: readonly DisplayTxid[] | undefined;
+}
+
+export interface MovementPage {
+  readonly total: number;
+  readonly movements: readonly Movement[];
+  readonly next: string | undefined;
+}
+
+interface MovementRow {
+  readonly txid: DisplayTxid;
+  readonly position: number;
+  readonly block_height: number | null;
+  readonly unix_time: number | null;
+  readonly received_sat: Sat;
+  readonly spent_sat: Sat;
+  readonly fee_sat: Sat | null;
+  readonly label: string | null;
+}
+
+/** Unconfirmed transactions count as later than every block. The index `wallet_history` has this expression too. */
+const HEIGHT = 'COALESCE(t.block_height, 2147483647)';
+
+/**
+ * The wallet's history, newest first. Transactions that gave way to others never happened, so they are left out. What
+ * all others received, minus what they spent, is the wallet's balance.
+ */
+export class WalletHistory {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  page({ limit, offset, cursor, sinceMs, untilMs, txids }: MovementQuery): MovementPage {
+    const conditions = ['t.conflict_height IS NULL'];
+    const parameters: SqlParameter[] = [];
+    const add = (condition: string, ...values: readonly SqlParameter[]): void => {
+      conditions.push(condition);
+      parameters.push(...values);
+    };
+    // An unconfirmed transaction has no time yet: it belongs to the present.
+    if (sinceMs !== undefined) add('(t.block_height IS NULL OR b.unix_time >= ?)', Math.ceil(sinceMs / 1_000));
+    if (untilMs !== undefined) add('b.unix_time <= ?', Math.floor(untilMs / 1_000));
+    if (txids !== undefined) add('t.txid IN (SELECT value FROM json_each(?))', JSON.stringify(txids));
+    const from = 'FROM wallet_transactions t LEFT JOIN wallet_block_times b ON b.height = t.block_height WHERE';
+    const count = (): number => {
+      const sql = `SELECT COUNT(*) AS total ${from} ${conditions.join(' AND ')}`;
+      return this.#database.get<{ total: number }>(sql, ...parameters)?.total ?? 0;
+    };
+    const [height, position, total = count()] = cursor?.split('.').map(Number) ?? [];
+    if (height !== undefined) add(`(${HEIGHT}, t.rowid) < (?, ?)`, height, position);
+    const rows = this.#database.all<MovementRow>(
+      `SELECT t.txid, t.rowid AS position, t.block_height, b.unix_time, t.fee_sat,
+         (SELECT label FROM wallet_labels l WHERE l.txid = t.txid) AS label,
+         (SELECT COALESCE(SUM(amount_sat), 0) FROM wallet_outputs o WHERE o.txid = t.txid) AS received_sat,
+         (SELECT COALESCE(SUM(o.amount_sat), 0) FROM wallet_inputs i
+            JOIN wallet_outputs o ON o.txid = i.spent_txid AND o.output_index = i.spent_index
+            WHERE i.txid = t.txid) AS spent_sat
+       ${from} ${conditions.join(' AND ')} ORDER BY ${HEIGHT} DESC, t.rowid DESC LIMIT ? OFFSET ?`,
+      ...parameters,
+      limit + 1,
+      offset,
+    );
+    const last = rows.length > limit ? rows[limit - 1] : undefined;
+    return {
+      total,
+      movements: rows.slice(0, limit).map(toMovement),
+      next: last && `${last.block_height ?? 2_147_483_647}.${last.position}.${total}`,
+    };
+  }
+
+  /**
+   * Says how the wallet came to know a transaction: the node recorded it before it was broadcast, or only a block showed
+   * it. Returns undefined if the transaction has nothing to do with the wallet.
+   */
+  sourceOf(txid: DisplayTxid): 'node' | 'block' | undefined {
+    if (this.#database.get('SELECT 1 FROM wallet_recorded WHERE txid = ?', txid) !== undefined) return 'node';
+    return this.#database.get('SELECT 1 FROM wallet_transactions WHERE txid = ?', txid) && 'block';
+  }
+
+  /** Returns the wallet's transaction in a block that spends an output, which need not be the wallet's. */
+  spenderOf({ txid, outputIndex }: Outpoint): DisplayTxid | undefined {
+    const sql = `SELECT txid FROM wallet_inputs JOIN wallet_transactions USING (txid)
+      WHERE spent_txid = ? AND spent_index = ? AND block_height IS NOT NULL`;
+    return this.#database.get<{ txid: DisplayTxid }>(sql, txid, outputIndex)?.txid;
+  }
+
+  /** Adds up the coins that the wallet had after a block: those that blocks had made by then, and not spent. */
+  coinsSatAt(height: number): Sat {
+    const sql = `SELECT SUM(amount_sat) AS coins_sat FROM wallet_transactions t JOIN wallet_outputs o USING (txid)
+      WHERE t.block_height <= ? AND NOT EXISTS (
+        SELECT 1 FROM wallet_inputs i CROSS JOIN wallet_transactions spender ON spender.txid = i.txid
+        WHERE i.spent_txid = o.txid AND i.spent_index = o.output_index AND spender.block_height <= ?)`;
+    return this.#database.get<{ coins_sat: Sat | null }>(sql, height, height)?.coins_sat ?? 0n;
+  }
+
+  /** Gives a transaction a label, or removes it. Returns false if the wallet does not know the transaction. */
+  setLabel(txid: DisplayTxid, label: string | undefined): boolean {
+    if (this.#database.get('SELECT 1 FROM wallet_transactions WHERE txid = ?', txid) === undefined) return false;
+    if (label === undefined) this.#database.run('DELETE FROM wallet_labels WHERE txid = ?', txid);
+    else this.#database.run('INSERT OR REPLACE INTO wallet_labels (txid, label) VALUES (?, ?)', txid, label);
+    return true;
+  }
+
+  /** Gives a transaction the label of the one that it replaces. */
+  copyLabel(from: DisplayTxid, to: DisplayTxid): void {
+    this.#database.run(
+      'INSERT OR REPLACE INTO wallet_labels (txid, label) SELECT ?, label FROM wallet_labels WHERE txid = ?',
+      to,
+      from,
+    );
+  }
+
+  /** Returns the heights of blocks with the wallet's transactions whose times are not stored yet. */
+  heightsWithoutTime(): number[] {
+    return this.#database
+      .all<{ height: number }>(
+        `SELECT DISTINCT block_height AS height FROM wallet_transactions
+         WHERE block_height IS NOT NULL AND block_height NOT IN (SELECT height FROM wallet_block_times)`,
+      )
+      .map(({ height }) => height);
+  }
+
+  /** Returns the hash of the last block that the wallet has seen. It is undefined in the middle of a reorg. */
+  tipHash(): string | undefined {
+    return this.#database.get<{ tip_hash: string | null }>('SELECT tip_hash FROM wallet_state')?.tip_hash ?? undefined;
+  }
+
+  /** Returns the time of a block, if it is stored. */
+  blockTimeMs(height: number): number | undefined {
+    const sql = 'SELECT unix_time FROM wallet_block_times WHERE height = ?';
+    const row = this.#database.get<{ unix_time: number }>(sql, height);
+    return row && row.unix_time * 1_000;
+  }
+
+  setBlockTime(height: number, unixSeconds: number): void {
+    this.#database.run(
+      'INSERT OR REPLACE INTO wallet_block_times (height, unix_time) VALUES (?, ?)',
+      height,
+      unixSeconds,
+    );
+  }
+}
+
+const toMovement = (row: MovementRow): Movement => ({
+  txid: row.txid,
+  blockHeight: row.block_height ?? undefined,
+  blockTimeMs: row.unix_time === null ? undefined : row.unix_time * 1_000,
+  receivedSat: row.received_sat,
+  spentSat: row.spent_sat,
+  feeSat: row.fee_sat ?? undefined,
+  label: row.label ?? undefined,
+});

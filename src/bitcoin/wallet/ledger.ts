@@ -1,0 +1,173 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { Block, BlockRef, ChainEvent } from '../chain/chain.ts';
+import type { AddressBook } from './address-book.ts';
+import { WalletError } from './errors.ts';
+import type { Outpoint, StoredTransaction } from './records.ts';
+import type { ReservationStore } from './reservation-store.ts';
+import type { WalletStore } from './store.ts';
+
+/**
+ * Keeps the wallet's transactions as the chain has them, through reorgs. It runs within the caller's database
+ * transaction.
+ */
+export class Ledger {
+  readonly #store: WalletStore;
+  readonly #reservations: ReservationStore;
+  readonly #addresses: AddressBook;
+
+  constructor(store: WalletStore, reservations: ReservationStore, addresses: AddressBook) {
+    this.#store = store;
+    this.#reservations = reservations;
+    this.#addresses = addresses;
+  }
+
+  /**
+   * Takes the chain's events strictly in order. Otherwise it throws `WalletError` `block_out_of_order` before it
+   * writes.
+   */
+  handle(event: ChainEvent): void {
+    if (event.type === 'blockConnected') this.#connect(event.block);
+    else this.#disconnect(event.block);
+  }
+
+  /**
+   * Adds a transaction that no block holds yet, if it is ours or pays us. Other transactions without a block that spend
+   * the same outputs give way to it. Idempotent.
+   */
+  addUnconfirmed(transaction: Transaction): void {
+    const txid = transaction.getId();
+    if (this.#store.transaction(txid) === undefined) this.#put(transaction, undefined, false);
+    else this.#store.setArrived(txid);
+    this.#store.setRecorded(txid);
+    this.#settleRivalries();
+  }
+
+  /** Removes an unconfirmed transaction and all its descendants. */
+  removeUnconfirmed(txid: DisplayTxid): void {
+    const known = this.#store.transaction(txid);
+    if (known === undefined || known.blockHeight !== undefined) return;
+    this.#delete(txid);
+    this.#settleRivalries();
+  }
+
+  #connect(block: Block): void {
+    this.#expect(block.height, block.previousHash, 1);
+    // Most blocks find no transaction waiting, and then no input of theirs can be in conflict with one.
+    const hasUnconfirmed = this.#store.hasUnconfirmed();
+    // The block is scanned again if an address came into use. More addresses are then watched, and this very block may
+    // pay to one of them.
+    while (this.#scan(block, hasUnconfirmed));
+    if (hasUnconfirmed) this.#settleRivalries();
+    this.#store.setTip(block.height, block.hash);
+  }
+
+  /** Returns whether more scripts are watched than before. */
+  #scan(block: Block, mayConflict: boolean): boolean {
+    let grew = false;
+    for (const [position, transaction] of block.transactions.entries()) {
+      const isCoinbase = position === 0;
+      if (mayConflict && !isCoinbase) this.#markConflicts(transaction, block.height);
+      grew = this.#put(transaction, block.height, isCoinbase) || grew;
+    }
+    return grew;
+  }
+
+  #disconnect(block: BlockRef): void {
+    this.#expect(block.height, block.hash, 0);
+    // A coinbase belongs to its block alone. It and its descendants can never be in another one.
+    for (const txid of this.#store.coinbasesAt(block.height)) this.#delete(txid);
+    this.#store.disconnect(block.height);
+    this.#settleRivalries();
+    this.#store.setTip(block.height - 1, undefined);
+  }
+
+  /** Checks that `hash` is that of our last block, and that this block is `distance` below `height`. */
+  #expect(height: number, hash: string, distance: number): void {
+    const tip = this.#store.tip();
+    if (tip.height === undefined || (height === tip.height + distance && (tip.hash === undefined || hash === tip.hash)))
+      return;
+    throw new WalletError(
+      'block_out_of_order',
+      `the wallet stands at block ${tip.height} (${tip.hash ?? 'hash unknown'}): ` +
+        `block ${height} that ${distance === 1 ? 'builds on' : 'is'} ${hash} does not follow`,
+      { tipHeight: tip.height, tipHash: tip.hash, height, hash },
+    );
+  }
+
+  /** A block has spent these outputs, so all other transactions that spend them are void, with their descendants. */
+  #markConflicts(transaction: Transaction, height: number): void {
+    const rivals = new Set(outpoints(transaction).flatMap((outpoint) => this.#store.unconfirmedSpenders(outpoint)));
+    // A txid is a hash of the whole transaction, and most transactions of a block need none.
+    if (rivals.size > 0) rivals.delete(transaction.getId());
+    for (const rival of rivals) {
+      for (const txid of [rival, ...this.#store.descendants(rival)]) this.#store.setConflict(txid, height);
+    }
+  }
+
+  /**
+   * Decides which of several unconfirmed transactions that spend the same outputs counts. Such rivals are, for example,
+   * a sweep and its replacement after a reorg. The one that was recorded last, or given back by a block last, counts,
+   * since miners have that one. The others and their descendants are kept aside in case it is replaced or removed.
+   */
+  #settleRivalries(): void {
+    this.#store.replaceDisplaced();
+    const displaced = new Set<string>();
+    for (const { standing, rival } of this.#store.rivalries()) {
+      if (displaced.has(standing) || displaced.has(rival)) continue;
+      for (const txid of [rival, ...this.#store.descendants(rival)]) {
+        displaced.add(txid);
+        this.#store.displace(txid);
+      }
+    }
+  }
+
+  /** Records the transaction if it concerns us. Returns whether more scripts are watched than before. */
+  #put(transaction: Transaction, blockHeight: number | undefined, isCoinbase: boolean): boolean {
+    const inputs = isCoinbase ? [] : outpoints(transaction);
+    const spent = inputs.map((outpoint) => this.#store.output(outpoint)?.amountSat);
+    const outputs = this.#ownOutputs(transaction);
+    if (outputs.length === 0 && spent.every((amount) => amount === undefined)) return false;
+    const feeSat = isCoinbase ? undefined : feeOf(transaction, spent);
+    this.#store.putTransaction({
+      txid: transaction.getId(),
+      blockHeight,
+      isCoinbase,
+      feeSat,
+      raw: feeSat === undefined ? undefined : transaction.toBuffer(),
+      inputs,
+      outputs,
+    });
+    for (const input of inputs) this.#reservations.unreserve(input);
+    return outputs.map((output) => this.#addresses.markUsed(output)).includes(true);
+  }
+
+  #ownOutputs(transaction: Transaction): StoredTransaction['outputs'] {
+    return transaction.outs.flatMap(({ script, value }, outputIndex) => {
+      const path = this.#addresses.pathOf(script);
+      return path === undefined ? [] : [{ ...path, outputIndex, amountSat: value }];
+    });
+  }
+
+  #delete(txid: DisplayTxid): void {
+    for (const each of [...this.#store.descendants(txid), txid]) this.#store.deleteTransaction(each);
+  }
+}
+
+/** Returns the fee if all inputs are ours. */
+function feeOf(transaction: Transaction, spent: readonly (Sat | undefined)[]): Sat | undefined {
+  let feeSat = -transaction.outs.reduce((sum, { value }) => sum + value, 0n);
+  for (const amount of spent) {
+    if (amount === undefined) return undefined;
+    feeSat += amount;
+  }
+  return feeSat;
+}
+
+function outpoints(transaction: Transaction): Outpoint[] {
+  return transaction.ins.map(({ hash, index }) => ({
+    txid: displayTxid(hash),
+    outputIndex: index,
+  }));
+}

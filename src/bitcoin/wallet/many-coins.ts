@@ -1,0 +1,79 @@
+/** Helps a wallet that has more coins than one transaction can spend. */
+import type { Sat } from '../../../protocols/units.ts';
+import {
+  CHANGE_DUST_SAT,
+  largestFirst,
+  maxInputs,
+  netSat,
+  P2WPKH_SCRIPT_LENGTH,
+  sumOf,
+  worthyCoins,
+  type Selection,
+} from './coin-selection.ts';
+import { WalletError } from './errors.ts';
+import type { Coin } from './records.ts';
+import type { MergeRequest } from './types.ts';
+
+/**
+ * Adds to the error `transaction_too_large` an amount that one transaction can send to these scripts. `keptSat` of the
+ * coins must stay in the wallet.
+ */
+export function withSendable(
+  error: WalletError,
+  coins: readonly Coin[],
+  scripts: readonly Uint8Array[],
+  feeratePerKw: number,
+  keptSat: Sat,
+): WalletError {
+  const lengths = scripts.map(({ length }) => length);
+  const largest = largestFirst(worthyCoins(coins, feeratePerKw)).slice(
+    0,
+    maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]),
+  );
+  const missingSat = keptSat - (sumOf(coins) - sumOf(largest));
+  // Change below dust goes to the fee, and would then be missing from what is kept.
+  const changeSat = missingSat > 0n ? missingSat + CHANGE_DUST_SAT : 0n;
+  const sendableSat = netSat(largest, lengths, feeratePerKw) - changeSat;
+  if (sendableSat <= 0n) return error;
+  const message = `${error.message}: up to ${sendableSat} sat can be sent at once, at ${feeratePerKw} sat/kw`;
+  return new WalletError(error.code, message, { ...error.details, sendableSat });
+}
+
+/**
+ * Chooses the smallest coins, as many as one transaction takes. Their sum is its change. `numLeft` counts those that
+ * found no room. Throws `WalletError` `nothing_to_merge`.
+ */
+export function selectMerge(
+  confirmed: readonly Coin[],
+  { feeratePerKw, belowSat }: MergeRequest,
+  reserveSat: Sat,
+): Selection & { readonly numLeft: number } {
+  const worthy = largestFirst(worthyCoins(confirmed, feeratePerKw));
+  const isWanted = ({ amountSat }: Coin): boolean => belowSat === undefined || amountSat < belowSat;
+  const stayingSat = sumOf(worthy.filter((coin) => !isWanted(coin)));
+  const wanted = withoutReserve(worthy.filter(isWanted), reserveSat - stayingSat);
+  const coins = wanted.slice(-maxInputs([P2WPKH_SCRIPT_LENGTH]));
+  const changeSat = netSat(coins, [], feeratePerKw);
+  if (coins.length >= 2 && changeSat >= CHANGE_DUST_SAT)
+    return { coins, changeSat, feeSat: sumOf(coins) - changeSat, numLeft: wanted.length - coins.length };
+  const below = belowSat === undefined ? '' : ` below ${belowSat} sat`;
+  const beside =
+    reserveSat === 0n ? '' : `, beside the coins that hold the ${reserveSat} sat which the wallet keeps for fees`;
+  throw new WalletError(
+    'nothing_to_merge',
+    `nothing to merge: expected at least two confirmed coins${below} that are worth the fee at ${feeratePerKw} sat/kw${beside}`,
+    { feeratePerKw, reserveSat },
+  );
+}
+
+/**
+ * Leaves out coins for the fee reserve. Only confirmed coins can pay for a channel that closes, and a merge at a low
+ * feerate may wait for days. The coins come with the largest first.
+ */
+function withoutReserve(coins: readonly Coin[], reserveSat: Sat): readonly Coin[] {
+  if (reserveSat <= 0n) return coins;
+  // The largest coins stay, since a close at high feerates may need more than the reserve.
+  let keptSat = 0n;
+  const last = coins.findIndex(({ amountSat }) => (keptSat += amountSat) >= reserveSat);
+  return last < 0 ? [] : coins.slice(last + 1);
+}

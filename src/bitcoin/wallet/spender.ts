@@ -1,0 +1,243 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays/equals';
+import { sumOf as total, type Sat } from '../../../protocols/units.ts';
+import { feerateProblem } from '../../common/feerates.ts';
+import type { OnchainSigner } from '../keys/signer-api.ts';
+import type { AddressBook } from './address-book.ts';
+import {
+  CHANGE_DUST_SAT,
+  dustLimit,
+  feeFor,
+  largestFirst,
+  maxInputs,
+  P2WPKH_SCRIPT_LENGTH,
+  transactionWeight,
+  selectAll,
+  selectCoins,
+  sumOf,
+  type Payment,
+  type Selection,
+} from './coin-selection.ts';
+import type { Coins } from './coins.ts';
+import { WalletError } from './errors.ts';
+import { RESERVE_PER_CHANNEL_SAT, reserveCoins, reserveError, worthForFees } from './fee-reserve.ts';
+import { selectMerge, withSendable } from './many-coins.ts';
+import type { Coin } from './records.ts';
+import type { ReservationStore } from './reservation-store.ts';
+import type { WalletStore } from './store.ts';
+import { buildTransaction } from './transaction-builder.ts';
+import type { FundedTransaction, FundingRequest, Merge, MergeRequest } from './types.ts';
+
+export interface SpenderOptions {
+  readonly store: WalletStore;
+  readonly reservations: ReservationStore;
+  readonly coins: Coins;
+  readonly addresses: AddressBook;
+  readonly signer: OnchainSigner;
+  readonly reserveSat: () => Sat;
+  readonly reserveFeeratePerKw: () => number;
+}
+
+/** Makes the payments of users and the fundings of channels. It runs within the caller's database transaction. */
+export class Spender {
+  readonly #options: SpenderOptions;
+
+  constructor(options: SpenderOptions) {
+    this.#options = options;
+  }
+
+  fund({ outputs, feeratePerKw, reference }: FundingRequest): FundedTransaction {
+    if (outputs.length === 0) throw new WalletError('invalid_amount', 'expected at least one output');
+    this.#check(outputs, feeratePerKw, reference);
+    const scripts = outputs.map(({ script }) => script);
+    const selection = this.#namingSendable(scripts, feeratePerKw, () => this.#sparingReserve(outputs, feeratePerKw));
+    this.#checkReserve(outputs, selection);
+    const { amountsSat, feeSat } = this.#reserveCoins(scripts, selection, feeratePerKw);
+    // The fee for more outputs must come from what the reserve does not need.
+    if (
+      this.#leftSat(selection) - feeSat < this.#options.reserveSat() ||
+      selection.changeSat < 2n * feeSat + total(amountsSat)
+    )
+      return this.#complete(outputs, selection, reference);
+    const paid = { ...selection, feeSat: selection.feeSat + feeSat, changeSat: selection.changeSat - feeSat };
+    return this.#complete(outputs, paid, reference, amountsSat);
+  }
+
+  sendAll(script: Uint8Array, { feeratePerKw, reference }: Omit<FundingRequest, 'outputs'>): FundedTransaction {
+    this.#check([], feeratePerKw, reference);
+    const { coins, reserveSat } = this.#options;
+    const confirmed = coins.confirmed();
+    const missingSat = reserveSat() - this.#worth(coins.ownChange());
+    const keptSat = missingSat <= 0n ? 0n : missingSat < CHANGE_DUST_SAT ? CHANGE_DUST_SAT : missingSat;
+    const selection = this.#namingSendable([script], feeratePerKw, () =>
+      this.#selectAll(confirmed, script, feeratePerKw, keptSat),
+    );
+    const amountSat = sumOf(selection.coins) - selection.feeSat - selection.changeSat;
+    const { amountsSat, feeSat } = this.#reserveCoins([script], selection, feeratePerKw);
+    if (amountSat - feeSat < dustLimit(script)) return this.#complete([{ script, amountSat }], selection, reference);
+    const paid = { ...selection, feeSat: selection.feeSat + feeSat };
+    return this.#complete([{ script, amountSat: amountSat - feeSat }], paid, reference, amountsSat);
+  }
+
+  merge(request: MergeRequest): Merge {
+    this.#check([], request.feeratePerKw, request.reference);
+    const { coins, reserveSat } = this.#options;
+    const selection = selectMerge(coins.confirmed(), request, reserveSat());
+    return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
+  }
+
+  /** Runs a selection. If it needs too many coins, its error names an amount that would go. */
+  #namingSendable(scripts: readonly Uint8Array[], feeratePerKw: number, select: () => Selection): Selection {
+    try {
+      return select();
+    } catch (error) {
+      if (!(error instanceof WalletError) || error.code !== 'transaction_too_large') throw error;
+      const { coins, reserveSat } = this.#options;
+      throw withSendable(error, coins.confirmed(), scripts, feeratePerKw, reserveSat() - sumOf(coins.ownChange()));
+    }
+  }
+
+  #selectAll(coins: Parameters<typeof selectAll>[0], script: Uint8Array, feerate: number, keptSat: Sat): Selection {
+    try {
+      return selectAll(coins, script, feerate, keptSat);
+    } catch (error) {
+      if (keptSat === 0n || !(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
+      // This throws if the coins do not suffice even without the reserve. If they do, the reserve is the reason.
+      selectAll(coins, script, feerate, 0n);
+      throw reserveError(this.#options.reserveSat(), 0n);
+    }
+  }
+
+  #check(outputs: readonly Payment[], feeratePerKw: number, reference: string): void {
+    checkFeerate(feeratePerKw);
+    for (const { script, amountSat } of outputs) {
+      const limit = dustLimit(script);
+      if (amountSat < limit)
+        throw new WalletError(
+          'dust_output',
+          `${amountSat} sat are too little for an output: expected at least ${limit} sat`,
+          {
+            amountSat,
+            limit,
+          },
+        );
+    }
+    if (this.#options.reservations.references().includes(reference)) {
+      throw new WalletError('reservation_exists', `coins are reserved under '${reference}' already`, { reference });
+    }
+  }
+
+  /** Chooses coins so that the reserve stays confirmed, if that is possible. Change pays no fee before a block holds it. */
+  #sparingReserve(outputs: readonly Payment[], feeratePerKw: number): Selection {
+    const confirmed = this.#options.coins.confirmed();
+    const reserveSat = this.#options.reserveSat();
+    const usual = this.#select(confirmed, outputs, feeratePerKw);
+    if (this.#worth(without(confirmed, usual.coins)) >= reserveSat) return usual;
+    const kept: Coin[] = [];
+    for (const coin of largestFirst(confirmed).reverse())
+      if (coin.amountSat >= RESERVE_PER_CHANNEL_SAT && this.#worth(kept) < reserveSat) kept.push(coin);
+    try {
+      return this.#select(without(confirmed, kept), outputs, feeratePerKw);
+    } catch (error) {
+      if (error instanceof WalletError) return usual;
+      throw error;
+    }
+  }
+
+  #select(confirmed: readonly Coin[], outputs: readonly Payment[], feeratePerKw: number): Selection {
+    try {
+      return selectCoins(confirmed, outputs, feeratePerKw);
+    } catch (error) {
+      if (!(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
+      return selectCoins([...confirmed, ...this.#options.coins.ownChange()], outputs, feeratePerKw);
+    }
+  }
+
+  /** Counts the change as part of the reserve. Until a block holds it, the owner is warned and the node forwards less. */
+  #checkReserve(outputs: readonly Payment[], selection: Selection): void {
+    const reserveSat = this.#options.reserveSat();
+    const leftSat = this.#leftSat(selection);
+    if (leftSat >= reserveSat) return;
+    const sendableSat = sumOf(outputs) - (reserveSat - leftSat);
+    throw reserveError(reserveSat, sendableSat > 0n ? sendableSat : 0n);
+  }
+
+  /** Returns the coins that a selection leaves alone, in a block or not. */
+  #untouched(selection: Selection): Coin[] {
+    const { coins } = this.#options;
+    return without([...coins.confirmed(), ...coins.ownChange()], selection.coins);
+  }
+
+  #leftSat(selection: Selection): Sat {
+    return this.#worth([...this.#untouched(selection), { amountSat: selection.changeSat }]);
+  }
+
+  #worth(coins: readonly { readonly amountSat: Sat }[]): Sat {
+    return worthForFees(coins, this.#options.reserveFeeratePerKw());
+  }
+
+  /** Returns the coins for the reserve that are to be cut from the change, and what their outputs add to the fee. */
+  #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number) {
+    const amountsSat = reserveCoins(this.#options.reserveSat(), selection.changeSat, this.#untouched(selection));
+    const before = [...scripts.map(({ length }) => length), P2WPKH_SCRIPT_LENGTH];
+    const after = [...before, ...amountsSat.map(() => P2WPKH_SCRIPT_LENGTH)];
+    const count = selection.coins.length;
+    if (count > maxInputs(after)) return { amountsSat: [], feeSat: 0n };
+    const added = transactionWeight(count, after) - transactionWeight(count, before);
+    return { amountsSat, feeSat: feeFor(added, feeratePerKw) };
+  }
+
+  /** `reserveSat` are the amounts of further coins for the wallet, which come out of the selection's change. */
+  #complete(
+    payments: readonly Payment[],
+    selection: Selection,
+    reference: string,
+    reserveSat: readonly Sat[] = [],
+  ): FundedTransaction {
+    const { addresses, store, reservations, signer } = this.#options;
+    const { coins, feeSat } = selection;
+    const changeSat = selection.changeSat - total(reserveSat);
+    const own = (changeSat === 0n ? [] : [changeSat, ...reserveSat]).map((amountSat) => ({
+      amountSat,
+      ...addresses.next(1),
+    }));
+    const outputs = [...payments, ...own];
+    const spendable = coins.map((coin) => ({ ...coin, script: addresses.scriptAt(coin) }));
+    const transaction = buildTransaction(spendable, outputs, store.tip().height ?? 0, signer);
+    for (const coin of coins) reservations.reserve(coin, reference, own.at(-1)?.index);
+    const places = placesOf(outputs, transaction);
+    return {
+      transaction,
+      txid: transaction.getId(),
+      outputIndexes: places.slice(0, payments.length),
+      feeSat,
+      changeSat,
+      changeIndex: places[payments.length],
+      reference,
+    };
+  }
+}
+
+/** Throws `WalletError` `invalid_feerate`. */
+export function checkFeerate(feeratePerKw: number): void {
+  const problem = feerateProblem(feeratePerKw);
+  if (problem !== undefined) throw new WalletError('invalid_feerate', problem, { feeratePerKw });
+}
+
+function without(coins: readonly Coin[], taken: readonly Coin[]): Coin[] {
+  const keyOf = ({ txid, outputIndex }: Coin): string => `${txid}:${outputIndex}`;
+  const keys = new Set(taken.map(keyOf));
+  return coins.filter((coin) => !keys.has(keyOf(coin)));
+}
+
+/** Returns the index of each payment's output. Equal payments get different ones. */
+function placesOf(payments: readonly Payment[], transaction: Transaction): number[] {
+  const taken = new Set<number>();
+  return payments.map(({ script, amountSat }) => {
+    const place = transaction.outs.findIndex(
+      (output, index) => !taken.has(index) && output.value === amountSat && equals(output.script, script),
+    );
+    taken.add(place);
+    return place;
+  });
+}

@@ -1,0 +1,291 @@
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { Database } from '../../common/storage/database.ts';
+import type { Coin, HistoryEntry, Outpoint, OwnOutput, StoredTransaction } from './records.ts';
+import { walletMigrations } from './schema.ts';
+
+interface CoinRow {
+  txid: DisplayTxid;
+  output_index: number;
+  amount_sat: Sat;
+  chain: 0 | 1;
+  address_index: number;
+  block_height: number | null;
+  is_coinbase: number;
+  reference: string | null;
+}
+
+const COIN_COLUMNS = 'txid, output_index, amount_sat, chain, address_index, block_height, is_coinbase, reference';
+
+/** The `conflict_height` of a transaction that gives way to one that itself waits for a block. */
+const DISPLACED = -1;
+const NEXT_ARRIVAL = '(SELECT COALESCE(MAX(arrival), 0) + 1 FROM wallet_transactions)';
+
+/** The rows of the wallet's transactions and coins. This class decides nothing. */
+export class WalletStore {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    database.migrate('wallet', walletMigrations);
+    this.#database = database;
+  }
+
+  tip(): { readonly height: number | undefined; readonly hash: string | undefined } {
+    const row = this.#database.get<{ tip_height: number | null; tip_hash: string | null }>(
+      'SELECT tip_height, tip_hash FROM wallet_state',
+    );
+    return { height: row?.tip_height ?? undefined, hash: row?.tip_hash ?? undefined };
+  }
+
+  setTip(height: number, hash: string | undefined): void {
+    this.#database.run('UPDATE wallet_state SET tip_height = ?, tip_hash = ?', height, hash);
+  }
+
+  /** Returns the height of the lowest block that holds one of the transactions. */
+  firstHeight(): number | undefined {
+    const sql = 'SELECT MIN(block_height) AS height FROM wallet_transactions';
+    return this.#database.get<{ height: number | null }>(sql)?.height ?? undefined;
+  }
+
+  /** Returns one of our outputs, spent or not. */
+  output({ txid, outputIndex }: Outpoint): OwnOutput | undefined {
+    const row = this.#database.get<{ amount_sat: Sat; chain: 0 | 1; address_index: number }>(
+      'SELECT amount_sat, chain, address_index FROM wallet_outputs WHERE txid = ? AND output_index = ?',
+      txid,
+      outputIndex,
+    );
+    return row && { amountSat: row.amount_sat, chain: row.chain, index: row.address_index };
+  }
+
+  /** Returns the unspent outputs, oldest first. */
+  coins(): Coin[] {
+    return this.#database
+      .all<CoinRow>(
+        `SELECT ${COIN_COLUMNS} FROM wallet_coins ORDER BY block_height IS NULL, block_height, txid, output_index`,
+      )
+      .map(toCoin);
+  }
+
+  /** Writes a transaction, or what is new about a known one, and ends its conflict. */
+  putTransaction(transaction: StoredTransaction): void {
+    const { txid, blockHeight, isCoinbase, feeSat, raw } = transaction;
+    this.#database.run(
+      `INSERT INTO wallet_transactions (txid, block_height, is_coinbase, fee_sat, raw, arrival)
+       VALUES (?, ?, ?, ?, ?, ${NEXT_ARRIVAL})
+       ON CONFLICT (txid) DO UPDATE SET block_height = excluded.block_height, conflict_height = NULL,
+         fee_sat = COALESCE(excluded.fee_sat, fee_sat), raw = COALESCE(excluded.raw, raw)`,
+      txid,
+      blockHeight,
+      isCoinbase,
+      feeSat,
+      raw,
+    );
+    for (const input of transaction.inputs) {
+      this.#database.run(
+        'INSERT OR IGNORE INTO wallet_inputs (txid, spent_txid, spent_index) VALUES (?, ?, ?)',
+        txid,
+        input.txid,
+        input.outputIndex,
+      );
+    }
+    for (const output of transaction.outputs) {
+      this.#database.run(
+        `INSERT OR IGNORE INTO wallet_outputs (txid, output_index, amount_sat, chain, address_index)
+         VALUES (?, ?, ?, ?, ?)`,
+        txid,
+        output.outputIndex,
+        output.amountSat,
+        output.chain,
+        output.index,
+      );
+    }
+  }
+
+  /** Marks a known unconfirmed transaction as the latest, since it is broadcast again. */
+  setArrived(txid: DisplayTxid): void {
+    this.#database.run(
+      `UPDATE wallet_transactions SET arrival = ${NEXT_ARRIVAL} WHERE txid = ? AND block_height IS NULL`,
+      txid,
+    );
+  }
+
+  /** Notes for good that the node recorded the transaction itself. */
+  setRecorded(txid: DisplayTxid): void {
+    this.#database.run('INSERT OR IGNORE INTO wallet_recorded (txid) VALUES (?)', txid);
+  }
+
+  /** Returns the transaction's block and conflict, or undefined if the wallet does not know the transaction. */
+  transaction(
+    txid: DisplayTxid,
+  ): { readonly blockHeight: number | undefined; readonly conflicted: boolean } | undefined {
+    const row = this.#database.get<{ block_height: number | null; conflict_height: number | null }>(
+      'SELECT block_height, conflict_height FROM wallet_transactions WHERE txid = ?',
+      txid,
+    );
+    return row === undefined
+      ? undefined
+      : { blockHeight: row.block_height ?? undefined, conflicted: row.conflict_height !== null };
+  }
+
+  /** Returns the height of the block that has spent the coins of the transaction otherwise, if there is one. */
+  conflictHeight(txid: DisplayTxid): number | undefined {
+    return this.#database.get<{ conflict_height: number }>(
+      'SELECT conflict_height FROM wallet_transactions WHERE txid = ? AND conflict_height > 0',
+      txid,
+    )?.conflict_height;
+  }
+
+  /** Tells whether any transaction has no block, be it one that is in conflict. */
+  hasUnconfirmed(): boolean {
+    return this.#database.get('SELECT 1 FROM wallet_transactions WHERE block_height IS NULL LIMIT 1') !== undefined;
+  }
+
+  /** Returns the txids of the transactions without a block that spend the output. */
+  unconfirmedSpenders({ txid, outputIndex }: Outpoint): string[] {
+    return this.#txids(
+      `SELECT i.txid FROM wallet_inputs i JOIN wallet_transactions t ON t.txid = i.txid
+       WHERE i.spent_txid = ? AND i.spent_index = ? AND t.block_height IS NULL`,
+      txid,
+      outputIndex,
+    );
+  }
+
+  /** Returns the txids of all descendants of the transaction. */
+  descendants(txid: DisplayTxid): string[] {
+    return this.#txids(
+      `WITH RECURSIVE later(txid) AS (
+         SELECT txid FROM wallet_inputs WHERE spent_txid = ?
+         UNION SELECT i.txid FROM wallet_inputs i JOIN later ON i.spent_txid = later.txid
+       ) SELECT txid FROM later`,
+      txid,
+    );
+  }
+
+  /** Counts the transaction and its ancestors without a block, and says whether all of them are ours alone. */
+  unconfirmedAncestry(txid: DisplayTxid): { readonly count: number; readonly isOwn: boolean } {
+    const row = this.#database.get<{ count: number; foreign_count: number }>(
+      `WITH RECURSIVE earlier(txid) AS (
+         SELECT ?
+         UNION SELECT i.spent_txid FROM earlier JOIN wallet_inputs i ON i.txid = earlier.txid
+           JOIN wallet_transactions p ON p.txid = i.spent_txid AND p.block_height IS NULL
+       )
+       SELECT COUNT(*) AS count, COUNT(*) - COUNT(t.fee_sat) AS foreign_count
+       FROM earlier JOIN wallet_transactions t ON t.txid = earlier.txid`,
+      txid,
+    );
+    return { count: row?.count ?? 0, isOwn: row?.foreign_count === 0 };
+  }
+
+  /** Marks an unconfirmed transaction as in conflict with a block of this height. Earlier conflicts stay. */
+  setConflict(txid: DisplayTxid, height: number): void {
+    this.#database.run(
+      `UPDATE wallet_transactions SET conflict_height = ?
+       WHERE txid = ? AND block_height IS NULL AND (conflict_height IS NULL OR conflict_height = ${DISPLACED})`,
+      height,
+      txid,
+    );
+  }
+
+  /** Marks an unconfirmed transaction as in conflict with one that itself waits for a block. */
+  displace(txid: DisplayTxid): void {
+    this.#database.run(
+      `UPDATE wallet_transactions SET conflict_height = ${DISPLACED}
+       WHERE txid = ? AND block_height IS NULL AND conflict_height IS NULL`,
+      txid,
+    );
+  }
+
+  /** Undoes all calls of `displace`. */
+  replaceDisplaced(): void {
+    this.#database.run(`UPDATE wallet_transactions SET conflict_height = NULL WHERE conflict_height = ${DISPLACED}`);
+  }
+
+  /** Returns the pairs of unconfirmed transactions without a conflict that spend the same output, the latest first. */
+  rivalries(): { readonly standing: string; readonly rival: string }[] {
+    return this.#database.all(
+      `SELECT DISTINCT a.txid AS standing, b.txid AS rival
+       FROM wallet_transactions a
+       JOIN wallet_inputs ai ON ai.txid = a.txid
+       JOIN wallet_inputs bi ON bi.spent_txid = ai.spent_txid AND bi.spent_index = ai.spent_index AND bi.txid <> a.txid
+       JOIN wallet_transactions b ON b.txid = bi.txid
+       WHERE a.block_height IS NULL AND a.conflict_height IS NULL
+         AND b.block_height IS NULL AND b.conflict_height IS NULL
+         AND (a.arrival, a.rowid) > (b.arrival, b.rowid)
+       ORDER BY a.arrival DESC, a.rowid DESC`,
+    );
+  }
+
+  /**
+   * Undoes a block, except for its coinbase, which the caller deletes. Its other transactions are unconfirmed again.
+   */
+  disconnect(height: number): void {
+    this.#database.run(
+      `UPDATE wallet_transactions SET block_height = NULL, arrival = ${NEXT_ARRIVAL} WHERE block_height = ?`,
+      height,
+    );
+    this.#database.run('UPDATE wallet_transactions SET conflict_height = NULL WHERE conflict_height = ?', height);
+    this.#database.run('DELETE FROM wallet_block_times WHERE height = ?', height);
+  }
+
+  coinbasesAt(height: number): string[] {
+    return this.#txids('SELECT txid FROM wallet_transactions WHERE block_height = ? AND is_coinbase = 1', height);
+  }
+
+  deleteTransaction(txid: DisplayTxid): void {
+    this.#database.run('DELETE FROM wallet_transactions WHERE txid = ?', txid);
+  }
+
+  /** Returns the unconfirmed transactions that are stored in full, parents before children. */
+  unconfirmedRaw(): Uint8Array[] {
+    return this.#database
+      .all<{ raw: Uint8Array }>(
+        `SELECT raw FROM wallet_transactions
+         WHERE block_height IS NULL AND conflict_height IS NULL AND raw IS NOT NULL ORDER BY rowid`,
+      )
+      .map(({ raw }) => raw);
+  }
+
+  /** Returns the latest transactions first, with those without a block before all others. */
+  history(limit: number): HistoryEntry[] {
+    return this.#database
+      .all<{
+        txid: DisplayTxid;
+        block_height: number | null;
+        conflict_height: number | null;
+        fee_sat: Sat | null;
+        received_sat: Sat;
+        spent_sat: Sat;
+      }>(
+        `SELECT txid, block_height, conflict_height, fee_sat,
+           (SELECT COALESCE(SUM(amount_sat), 0) FROM wallet_outputs o WHERE o.txid = t.txid) AS received_sat,
+           (SELECT COALESCE(SUM(o.amount_sat), 0) FROM wallet_inputs i
+              JOIN wallet_outputs o ON o.txid = i.spent_txid AND o.output_index = i.spent_index
+              WHERE i.txid = t.txid) AS spent_sat
+         FROM wallet_transactions t ORDER BY block_height IS NOT NULL, block_height DESC, rowid DESC LIMIT ?`,
+        limit,
+      )
+      .map((row) => ({
+        txid: row.txid,
+        blockHeight: row.block_height ?? undefined,
+        netSat: row.received_sat - row.spent_sat,
+        feeSat: row.fee_sat ?? undefined,
+        conflicted: row.conflict_height !== null,
+      }));
+  }
+
+  #txids(sql: string, ...parameters: readonly (string | number)[]): string[] {
+    return this.#database.all<{ txid: DisplayTxid }>(sql, ...parameters).map(({ txid }) => txid);
+  }
+}
+
+function toCoin(row: CoinRow): Coin {
+  return {
+    txid: row.txid,
+    outputIndex: row.output_index,
+    amountSat: row.amount_sat,
+    chain: row.chain,
+    index: row.address_index,
+    blockHeight: row.block_height ?? undefined,
+    isCoinbase: row.is_coinbase === 1,
+    reference: row.reference ?? undefined,
+  };
+}

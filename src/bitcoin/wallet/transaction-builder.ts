@@ -1,0 +1,83 @@
+import { opcodes, Transaction } from 'bitcoinjs-lib';
+import { compare } from 'uint8arrays/compare';
+import { equals } from 'uint8arrays/equals';
+import { p2wpkh } from '../../../machines/commitment/scripts.ts';
+import { inputSighashes } from '../../../machines/onchain/input-sighashes.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { SIGHASH_ALL, toWitnessSignature } from '../../../protocols/crypto/witness-signature.ts';
+import { txidOf } from '../../../protocols/hex.ts';
+import type { OnchainSigner } from '../keys/signer-api.ts';
+import type { Payment } from './coin-selection.ts';
+import type { Outpoint, OwnOutput } from './records.ts';
+
+/** BIP 125: this sequence allows a replacement that pays more. */
+export const REPLACEABLE = 0xfffffffd;
+
+/** An output of the wallet with all that its witness needs. */
+export type SigningCoin = OwnOutput & { readonly script: Uint8Array };
+export type SpendableCoin = SigningCoin & Outpoint;
+
+/**
+ * Returns a signed transaction of these coins and outputs. They are in BIP 69's order, so nobody can tell which output
+ * is the change. `lockTime` is the chain's height, so miners gain nothing by mining an older block again for the fee.
+ */
+export function buildTransaction(
+  coins: readonly SpendableCoin[],
+  outputs: readonly Payment[],
+  lockTime: number,
+  signer: OnchainSigner,
+): Transaction {
+  const inputs = [...coins].sort((a, b) =>
+    a.txid === b.txid ? a.outputIndex - b.outputIndex : a.txid < b.txid ? -1 : 1,
+  );
+  const transaction = unsignedTransaction(
+    inputs.map((coin) => ({ ...coin, sequence: REPLACEABLE })),
+    [...outputs].sort(byAmountAndScript),
+    lockTime,
+  );
+  signInputs(transaction, inputs, signer);
+  return transaction;
+}
+
+/** Returns a transaction of version 2 without witnesses. Inputs and outputs keep their order. */
+export function unsignedTransaction(
+  inputs: readonly (Outpoint & { readonly sequence: number })[],
+  outputs: readonly Payment[],
+  lockTime: number,
+): Transaction {
+  const transaction = new Transaction();
+  transaction.version = 2;
+  transaction.locktime = lockTime;
+  for (const { txid, outputIndex, sequence } of inputs) transaction.addInput(txidOf(txid), outputIndex, sequence);
+  for (const { script, amountSat } of outputs) transaction.addOutput(script, amountSat);
+  return transaction;
+}
+
+/**
+ * Adds the witnesses of the wallet's inputs: P2WPKH (BIP 143), SIGHASH_ALL. `coins` has the coin of each input, or
+ * undefined where the input belongs to others.
+ */
+export function signInputs(
+  transaction: Transaction,
+  coins: readonly (SigningCoin | undefined)[],
+  signer: OnchainSigner,
+): void {
+  const sighashes = inputSighashes(transaction);
+  for (const [index, coin] of coins.entries()) {
+    if (coin === undefined) continue;
+    const sighash = sighashes(index, scriptCodeOf(coin.script), coin.amountSat);
+    const { signature, publicKey } = signer.signInput(sighash, coin);
+    if (!equals(p2wpkh(publicKey), coin.script) || !secp256k1.verify(signature, sighash, publicKey))
+      throw new TypeError('the signer made a signature that is not valid');
+    transaction.setWitness(index, [toWitnessSignature(signature, SIGHASH_ALL), publicKey]);
+  }
+}
+
+/** BIP 143: the script code of a P2WPKH output is that of P2PKH. */
+const scriptCodeOf = (p2wpkh: Uint8Array): Uint8Array =>
+  Uint8Array.of(opcodes.OP_DUP, opcodes.OP_HASH160, ...p2wpkh.subarray(1), opcodes.OP_EQUALVERIFY, opcodes.OP_CHECKSIG);
+
+function byAmountAndScript(a: Payment, b: Payment): number {
+  if (a.amountSat !== b.amountSat) return a.amountSat < b.amountSat ? -1 : 1;
+  return compare(a.script, b.script);
+}

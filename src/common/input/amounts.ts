@@ -1,0 +1,97 @@
+/** Reads amounts as people type them, with whole numbers only. The command line and the dashboard share this. */
+import type { Msat } from '../../../protocols/units.ts';
+import { InputError } from './errors.ts';
+
+const MSAT_PER = { msat: 1n, sat: 1_000n, btc: 100_000_000_000n } as const;
+const DECIMALS = { msat: 0, sat: 3, btc: 11 } as const;
+type Unit = keyof typeof MSAT_PER;
+
+const UNITS: Readonly<Record<string, Unit>> = {
+  msat: 'msat',
+  msats: 'msat',
+  sat: 'sat',
+  sats: 'sat',
+  satoshi: 'sat',
+  satoshis: 'sat',
+  btc: 'btc',
+};
+
+/** No amount needs more characters. */
+const MAX_CHARACTERS = 64;
+const PLAIN = /^([0-9]{1,19})(?:\.([0-9]{1,11}))?$/;
+/** The same character stands between all groups of three digits, as in `1 000 000` or `1'000.5`. */
+const GROUPED = /^([1-9][0-9]{0,2}([\s'’_,.])[0-9]{3}(?:\2[0-9]{3})*)(?:\.([0-9]{1,11}))?$/;
+
+/** Nobody needs three zeros as decimals, and many people write thousands so. */
+const POINT_THOUSANDS = /^\s*([1-9][0-9]{0,2})\.000\s*$/;
+
+/** Says what is wrong with a number such as `2.000`, which is 2 or 2000. Returns undefined for any other text. */
+export function thousandsProblem(text: string): string | undefined {
+  const [, digits] = POINT_THOUSANDS.exec(text) ?? [];
+  return digits && `expected ${digits} or ${digits}000 without a point, since some people write thousands with one`;
+}
+
+/** Says which amounts a field takes. */
+export interface AmountField {
+  /** The unit of a number without one. */
+  readonly unit: 'msat' | 'sat';
+  /** True for amounts on chain, which have no millisatoshis. */
+  readonly isWholeSat: boolean;
+}
+
+/**
+ * Reads an amount such as `1500`, `1 500.25`, `1500msat`, `1500 sats` or `0.001btc` as msat. Throws `InputError`
+ * (`invalid_amount`) for anything else, and for a text that people read as different amounts. The message says which
+ * forms are accepted.
+ */
+export function readAmountMsat(text: string, field: AmountField): Msat {
+  const [, number = '', unitText = ''] =
+    (text.length <= MAX_CHARACTERS && /^([^a-z]*)([a-z]*)$/i.exec(text.trim())) || [];
+  const unit = unitText === '' ? field.unit : unitOf(unitText, field);
+  const { whole, decimals } = digitsOf(number.trim(), field);
+  if (decimals !== '' && unit !== 'btc' && field.isWholeSat) {
+    throw refusal('expected a whole number of sat without a point, since some people write thousands with one');
+  }
+  const problem = unit === 'btc' ? undefined : thousandsProblem(number);
+  if (problem !== undefined) throw refusal(problem);
+  if (decimals.length > DECIMALS[unit]) throw notAnAmount(field);
+  const amountMsat = BigInt(whole) * MSAT_PER[unit] + BigInt(decimals.padEnd(DECIMALS[unit], '0') || '0');
+  if (field.isWholeSat && amountMsat % MSAT_PER.sat !== 0n) throw refusal('expected a whole number of sat');
+  return amountMsat;
+}
+
+function unitOf(text: string, field: AmountField): Unit {
+  // `M` means million elsewhere, and `m` a thousandth. In capitals alone, as in MSAT, the letter has no meaning.
+  if (/^M.*[a-z]/.test(text)) {
+    throw refusal(`expected the unit sat or msat, since ${text} could also mean millions of sat`);
+  }
+  const unit = UNITS[text.toLowerCase()];
+  if (unit === undefined) throw notAnAmount(field);
+  return unit;
+}
+
+function digitsOf(number: string, field: AmountField): { readonly whole: string; readonly decimals: string } {
+  const plain = PLAIN.exec(number);
+  if (plain !== null) return { whole: plain[1] ?? '', decimals: plain[2] ?? '' };
+  const [, groups, separator = '', decimals = ''] = GROUPED.exec(number) ?? [];
+  if (groups === undefined && /^[0-9]+,[0-9]+$/.test(number))
+    throw refusal(`${notAnAmount(field).message}: decimals follow a point, not a comma`);
+  if (groups === undefined) throw notAnAmount(field);
+  const parts = groups.split(separator);
+  if (separator === ',' && parts.length === 2 && decimals === '') {
+    throw refusal('expected digits without a comma, since some people write thousands with one, and others decimals');
+  }
+  if (separator === '.' && decimals !== '') throw notAnAmount(field);
+  return { whole: parts.join(''), decimals };
+}
+
+function notAnAmount({ unit, isWholeSat }: AmountField): InputError {
+  const forms = isWholeSat
+    ? '1000, 1 000, 1000sat or 0.00001btc'
+    : unit === 'sat'
+      ? '1000, 1 000, 1000.5, 1000sat, 1500msat or 0.00001btc'
+      : '1000, 1 000, 1000msat, 1sat or 0.00001btc';
+  return refusal(`expected an amount in ${unit}, such as ${forms}`);
+}
+
+const refusal = (message: string): InputError => new InputError('invalid_amount', message);

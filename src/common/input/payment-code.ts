@@ -1,0 +1,127 @@
+/** Finds a code to pay or to read in what people paste, and tells its kind. */
+import { OfferError } from '../../../protocols/offer/errors.ts';
+import { MAX_TEXT_LENGTH } from '../../../protocols/offer/limits.ts';
+import { fromText, type Prefix } from '../../../protocols/offer/text.ts';
+import { decode } from '../../../protocols/wire/codec.ts';
+import { WireError } from '../../../protocols/wire/errors.ts';
+import { rawTlvStream } from '../../../protocols/wire/tlv.ts';
+import { pastedWord, withoutInvisible } from './clean.ts';
+import { invoiceIn } from './invoice-text.ts';
+
+/** Each kind has a form once it is cleaned, a name, and a verb that takes it. */
+const KINDS = {
+  bolt11: {
+    form: /^ln(?![oirp]1|url)[a-z0-9]+$/,
+    name: 'a BOLT 11 invoice',
+    advice: '`runnel pay` pays it',
+  },
+  bolt12Invoice: { form: /^lni1[a-z0-9]+$/, name: 'a BOLT 12 invoice (lni1…)', advice: '`runnel pay` pays it' },
+  offer: { form: /^lno1[a-z0-9]+$/, name: 'an offer (lno1…)', advice: '`runnel pay` pays it' },
+  request: {
+    form: /^lnr1[a-z0-9]+$/,
+    name: 'an invoice request (lnr1…)',
+    advice: 'its maker wants to pay you, and `runnel sendinvoice` takes the money',
+  },
+  proof: {
+    form: /^lnp1[a-z0-9]+$/,
+    name: 'a payer proof (lnp1…)',
+    advice: 'it tells of a payment that is made, and `runnel decode` checks it',
+  },
+  address: {
+    form: /^₿?[a-z0-9._+-]{1,64}@[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63}){1,20}$/,
+    name: 'a Lightning address (name@domain)',
+    advice: '`runnel pay` pays it',
+  },
+  lnurl: { form: /^(?:lnurl1[a-z0-9]+|lnurlp:\/\/\S+)$/, name: 'an LNURL', advice: '`runnel pay` pays it' },
+} as const;
+
+export type CodeKind = keyof typeof KINDS;
+
+/** Returns the kind of a text that `codeIn` has cleaned. */
+export const kindOf = (code: string): CodeKind | undefined =>
+  (Object.keys(KINDS) as CodeKind[]).find((kind) => KINDS[kind].form.test(code));
+
+/**
+ * Returns the code in a text, without what is around it: quotes, `lightning:`, a link of BIP 321, line breaks. Of a link
+ * with codes of several kinds, the first of `wanted` counts. Returns the text without quotes if it has no single code.
+ */
+export function codeIn(text: string, wanted: readonly CodeKind[]): string {
+  if (/^ln[0-9a-z]+$/.test(text) || text.length > MAX_TEXT_LENGTH) return text;
+  const word = pastedWord(text).replace(/^lightning:(?:\/\/)?/i, '');
+  const address = word.replace(/^(?:(₿)|⚡\ufe0f?)\s*/u, '$1').replace(/\.$/, '');
+  if (/^₿?[!-~]+$/.test(address) && kindOf(address.toLowerCase()) === 'address') return address.toLowerCase();
+  if (/^lnurlp:/i.test(word)) return `lnurlp${word.slice(6)}`;
+  const invoice = invoiceIn(text);
+  const others = REQUIRES_MORE.test(word) ? [] : [...bolt12CodesIn(text), ...lnurlsIn(text)];
+  const found = [...new Set([...others, invoice])].filter((code) => kindOf(code) !== undefined);
+  const kind = wanted.find((each) => found.some((code) => kindOf(code) === each)) ?? kindOf(found[0] ?? '');
+  const [code, another] = found.filter((each) => kindOf(each) === kind);
+  // A link may list several offers of one payee.
+  if (code !== undefined && (another === undefined || /^bitcoin:/i.test(word))) return code;
+  return /^ln[0-9a-z]+$/i.test(word) ? word.toLowerCase() : word;
+}
+
+/** BIP 321 forbids to use a link without understanding each of its `req-` parameters. */
+const REQUIRES_MORE = /^bitcoin:.*[?&]req-(?!lno=)/i;
+
+const lnurlsIn = (text: string): string[] =>
+  withoutInvisible(text)
+    .toLowerCase()
+    .match(/(?<![0-9a-z])lnurl1[0-9a-z]+/g) ?? [];
+
+/** The code goes on in the next word, unless a blank line or another code comes first. */
+const BOLT12 = /(?<![0-9a-z])ln[oirp]1[0-9a-z]+(?:[ \t]*[ \t\n][ \t>]*(?!ln[a-z]{1,4}1)[0-9a-z]+)*/g;
+
+/** A code of BOLT 12 has no checksum. Where words follow it, it is the longest run of them that has whole records. */
+function bolt12CodesIn(text: string): string[] {
+  const plain = withoutInvisible(text)
+    .replaceAll(/[A-Z]+/g, (run) => run.toLowerCase())
+    .replaceAll('\r', '')
+    .replaceAll(/[^\S\n]+/g, ' ')
+    .replaceAll(/(?<=[0-9a-z])(?:\+|%2b)[\s>]*(?=[0-9a-z])/g, '');
+  return (plain.match(BOLT12) ?? []).map((run) => {
+    const words = run.split(/[\s>]+/);
+    // Lines of a code are long, except the last one.
+    const short = words.findIndex((each, index) => index > 0 && each.length < 20);
+    const end = short < 0 ? words.length : short + 1;
+    const candidates = [end, end - 1, end - 2].filter((count) => count > 0).map((n) => words.slice(0, n).join(''));
+    return candidates.find(hasWholeRecords) ?? words.slice(0, end).join('');
+  });
+}
+
+function hasWholeRecords(code: string): boolean {
+  try {
+    decode(rawTlvStream, fromText(code.slice(0, 3) as Prefix, code));
+    return true;
+  } catch (error) {
+    if (error instanceof OfferError || error instanceof WireError) return false;
+    throw error;
+  }
+}
+
+const OTHERS: readonly (readonly [form: RegExp, name: string])[] = [
+  [/^(?:lnurl[a-z]|keyauth):/i, 'an LNURL that is not for paying: open it in a wallet that knows it'],
+  [/^mail1[0-9a-z]{28}/i, 'a mail address, which takes no money: `runnel message` writes to it'],
+  [/^0[23][0-9a-f]{64}(?:@|$)/i, 'a node id: `runnel keysend` pays a node without an invoice'],
+  [
+    /^[^\s@:/]{1,64}@[^\s@:/]{1,253}$/,
+    'no Lightning address: that has a domain such as example.com, and only a to z, digits and . _ - + (punycode for others)',
+  ],
+  [/^bitcoin:.*[?&]req-/i, 'a link that requires what this node does not know (req-…): ask the payee for an invoice'],
+  [
+    /^bitcoin:|^(?:bc|tb|bcrt)1[0-9a-z]{8,87}$|^[123mn][1-9a-km-zA-HJ-NP-Z]{25,34}$/i,
+    'a bitcoin address without an invoice: `runnel withdraw` pays it on chain',
+  ],
+  [/ln(?:bc|tb|[oirp]1)[^]*ln(?:bc|tb|[oirp]1)/i, 'several'],
+];
+
+/** Says what was wanted, what the text is instead, and what to do with that. */
+export function wrongKind(text: string, wanted: readonly CodeKind[]): string {
+  const names = wanted.map((kind) => KINDS[kind].name);
+  const list = names.length === 1 ? names.join('') : `${names.slice(0, -1).join(', ')} or ${names.at(-1)}`;
+  const expected = `expected ${list}${wanted.join() === 'bolt11' ? ', which begins with ln' : ''}`;
+  const kind = kindOf(text);
+  const start = text.slice(0, 8_000);
+  const got = kind ? `${KINDS[kind].name}: ${KINDS[kind].advice}` : OTHERS.find(([form]) => form.test(start))?.[1];
+  return got === undefined ? expected : `${expected}, got ${got}`;
+}

@@ -1,0 +1,228 @@
+import { RunnelError } from '../../../protocols/errors.ts';
+import type { Database } from '../storage/database.ts';
+import type { ChannelTurnEvent, PaymentsEvent, Turn, TurnEvent, TurnParticipant } from './turn.ts';
+
+export interface DispatcherOptions {
+  readonly database: Pick<Database, 'reading' | 'transaction'>;
+  /** Calls `run` soon, but never at once: events that arrive in between share the turn and its one write to disk. */
+  readonly schedule: (run: () => void) => void;
+}
+
+/** The parts of the node that take part in turns, and those that hear how a turn ended. */
+export interface TurnHandlers {
+  readonly channels: TurnParticipant<ChannelTurnEvent>;
+  readonly payments: TurnParticipant<PaymentsEvent>;
+  /**
+   * These parts receive no events, but their rows change with a turn: the wallet, and the node's position in the chain.
+   */
+  readonly others?: readonly Pick<TurnParticipant<never>, 'persist' | 'committed' | 'reset'>[];
+  /** Called when a turn was discarded. Nothing of it was written or sent. */
+  readonly onDiscarded: (error: unknown) => void;
+  /** Called when an action after the commit threw, which is a fault. The other actions ran all the same. */
+  readonly onReleaseFailed: (error: unknown) => void;
+}
+
+/** The turn could not be written, so nothing that was asked for in it happened. */
+export class TurnDiscardedError extends RunnelError {
+  constructor(cause: unknown) {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    super('turn_discarded', `nothing was done, since the turn could not be completed: ${reason}`, {}, { cause });
+  }
+}
+
+interface Work {
+  readonly run: (turn: Turn) => void;
+  /**
+   * Called if the turn is discarded. Work without this function runs once more, since nobody else would ask for it
+   * again.
+   */
+  readonly discarded?: (error: unknown) => void;
+  readonly isRetry?: boolean;
+  readonly mayWait?: boolean;
+  readonly isUrgent?: boolean;
+  /** Urgent work does not pass this event. It may say that a channel must not broadcast its commitment. */
+  readonly isBarrier?: boolean;
+}
+
+/** This limit bounds how long a commit is delayed while peers keep sending. */
+const MAX_EVENTS_PER_TURN = 256;
+/**
+ * A turn takes at most so many requests that may wait, such as new payments. If it took a whole burst, payer and payee
+ * would work on it one after the other, and each would be idle half of the time.
+ */
+const MAX_REQUESTS_PER_TURN = 16;
+
+/**
+ * The dispatcher is the node's only queue of events. In each turn it gives external events to their actors in the order
+ * of arrival (but see `inTurn`), and lets everything that follows happen synchronously. It writes all of it in one
+ * database transaction, and only then lets anything leave. So a crash can never make the node forget what it has
+ * promised to a peer.
+ *
+ * If an actor throws or the write fails, the whole turn is discarded, and its actors come back from disk. A channel
+ * whose actor threw is frozen. The other events of that turn, such as a peer's message or the end of its connection,
+ * are handled once more, each in a turn of its own.
+ */
+export class Dispatcher {
+  readonly #options: DispatcherOptions;
+  #handlers: TurnHandlers | undefined;
+  #queue: Work[] = [];
+  #scheduled = false;
+  #stopped = false;
+
+  constructor(options: DispatcherOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Begins with turns. Events that were queued before wait for this call, so that handlers can be made that need the
+   * dispatcher.
+   */
+  start(handlers: TurnHandlers): void {
+    this.#handlers = handlers;
+    this.#scheduleDrain();
+  }
+
+  submit(event: TurnEvent): void {
+    this.#enqueue({ run: (turn) => turn.dispatch(event), isBarrier: true });
+  }
+
+  /** Queues work that decides within the turn which events to dispatch. */
+  run(work: (turn: Turn) => void): void {
+    this.#enqueue({ run: work });
+  }
+
+  /**
+   * Runs `work` in a turn, and resolves with its result once the turn is on disk. Rejects with `TurnDiscardedError` if
+   * the turn is discarded, or with the `RunnelError` that `work` threw. In the second case the turn continues, so
+   * `work` must throw before it changes anything.
+   *
+   * Requests that `mayWait` keep their order among themselves. In a burst of them, other events go first.
+   *
+   * Work that `isUrgent`, such as a block, goes first if the next turn is full without it. It passes the messages of
+   * peers, as it would if the network were slower, but no event of `submit` and no other urgent work.
+   */
+  inTurn<T>(work: (turn: Turn) => T, { mayWait = false, isUrgent = false } = {}): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const run = (turn: Turn): void => {
+        let result: T;
+        try {
+          result = work(turn);
+        } catch (error) {
+          if (!(error instanceof RunnelError)) throw error;
+          turn.afterCommit(() => reject(error));
+          return;
+        }
+        turn.afterCommit(() => resolve(result));
+      };
+      this.#enqueue({ run, mayWait, isUrgent, discarded: (error) => reject(new TurnDiscardedError(error)) });
+    });
+  }
+
+  /** Ends all turns. Queued events are dropped, as a crash would drop them. */
+  stop(): void {
+    this.#stopped = true;
+    const dropped = this.#queue;
+    this.#queue = [];
+    for (const work of dropped) work.discarded?.(new RunnelError('node_stopping', 'the node is stopping'));
+  }
+
+  #enqueue(work: Work): void {
+    if (this.#stopped) {
+      work.discarded?.(new RunnelError('node_stopping', 'the node is stopping'));
+      return;
+    }
+    if (work.isUrgent === true && this.#queue.length >= MAX_EVENTS_PER_TURN) {
+      const last = this.#queue.findLastIndex(({ isBarrier, isRetry, isUrgent }) =>
+        [isBarrier, isRetry, isUrgent].includes(true),
+      );
+      this.#queue.splice(last + 1, 0, work);
+    } else {
+      this.#queue.push(work);
+    }
+    this.#scheduleDrain();
+  }
+
+  #drain(handlers: TurnHandlers): void {
+    this.#scheduled = false;
+    while (this.#queue.length > 0 && !this.#stopped) {
+      const works = this.#takeTurn();
+      const isBusy = this.#queue.length > 0 && works[0]?.isRetry !== true;
+      if (this.#options.database.reading(() => this.#runTurn(handlers, works)) && !isBusy) continue;
+      // Other tasks of the process run first: the turn's messages have to leave. After a discarded turn the next one
+      // may be discarded too, again and again if the disk is full.
+      this.#scheduleDrain();
+      return;
+    }
+  }
+
+  /** Takes the events of the next turn off the queue. */
+  #takeTurn(): Work[] {
+    if (this.#queue[0]?.isRetry === true) return this.#queue.splice(0, 1);
+    const taken: Work[] = [];
+    const passed: Work[] = [];
+    let requests = 0;
+    for (const work of this.#queue) {
+      if (taken.length === MAX_EVENTS_PER_TURN) break;
+      (work.mayWait === true && ++requests > MAX_REQUESTS_PER_TURN ? passed : taken).push(work);
+    }
+    this.#queue = passed.concat(this.#queue.slice(taken.length + passed.length));
+    return taken;
+  }
+
+  #scheduleDrain(): void {
+    const handlers = this.#handlers;
+    if (handlers === undefined || this.#scheduled || this.#queue.length === 0) return;
+    this.#scheduled = true;
+    this.#options.schedule(() => this.#drain(handlers));
+  }
+
+  /** Returns whether the turn was completed. */
+  #runTurn(handlers: TurnHandlers, works: readonly Work[]): boolean {
+    const { channels, payments, others = [] } = handlers;
+    const inner: TurnEvent[] = [];
+    const releases: (() => void)[] = [];
+    const turn: Turn = {
+      dispatch: (event) => void inner.push(event),
+      afterCommit: (action) => void releases.push(action),
+    };
+    const settle = (): void => {
+      for (let event = inner.shift(); event !== undefined; event = inner.shift()) {
+        if (event.to === 'channel') channels.handle(event, turn);
+        else payments.handle(event.event, turn);
+      }
+    };
+    const participants = [channels, payments, ...others];
+    try {
+      for (const { run } of works) {
+        run(turn);
+        settle();
+      }
+      for (const participant of [payments, channels]) {
+        participant.endTurn?.(turn);
+        settle();
+      }
+      this.#options.database.transaction(() => {
+        for (const participant of participants) participant.persist();
+      });
+    } catch (error) {
+      for (const participant of participants) participant.reset();
+      for (const work of works) work.discarded?.(error);
+      // These events go before all later ones, since their order matters.
+      const lost = works.filter(({ discarded, isRetry }) => discarded === undefined && isRetry !== true);
+      this.#queue.unshift(...lost.map((work) => ({ ...work, isRetry: true })));
+      handlers.onDiscarded(error);
+      return false;
+    }
+    // An action that fails must not stop the others, since all of them belong to a turn that is on disk.
+    const release = (action: () => void): void => {
+      try {
+        action();
+      } catch (error) {
+        handlers.onReleaseFailed(error);
+      }
+    };
+    for (const participant of participants) release(() => participant.committed?.());
+    for (const action of releases) release(action);
+    return true;
+  }
+}

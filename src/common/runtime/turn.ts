@@ -1,0 +1,48 @@
+import type { HtlcNotice } from '../../../machines/channel/effects.ts';
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+
+/** An event for an actor of this node. Every event goes through the dispatcher's queue. */
+export type TurnEvent =
+  | {
+      readonly to: 'channel';
+      readonly channelIndex: number;
+      readonly event: ExternalChannelEvent;
+      readonly bytes?: Uint8Array;
+    }
+  | { readonly to: 'payments'; readonly event: PaymentsEvent };
+
+export type ChannelTurnEvent = Extract<TurnEvent, { readonly to: 'channel' }>;
+
+/** Events from channels and the chain for the actors that pay, get paid and forward. */
+export type PaymentsEvent =
+  | { readonly type: 'htlcNotice'; readonly channelIndex: number; readonly notice: HtlcNotice }
+  | { readonly type: 'blockHeight'; readonly height: number }
+  /** The turn's other events are done, so channels that were full may take queued payments. */
+  | { readonly type: 'continueQueued' };
+
+/**
+ * A turn lasts from taking external events off the queue to the commit. Messages and transactions may leave the node
+ * only through `afterCommit`, so that everything is on disk before it is sent.
+ */
+export interface Turn {
+  /** Queues an event for this same turn, behind those that already wait. */
+  dispatch(event: TurnEvent): void;
+  /**
+   * Runs `action` once the turn is on disk, in the order of the calls. If the turn is discarded, it never runs. It must
+   * not throw.
+   */
+  afterCommit(action: () => void): void;
+}
+
+/** A participant holds live actors and writes their rows. */
+export interface TurnParticipant<E> {
+  handle(event: E, turn: Turn): void;
+  /** Called when the turn's queue is empty, before `persist`. It may dispatch more events. */
+  endTurn?(turn: Turn): void;
+  /** Writes what changed in this turn. Called inside the turn's transaction. */
+  persist(): void;
+  /** Called when the turn is on disk, before anything leaves. It must not throw. */
+  committed?(): void;
+  /** Called when the turn was discarded: drops the state in memory and loads it from disk. */
+  reset(): void;
+}

@@ -1,0 +1,20 @@
+/** Packs text as raw deflate (RFC 1951): natively in Node.js, and by fflate elsewhere. Each reads what the other wrote. */
+import { deflateSync, inflateSync } from 'fflate/browser';
+import { nodeZlib } from '../../../protocols/platform.ts';
+
+export interface DeflateOptions {
+  readonly level?: 1 | 2 | 6;
+  readonly dictionary?: Uint8Array;
+  /** These three change only how much memory and time zlib takes. */
+  readonly windowBits?: number;
+  readonly memLevel?: number;
+  readonly chunkSize?: number;
+}
+
+export const deflateText = (text: string, options: DeflateOptions = {}): Uint8Array =>
+  nodeZlib?.deflateRawSync(text, options) ?? deflateSync(new TextEncoder().encode(text), options);
+
+/** Throws if the bytes are damaged. The window is always the largest, since fflate writes with that one. */
+export const inflateText = (bytes: Uint8Array, { dictionary, chunkSize }: DeflateOptions = {}): string =>
+  nodeZlib?.inflateRawSync(bytes, { dictionary, chunkSize }).toString() ??
+  new TextDecoder().decode(inflateSync(bytes, { dictionary }));

@@ -1,0 +1,112 @@
+import { RunnelError } from '../../../protocols/errors.ts';
+
+/**
+ * Names what can be wrong with the node's storage.
+ *
+ * - `storage_damaged`: the file is not a sound SQLite database, or the part that was needed is gone
+ * - `storage_foreign`: the file is a sound SQLite database of some other program
+ * - `storage_newer`: a newer version of Runnel wrote the file, with migrations that this one does not know
+ * - `storage_full`: the disk (or a quota) has no room left
+ * - `storage_readonly`: the file, its folder or the connection cannot be written
+ * - `storage_locked`: another process holds the file; `details.pid` names the process if it is known
+ * - `storage_io`: the operating system failed to read or write, or the path cannot be opened
+ * - `storage_constraint`: a row broke a constraint of the schema
+ * - `storage_misuse`: the caller made a mistake (wrong SQL or parameters, nested transaction, closed database)
+ */
+export type StorageErrorCode =
+  | 'storage_damaged'
+  | 'storage_foreign'
+  | 'storage_newer'
+  | 'storage_full'
+  | 'storage_readonly'
+  | 'storage_locked'
+  | 'storage_io'
+  | 'storage_constraint'
+  | 'storage_misuse';
+
+/** Thrown for everything that storage refuses or fails at; see {@link StorageErrorCode}. */
+export class StorageError extends RunnelError {
+  declare readonly code: StorageErrorCode;
+
+  constructor(
+    code: StorageErrorCode,
+    message: string,
+    details: Readonly<Record<string, unknown>> = {},
+    options?: ErrorOptions,
+  ) {
+    super(code, message, details, options);
+  }
+
+  /** Tells whether SQLite may have rolled back the whole transaction, so that nothing more may be written in it. */
+  get endsTransaction(): boolean {
+    return this.code !== 'storage_constraint' && this.code !== 'storage_misuse';
+  }
+}
+
+/** Maps SQLite's primary result codes (https://sqlite.org/rescode.html) to our codes. */
+const CODES: Readonly<Record<number, StorageErrorCode>> = {
+  3: 'storage_readonly', // SQLITE_PERM
+  5: 'storage_locked', // SQLITE_BUSY
+  6: 'storage_locked', // SQLITE_LOCKED
+  7: 'storage_io', // SQLITE_NOMEM
+  8: 'storage_readonly', // SQLITE_READONLY
+  10: 'storage_io', // SQLITE_IOERR
+  11: 'storage_damaged', // SQLITE_CORRUPT
+  13: 'storage_full', // SQLITE_FULL
+  14: 'storage_io', // SQLITE_CANTOPEN
+  19: 'storage_constraint', // SQLITE_CONSTRAINT
+  23: 'storage_readonly', // SQLITE_AUTH
+  26: 'storage_damaged', // SQLITE_NOTADB
+};
+
+/** Maps the operating system's error names to our codes. All others mean `storage_io`. */
+const ERRNO_CODES: Readonly<Record<string, StorageErrorCode>> = {
+  EACCES: 'storage_readonly',
+  EPERM: 'storage_readonly',
+  EROFS: 'storage_readonly',
+  ENOSPC: 'storage_full',
+  EDQUOT: 'storage_full',
+};
+
+/** Advice for some codes, so that an operator reads what to do and not only what happened. */
+const ADVICE: Partial<Record<StorageErrorCode, string>> = {
+  storage_damaged: 'restore it from a backup; the damaged file was not changed',
+  storage_full: 'free some disk space',
+  storage_readonly: 'make the data folder and its files writable for this user',
+  storage_io: 'check the path and the disk',
+};
+
+/**
+ * Returns a `StorageError` for an error that libsql or node:fs threw while `doing` something with the file at `path`.
+ */
+export function toStorageError(error: unknown, path: string, doing: string): StorageError {
+  if (error instanceof StorageError) return error;
+  const message = error instanceof Error ? error.message : String(error);
+  const sqliteCode = resultCode(error, message);
+  const code =
+    errnoCode(error) ?? (sqliteCode === undefined ? undefined : CODES[sqliteCode & 0xff]) ?? 'storage_misuse';
+  const advice = ADVICE[code];
+  return new StorageError(
+    code,
+    `${doing} ${path}: ${message}${advice === undefined ? '' : ` (${advice})`}`,
+    { path, ...(sqliteCode === undefined ? {} : { sqliteCode }) },
+    { cause: error },
+  );
+}
+
+/** Returns the number of an operating system's error. Errors of node:fs carry an `errno` number, libsql's do not. */
+function errnoCode(error: unknown): StorageErrorCode | undefined {
+  if (!(error instanceof Error) || !('errno' in error) || !('code' in error)) return undefined;
+  return ERRNO_CODES[String(error.code)] ?? 'storage_io';
+}
+
+/**
+ * Returns SQLite's result code of an error. libsql gives it in `rawCode`, except if a connection cannot be opened: then
+ * only the text has it.
+ */
+function resultCode(error: unknown, message: string): number | undefined {
+  if (typeof error === 'object' && error !== null && 'rawCode' in error && typeof error.rawCode === 'number')
+    return error.rawCode;
+  const opening = /ConnectionFailed\(.*: (\d+)"\)/s.exec(message)?.[1];
+  return opening === undefined ? undefined : Number(opening);
+}

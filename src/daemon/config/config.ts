@@ -1,0 +1,262 @@
+/**
+ * Reads the daemon's configuration. Flags come before environment variables, these before `runneld.toml`, and defaults
+ * last.
+ */
+import { dirname, join } from 'node:path';
+import { TomlError } from 'smol-toml';
+import type { z } from 'zod';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { userPath } from '../../adapters/files/paths.ts';
+import { readTextFile } from '../../adapters/files/read-file.ts';
+import { thousandsProblem } from '../../common/input/amounts.ts';
+import { abridged, firstProblems } from '../../common/input/error-size.ts';
+import { InputError } from '../../common/input/errors.ts';
+import { configKeys, type ConfigKey } from './keys.ts';
+import { readPassphrase, type Passphrase } from './passphrase.ts';
+import { configSchema } from './schema.ts';
+import { parseToml, tomlFault } from './toml.ts';
+
+/** The complete and valid configuration. Amounts are bigint, and paths absolute. */
+export type Config = z.output<typeof configSchema> &
+  Passphrase & {
+    readonly dataDir: string;
+    readonly chain: { readonly rpcUrl: string };
+  };
+
+export interface LoadedConfig {
+  readonly config: Config;
+  /** Oddities that are not errors. They belong in the log. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Thrown when the configuration is wrong. The message has a line for each wrong key: what was expected, what came, and
+ * from where.
+ */
+export class ConfigError extends RunnelError {
+  constructor(problems: readonly string[], options?: ErrorOptions) {
+    const first = firstProblems(problems);
+    super('config_invalid', first.join('\n'), { problems: first }, options);
+  }
+}
+
+export const CONFIG_FILE = 'runneld.toml';
+const MAX_FILE_BYTES = 1024 * 1024;
+const MAX_SHOWN_CHARACTERS = 300;
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+const usualRpcPort = { regtest: 18_443, signet: 38_332, testnet4: 48_332, test: 18_332, main: 8_332 };
+
+const SWITCH_WORDS: ReadonlyMap<string, boolean> = new Map([
+  ...['true', 'yes', 'on', '1'].map((word) => [word, true] as const),
+  ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
+]);
+
+interface Entry {
+  readonly value: unknown;
+  readonly source: string;
+}
+
+/**
+ * Loads and checks the configuration of the data folder `dataDir`. `flags` are by key name (`chain.rpc_url`), as text.
+ * Throws `ConfigError` with all problems at once. A missing `runneld.toml` counts as an empty one.
+ */
+export function loadConfig(sources: {
+  readonly dataDir: string;
+  readonly flags?: Readonly<Record<string, string>>;
+  readonly environment?: Environment;
+}): LoadedConfig {
+  const { dataDir, flags = {}, environment = {} } = sources;
+  const problems: string[] = [];
+  const fromFile = readConfigFile(join(dataDir, CONFIG_FILE), problems);
+  const entries = new Map<string, Entry>();
+  for (const key of configKeys) {
+    const entry = fromFlag(key, flags) ?? fromEnvironment(key, environment) ?? fromFile.get(key.name);
+    if (entry === undefined) continue;
+    entries.set(key.name, entry);
+    // Node.js has put U+FFFD in the place of bytes that are not UTF-8.
+    if ([entry.value].flat().some((item) => typeof item === 'string' && item.includes('\ufffd'))) {
+      problems.push(
+        `${key.name} (from ${entry.source}): expected UTF-8, got letters in another encoding, which are lost`,
+      );
+    }
+  }
+
+  const result = configSchema.safeParse(assemble(entries));
+  // A value of the wrong type also breaks the limits that follow. Only the first problem of each value is told.
+  const told = new Set<string>();
+  for (const issue of result.error?.issues ?? []) {
+    const place = issue.path.join('.');
+    if (!told.has(place)) problems.push(describeIssue(issue, entries));
+    told.add(place);
+  }
+  if (result.data === undefined || problems.length > 0) throw new ConfigError(problems);
+  const config = result.data;
+  problems.push(...contradictions(config));
+  const warnings = unknownVariables(environment);
+  const passphrase = readPassphrase(config.passphraseFile, environment.RUNNEL_PASSPHRASE, { problems, warnings });
+  if (problems.length > 0) throw new ConfigError(problems);
+  const rpcUrl = config.chain.rpcUrl ?? `http://127.0.0.1:${usualRpcPort[config.network]}`;
+  return {
+    config: { ...config, ...passphrase, chain: { ...config.chain, rpcUrl }, dataDir },
+    warnings,
+  };
+}
+
+function readConfigFile(path: string, problems: string[]): Map<string, Entry> {
+  const entries = new Map<string, Entry>();
+  let table: Record<string, unknown>;
+  let text = '';
+  try {
+    text = readTextFile(path, MAX_FILE_BYTES);
+    table = parseToml(text);
+  } catch (error) {
+    if (error instanceof TomlError) problems.push(`${path} is not valid TOML: ${tomlFault(error, text)}`);
+    else if (!(error instanceof InputError)) throw error;
+    else if (error.details.reason !== 'ENOENT') problems.push(error.message);
+    return entries;
+  }
+  const known = new Map(configKeys.map((key) => [key.name, key]));
+  const tables = new Set(configKeys.filter((key) => key.path.length > 1).map((key) => key.name.split('.')[0]));
+  const put = (name: string, value: unknown): void => {
+    const key = known.get(name);
+    if (key !== undefined) entries.set(name, { value: fromTable(key, value, dirname(path)), source: path });
+    else problems.push(`${name} (in ${path}): there is no such key; expected one of ${siblingsOf(name)}`);
+  };
+  for (const [name, value] of Object.entries(table)) {
+    if (!tables.has(name)) put(name, value);
+    else if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+      problems.push(`${name} (in ${path}): expected a table, [${name}], got ${show(value)}`);
+    } else for (const [inner, innerValue] of Object.entries(value)) put(`${name}.${inner}`, innerValue);
+  }
+  return entries;
+}
+
+/** Completes a path in the file. It counts from the file's folder, or from the working directory if it is only there. */
+function fromTable(key: ConfigKey, value: unknown, folder: string): unknown {
+  if (key.type !== 'file' || typeof value !== 'string' || value === '') return value;
+  return userPath(value, [folder, '.']);
+}
+
+/** Returns the keys of the table that contains a misspelt key. */
+function siblingsOf(name: string): string {
+  const table = name.slice(0, name.lastIndexOf('.') + 1);
+  const siblings = configKeys
+    .map((key) => key.name)
+    .filter((other) => other.slice(0, other.lastIndexOf('.') + 1) === table);
+  return siblings.join(', ');
+}
+
+function fromFlag(key: ConfigKey, flags: Readonly<Record<string, string>>): Entry | undefined {
+  const text = flags[key.name];
+  if (text === undefined || key.flag === undefined) return undefined;
+  return { value: fromText(key, text), source: key.flag };
+}
+
+function fromEnvironment(key: ConfigKey, environment: Environment): Entry | undefined {
+  const text = environment[key.environment];
+  // Shells and service files unset a variable by making it empty.
+  if (text === undefined || text === '') return undefined;
+  return { value: fromText(key, text), source: key.environment };
+}
+
+/**
+ * Converts the text of a flag or variable to the value that the file would hold: a number, or a list from
+ * comma-separated text.
+ */
+function fromText(key: ConfigKey, text: string): unknown {
+  if (key.type === 'file' && text !== '') return userPath(text);
+  if (key.type === 'list') return text === '' ? [] : text.split(',').map((part) => part.trim());
+  if (key.type === 'switch') return SWITCH_WORDS.get(text.trim().toLowerCase()) ?? text;
+  if (key.type === 'number' && /^-?[0-9]{1,15}$/.test(text)) return Number(text);
+  return text;
+}
+
+function assemble(entries: ReadonlyMap<string, Entry>): Record<string, unknown> {
+  const config: Record<string, unknown> = {};
+  for (const {
+    path: [first = '', second],
+    name,
+  } of configKeys) {
+    const value = entries.get(name)?.value;
+    if (second === undefined) config[first] = value;
+    else config[first] = { ...(config[first] as object | undefined), [second]: value };
+  }
+  return config;
+}
+
+function describeIssue(issue: z.core.$ZodIssue, entries: ReadonlyMap<string, Entry>): string {
+  const key = configKeys.find((candidate) => candidate.path.every((part, index) => issue.path[index] === part));
+  const entry = key === undefined ? undefined : entries.get(key.name);
+  if (key === undefined || entry === undefined) return `${issue.path.join('.')}: ${issue.message}`;
+  const index = issue.path[key.path.length];
+  const value = Array.isArray(entry.value) && typeof index === 'number' ? entry.value[index] : entry.value;
+  const got = key.flag === undefined ? 'something else' : abridged(show(value), MAX_SHOWN_CHARACTERS);
+  const ambiguity =
+    (key.type === 'number' || /_m?sat$/.test(key.name)) && typeof value === 'string'
+      ? thousandsProblem(value)
+      : undefined;
+  return `${key.name} (from ${entry.source}): ${ambiguity ?? issue.message}, got ${got}`;
+}
+
+function contradictions(config: z.output<typeof configSchema>): string[] {
+  const problems: string[] = [];
+  const { chain, channel, lightning, policy, remote } = config;
+  if (chain.rpcCookieFile !== undefined && (chain.rpcUser !== undefined || chain.rpcPassword !== undefined)) {
+    problems.push('chain.rpc_cookie_file: expected either a cookie file or rpc_user and rpc_password, got both');
+  }
+  if ((chain.rpcUser === undefined) !== (chain.rpcPassword === undefined)) {
+    problems.push('chain.rpc_user and chain.rpc_password: expected both or neither, got one');
+  }
+  if ((remote.certificateFile === undefined) !== (remote.keyFile === undefined)) {
+    problems.push('remote.certificate_file and remote.key_file: expected both or neither, got one');
+  }
+  if (lightning.unlisted && lightning.announce.length > 0) {
+    problems.push('lightning.announce and lightning.unlisted: expected at most one of them, got both');
+  }
+  const { followMinPpm, followMaxPpm } = policy;
+  if ((followMinPpm === undefined) !== (followMaxPpm === undefined)) {
+    problems.push('policy.follow_min_ppm and policy.follow_max_ppm: expected both or neither, got one');
+  }
+  if (followMinPpm !== undefined && followMaxPpm !== undefined && followMinPpm > followMaxPpm) {
+    problems.push(`policy.follow_min_ppm: expected at most ${followMaxPpm} (follow_max_ppm), got ${followMinPpm}`);
+  }
+  if (channel.minFundingSat > channel.maxFundingSat) {
+    problems.push(
+      `channel.min_funding_sat: expected at most ${channel.maxFundingSat} (max_funding_sat), got ${channel.minFundingSat}`,
+    );
+  }
+  return problems;
+}
+
+/**
+ * Returns the unknown variables. They only give a warning, since Runnel's other programs have variables of their own.
+ */
+function unknownVariables(environment: Environment): string[] {
+  const known = new Set([
+    ...configKeys.map((key) => key.environment),
+    'RUNNEL_DIR',
+    'RUNNEL_PASSPHRASE',
+    'RUNNEL_BITCOIND',
+    'RUNNEL_HOST',
+    'RUNNEL_TOKEN',
+    'RUNNEL_TOKEN_FILE',
+    'RUNNEL_FINGERPRINT',
+    'RUNNEL_CERTIFICATE',
+  ]);
+  return Object.keys(environment)
+    .filter((name) => name.startsWith('RUNNEL_') && !known.has(name))
+    .map(
+      (name) => `the environment variable ${name} is unknown and has no effect (runneld --help lists all variables)`,
+    );
+}
+
+/** Shows a wrong value, but neither a table nor the login in a URL: a slip may have put a password there. */
+function show(value: unknown): string {
+  if (value === undefined) return 'nothing';
+  if (Array.isArray(value)) return `[${value.map(show).join(', ')}]`;
+  if (typeof value === 'object' && !(value instanceof Date)) return 'a table';
+  if (typeof value === 'string') return JSON.stringify(value.replace(/\/\/[^/]*@/, '//…@'));
+  return String(value);
+}

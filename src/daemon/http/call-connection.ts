@@ -1,0 +1,110 @@
+import type { WebSocket } from 'ws';
+import type { Answerer } from '../../api/answerer.ts';
+import { answerTo } from '../../api/error-answer.ts';
+import { ApiError } from '../../api/errors.ts';
+import { MAX_CALLS_UNDERWAY } from '../../api/request-limits.ts';
+import type { Token } from '../../api/tokens/token.ts';
+import { Hangup } from '../../common/hangup.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { FrameWriter, type Item } from '../../sdk/client/frames.ts';
+import { CallIntake } from './call-intake.ts';
+import type { LimitedTokens } from './guard.ts';
+import { CLOSE_GRACE_MS } from './http-server.ts';
+import { readCall } from './read-call.ts';
+import { PING_INTERVAL_MS } from './socket-clients.ts';
+
+const STOPPING = 'the node is stopping';
+
+export interface CallParts {
+  readonly answerer: Pick<Answerer, 'answer'>;
+  readonly limited: LimitedTokens;
+  readonly logger: Logger;
+  readonly clock: Clock;
+}
+
+/** Answers the calls on one WebSocket. */
+export class CallConnection {
+  readonly caller: Token | undefined;
+  readonly #socket: WebSocket;
+  readonly #parts: CallParts;
+  readonly #writer: FrameWriter;
+  readonly #hangup = new Hangup();
+  #cancelTimer: () => void;
+  #underway = 0;
+  #isAlive = true;
+  #isStopping = false;
+
+  constructor(socket: WebSocket, caller: Token | undefined, parts: CallParts) {
+    this.caller = caller;
+    this.#socket = socket;
+    this.#parts = parts;
+    const intake = new CallIntake(socket, (call, frameBytes) => void this.#answer(call, frameBytes));
+    // A pong may wait behind calls that are not read yet. So answers that leave count as a sign of life too.
+    const onSignOfLife = (): void => {
+      this.#isAlive = true;
+      intake.proceed();
+    };
+    this.#writer = new FrameWriter((frame) => socket.send(frame, onSignOfLife));
+    this.#cancelTimer = parts.clock.setTimer(PING_INTERVAL_MS, () => this.#ping());
+    socket.on('pong', onSignOfLife);
+    socket.on('error', (error) => parts.logger.debug({ err: error }, 'stream of calls: client failed'));
+    socket.on('close', () => {
+      this.#cancelTimer();
+      this.#hangup.announce();
+    });
+  }
+
+  /** Refuses new calls, and gives those under way as long to end as HTTP requests have. */
+  stop(): void {
+    this.#isStopping = true;
+    this.#cancelTimer();
+    this.#cancelTimer = this.#parts.clock.setTimer(CLOSE_GRACE_MS, () => this.#socket.terminate());
+    this.#closeIfIdle(1001, STOPPING);
+  }
+
+  async #answer(call: Item, frameBytes: number): Promise<void> {
+    const { answerer, logger } = this.#parts;
+    const { id, method } = call;
+    this.#underway++;
+    try {
+      this.#admit();
+      const { name, json } = readCall(call, frameBytes);
+      const output = await answerer.answer({ name, json, caller: this.caller, hangup: this.#hangup });
+      this.#writer.write(JSON.stringify({ id, output }));
+    } catch (error) {
+      const { status, body } = answerTo(error, (err) => logger.error({ err, method }, 'internal error'));
+      this.#writer.write(JSON.stringify({ id, status, error: body }));
+    }
+    this.#underway--;
+    if (this.#isStopping) this.#closeIfIdle(1001, STOPPING);
+  }
+
+  #admit(): void {
+    // The token may have been revoked, or have expired, since the stream was opened.
+    if (this.caller !== undefined) this.#parts.limited.valid(this.caller.id);
+    if (this.#isStopping) throw new ApiError('unavailable', 'node_stopping', STOPPING);
+    if (this.#underway <= MAX_CALLS_UNDERWAY) return;
+    const message = `this stream has ${MAX_CALLS_UNDERWAY} calls under way, which is the maximum`;
+    throw new ApiError('unavailable', 'too_many_calls', message, { hint: 'wait for an answer, and call again' });
+  }
+
+  #ping(): void {
+    const { clock, limited } = this.#parts;
+    if (!this.#isAlive) {
+      this.#socket.terminate();
+      return;
+    }
+    this.#isAlive = false;
+    this.#socket.ping();
+    this.#cancelTimer = clock.setTimer(PING_INTERVAL_MS, () => this.#ping());
+    if (this.caller !== undefined && !limited.isValid(this.caller))
+      this.#closeIfIdle(1008, 'the token is no longer valid');
+  }
+
+  #closeIfIdle(code: number, reason: string): void {
+    if (this.#underway > 0) return;
+    this.#writer.flush();
+    this.#socket.close(code, reason);
+  }
+}

@@ -1,0 +1,113 @@
+import { Answerer } from '../../api/answerer.ts';
+import { methodNames, type Api, type Output } from '../../api/contract.ts';
+import type { NodeEvents } from '../../api/events.ts';
+import { describeApi } from '../../api/openapi.ts';
+import { CALLS_PATH } from '../../api/request-limits.ts';
+import { rights } from '../../api/rights.ts';
+import type { Logger } from '../../common/logging.ts';
+import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import type { RunningNode } from '../facade.ts';
+import { CallStream } from './call-stream.ts';
+/**
+ * Serves the daemon's HTTP API on 127.0.0.1: the contract's methods as routes, the streams, and the dashboard.
+ */
+import { addDashboard } from './dashboard-files.ts';
+import { EventStream } from './event-stream.ts';
+import { noLimitedTokens, type LimitedTokens } from './guard.ts';
+import { createHttpServer, type HttpServer } from './http-server.ts';
+import { addRoute } from './method-route.ts';
+import type { RemoteAccess } from './tls-listeners.ts';
+
+export const EVENTS_PATH = '/v1/events';
+
+export interface ApiServer {
+  /** The port on 127.0.0.1. */
+  readonly port: number;
+  readonly url: string;
+  /** Says how other machines reach the API now, if they can. */
+  readonly remote: Output<'getinfo'>['remote'];
+  /**
+   * Accepts no more requests, gives those under way some seconds to end, and closes the streams. Calls that wait
+   * for a payment are answered with its present state.
+   */
+  close(): Promise<void>;
+}
+
+export interface ApiServerOptions {
+  readonly api: Api;
+  readonly events: NodeEvents;
+  readonly metrics: RunningNode['metrics'];
+  /** The token that may do all. */
+  readonly token: string;
+  /** The tokens with limits. By default there are none. */
+  readonly limited?: LimitedTokens;
+  /** The port to listen on. With 0, any free port is used. */
+  readonly port: number;
+  /** Lets other machines reach the API. By default they cannot. */
+  readonly remote?: RemoteAccess;
+  /** The origins of foreign pages that may call the API with a token with limits. By default there are none. */
+  readonly origins?: readonly string[];
+  /** True if the daemon has no node, so that its dashboard shows only the tower. */
+  readonly isTowerOnly?: boolean;
+  readonly version: string;
+  readonly logger: Logger;
+  readonly clock?: Clock;
+}
+
+/** Makes the server with all routes and streams. It does not listen yet. */
+export async function createApiServer(
+  options: Omit<ApiServerOptions, 'api' | 'port'>,
+  answerer: Pick<Answerer, 'answer'>,
+): Promise<HttpServer> {
+  const { events, token, limited = noLimitedTokens, remote, origins = [], logger, clock = systemClock } = options;
+  const routeHint = 'GET /openapi.json describes all methods';
+  const server = createHttpServer({
+    token,
+    limited,
+    ...(remote && { remote }),
+    origins,
+    routeHint,
+    portFlag: '--api-port',
+    logger,
+    clock,
+  });
+  const { app } = server;
+  for (const name of methodNames) addRoute(app, name, answerer);
+  // Few nodes are ever asked for the description, and making it takes time and memory.
+  let description: unknown;
+  app.get('/openapi.json', { config: { public: true } }, async () => (description ??= describeApi(options.version)));
+  app.get('/metrics', { config: { needs: ['read'] } }, async (_, reply) => {
+    const { contentType, text } = await options.metrics();
+    return reply.header('Content-Type', contentType).send(text);
+  });
+  await addDashboard(app, { kind: options.isTowerOnly === true ? 'tower' : 'node', version: options.version });
+  server.addStream(EVENTS_PATH, new EventStream(events, limited, logger), rights);
+  server.addStream(CALLS_PATH, new CallStream({ answerer, limited, logger, clock }), rights);
+  return server;
+}
+
+/** Starts to answer. Throws `ApiError` (`port_in_use`, or `listen_failed`) if it cannot listen. */
+export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
+  const answerer = new Answerer(options.api, options.events, options.clock ?? systemClock);
+  const server = await createApiServer(options, answerer);
+  const close = async (): Promise<void> => {
+    answerer.close();
+    await server.close();
+  };
+  try {
+    const port = await server.listen(options.port);
+    const addresses = await server.listenRemotely();
+    return {
+      port,
+      url: `http://127.0.0.1:${port}`,
+      get remote() {
+        const { fingerprint } = server;
+        return fingerprint === undefined ? undefined : { addresses: [...addresses], fingerprint };
+      },
+      close,
+    };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}

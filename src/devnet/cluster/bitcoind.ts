@@ -1,0 +1,74 @@
+/** Finds the machine's bitcoind, for a cluster's chain and for tests. */
+import { accessSync, constants } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { RunnelError } from '../../../protocols/errors.ts';
+
+/** Thrown when no bitcoind was found. The message says how to get one. */
+export class NoBitcoindError extends RunnelError {
+  constructor() {
+    super(
+      'no_bitcoind',
+      'there is no bitcoind here: have one of version 28 or later on the PATH, or name it in RUNNEL_BITCOIND; ' +
+        'in a checkout on Debian, ./scripts/install-bitcoind installs one',
+    );
+  }
+}
+
+/**
+ * Returns the bitcoind that RUNNEL_BITCOIND names, the one that `scripts/install-bitcoind` has installed, or one on the
+ * PATH.
+ */
+export function findBitcoind(environment: NodeJS.ProcessEnv = process.env): string | undefined {
+  const named = environment.RUNNEL_BITCOIND;
+  if (named) return isExecutable(named) ? resolve(named) : undefined;
+  // The first folder is for the sources, the second for the compiled programs in dist/.
+  const installed = ['../../../', '../../../../'].map((up) =>
+    fileURLToPath(new URL(`${up}.bitcoind/bin/bitcoind`, import.meta.url)),
+  );
+  const onPath = (environment.PATH ?? '').split(delimiter).map((folder) => join(folder || '.', 'bitcoind'));
+  return [...installed, ...onPath].find(isExecutable);
+}
+
+export interface RegtestOptions {
+  readonly folder: string;
+  readonly rpcPort: number;
+  /** The port on which bitcoind publishes notices of blocks. Without it, there are none. */
+  readonly zmqPort?: number | undefined;
+}
+
+/**
+ * Returns the arguments for a bitcoind on a regtest chain of its own: no peers, no wallet, the rules of the real
+ * networks.
+ */
+export function regtestArguments({ folder, rpcPort, zmqPort }: RegtestOptions): string[] {
+  return [
+    `-datadir=${folder}`,
+    '-chain=regtest',
+    '-server',
+    `-rpcport=${rpcPort}`,
+    '-listen=0',
+    '-connect=0',
+    '-disablewallet',
+    // By default, regtest accepts transactions that no other network relays.
+    '-acceptnonstdtxn=0',
+    '-par=1',
+    '-printtoconsole=1',
+    '-debuglogfile=0',
+    ...(zmqPort === undefined ? [] : [`-zmqpubhashblock=tcp://127.0.0.1:${zmqPort}`]),
+  ];
+}
+
+/** Returns the path where a regtest bitcoind writes its cookie. */
+export function regtestCookieFile(folder: string): string {
+  return join(folder, 'regtest', '.cookie');
+}
+
+export function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}

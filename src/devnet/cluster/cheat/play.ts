@@ -1,0 +1,113 @@
+/** Plays a cheat: a node broadcasts a revoked commitment while its peer is dead, and the tower punishes it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Transaction } from 'bitcoinjs-lib';
+import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import type { Output } from '../../../sdk/client/client.ts';
+import type { Site } from '../../topology/site.ts';
+import { mineUntilSwept } from '../chain/until-swept.ts';
+import { waitForChain } from '../funding.ts';
+import { patienceMs, waitUntil } from '../wait.ts';
+import type { KeptCommitment } from './folders.ts';
+import type { CheatPlan } from './plan.ts';
+import { payToRevoke } from './revoke.ts';
+import type { CheatStep } from './steps.ts';
+
+export interface Staging {
+  /** The cheat waits this long between its steps, so that people can follow it. */
+  readonly pauseMs: number;
+  /** Ends the cheat, so that it starts no process while the cluster stops. */
+  readonly signal: AbortSignal;
+  /** Called when a step is done. */
+  readonly onStep: (step: CheatStep) => void;
+}
+
+export interface CheatOutcome {
+  readonly commitment: Transaction;
+  /** The breach as the tower reports it. */
+  readonly breach: Breach;
+  /** The transactions that brought the channel's money to the victim's wallet. */
+  readonly sweeps: Output<'transactions'>['transactions'];
+}
+
+type Breach = Output<'towerguests'>['breaches'][number];
+
+/** Resolves when the victim runs again and has the money. The cheater stays down. Throws `RunnelError`. */
+export async function playCheat(plan: CheatPlan, { pauseMs, signal, onStep }: Staging): Promise<CheatOutcome> {
+  const { chain, tower, cheater, victim, channelId, amountMsat } = plan;
+  const done = async (name: CheatStep['name'], text: string): Promise<void> => {
+    onStep({ name, text });
+    await sleep(pauseMs, undefined, { signal });
+  };
+  // This brings most of a node's code with it, which a cluster without a cheat does not need.
+  const { keepCommitment, towerCanPunish } = await import('./folders.ts');
+
+  const kept = keepCommitment(cheater.options.dataDir, channelId);
+  await done('keep', `${cheater.name} keeps commitment ${kept.number} of the channel with ${victim.name}, signed`);
+
+  await payToRevoke(plan, until);
+  await until(`${tower.name} has the revocation`, async () =>
+    towerCanPunish(tower.options.dataDir, victim.id, kept) ? undefined : 'not yet',
+  );
+  const paid = `${cheater.name} pays ${victim.name} ${toSatFloor(amountMsat)} sat, which revokes that commitment`;
+  await done('revoke', `${paid}; ${tower.name} has its secret`);
+
+  await Promise.all([victim.kill(), cheater.stop()]);
+  await done('kill', `${victim.name} is killed, and ${cheater.name} stops its node`);
+
+  await chain.rpc.call('sendrawtransaction', [kept.transaction.toHex()]);
+  await chain.mine(1);
+  const { blockHeight, amountSat } = await breachWhen(plan, kept, ({ penaltyTxids }) => penaltyTxids.length > 0);
+  const stolen = `it would pay ${cheater.name} ${amountSat} sat`;
+  await done('cheat', `block ${blockHeight} holds the revoked commitment: ${stolen}`);
+
+  const breach = await breachWhen(plan, kept, async ({ state, penaltyTxids }) => {
+    if (state === 'punishing') await mineIfWaiting(plan, penaltyTxids);
+    return state === 'punished';
+  });
+  await done('punish', `a block holds ${tower.name}'s penalty, which pays that to ${victim.name}, less its fee`);
+
+  await victim.restart();
+  const sweeps = await collect(plan);
+  const gained = (ofTower: boolean): Sat =>
+    sumOf(sweeps.filter(({ byTower = false }) => byTower === ofTower).map(({ inSat }) => inSat));
+  const money = `${gained(true)} sat from the penalty in its wallet, and takes ${gained(false)} sat more`;
+  onStep({ name: 'return', text: `${victim.name} is back, finds ${money}; ${cheater.name} stays down` });
+  return { commitment: kept.transaction, breach, sweeps };
+}
+
+const until: Site['until'] = (what, missing) => waitUntil(what, patienceMs([]), missing);
+
+/** Waits until the tower reports the commitment as a breach of which `holds` is true. */
+async function breachWhen(
+  { tower }: CheatPlan,
+  { transaction }: KeptCommitment,
+  holds: (breach: Breach) => boolean | Promise<boolean>,
+): Promise<Breach> {
+  const found: Breach[] = [];
+  await waitUntil(`${tower.name} punishes`, patienceMs([]), async () => {
+    const breach = (await tower.client.towerguests()).breaches.find(({ txid }) => txid === transaction.getId());
+    if (breach === undefined) return 'it reports no breach';
+    if (!(await holds(breach))) return `the breach is ${breach.state}`;
+    found.push(breach);
+    return undefined;
+  });
+  return found[0] as Breach;
+}
+
+/** Mines a block if all of these transactions wait for one. */
+async function mineIfWaiting({ chain }: CheatPlan, txids: readonly string[]): Promise<void> {
+  const mempool = await chain.mempool();
+  if (txids.every((txid) => mempool.includes(txid))) await chain.mine(1);
+}
+
+/** Mines until the victim has taken what the tower left to it: its own balance, and HTLCs. */
+async function collect({ chain, victim, channelId }: CheatPlan): Promise<CheatOutcome['sweeps']> {
+  const mine = async (blocks: number): Promise<void> => {
+    await chain.mine(blocks);
+    await waitForChain({ chain, nodes: [victim] });
+  };
+  await waitForChain({ chain, nodes: [victim] });
+  await mineUntilSwept({ rpc: chain.rpc, mine, until }, [{ name: victim.name, client: victim.client, channelId }]);
+  const { transactions } = await victim.client.transactions({ channel: channelId });
+  return transactions.filter(({ kind }) => kind === 'sweep');
+}

@@ -1,0 +1,118 @@
+import { toMsat } from '../../../../../protocols/units.ts';
+import { perVbyte } from '../../../../common/feerates.ts';
+import { memberOf } from '../../../topology/site.ts';
+/** Tells of a fee spike: what it does to a commitment, to a payment, and to a channel that has to close. */
+import type { ChannelPart } from '../../dashboard-route.ts';
+import { balancesOf, closeBooks, openBooks } from '../books.ts';
+import { check, clientOf, refusal, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
+import { channelAt, channelToSend, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
+import { lookAt, lookAtChannel, msat, sat } from '../words.ts';
+
+const FACTOR = 10;
+const AMOUNT_MSAT = toMsat(1_000n);
+/** The node pays at most half of its balance for a close, which must be enough during the spike. */
+const LEAST_SAT = 100_000n;
+
+export const fees: Lesson = {
+  name: 'fees',
+  title: 'Fees rise tenfold',
+  summary: 'Payments cost what they did. A commitment pays too little for a block, and its anchor makes up for it.',
+  numSteps: 6,
+  async cast(room) {
+    if ((await room.chain()).kind !== 'embedded') {
+      const message = 'this lesson sets the fee estimate, which a bitcoind derives from real transactions only';
+      throw refusal(message, 'start a cluster without --chain bitcoind');
+    }
+    return play(room, await channelToSend(room, LEAST_SAT, ({ opener }) => opener === 'local'));
+  },
+};
+
+async function* play(room: Classroom, end: End): Script {
+  const { name, peer, channelId } = end;
+  const opener = end.opener === 'local' ? name : peer;
+  const look = (text: string, part?: ChannelPart) => lookAtChannel(room, name, channelId, text, part);
+  const books = await openBooks(room);
+
+  const usual = (await channelAt(room, name, channelId)).commitments?.local;
+  check(usual !== undefined, `${name} has a commitment`);
+  yield {
+    title: 'A commitment has its fee built in',
+    text:
+      `The commitment of ${name} and ${peer} is signed now, for a block that may be months away. At today's ` +
+      `${perVbyte(usual.feeratePerKw)} it pays miners ${sat(usual.feeSat)}, out of the balance of ${opener}, who ` +
+      'opened the channel. Each side that has money in it also gets a small output, its anchor.',
+    look: await look("The commitment's fee and anchors", 'commitments'),
+  };
+
+  const spike = FACTOR * usual.feeratePerKw;
+  try {
+    await room.fees({ miners: spike, estimate: spike });
+    await room.mine(1);
+    const raised = await foundInChannel(room, end, 'the commitment has a new feerate', ({ commitments }) => {
+      return commitments !== undefined && commitments.local.feeratePerKw > usual.feeratePerKw && commitments.local;
+    });
+    yield {
+      title: 'Fees rise tenfold',
+      text:
+        `A place in a block now costs ${perVbyte(spike)}. ${opener} sends update_fee, and both sign commitments that pay ` +
+        `${sat(raised.feeSat)}. That is only ${perVbyte(raised.feeratePerKw)}, on purpose: it is enough for the ` +
+        'mempool, and more would lock up money that is seldom needed.',
+      look: await look('update_fee in the journal'),
+    };
+
+    const paid = await clientOf(room, name).keysend({ nodeId: end.nodeId, amountMsat: AMOUNT_MSAT });
+    check(paid.status === 'succeeded', `${name} can pay ${peer}`);
+    const balances = await foundInChannel(room, end, 'the payment is settled', (own) => own.numHtlcs === 0 && own);
+    await foundInChannel(room, otherEnd(end), 'the payment is settled', ({ numHtlcs }) => numHtlcs === 0);
+    yield {
+      title: 'Payments do not notice',
+      text:
+        `${name} pays ${peer} ${msat(paid.amountMsat)}, for a fee of ${msat(paid.feeMsat)}. A payment only replaces ` +
+        "commitments and needs no block, so miners' prices do not touch it. They count when a channel opens or closes.",
+      look: lookAt({ view: 'payment', node: name, id: paid.paymentHash }, 'The payment and its fee'),
+    };
+
+    // A peer that hears of the close broadcasts its own commitment, and chance would decide which one confirms.
+    await clientOf(room, name).disconnect({ nodeId: end.nodeId, stay: true });
+    const { closingTxid = '' } = await clientOf(room, name).close({ channel: channelId, force: true });
+    const child = await foundInChannel(room, end, `${name} spends its anchor`, ({ closing }) => closing?.bump);
+    await room.until('miners would take the commitment with its child', async () => {
+      const { mempool } = await room.chain();
+      const isTaken = mempool.some(({ txid, isInNextBlock }) => txid === closingTxid && isInNextBlock);
+      return isTaken ? undefined : `the mempool has ${mempool.map((each) => perVbyte(each.feeratePerKw)).join(', ')}`;
+    });
+    const closedAt = await confirm(room, [closingTxid, child.txid]);
+    await room.connect(memberOf(room, name), memberOf(room, peer));
+    yield {
+      title: 'The anchor pays for a forced close',
+      text:
+        `${name} loses touch with ${peer}, and closes by force. No miner would take the commitment alone, and its fee ` +
+        `cannot change without ${peer}. So ${name} spends its anchor, with a coin of its wallet, in a child that pays ` +
+        `${sat(child.feeSat)}. Miners get that only with the parent: block ${closedAt} holds both.`,
+      look: await look('The commitment in its block', 'chain'),
+    };
+
+    const sweptAt = await sweep(room, [end, otherEnd(end)]);
+    const { pending } = await channelAt(room, name, channelId);
+    check(pending !== undefined, `${name} knows what the close has cost`);
+    yield {
+      title: 'Each sweep pays the high price too',
+      text:
+        `By block ${sweptAt} each balance that is worth the fee is swept into its wallet. The close has cost ${name} ` +
+        `${sat(pending.totals.feesSat)} in fees. This is why a node keeps coins in its wallet, and closes by force ` +
+        'only when it must.',
+      look: await look('The fee of each closing transaction', 'chain'),
+    };
+
+    return await closeBooks(room, books, [end], balancesOf([{ ...end, ...balances }]));
+  } finally {
+    await room.fees({});
+    await room.mine(1);
+    await foundInChannel(
+      room,
+      end,
+      'the commitment has its usual feerate',
+      ({ state, feeratePerKw }) => state !== 'normal' || feeratePerKw === usual.feeratePerKw,
+    );
+  }
+}

@@ -1,0 +1,265 @@
+/**
+ * Runs a cluster from start to end: it starts the nodes, funds them, opens channels, makes payments, checks the
+ * balances, stays up and stops.
+ */
+import { RunnelError } from '../../../protocols/errors.ts';
+import { openPage } from '../../adapters/process/browser.ts';
+import { readMeshFile } from '../testing/mesh-file.ts';
+import { readTopology } from '../topology/file.ts';
+import { planOnBalances } from './balance-plan.ts';
+import { NoBitcoindError, findBitcoind } from './bitcoind.ts';
+import { checkCheat } from './cheat/check.ts';
+import { planCheat } from './cheat/plan.ts';
+import { findProblems } from './check.ts';
+import { startCluster, type Cluster } from './cluster.ts';
+import { registerCluster } from './control/registry.ts';
+import { hasDesktop, startDashboard, type Dashboard } from './dashboard.ts';
+import { chainFor, implementationsOf } from './foreign/mixed.ts';
+import { roundingMsat } from './foreign/rounding.ts';
+import { edgesOf, layoutOf } from './layout.ts';
+import { connectAll } from './open-channels.ts';
+import type { ClusterOptions } from './options.ts';
+import { planPayments } from './payment-plan.ts';
+import { makePayments } from './payments.ts';
+import { assertPortFree } from './ports.ts';
+import { ProcessGroup, type ManagedProcess } from './process.ts';
+import { Progress } from './progress.ts';
+import { renderOutcome, renderReport, reportData, type Report } from './report.ts';
+import { SeededRandom } from './seeded-random.ts';
+import { apiPortsOf, chooseSettings } from './settings.ts';
+import { channelEnds, takeFirstSnapshot, takeLaterSnapshot } from './snapshot.ts';
+import { resume } from './snapshots/resume.ts';
+import { nodesOf, savedMesh, unpack } from './snapshots/unpack.ts';
+import { StateError, StateFolder, type Settings } from './state.ts';
+import { invitation, stayUp } from './stay-up.ts';
+import type { Edge } from './topology.ts';
+import { Traffic } from './traffic.ts';
+
+/** Holds the parts of the cluster that have been started and must be ended. */
+interface Running {
+  readonly cluster: Cluster;
+  readonly traffic: Traffic;
+  readonly dashboard: Dashboard | undefined;
+}
+
+/** A program that uses the nodes, such as a shop. The cluster makes no payments of its own then. */
+export interface Guest {
+  /** Called before anything is started. Resolves with further flags for the daemons. */
+  prepare(): Promise<readonly string[]>;
+  /** Called once the nodes can pay each other. Resolves with what to tell the user, and how to end the program. */
+  open(cluster: Cluster, state: StateFolder, dashboard: Dashboard | undefined): Promise<OpenGuest>;
+}
+
+export interface OpenGuest {
+  readonly invitation: string;
+  close(): Promise<void>;
+}
+
+/**
+ * Runs a cluster until it has been checked, or until `signal` is aborted. Resolves with true if all balances were
+ * right. Rejects if something failed. No process of the cluster is left in either case.
+ */
+export async function runCluster(options: ClusterOptions, signal: AbortSignal, guest?: Guest): Promise<boolean> {
+  // This is checked first, so that an error leaves nothing behind.
+  if (options.chain === 'bitcoind' && findBitcoind() === undefined) throw new NoBitcoindError();
+  if (options.dashboardPort !== undefined) await assertPortFree(options.dashboardPort, '--dashboard-port');
+  const saved = options.from === undefined ? undefined : savedMesh(options.from, readMeshFile(options.from));
+  const given = options.file === undefined ? saved && nodesOf(saved) : await readTopology(options.file);
+  const foreign = options.with ?? implementationsOf(given?.nodes ?? []);
+  const chain = chainFor(foreign, options.given.has('chain') || foreign.length === 0 ? options.chain : undefined);
+  const flags = (await guest?.prepare()) ?? [];
+  const progress = new Progress((text) => (options.json ? process.stderr : process.stdout).write(text));
+  const state = new StateFolder(options.keep);
+  let onFailure: (failed: ManagedProcess) => void = () => {};
+  const failed = new Promise<never>((_, reject) => {
+    onFailure = (child) => reject(child.failure());
+  });
+  const group = new ProcessGroup((child) => onFailure(child));
+  const asked = new Promise<'stopped'>((resolve) =>
+    signal.addEventListener('abort', () => resolve('stopped'), { once: true }),
+  );
+  let hasFailed = true;
+  let running: Running | undefined;
+  let visit: OpenGuest | undefined;
+  let unregister = (): void => {};
+  const life = async (): Promise<'over'> => {
+    if (saved !== undefined && state.load() !== undefined) {
+      const advice = 'leave --from out to continue with it, or choose another folder';
+      throw new StateError('other_cluster', `${state.path} has a cluster already: ${advice}`);
+    }
+    const settings = await chooseSettings({ ...options, chain }, state, given);
+    if (saved !== undefined) await unpack(saved, { group, state, kind: settings.chain });
+    const edges = edgesOf(layoutOf(settings));
+    running = await bringUp({ options, settings, edges, group, state, progress, flags });
+    const { cluster, dashboard } = running;
+    if (dashboard !== undefined) unregister = registerCluster(state.path, dashboard.link);
+    if (saved === undefined) await connectAll(cluster, layoutOf(settings), (text) => progress.say(text));
+    else {
+      await resume(saved, cluster, dashboard);
+      // The command line counts more than the shapes in the file.
+      await shapeLinks(cluster, options);
+    }
+    if (saved !== undefined && !options.check && !options.given.has('payments')) {
+      // The mesh stays as it was saved.
+      if (options.json) process.stdout.write(`${JSON.stringify({ dashboard: dashboard?.link }, null, 2)}\n`);
+      hasFailed = false;
+    } else if (guest === undefined) {
+      const paid = await tryOut(cluster, edges, settings, options, progress);
+      const report = options.check && options.tower ? await withCheat(cluster, paid, progress, signal) : paid;
+      hasFailed = report.problems.length > 0;
+      show(report, dashboard?.link, options, progress);
+    } else {
+      visit = await guest.open(cluster, state, dashboard);
+      hasFailed = false;
+    }
+    dashboard?.control.setReady();
+    return 'over';
+  };
+  try {
+    const end = await Promise.race([failed, asked, life()]);
+    if (end === 'stopped') return false;
+    if (!options.check && running !== undefined) {
+      const left = new Promise<void>((resolve) => {
+        onFailure = (child) => {
+          progress.say(child.hasStopped ? `${child.name} has stopped` : child.failure().message);
+          if (group.isEmpty) resolve();
+        };
+      });
+      const say = (text: string): unknown => process.stderr.write(text);
+      say(`\n${visit?.invitation ?? invitation({ ...running, options, state })}\n`);
+      await stayUp({ ...running, options, until: Promise.race([asked, left]) });
+      if (!signal.aborted) {
+        hasFailed = true;
+        throw new RunnelError('all_ended', 'all processes of the cluster have ended');
+      }
+    }
+    return !hasFailed;
+  } finally {
+    if (!options.check || signal.aborted) progress.say('stopping');
+    unregister();
+    running?.traffic.set(0);
+    try {
+      await visit?.close();
+      await running?.dashboard?.close();
+    } finally {
+      await group.stop();
+      running?.cluster.links.close();
+      // After a failure the folder is kept, since its logs are worth more than the space.
+      const leave = hasFailed && !signal.aborted;
+      state.close({ leave });
+      if (leave) process.stderr.write(`The logs and all data are in ${state.path}\n`);
+    }
+  }
+}
+
+interface BringUp {
+  readonly options: ClusterOptions;
+  readonly settings: Settings;
+  readonly edges: readonly Edge[];
+  readonly group: ProcessGroup;
+  readonly state: StateFolder;
+  readonly progress: Progress;
+  readonly flags: readonly string[];
+}
+
+/**
+ * Starts the chain, the nodes and the dashboard. The dashboard comes this early so that the user can watch everything
+ * that follows.
+ */
+async function bringUp({ options, settings, edges, group, state, progress, flags }: BringUp): Promise<Running> {
+  const { seed, chain } = settings;
+  const count = layoutOf(settings).nodes.length;
+  const channels = edges.length === 1 ? '1 channel' : `${edges.length} channels`;
+  const shape = settings.layout === undefined ? settings.topology : channels;
+  const topology = options.from === undefined ? shape : `from ${options.from}`;
+  const what = chain === 'embedded' ? '' : `, on ${chain}`;
+  progress.say(`${count} nodes, ${topology}, seed ${seed}${what}, in ${state.path}`);
+  const cluster = await startCluster({
+    group,
+    state,
+    settings,
+    apiPorts: apiPortsOf(options, count + 1),
+    flags,
+    onStarted: (name) => progress.say(`${name} is up`),
+  });
+  await shapeLinks(cluster, options);
+  const traffic = new Traffic(cluster.nodes, new SeededRandom(`${seed} traffic`));
+  // The channels of a saved mesh are not known yet. Without a dashboard they never are, and any node pays any other.
+  if (options.from === undefined) traffic.follow(layoutOf(settings));
+  if (options.check || !options.dashboard) return { cluster, traffic, dashboard: undefined };
+  const dashboard = await startDashboard({
+    cluster,
+    edges,
+    traffic,
+    changeable: { cluster, state, basePort: options.basePort },
+    blockIntervalSeconds: options.blockInterval,
+    port: options.dashboardPort ?? 0,
+    logPath: state.logPath('dashboard'),
+    say: (text) => progress.say(text),
+  });
+  progress.say(`watch it at ${dashboard.link}`);
+  if (options.open && process.stdout.isTTY && hasDesktop()) {
+    // If no browser can be opened, the user still has the link above.
+    await openPage(state.path, dashboard.link, process.env).catch(() => {});
+  }
+  return { cluster, traffic, dashboard };
+}
+
+async function shapeLinks({ links }: Cluster, { links: profile }: ClusterOptions): Promise<void> {
+  if (profile !== undefined) await links.change((plan) => plan.shapeAll({ profile }));
+}
+
+/** Makes the payments, and returns the faults that it finds. */
+async function tryOut(
+  cluster: Cluster,
+  edges: readonly Edge[],
+  { seed, layout }: Settings,
+  options: ClusterOptions,
+  progress: Progress,
+): Promise<Report> {
+  const before = await takeFirstSnapshot(cluster);
+  if (channelEnds(before).some(({ channel }) => channel.numHtlcs > 0))
+    progress.say('payments of an earlier run are still held: the balances leave them out');
+  const random = new SeededRandom(`${seed} payments`);
+  const plan =
+    layout === undefined
+      ? planPayments(edges, cluster.nodes.length, options.payments, random)
+      : planOnBalances(before, options.payments, random);
+  progress.say(`${plan.length} payments:`);
+  const outcomes = await makePayments(cluster, plan, (outcome) => progress.say(renderOutcome(outcome)));
+  const after = await takeLaterSnapshot(cluster, before);
+  return { nodes: after, outcomes, problems: findProblems(before, after, outcomes) };
+}
+
+/** Lets the side with the largest balance in a channel between two nodes of Runnel cheat, and adds the faults that this shows. */
+async function withCheat(cluster: Cluster, report: Report, progress: Progress, signal: AbortSignal): Promise<Report> {
+  const ofRunnel = channelEnds(report.nodes.filter(({ implementation }) => implementation === undefined));
+  if (ofRunnel.length === 0) return report;
+  if (channelEnds(report.nodes).some(({ channel }) => channel.numHtlcs > 0)) {
+    progress.say('no cheat is played, since its blocks could end the payments that are held');
+    return report;
+  }
+  const richest = ofRunnel
+    .flatMap(({ channel: { channelId, localMsat, remoteMsat }, opener, accepter }) => [
+      { name: opener.name, channelId, balanceMsat: localMsat },
+      { name: accepter.name, channelId, balanceMsat: remoteMsat },
+    ])
+    .reduce((most, side) => (side.balanceMsat > most.balanceMsat ? side : most));
+  progress.say('a cheat:');
+  const plan = await planCheat(cluster, richest.name, richest.channelId);
+  const cheat = await checkCheat(cluster, plan, { pauseMs: 0, signal, onStep: ({ text }) => progress.say(text) });
+  return { ...report, cheat, problems: [...report.problems, ...cheat.problems] };
+}
+
+function show(report: Report, dashboard: string | undefined, { json }: ClusterOptions, progress: Progress): void {
+  process.stdout.write(
+    json ? `${JSON.stringify({ ...reportData(report), dashboard }, null, 2)}\n` : `\n${renderReport(report)}\n\n`,
+  );
+  const { problems, outcomes, cheat, nodes } = report;
+  for (const problem of problems) progress.say(`OFF: ${problem}`);
+  if (problems.length > 0) return;
+  const punished = cheat === undefined ? '' : ` the tower punished ${cheat.cheater},`;
+  const rounded = nodes.some((node) => roundingMsat(node, nodes) > 0n) ? ', between two lnds to the sat' : '';
+  const payments = outcomes.length === 1 ? 'the payment' : `all ${outcomes.length} payments`;
+  progress.say(`${payments} arrived,${punished} and every balance is right to the msat${rounded}`);
+}

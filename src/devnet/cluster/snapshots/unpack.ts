@@ -1,0 +1,91 @@
+/** Fills a new cluster's folder with the nodes and the chain of a saved mesh. */
+import { randomBytes } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import { backupFileIn } from '../../../adapters/files/backup-file.ts';
+import { writeSeedFile } from '../../../adapters/files/seed-file.ts';
+import { restoreImage } from '../../../adapters/sqlite/database-image.ts';
+import { openDatabase } from '../../../adapters/sqlite/sqlite-database.ts';
+import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
+import { DATABASE_FILE } from '../../../daemon/data-files.ts';
+import { loadingError } from '../../testing/mesh-file.ts';
+import type { MeshImage, NodeImage } from '../../testing/mesh-image.ts';
+import type { Topology } from '../../topology/topology.ts';
+import { ChainProcess, writeWarp } from '../chain-process.ts';
+import { faucetAddress } from '../chain/faucet.ts';
+import type { ChainKind } from '../choices.ts';
+import type { ProcessGroup } from '../process.ts';
+import type { StateFolder } from '../state.ts';
+import { withoutAddresses } from './forget-addresses.ts';
+
+/** A chain whose last block is older gets a new one. A bitcoind would take itself for one that still syncs. */
+const MAX_TIP_AGE_SECONDS = 3_600;
+
+export interface SavedMesh {
+  readonly path: string;
+  readonly image: MeshImage;
+}
+
+/** A mesh in one process keeps the nodes that were removed, for their books. A cluster leaves them out. */
+export function savedMesh(path: string, image: MeshImage): SavedMesh {
+  const removed = z.array(z.string()).catch([]).parse(image.parts['removed']);
+  return { path, image: { ...image, nodes: image.nodes.filter(({ settings }) => !removed.includes(settings.name)) } };
+}
+
+/** Returns the nodes of a saved mesh. Its channels are known once they run. */
+export const nodesOf = ({ image }: SavedMesh): Topology => ({
+  nodes: image.nodes.map(({ settings }) => settings),
+  channels: [],
+});
+
+/** Throws `MeshError` if a database or a block of the file is damaged. */
+export async function unpack(
+  { path, image }: SavedMesh,
+  { group, state, kind }: { readonly group: ProcessGroup; readonly state: StateFolder; readonly kind: ChainKind },
+): Promise<void> {
+  mkdirSync(state.chain, { recursive: true, mode: 0o700 });
+  writeWarp(state.chain, Math.max(0, Math.ceil((image.timeMs - Date.now()) / 1_000)));
+  const chain = await ChainProcess.start(group, { kind, folder: state.chain, logPath: state.logPath('chain') });
+  try {
+    for (const node of withoutAddresses(image.nodes)) writeNode(node, state.dataDir(node.settings.name));
+    await replay(chain.rpc, image.chain);
+    const { time } = z
+      .object({ time: z.int() })
+      .parse(await chain.rpc.call('getblockheader', [await chain.rpc.call('getbestblockhash')]));
+    const ageSeconds = Date.now() / 1_000 + chain.warpedSeconds - time;
+    if (ageSeconds > MAX_TIP_AGE_SECONDS) await chain.rpc.call('generateblock', [faucetAddress, []]);
+  } catch (error) {
+    throw loadingError(path, error);
+  } finally {
+    await chain.process.stop();
+  }
+}
+
+function writeNode({ words, database: image, backup }: NodeImage, dataDir: string): void {
+  mkdirSync(dataDir, { mode: 0o700 });
+  writeSeedFile(dataDir, words, { randomBytes });
+  if (backup !== undefined) backupFileIn(dataDir).write(() => backup);
+  const database = openDatabase({ path: join(dataDir, DATABASE_FILE) });
+  try {
+    restoreImage(database, image);
+  } finally {
+    database.close();
+  }
+}
+
+async function replay(rpc: ChainRpc, { records, mempool }: MeshImage['chain']): Promise<void> {
+  for (const record of records) {
+    if (record.type !== 'block') await rpc.call(`${record.type}block`, [record.hash]);
+    else {
+      const answer = await rpc.call('submitblock', [hexOf(record.raw)]);
+      // `inconclusive` is the answer to a block of a branch that is not the longest.
+      if (answer === null || answer === 'inconclusive' || answer === 'duplicate') continue;
+      throw new RunnelError('block_refused', `the chain refuses a block: ${JSON.stringify(answer)}`);
+    }
+  }
+  // What the mempool refuses alone, its node broadcasts again together with the child that pays for it.
+  for (const raw of mempool) await rpc.call('sendrawtransaction', [hexOf(raw), 0]).catch(() => {});
+}

@@ -1,0 +1,95 @@
+/** Keeps the cluster running after its first payments, and says what to try then. */
+import { dirname } from 'node:path';
+import { shellWord } from '../../adapters/process/shell.ts';
+import { labelOf } from './choices.ts';
+import type { Cluster } from './cluster.ts';
+import type { Dashboard } from './dashboard.ts';
+import type { ClusterOptions } from './options.ts';
+import type { StateFolder } from './state.ts';
+import type { Traffic } from './traffic.ts';
+
+export interface StayUpOptions {
+  readonly cluster: Cluster;
+  readonly traffic: Traffic;
+  readonly dashboard: Dashboard | undefined;
+  readonly options: Pick<ClusterOptions, 'blockInterval' | 'traffic'>;
+  /** Resolves when the cluster should stop. */
+  readonly until: Promise<unknown>;
+}
+
+/**
+ * Keeps the cluster up until it should stop, and mines blocks meanwhile. Regtest has no miners, and the user's
+ * transactions need confirmations.
+ */
+export async function stayUp({ cluster, traffic, dashboard, options, until }: StayUpOptions): Promise<void> {
+  traffic.set(options.traffic);
+  const mine = (): void => {
+    // Another part reports when the chain's process ends.
+    cluster.chain.mine(1).catch(() => {});
+  };
+  // With a dashboard, its control mines.
+  const timer =
+    dashboard !== undefined || options.blockInterval === 0
+      ? undefined
+      : setInterval(mine, options.blockInterval * 1_000);
+  try {
+    await until;
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** Says how to use the cluster, for a person in a terminal. */
+export function invitation({
+  cluster,
+  dashboard,
+  options,
+  state,
+}: Pick<StayUpOptions, 'cluster' | 'options'> & {
+  readonly dashboard: Dashboard | undefined;
+  readonly state: StateFolder;
+}): string {
+  const { nodes, chain, tower } = cluster;
+  const names = nodes.map(({ name }) => name);
+  const [first = '', last = ''] = [names[0], names.at(-1)];
+  const commands = names.length > 3 ? `${names.slice(0, 3).join(', ')}, …` : names.join(', ');
+  const { blockInterval: seconds, traffic } = options;
+  const blocks = seconds === 0 ? 'without new blocks' : `with a block every ${seconds} s`;
+  const payments = traffic === 0 ? '' : ` and ${traffic} random payments a second`;
+  const page =
+    dashboard === undefined
+      ? ''
+      : `  Dashboard of all nodes:  ${dashboard.link}\n  Its page Lessons plays five stories step by step, such as a cheat and its punishment.\n\n`;
+  const watching = tower === undefined ? '' : `  ${first} towers                   # and: ${tower.name} tower guests\n`;
+  const foreign = nodes.find(({ implementation }) => implementation !== undefined);
+  const own =
+    foreign === undefined
+      ? ''
+      : `  ${foreign.name}-cli getinfo            # the own command line of ${labelOf(foreign)}\n`;
+  const cheating =
+    tower === undefined || dashboard === undefined
+      ? ''
+      : `  To watch ${tower.name} punish a cheater, select a channel in the dashboard's mesh, and press Cheat.\n\n`;
+  const steering =
+    dashboard === undefined
+      ? ''
+      : `\n  ${first} cluster mine 6           # \`${first} cluster --help\` lists faucet, reorg, fee spike and more`;
+  return `The cluster is running, ${blocks}${payments}.
+
+${page}${cheating}Try this in another terminal:
+
+  PATH=${shellWord(dirname(state.commandPath(first)))}:$PATH            # adds the commands ${commands}
+  ${first} overview
+  ${first} channels                 # and: ${first} channel <its id>
+  ${last} invoice 2500 --description coffee
+  ${first} pay <the invoice>
+  ${first} keysend ${nodes.at(-1)?.id ?? ''} 1000
+  ${first} route ${nodes.at(-1)?.id ?? ''} 100000 --why
+  ${first} close <a channel> --force
+  ${first} pending                  # shows when its money is back
+${watching}${own}  ${first} --help${steering}
+
+${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
+Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})
+Ctrl+C stops all nodes${state.isKept ? `; start again with --keep ${shellWord(state.path)} to continue` : ' and deletes their data'}.`;
+}

@@ -1,0 +1,114 @@
+/** The verbs that add nodes and channels to a running cluster, take them away, and save them as a file. */
+import { Argument, InvalidArgumentError, Option } from 'commander';
+import type { ClusterVerb } from './verb.ts';
+
+/** Adds `policy.feePpm=500` to the fields before it, as `{ policy: { feePpm: 500 } }`. */
+function withField(text: string, before: object = {}): object {
+  const [, path, typed = ''] = /^([A-Za-z0-9]+(?:\.[A-Za-z0-9]+)?)=(.*)$/s.exec(text) ?? [];
+  if (path === undefined) throw new InvalidArgumentError('Expected a name and a value, as in the example of --help.');
+  const [first = '', second] = path.split('.');
+  const value = typed === 'true' || (typed !== 'false' && typed);
+  const inner = new Map(Object.entries(before)).get(first) as object | undefined;
+  return { ...before, [first]: second === undefined ? value : { ...inner, [second]: value } };
+}
+
+const channelOptions = (): Option[] => [
+  new Option(
+    '--push <amount>',
+    "Part of the capacity on the other node's side: sat, or a share such as 30% (default: 50%)",
+  ),
+  new Option('--private', 'Do not announce the channel'),
+  new Option('--policy <node.name=value>', 'Fee of one side, such as bob.feePpm=500; may be repeated').argParser(
+    withField,
+  ),
+];
+
+const termsOf = ({ push, private: isPrivate, policy }: Readonly<Record<string, unknown>>): object => ({
+  pushMsat: typeof push === 'string' && !/[a-z%]/i.test(push) ? `${push} sat` : push,
+  private: isPrivate,
+  policies: policy,
+});
+
+const CAPACITY = 'Capacity in sat, or with a unit such as 0.01btc (default: 1000000)';
+
+const addNode: ClusterVerb = {
+  name: 'add-node',
+  summary: 'Start one more node, and open its first channels',
+  example: 'runnel cluster add-node shop alice bob --set policy.feePpm=500',
+  args: [
+    new Argument('<name>', 'Name of the new node'),
+    new Argument('[nodes...]', 'It opens a channel with each of these'),
+  ],
+  options: [
+    new Option('--set <name=value>', 'A field that a node has in a topology file; may be repeated').argParser(
+      withField,
+    ),
+    new Option('--capacity <amount>', CAPACITY),
+    ...channelOptions(),
+  ],
+  async run({ args: [name, ...rest], options, cluster }) {
+    const peers = rest.flat();
+    const channels = peers.map((to) => ({ from: name, to, capacitySat: options.capacity, ...termsOf(options) }));
+    const json = await cluster.post('/cluster/nodes', { ...(options.set as object | undefined), name, channels });
+    const next = `Give it a channel with: runnel cluster add-channel ${name} <node>`;
+    return { json, text: `${name} is up. ${peers.length === 0 ? next : `It can pay through ${peers.join(', ')}.`}` };
+  },
+};
+
+const removeNode: ClusterVerb = {
+  name: 'remove-node',
+  summary: "Close a node's channels, stop it and delete its data",
+  example: 'runnel cluster remove-node shop',
+  args: [new Argument('<node>', 'Name of the node')],
+  run: async ({ args: [node = ''], cluster }) => ({
+    json: await cluster.request('DELETE', `/cluster/nodes/${encodeURIComponent(node)}`),
+    text: `${node} is removed.`,
+  }),
+};
+
+const addChannel: ClusterVerb = {
+  name: 'add-channel',
+  summary: 'Fund and open a channel, and mine until all nodes know it',
+  example: 'runnel cluster add-channel alice erin 0.02btc --push 30% --policy erin.feePpm=500',
+  args: [
+    new Argument('<node-a>', 'The node that opens the channel'),
+    new Argument('<node-b>', 'The other node'),
+    new Argument('[capacity]', CAPACITY),
+  ],
+  options: channelOptions(),
+  run: async ({ args: [from, to, capacitySat], options, cluster }) => ({
+    json: await cluster.post('/cluster/channels', { from, to, capacitySat, ...termsOf(options) }),
+    text: `${from} and ${to} can use their new channel.`,
+  }),
+};
+
+const removeChannel: ClusterVerb = {
+  name: 'remove-channel',
+  summary: 'Close all channels between two nodes by agreement',
+  example: 'runnel cluster remove-channel alice erin',
+  args: [new Argument('<node-a>', 'The node that asks for the close'), new Argument('<node-b>', 'The other node')],
+  run: async ({ args: [a = '', b = ''], cluster }) => ({
+    json: await cluster.request('DELETE', `/cluster/channels/${encodeURIComponent(a)}/${encodeURIComponent(b)}`),
+    text: `${a} and ${b} have no channel any more.`,
+  }),
+};
+
+const topology: ClusterVerb = {
+  name: 'topology',
+  summary: 'Show the nodes and channels as a file for --file, or save that',
+  description: 'It has all open channels, with the balances and policies that they have now.',
+  example: 'runnel cluster topology shop.yaml',
+  args: [new Argument('[file]', 'File to write: JSON if it ends in .json, else YAML')],
+  async run({ args: [path], cluster }) {
+    const { topologyText, writeTopology } = await import('../../topology/file.ts');
+    const { topologySchema } = await import('../../topology/topology.ts');
+    const { shellWord } = await import('../../../adapters/process/shell.ts');
+    const json = await cluster.request('GET', '/cluster/topology');
+    const found = topologySchema.parse(json);
+    if (path === undefined) return { json, text: (await topologyText(found, 'yaml')).trimEnd() };
+    await writeTopology(path, found);
+    return { json, text: `Saved. Start an equal cluster with: runnel cluster --file ${shellWord(path)}` };
+  },
+};
+
+export const topologyVerbs: readonly ClusterVerb[] = [addNode, removeNode, addChannel, removeChannel, topology];

@@ -1,0 +1,82 @@
+/** Runs the embedded chain as a process of its own. */
+import { RunnelError } from '../../../protocols/errors.ts';
+import { systemClock } from '../../common/runtime/clock.ts';
+import { ChainFolder } from './chain-folder.ts';
+import { createChainLog } from './chain-log.ts';
+import { type ChainBrokenError, EmbeddedChain } from './embedded-chain.ts';
+import { startChainServer } from './server.ts';
+
+/** Blocks that are mined at an interval pay to this script, OP_RETURN, which nobody can spend. */
+const NOBODY = Uint8Array.of(0x6a);
+
+const log = createChainLog(process.stdout);
+
+export interface ChainProgramOptions {
+  readonly datadir: string;
+  readonly rpcport: number;
+  readonly blockInterval?: number;
+  readonly maxmempool?: number;
+}
+
+/** Resolves once the chain answers. It ends on SIGTERM, SIGINT or the call `stop`. */
+export async function runChainProgram(options: ChainProgramOptions): Promise<void> {
+  await start(options).catch(fail);
+}
+
+async function start({ datadir, rpcport, blockInterval, maxmempool }: ChainProgramOptions): Promise<void> {
+  const folder = new ChainFolder(datadir);
+  const { repairedBytes } = folder;
+  if (repairedBytes > 0) log.warn({ repairedBytes }, 'removed an incomplete record from the end of the chain file');
+  const limit = maxmempool === undefined ? {} : { maxMempoolBytes: maxmempool * 1_000_000 };
+  const chain = new EmbeddedChain({ clock: systemClock, log: folder, onBroken, ...limit }, folder.history);
+  const transactions = chain.loadMempool(folder.loadMempool());
+
+  let broken = false;
+  let stopping = false;
+  const stop = (reason: string) => {
+    if (stopping) return;
+    stopping = true;
+    end(reason).catch((error: unknown) => fail(error));
+  };
+  const server = await startChainServer({
+    chain,
+    clock: systemClock,
+    folder: datadir,
+    port: rpcport,
+    onStop: () => stop('stop call'),
+  });
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => stop(signal));
+  const mining = blockInterval === undefined ? undefined : setInterval(() => mine(), blockInterval * 1_000);
+  log.info({ port: server.port, height: chain.state.tip.height, transactions, datadir }, 'ready');
+
+  function onBroken(error: ChainBrokenError): void {
+    broken = true;
+    process.exitCode = 1;
+    log.fatal({ code: error.code }, error.message);
+    // The call that found the fault is answered before the process ends.
+    stop('the chain file cannot be written');
+  }
+
+  function mine(): void {
+    try {
+      chain.generate(1, NOBODY);
+    } catch (error) {
+      if (!broken) fail(error);
+    }
+  }
+
+  async function end(reason: string): Promise<void> {
+    log.info({ reason }, 'stopping');
+    clearInterval(mining);
+    await server.close();
+    if (!broken) folder.saveMempool(chain.dumpMempool());
+    folder.close();
+    log.info('stopped');
+  }
+}
+
+function fail(error: unknown): void {
+  const details = error instanceof RunnelError ? { code: error.code, ...error.details } : {};
+  log.fatal(details, error instanceof Error ? error.message : String(error));
+  process.exit(1);
+}

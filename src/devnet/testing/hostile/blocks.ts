@@ -1,0 +1,96 @@
+/** Shows the chain of a life as its neighbours and its verdict need it, and mines its blocks. */
+import type { Transaction } from 'bitcoinjs-lib';
+import type { Outpoint } from '../../../../machines/onchain/claim.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import type { Sat } from '../../../../protocols/units.ts';
+import { decodeTransaction, outpointKey, type ChainTransaction } from '../../regtest/consensus/transaction.ts';
+import type { EmbeddedChain } from '../../regtest/embedded-chain.ts';
+import { totals } from '../../regtest/mempool/pool.ts';
+import { RejectedError } from '../../regtest/rejection.ts';
+import type { MeshChain } from '../simulated/chain.ts';
+
+export interface Mined extends ChainTransaction {
+  readonly height: number;
+}
+
+/** A transaction waits in the mempool. The fee includes its descendants, which a replacement must pay for too. */
+export interface Waiting {
+  readonly transaction: ChainTransaction;
+  readonly feeSat: Sat;
+  /** The best feerate of the transaction and its descendants. */
+  readonly feeratePerKw: number;
+}
+
+export const keyOf = ({ txid, outputIndex }: Outpoint): string => outpointKey(displayTxid(txid), outputIndex);
+
+export class Blocks {
+  /** The transactions of this life's blocks, without coinbases. */
+  readonly mined: Mined[] = [];
+  readonly #mesh: MeshChain;
+  readonly #chain: EmbeddedChain;
+  readonly #spenders = new Map<string, Mined>();
+  #favoured: ChainTransaction[] = [];
+
+  constructor(chain: MeshChain) {
+    this.#mesh = chain;
+    this.#chain = chain.embedded;
+  }
+
+  get height(): number {
+    return this.#mesh.height;
+  }
+
+  get isMempoolEmpty(): boolean {
+    return this.#chain.mempool.size === 0;
+  }
+
+  /** Returns the transaction in a block that spends an output. */
+  spender(outpoint: Outpoint): Mined | undefined {
+    return this.#spenders.get(keyOf(outpoint));
+  }
+
+  /** Returns the transaction in the mempool that spends an output. */
+  waiting(outpoint: Outpoint): Waiting | undefined {
+    const { mempool } = this.#chain;
+    const entry = mempool.spender(keyOf(outpoint));
+    if (entry === undefined) return undefined;
+    const family = [...mempool.descendants(entry)];
+    const feeratePerKw = Math.max(...family.map(({ feeSat, vsize }) => Math.ceil((250 * Number(feeSat)) / vsize)));
+    return { transaction: entry.transaction, feeSat: totals(family).feeSat, feeratePerKw };
+  }
+
+  /** Offers a transaction, or a parent with its child, to the mempool. Tells whether the last one is there now. */
+  offer(...transactions: readonly Transaction[]): boolean {
+    const decoded = transactions.map((each) => decodeTransaction(each.toBuffer()));
+    try {
+      if (decoded.length > 1) this.#chain.submitPackage(decoded, undefined);
+      else for (const each of decoded) this.#chain.accept(each);
+    } catch (error) {
+      if (!(error instanceof RejectedError)) throw error;
+    }
+    return this.#chain.mempool.get(decoded.at(-1)?.txid ?? '') !== undefined;
+  }
+
+  /** Pays a miner to put a transaction into the next block, in place of its rivals. No mempool shows it before. */
+  favour(transaction: Transaction): void {
+    const decoded = decodeTransaction(transaction.toBuffer());
+    const isRival = ({ spends }: ChainTransaction): boolean => spends.some((key) => decoded.spends.includes(key));
+    if (!this.#favoured.some(isRival)) this.#favoured.push(decoded);
+  }
+
+  /** Mines a block of what pays this feerate, or with undefined only of what was favoured. Returns its transactions. */
+  mine(feeratePerKw: number | undefined): Mined[] {
+    this.#mesh.mineAbove(feeratePerKw ?? Number.MAX_SAFE_INTEGER, this.#favoured);
+    this.#favoured = [];
+    return this.noteTip();
+  }
+
+  /** Takes note of the last block, and returns its transactions. */
+  noteTip(): Mined[] {
+    const { block, height } = this.#chain.state.tip;
+    const mined = block.transactions.slice(1).map((each) => ({ height, ...each }));
+    for (const each of mined) for (const key of each.spends) this.#spenders.set(key, each);
+    this.mined.push(...mined);
+    return mined;
+  }
+}

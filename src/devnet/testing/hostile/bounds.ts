@@ -1,0 +1,33 @@
+/** States what docs/security.md allows a node to lose. The figures are written out, so that no fault in the node moves them. */
+import type { Sat } from '../../../../protocols/units.ts';
+import { feeOf } from '../../../bitcoin/sweep/fee-policy.ts';
+
+/** HTLCs that are too small for an output may add up to this in one commitment. */
+export const DUST_EXPOSURE_SAT = 50_000n;
+/** A node whose coins cannot enforce them still receives payments up to this sum. */
+export const UNENFORCED_SAT = 250_000n;
+/** BOLT 2, "`cltv_expiry_delta` Selection": a node goes on chain 18 blocks before an expiry, and 12 of these may pass. */
+const LAST_BLOCKS = 18;
+const BLOCKS_TO_CONFIRM = 12;
+
+/** A child of a commitment, and an HTLC transaction, weigh this much with a coin and its change. */
+export const CHILD_WEIGHT = 720;
+export const HTLC_CLAIM_WEIGHT = 1_110;
+/** A penalty of one output weighs this much. */
+export const PENALTY_WEIGHT = 620;
+
+/** Returns what a commitment may leave to the miner, by the highest estimate in its channel's life. */
+export const feeExposureSat = (estimatePerKw: number): Sat =>
+  feeOf(1_124 + 966 * 172, Math.max(2_500, 2 * estimatePerKw)) + DUST_EXPOSURE_SAT;
+
+/** Returns the feerate above which a node refuses `update_fee`. */
+export const highestFeeratePerKw = (estimatePerKw: number): number => Math.max(12_500, 10 * estimatePerKw);
+
+/** Returns the feerate that the fee reserve must be able to pay, by the estimate for 6 blocks when an HTLC comes. */
+export const reserveFeeratePerKw = (estimatePerKw: number): number => Math.max(2_500, 2 * estimatePerKw);
+
+/** Tells whether too few of the last blocks up to a height were within reach for a transaction to confirm. */
+export function wasOutOfReach(height: number, isWithinReach: (height: number) => boolean): boolean {
+  const last = Array.from({ length: LAST_BLOCKS }, (_, index) => height - index);
+  return last.filter(isWithinReach).length < BLOCKS_TO_CONFIRM;
+}

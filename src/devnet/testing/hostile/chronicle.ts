@@ -1,0 +1,110 @@
+/** Tells the story of a life by its blocks: who did what, what the blocks asked and held, and what the victim has left. */
+import type { Transaction } from 'bitcoinjs-lib';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { perVbyte } from '../../../common/feerates.ts';
+import type { Mesh } from '../simulated/mesh.ts';
+import type { MeshNode } from '../simulated/node.ts';
+import { keyOf, type Mined } from './blocks.ts';
+import { channelsOf, VICTIM } from './layouts.ts';
+import type { LifePlan } from './moves.ts';
+import type { Tactics } from './tactics.ts';
+import type { Verdict } from './verdict.ts';
+
+/** These lines of the mesh's story are many, and say little. */
+const ROUTINE =
+  /^\w+ (debug:|warn: the chain refused a transaction|sends (?!error|warning|update_)|sends (error|warning)( to \w+)?$|starts its process 1$)/;
+const BLOCK = /^block ([0-9]+)$/;
+/** A block without transactions is told if it asks this much more or less than the last one that was. */
+const NOTABLE_CHANGE = 1.5;
+
+export class Chronicle {
+  readonly #mesh: Mesh;
+  readonly #victim: MeshNode;
+  readonly #tactics: readonly Tactics[];
+  #block = 0;
+  #toldPerKw = 0;
+
+  constructor(mesh: Mesh, victim: MeshNode, tactics: readonly Tactics[]) {
+    this.#mesh = mesh;
+    this.#victim = victim;
+    this.#tactics = tactics;
+  }
+
+  begin({ layout, dishonest, coinsSat, isChangeUnconfirmed, climate }: LifePlan): void {
+    for (const { name, capacitySat, isOpener } of channelsOf(layout)) {
+      const nature = dishonest.includes(name) ? 'dishonest' : 'honest';
+      this.#tell(
+        () => `${name} is ${nature}, in a channel of ${capacitySat} sat that ${isOpener ? name : VICTIM} opened`,
+      );
+    }
+    const coins = coinsSat.length === 0 ? 'no coin' : `coins of ${coinsSat.join(', ')} sat`;
+    this.#tell(
+      () => `${VICTIM} has ${coins}${isChangeUnconfirmed ? ', and withdraws a little at the lowest feerate' : ''}`,
+    );
+    const height = this.#mesh.chain.height + 1;
+    this.#tell(() => `blocks usually ask ${perVbyte(climate.usualPerKw)}; block 0 has the height ${height}`);
+  }
+
+  block(askedPerKw: number | undefined, floorPerKw: number, mined: readonly Mined[]): void {
+    const block = (this.#block += 1);
+    this.#tell(() => `block ${block}`);
+    const change = (askedPerKw ?? this.#toldPerKw) / this.#toldPerKw;
+    if (askedPerKw !== undefined && (change > NOTABLE_CHANGE || change < 1 / NOTABLE_CHANGE)) {
+      this.#toldPerKw = askedPerKw;
+      const floor = floorPerKw > 0 ? `, and the mempool ${perVbyte(floorPerKw)}` : '';
+      this.#tell(() => `blocks ask ${perVbyte(askedPerKw)}${floor}`);
+    }
+    for (const each of mined) this.#tell(() => `the block holds ${each.txid.slice(0, 8)}: ${this.#describe(each)}`);
+  }
+
+  end({ losses, summary }: Verdict): void {
+    for (const { amountSat, what, excuse } of losses)
+      this.#tell(
+        () =>
+          `${VICTIM} loses ${amountSat} sat ${what} (${excuse === undefined ? 'no bound allows it' : `bound: ${excuse}`})`,
+      );
+    this.#tell(() => summary);
+  }
+
+  /** Returns the story. A line that only repeats the one before it is left out. */
+  text(): string {
+    let block = '0';
+    let last = '';
+    const named = (story: string, { peer }: Tactics): string =>
+      story.replaceAll(peer.nodeId, peer.name).replaceAll(` to ${peer.nodeId.slice(0, 6)}`, ` to ${peer.name}`);
+    const lines = this.#tactics.reduce(named, this.#mesh.story()).split('\n');
+    return lines
+      .flatMap((timed) => {
+        const line = timed.replace(/^[0-9.]+s /, '');
+        block = BLOCK.exec(line)?.[1] ?? block;
+        if (BLOCK.test(line) || ROUTINE.test(line) || line === last || line.startsWith(' ')) return [];
+        last = line;
+        return [`block ${block.padStart(3)}  ${line.replaceAll(/\b([0-9a-f]{8})[0-9a-f]{56,58}\b/g, '$1').trimEnd()}`];
+      })
+      .join('\n');
+  }
+
+  #describe({ txid, transaction, spends }: Mined): string {
+    for (const { peer, closing } of this.#tactics) {
+      if (closing?.mined.txid !== txid) continue;
+      const { commitment, isRevoked } = closing;
+      const whose = commitment.isVictims ? `${VICTIM}'s commitment with ${peer.name}` : `${peer.name}'s commitment`;
+      return `${whose}, number ${commitment.number}${isRevoked ? ', revoked' : ''}, with ${commitment.built.htlcs.length} HTLC outputs`;
+    }
+    const taken = this.#tactics.flatMap(({ peer, closing }) => {
+      const outputs = closing?.commitment.built.outputs ?? [];
+      const spent = outputs.filter((output) => closing && spends.includes(keyOf(closing.commitment.outpoint(output))));
+      return spent.map(({ kind, amountSat }) => `${kind} of ${amountSat} sat (${peer.name})`);
+    });
+    const who = this.#victim.broadcasts.has(txid) ? VICTIM : 'a neighbour';
+    const what = taken.length > 0 ? taken.slice(0, 4).join(', ') : inputsOf(transaction);
+    return `${who} spends ${what}${taken.length > 4 ? ' and more' : ''}, for a fee of ${this.#mesh.chain.feeSat(transaction)} sat`;
+  }
+
+  #tell(line: () => string): void {
+    this.#mesh.trace(line);
+  }
+}
+
+const inputsOf = ({ ins }: Transaction): string =>
+  ins.map(({ hash, index }) => `${displayTxid(hash).slice(0, 8)}:${index}`).join(', ');

@@ -1,0 +1,101 @@
+/** Holds one commitment of a channel as the victim's neighbour knows it, and says how the neighbour spends its outputs. */
+import type { Transaction } from 'bitcoinjs-lib';
+import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
+import type { CommitmentRequest } from '../../../../machines/channel/requests.ts';
+import {
+  buildCommitment,
+  type BuiltCommitment,
+  type CommitmentOutput,
+  type HtlcOutput,
+} from '../../../../machines/commitment/commitment-transaction.ts';
+import { toLocalScript } from '../../../../machines/commitment/scripts.ts';
+import { REPLACEABLE, type Claim, type ClaimWitness, type Outpoint } from '../../../../machines/onchain/claim.ts';
+import type { Sat } from '../../../../protocols/units.ts';
+import { signedCommitment, type ChannelKeys } from '../../../lightning/channels/channel-wire.ts';
+
+export class Commitment {
+  readonly request: CommitmentRequest;
+  /** The victim's signatures, if the commitment is the neighbour's. */
+  readonly #signatures: CommitmentSignatures | undefined;
+  #built: BuiltCommitment | undefined;
+
+  constructor(request: CommitmentRequest, signatures?: CommitmentSignatures) {
+    this.request = request;
+    this.#signatures = signatures;
+  }
+
+  get isVictims(): boolean {
+    return this.#signatures === undefined;
+  }
+
+  get number(): number {
+    return this.request.commitmentNumber;
+  }
+
+  get built(): BuiltCommitment {
+    const { parameters, commitmentNumber, keys, spec } = this.request;
+    return (this.#built ??= buildCommitment(parameters, commitmentNumber, keys, spec));
+  }
+
+  signed(keys: ChannelKeys): Transaction {
+    if (this.#signatures === undefined) throw new Error('only the victim can complete its commitment');
+    return signedCommitment(this.request, this.#signatures.signature, keys);
+  }
+
+  outpoint({ index }: Pick<CommitmentOutput, 'index'>): Outpoint {
+    return { txid: this.built.txid, outputIndex: index };
+  }
+
+  /** Tells whether the victim offered the HTLC. */
+  isOutgoing({ direction }: HtlcOutput['htlc']): boolean {
+    return (direction === 'offered') === this.isVictims;
+  }
+
+  anchorClaim(): Claim | undefined {
+    const anchor = this.built.outputs.find(({ kind }) => kind === (this.isVictims ? 'remote_anchor' : 'local_anchor'));
+    if (anchor?.witnessScript === undefined) return undefined;
+    return claimOf(this.outpoint(anchor), anchor.amountSat, anchor.witnessScript, REPLACEABLE, { kind: 'anchor' });
+  }
+
+  /** Returns the claim by the preimage, or without one the claim after the expiry. */
+  htlcClaim(output: HtlcOutput, paymentPreimage: Uint8Array | undefined): Claim {
+    const { perCommitmentPoint, commitmentNumber } = this.request;
+    const remoteSignature = this.#signatures?.htlcSignatures[this.built.htlcs.indexOf(output)];
+    const direct: ClaimWitness = paymentPreimage
+      ? { kind: 'htlc_success', perCommitmentPoint, paymentPreimage }
+      : { kind: 'htlc_timeout', perCommitmentPoint };
+    const terms = { commitmentNumber, lowestUnrevoked: commitmentNumber, paymentPreimage };
+    const witness: ClaimWitness = remoteSignature ? { kind: 'htlc_transaction', remoteSignature, ...terms } : direct;
+    const paired = remoteSignature && output.transaction.outs[0];
+    return {
+      ...claimOf(this.outpoint(output), output.amountSat, output.witnessScript, 1, witness),
+      lockTime: paymentPreimage ? 0 : output.htlc.cltvExpiry,
+      pairedOutput: paired && { script: paired.script, amountSat: paired.value },
+    };
+  }
+
+  /** Returns the owner's claim on `to_local`, or on the output of an HTLC transaction. */
+  delayedClaim(outpoint: Outpoint, amountSat: Sat): Claim {
+    const { keys, parameters, perCommitmentPoint } = this.request;
+    const script = toLocalScript(keys, parameters.toSelfDelay);
+    return claimOf(outpoint, amountSat, script, parameters.toSelfDelay, { kind: 'delayed', perCommitmentPoint });
+  }
+}
+
+const claimOf = (
+  outpoint: Outpoint,
+  amountSat: Sat,
+  witnessScript: Uint8Array,
+  sequence: number,
+  witness: ClaimWitness,
+): Claim => ({
+  outpoint,
+  amountSat,
+  witnessScript,
+  sequence,
+  witness,
+  lockTime: 0,
+  pairedOutput: undefined,
+  isContested: false,
+  deadline: undefined,
+});

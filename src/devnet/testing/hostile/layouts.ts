@@ -1,0 +1,107 @@
+/** Opens the victim's channels once in a process, and keeps the result as an image from which lives begin. */
+import { networks } from 'bitcoinjs-lib';
+import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import type { Sat } from '../../../../protocols/units.ts';
+import { imageOf, type DatabaseImage } from '../../../adapters/sqlite/database-image.ts';
+import { segwitAddress } from '../../../bitcoin/wallet/address.ts';
+import { optionsOf } from '../in-process/node-options.ts';
+import type { ChainImage } from '../simulated/chain.ts';
+import { Mesh } from '../simulated/mesh.ts';
+import type { MeshNode } from '../simulated/node.ts';
+import { drainingTransaction } from '../simulated/wallets.ts';
+import { PURSE_OUTPUT } from './purse.ts';
+
+export const VICTIM = 'bob';
+export const NEIGHBOURS = ['alice', 'carol', 'dave'] as const;
+export type NeighbourName = (typeof NEIGHBOURS)[number];
+
+/** Each of the three channels is opened by either side. */
+export const NUM_LAYOUTS = 8;
+const CAPACITIES_SAT = [300_000n, 1_000_000n, 4_000_000n, 1_000_000n];
+export const MAX_COINS = 6;
+const PURSE_COINS = 24;
+const PURSE_COIN_SAT = 50_000_000n;
+
+/** The victim's withdrawals go here. */
+export const ELSEWHERE = Uint8Array.of(0, 20, ...new Uint8Array(20).fill(2));
+export const ELSEWHERE_ADDRESS = segwitAddress(ELSEWHERE, networks.regtest);
+
+export interface ChannelLayout {
+  readonly name: NeighbourName;
+  readonly capacitySat: Sat;
+  readonly isOpener: boolean;
+}
+
+/** The victim has three channels, with half of each on its side, and an empty wallet. */
+export interface Opening {
+  readonly timeMs: number;
+  readonly chain: ChainImage;
+  readonly database: DatabaseImage;
+  /** The victim's wallet has given these out, for the coins of a life. */
+  readonly scripts: readonly Uint8Array[];
+  /** Each neighbour's end of its channel. */
+  readonly channels: ReadonlyMap<NeighbourName, ChannelSnapshot>;
+}
+
+export const channelsOf = (layout: number): ChannelLayout[] =>
+  NEIGHBOURS.map((name, index) => ({
+    name,
+    capacitySat: CAPACITIES_SAT[(index + layout + (layout >> 2)) % CAPACITIES_SAT.length] ?? 0n,
+    isOpener: ((layout >> index) & 1) === 1,
+  }));
+
+/** Gives a node the settings of a daemon whose owner has set nothing. */
+export function withDefaults(node: MeshNode): MeshNode {
+  node.options = optionsOf({ name: node.name });
+  return node;
+}
+
+const openings = new Map<number, Promise<Opening>>();
+
+export function openingOf(layout: number): Promise<Opening> {
+  const opening = openings.get(layout) ?? open(layout);
+  openings.set(layout, opening);
+  return opening;
+}
+
+async function open(layout: number): Promise<Opening> {
+  const mesh = new Mesh({ seed: `layout ${layout}`, nodes: [VICTIM, ...NEIGHBOURS], hasBlockNotices: true });
+  try {
+    const victim = mesh.named(VICTIM);
+    for (const node of mesh.nodes) withDefaults(node).start();
+    await mesh.until('all are up', () => mesh.nodes.every(({ isReady }) => isReady));
+    const coinsOf = ({ node }: MeshNode) =>
+      Array.from({ length: MAX_COINS }, () => ({ script: node.wallet.newAddress().script, amountSat: 5_000_000n }));
+    const purse = Array.from({ length: PURSE_COINS }, () => ({ script: PURSE_OUTPUT, amountSat: PURSE_COIN_SAT }));
+    mesh.chain.fund([...mesh.nodes.flatMap(coinsOf), ...purse]);
+    await mesh.everybodySees();
+    for (const { name, capacitySat, isOpener } of channelsOf(layout)) {
+      const [from, to] = isOpener ? [mesh.named(name), victim] : [victim, mesh.named(name)];
+      await mesh.outcome(mesh.openChannel(from, to, capacitySat, { pushMsat: capacitySat * 500n, announce: false }));
+    }
+    await mesh.runFor(1_000);
+    await mesh.mine(6);
+    await mesh.runFor(1_000);
+    mesh.chain.mineOnly([drainingTransaction(victim, ELSEWHERE)]);
+    await mesh.everybodySees();
+    await mesh.runFor(1_000);
+    const channels = new Map(NEIGHBOURS.map((name) => [name, snapshotOf(mesh.named(name))]));
+    const scripts = coinsOf(victim).map(({ script }) => script);
+    await mesh.outcome(victim.stop());
+    return {
+      timeMs: mesh.clock.now(),
+      chain: mesh.chain.image(),
+      database: imageOf(victim.database),
+      scripts,
+      channels,
+    };
+  } finally {
+    mesh.end();
+  }
+}
+
+function snapshotOf({ node, name }: MeshNode): ChannelSnapshot {
+  const [channel] = node.channels.all();
+  if (channel?.isUsable !== true) throw new Error(`the channel of ${name} did not open`);
+  return { value: channel.value, data: channel.data, htlcs: [] };
+}

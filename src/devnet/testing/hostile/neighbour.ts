@@ -1,0 +1,217 @@
+/**
+ * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
+ * of a node, does nothing by itself, and keeps every commitment that it ever had.
+ */
+import { affordableMsat, FORMAT } from '../../../../machines/channel/balances.ts';
+import { restoreChannel, type ChannelActor, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import { negotiated, type ChannelContext } from '../../../../machines/channel/context.ts';
+import type { ChannelEffect, HtlcNotice } from '../../../../machines/channel/effects.ts';
+import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
+import { negotiatedFeatures } from '../../../../machines/channel/features.ts';
+import { defaultPolicy, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
+import { fundingOf, localCommitment, remoteCommitment } from '../../../../machines/channel/requests.ts';
+import { commitmentWeight } from '../../../../machines/commitment/fees.ts';
+import type { Outpoint } from '../../../../machines/onchain/claim.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import { encodeFeatures } from '../../../../protocols/wire/features.ts';
+import { decodeMessage, encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
+import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
+import { wireMessage, type ChannelKeys } from '../../../lightning/channels/channel-wire.ts';
+import type { Network } from '../../../lightning/network/network.ts';
+import type { Mesh } from '../simulated/mesh.ts';
+import { signerOf } from '../simulated/signers.ts';
+import { Commitment } from './commitment.ts';
+import type { NeighbourName } from './layouts.ts';
+import type { FeeMarket } from './market.ts';
+
+/** A neighbour has neither gossip nor storage, which cost time and hold no money. */
+const FEATURES = encodeFeatures({
+  option_data_loss_protect: 'required',
+  var_onion_optin: 'required',
+  option_static_remotekey: 'required',
+  payment_secret: 'required',
+  option_anchors: 'optional',
+  option_channel_type: 'optional',
+  option_scid_alias: 'optional',
+  option_shutdown_anysegwit: 'optional',
+});
+
+/** Only the victim's limits are tested, so a neighbour has none. */
+const POLICY: ChannelPolicy = {
+  ...defaultPolicy,
+  edition: 2,
+  maxFeeratePerKw: 2 ** 31,
+  maxDustHtlcExposureMsat: 2n ** 60n,
+};
+
+export class Neighbour {
+  readonly name: NeighbourName;
+  readonly isHonest: boolean;
+  readonly nodeId: NodeId;
+  readonly signer: Signer;
+  readonly keys: ChannelKeys;
+  readonly funding: Outpoint;
+  /** All commitments that either side has signed, the oldest first. */
+  readonly commitments: Commitment[] = [];
+  onNotice: (notice: HtlcNotice) => void = () => {};
+  readonly #mesh: Mesh;
+  readonly #victimId: NodeId;
+  readonly #network: Network;
+  readonly #actor: ChannelActor;
+  #effects: ChannelEffect[] = [];
+  #fault: unknown;
+  /** The neighbour falls silent in place of sending a message of this type. */
+  #stallsAt: string | undefined;
+  #passesLeft = 0;
+  #isSilent = false;
+  #hasLeft = false;
+
+  constructor(name: NeighbourName, isHonest: boolean, snapshot: ChannelSnapshot, mesh: Mesh) {
+    this.name = name;
+    this.isHonest = isHonest;
+    this.signer = signerOf(name);
+    this.nodeId = hexOf(this.signer.node.nodeId);
+    this.keys = { node: this.signer.node, channel: this.signer.channel(snapshot.data.channelIndex) };
+    this.#mesh = mesh;
+    this.#victimId = hexOf(snapshot.data.remoteNodeId);
+    this.#network = mesh.hub.network(this.nodeId);
+    this.#actor = restoreChannel(snapshot, {
+      policy: POLICY,
+      localPoint: (number) => this.keys.channel.perCommitmentPoint(number),
+      emit: (effect) => void this.#effects.push(effect),
+    });
+    this.#actor.subscribe({ error: (error) => void (this.#fault = error) });
+    const { data, htlcs } = this.context;
+    this.funding = fundingOf(negotiated(data));
+    this.commitments.push(new Commitment(remoteCommitment(negotiated(data), htlcs)));
+    this.#keepOwnCommitment();
+    this.tell({ type: 'restored' });
+    void this.#network.start({
+      onPeerConnected: () => this.#send({ type: 'init', globalfeatures: new Uint8Array(), features: FEATURES }),
+      onPeerDisconnected: () => this.tell({ type: 'disconnected' }),
+      onMessage: (_from, bytes) => this.#receive(decodeMessage(bytes)),
+      onPeerAddress: () => {},
+      onGossip: async () => 'ignore',
+      onGossipDistrusted: () => true,
+      isKept: () => true,
+      onSyncRequest: async function* () {},
+    });
+  }
+
+  get context(): ChannelContext {
+    return this.#actor.getSnapshot().context;
+  }
+
+  /** Tells whether the neighbour can send updates now, be it that they are lost. */
+  get isUsable(): boolean {
+    const snapshot = this.#actor.getSnapshot();
+    return !this.#hasLeft && snapshot.matches({ lifecycle: 'normal', connection: 'online' });
+  }
+
+  get spendableMsat(): Msat {
+    return affordableMsat(negotiated(this.context.data), this.context.htlcs, 'local');
+  }
+
+  get receivableMsat(): Msat {
+    return affordableMsat(negotiated(this.context.data), this.context.htlcs, 'remote');
+  }
+
+  get ownCommitments(): Commitment[] {
+    return this.commitments.filter(({ isVictims }) => !isVictims);
+  }
+
+  /** Gives events to the chart, and signs once for all of them. */
+  tell(...events: readonly ExternalChannelEvent[]): void {
+    if (this.#hasLeft) return;
+    for (const event of events) this.#step(event);
+    const snapshot = this.#actor.getSnapshot();
+    if (snapshot.matches({ remoteCommitment: 'readyToSign', connection: 'online' })) this.#step({ type: 'turnEnded' });
+  }
+
+  /** The neighbour sends `passed` more messages of this type. From the next on it only listens. */
+  stallAt(type: string, passed: number): void {
+    this.#stallsAt = type;
+    this.#passesLeft = passed;
+  }
+
+  /** Proposes this feerate, or the highest that the neighbour can pay. */
+  setFeerate(wantedPerKw: number): void {
+    const { data, htlcs } = this.context;
+    const weight = commitmentWeight(FORMAT, htlcs.size);
+    const feeratePerKw = Math.min(
+      wantedPerKw,
+      Math.max(data.feeratePerKw, Math.floor(Number(this.spendableMsat) / weight)),
+    );
+    if (this.isUsable && data.isOpener) this.tell({ type: 'setFeerate', feeratePerKw });
+  }
+
+  /** Keeps the commitments of a channel that it opened above the mempool's floor, as lnd and eclair do. */
+  followFeerate(market: FeeMarket): void {
+    const wanted = Math.max(Math.min(market.estimatePerKw(12) ?? 1_000, 2_500), Math.ceil(1.25 * market.floorPerKw));
+    const { feeratePerKw, feeUpdates } = this.context.data;
+    if (feeUpdates.length === 0 && wanted > 2 * feeratePerKw) this.setFeerate(wanted);
+  }
+
+  goOffline(): void {
+    this.#mesh.hub.cut(this.nodeId, this.#victimId);
+  }
+
+  /** Ends a stall or an absence with a new connection. */
+  comeBack(): void {
+    if (this.#isSilent) this.goOffline();
+    this.#mesh.hub.heal(this.nodeId, this.#victimId);
+    this.#mesh.clock.setTimer(100, () => {
+      this.#stallsAt = undefined;
+      this.#isSilent = false;
+      this.#network.connect(this.#victimId).catch(() => {});
+    });
+  }
+
+  /** The neighbour takes no further part in the channel, since that is on its way to the chain. */
+  leave(): void {
+    this.#hasLeft = true;
+  }
+
+  #receive(message: Message): void {
+    if (message.type === 'init')
+      this.tell({ type: 'connected', features: negotiatedFeatures(FEATURES, message.features) });
+    else if (message.type === 'ping') this.#send({ type: 'pong', ignored: new Uint8Array(message.numPongBytes) });
+    // The chart would go on chain for an error. Here `Tactics` decides about that.
+    else if ('channelId' in message && message.type !== 'error') this.tell({ type: 'message', message });
+  }
+
+  #step(event: ExternalChannelEvent): void {
+    const before = this.context.data.localCommitmentNumber;
+    this.#actor.send(event);
+    if (this.#fault !== undefined) throw new Error(`the chart of ${this.name} threw`, { cause: this.#fault });
+    if (this.context.data.localCommitmentNumber !== before) this.#keepOwnCommitment();
+    const notices = this.#effects.splice(0).filter((effect) => this.#perform(effect));
+    for (const notice of notices) this.onNotice(notice as HtlcNotice);
+  }
+
+  /** Returns true for a notice, which must wait until the messages of its event have left. */
+  #perform(effect: ChannelEffect): boolean {
+    if (effect.type === 'sendSigned') this.commitments.push(new Commitment(effect.commitment));
+    if (effect.type === 'disconnect') void this.#network.disconnect(this.#victimId, effect.reason);
+    const message = wireMessage(effect, this.context.data, this.keys);
+    if (message === undefined) return effect.type.startsWith('htlc');
+    if (message.type === this.#stallsAt && !this.#isSilent && this.#passesLeft-- === 0) {
+      this.#isSilent = true;
+      this.#mesh.trace(() => `${this.name} keeps its ${message.type} back, and falls silent`);
+    }
+    if (!this.#isSilent) this.#send(message);
+    return false;
+  }
+
+  #send(message: Message): void {
+    this.#mesh.trace(() => `${this.name} sends ${message.type}`);
+    this.#network.send(this.#victimId, [encodeMessage(message)]);
+  }
+
+  #keepOwnCommitment(): void {
+    const { data, htlcs, environment } = this.context;
+    const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
+    this.commitments.push(new Commitment(request, data.localSignatures));
+  }
+}

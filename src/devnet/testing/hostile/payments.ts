@@ -1,0 +1,179 @@
+/** Makes the payments of a life, lets the neighbours answer them, and notes what each neighbour has seen of them. */
+import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
+import type { AddHtlcCommand, ExternalChannelEvent } from '../../../../machines/channel/events.ts';
+import { forwardingFeeMsat } from '../../../../machines/forwarding/rules.ts';
+import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { randomSecretKey } from '../../../../protocols/crypto/secret-key.ts';
+import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
+import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
+import { decodeFinalPayload, encodePayload, type HopPayload } from '../../../../protocols/onion/payload.ts';
+import { createOnion, peelOnion } from '../../../../protocols/onion/sphinx.ts';
+import { minOf, type Msat } from '../../../../protocols/units.ts';
+import type { Seeded } from '../seeded.ts';
+import type { Mesh } from '../simulated/mesh.ts';
+import type { MeshNode } from '../simulated/node.ts';
+import type { Answer } from './moves.ts';
+import type { Neighbour } from './neighbour.ts';
+
+/** One HTLC of a payment, into the victim or out of it. */
+export interface Leg {
+  readonly peer: Neighbour;
+  readonly amountMsat: Msat;
+  readonly expiry: number;
+  /** The neighbour has sent or received this answer on the wire. */
+  removal?: 'fulfilled' | 'failed';
+}
+
+export interface Payment {
+  readonly number: number;
+  readonly hash: Uint8Array;
+  readonly height: number;
+  readonly kind: 'forward' | 'receive' | 'send';
+  readonly answer: Answer | undefined;
+  /** The payee's preimage, unless the victim is the payee. */
+  preimage?: Uint8Array | undefined;
+  incoming?: Leg;
+  outgoing?: Leg;
+}
+
+export class Payments {
+  readonly #byHash = new Map<string, Payment>();
+  readonly #mesh: Mesh;
+  readonly #victim: MeshNode;
+  readonly #random: Seeded;
+
+  constructor(mesh: Mesh, victim: MeshNode) {
+    this.#mesh = mesh;
+    this.#victim = victim;
+    this.#random = mesh.random.fork('payments');
+  }
+
+  get all(): Payment[] {
+    return [...this.#byHash.values()];
+  }
+
+  of({ paymentHash }: Pick<HtlcDetails, 'paymentHash'>): Payment | undefined {
+    return this.#byHash.get(hexOf(paymentHash));
+  }
+
+  forward(from: Neighbour, to: Neighbour, wantedMsat: Msat, count: number, blocks: number, answer: Answer): void {
+    if (!from.isUsable) return;
+    const policy = this.#victim.node.options.forwardingPolicy;
+    const shortChannelId = to.context.data.remoteAlias ?? 0n;
+    const amountMsat = minOf(wantedMsat, (minOf(from.spendableMsat, this.#sendableMsat(to)) * 99n) / 100n);
+    const expiry = this.#mesh.chain.height + blocks;
+    const payload = { amtToForwardMsat: amountMsat, outgoingCltvValue: expiry };
+    const incoming = {
+      peer: from,
+      amountMsat: amountMsat + forwardingFeeMsat(amountMsat, policy),
+      expiry: expiry + policy.cltvExpiryDelta,
+    };
+    const offers = Array.from({ length: count }, () => {
+      const preimage = this.#random.bytes(32);
+      const payment = this.#note('forward', sha256(preimage), answer);
+      payment.preimage = preimage;
+      return this.#offer(payment, incoming, [this.#victim, { shortChannelId, ...payload }], [to, payload]);
+    });
+    from.tell(...offers);
+  }
+
+  async receive(from: Neighbour, wantedMsat: Msat, count: number, blocks: number): Promise<void> {
+    const amountMsat = minOf(wantedMsat, from.spendableMsat);
+    if (!from.isUsable || amountMsat <= 0n) return;
+    const { payments } = this.#victim.node;
+    const made = Array.from({ length: count }, () => payments.createInvoice({ amountMsat, description: 'goods' }));
+    const expiry = this.#mesh.chain.height + blocks;
+    const offers = (await this.#mesh.outcome(Promise.all(made))).map(({ invoice = '' }) => {
+      const { paymentHash, paymentSecret = new Uint8Array() } = decodeInvoice(invoice);
+      const paymentData = { paymentSecret, totalMsat: amountMsat };
+      const payload = { amtToForwardMsat: amountMsat, outgoingCltvValue: expiry, paymentData };
+      const payment = this.#note('receive', paymentHash, undefined);
+      return this.#offer(payment, { peer: from, amountMsat, expiry }, [this.#victim, payload]);
+    });
+    if (from.isUsable) from.tell(...offers);
+  }
+
+  async send(to: Neighbour, wantedMsat: Msat, answer: Answer): Promise<void> {
+    const amountMsat = minOf(wantedMsat, (this.#sendableMsat(to) * 99n) / 100n);
+    if (amountMsat <= 0n) return;
+    const begun = this.#victim.node.payments.keysend({ nodeId: to.nodeId, amountMsat });
+    this.#note('send', (await this.#mesh.outcome(begun)).paymentHash, answer);
+  }
+
+  /** Must be called with each notice of a neighbour's chart. */
+  notice(peer: Neighbour, notice: HtlcNotice): void {
+    if (notice.type === 'htlcReceived') return peer.tell(...this.#answerTo(peer, notice.htlc));
+    const leg = 'htlc' in notice ? this.of(notice.htlc)?.incoming : undefined;
+    if (leg !== undefined && notice.type === 'htlcFulfilled') leg.removal = 'fulfilled';
+    if (leg !== undefined && notice.type === 'htlcFailed') leg.removal ??= 'failed';
+  }
+
+  /** Lets a neighbour give the answers that are due. */
+  answer(peer: Neighbour): void {
+    const waiting = [...peer.context.htlcs.rows()].filter(({ state }) => state === 'RCVD_ADD_ACK_REVOCATION');
+    if (waiting.length > 0) peer.tell(...waiting.flatMap(({ details }) => this.#answerTo(peer, details)));
+  }
+
+  /** Returns the payment of an HTLC that the victim has offered, as the neighbour knows it from then on. */
+  outgoing(peer: Neighbour, htlc: Pick<HtlcDetails, 'paymentHash' | 'amountMsat' | 'cltvExpiry'>): Payment | undefined {
+    const payment = this.of(htlc);
+    if (payment !== undefined) payment.outgoing ??= { peer, amountMsat: htlc.amountMsat, expiry: htlc.cltvExpiry };
+    return payment;
+  }
+
+  /** Lets a neighbour read the preimages in the onions of the victim's own payments. */
+  readOnions(peer: Neighbour): void {
+    for (const { details } of peer.context.htlcs.rows())
+      if (details.direction === 'received') this.#read(peer, details);
+  }
+
+  #read(peer: Neighbour, htlc: HtlcDetails): Payment | undefined {
+    const payment = this.outgoing(peer, htlc);
+    if (payment === undefined || payment.preimage !== undefined) return payment;
+    const { payload } = peelOnion(htlc.onionRoutingPacket, htlc.paymentHash, (key) => peer.signer.node.ecdh(key));
+    payment.preimage = decodeFinalPayload(payload).keysendPreimage;
+    return payment;
+  }
+
+  #answerTo(peer: Neighbour, htlc: HtlcDetails): ExternalChannelEvent[] {
+    const payment = this.#read(peer, htlc);
+    const { answer, outgoing, preimage, height = 0 } = payment ?? {};
+    if (!peer.isUsable || answer === undefined || outgoing === undefined || preimage === undefined) return [];
+    if (answer.answer === 'withhold' || this.#mesh.chain.height < height + answer.after) return [];
+    outgoing.removal = answer.answer === 'fulfill' ? 'fulfilled' : 'failed';
+    const removal =
+      answer.answer === 'fulfill'
+        ? ({ kind: 'fulfilled', paymentPreimage: preimage } as const)
+        : ({ kind: 'failed', reason: new Uint8Array(292) } as const);
+    return [{ type: 'removeHtlc', id: htlc.id, removal }];
+  }
+
+  #note(kind: Payment['kind'], hash: Uint8Array, answer: Answer | undefined): Payment {
+    const payment = { number: this.#byHash.size + 1, kind, hash, answer, height: this.#mesh.chain.height };
+    this.#byHash.set(hexOf(hash), payment);
+    return payment;
+  }
+
+  #offer(payment: Payment, leg: Leg, ...route: readonly [{ readonly nodeId: string }, HopPayload][]): AddHtlcCommand {
+    payment.incoming = { ...leg };
+    const { packet } = createOnion({
+      sessionKey: randomSecretKey((size) => this.#random.bytes(size)),
+      hops: route.map(([{ nodeId }, payload]) => ({ nodeId: bytesOf(nodeId), payload: encodePayload(payload) })),
+      associatedData: payment.hash,
+    });
+    return {
+      type: 'addHtlc',
+      reference: String(payment.number),
+      amountMsat: leg.amountMsat,
+      paymentHash: payment.hash,
+      cltvExpiry: leg.expiry,
+      onionRoutingPacket: packet,
+    };
+  }
+
+  /** Returns what the victim can send to a neighbour, but at least a satoshi, so that it has to refuse. */
+  #sendableMsat({ receivableMsat }: Neighbour): Msat {
+    return receivableMsat > 1_000n ? receivableMsat : 1_000n;
+  }
+}

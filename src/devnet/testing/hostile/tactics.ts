@@ -1,0 +1,365 @@
+/** Plays a neighbour of the victim on chain. An honest one takes what is due to it; a dishonest one all that it can. */
+import type { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import { GRACE_BLOCKS } from '../../../../machines/channel/deadlines.ts';
+import type { HtlcOutput } from '../../../../machines/commitment/commitment-transaction.ts';
+import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
+import type { Claim, Outpoint } from '../../../../machines/onchain/claim.ts';
+import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import { txidOf } from '../../../../protocols/hex.ts';
+import { toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import { claimSignerOf, type ClaimSigner } from '../../../bitcoin/sweep/claim-signer.ts';
+import type { Blocks, Mined, Waiting } from './blocks.ts';
+import type { Commitment } from './commitment.ts';
+import type { FeeMarket } from './market.ts';
+import type { Deed, Pin } from './moves.ts';
+import type { Neighbour } from './neighbour.ts';
+import type { Payment, Payments } from './payments.ts';
+import { restOf, spend, type Purse, type Spending } from './purse.ts';
+
+/** These are the descendants of each kind of pin, by their number of extra outputs. A mempool allows 25 in a family. */
+const DESCENDANTS: Readonly<Record<Pin, readonly number[]>> = {
+  two: [0, 0],
+  many: Array.from({ length: 24 }, () => 0),
+  large: [1_000],
+};
+/** Pins are made anew after each eviction. Heavy ones take long to play, so later ones are small. */
+const MAX_HEAVY_PINS = 4;
+/** A peer that cycles gives up when it has paid this multiple of the HTLCs at stake. */
+const SPITE = 2n;
+/** A peer waits this long for the victim to take back one of its own payments. */
+const PATIENCE_BLOCKS = 80;
+
+export interface Arena {
+  readonly blocks: Blocks;
+  readonly market: FeeMarket;
+  readonly purse: Purse;
+  readonly payments: Payments;
+  readonly isVictims: (txid: string) => boolean;
+  /** Returns how many of its commitments a neighbour has revoked, as far as the victim has heard. */
+  readonly numRevoked: (peer: Neighbour) => number;
+  readonly victimsHtlcs: (peer: Neighbour) => Iterable<HtlcRow>;
+  readonly tell: (line: string) => void;
+}
+
+/** A block holds this commitment. */
+export interface Closing {
+  readonly commitment: Commitment;
+  readonly mined: Mined;
+  readonly isRevoked: boolean;
+}
+
+/** A cheater may take this output from a height on, unless the victim is first. */
+export interface Loot {
+  readonly outpoint: Outpoint;
+  readonly amountSat: Sat;
+  readonly height: number;
+}
+
+export class Tactics {
+  readonly peer: Neighbour;
+  closing: Closing | undefined;
+  /** The neighbour has offered these fees to push the victim's transactions out of the mempool. */
+  cyclingSat = 0n;
+  /** The neighbour pins any commitment in the mempool so. */
+  pin: Pin | undefined;
+  /** The neighbour pushes the victim's commitment out of the mempool whenever a block might take it. */
+  cyclesCommitments = false;
+  readonly #arena: Arena;
+  readonly #sign: ClaimSigner;
+  #numPins = 0;
+  #published: { readonly commitment: Commitment; readonly minedHeight: number } | undefined;
+
+  constructor(peer: Neighbour, arena: Arena) {
+    this.peer = peer;
+    this.#arena = arena;
+    this.#sign = claimSignerOf(peer.signer);
+  }
+
+  /** Tells whether a block holds a revoked commitment of which the neighbour can still take something. */
+  get isCheating(): boolean {
+    return this.closing?.isRevoked === true && this.loot.length + this.#unspentHtlcs(this.closing).length > 0;
+  }
+
+  /** Tells whether the neighbour has broadcast a commitment, and no block has ended the channel yet. */
+  get hasPublished(): boolean {
+    return this.#published !== undefined && this.closing === undefined;
+  }
+
+  /** Tells whether a block has ended the channel, and either side can take one of its HTLCs now. */
+  get isBusy(): boolean {
+    const { closing } = this;
+    if (closing === undefined) return false;
+    return this.#unspentHtlcs(closing).some(({ htlc }) => closing.isRevoked || this.#isLive(closing, htlc));
+  }
+
+  /** Tells whether the neighbour would take the HTLC of this payment that the victim offered. */
+  wouldClaim({ hash }: Payment): boolean {
+    return this.#preimageOf({ paymentHash: hash }) !== undefined;
+  }
+
+  /** Gives the commitment that the neighbour has broadcast to the next miner. */
+  hurry(): void {
+    this.#published &&= { ...this.#published, minedHeight: 0 };
+  }
+
+  /** Lists the unspent outputs that a revoked commitment and its HTLC transactions pay to the cheater after a delay. */
+  get loot(): Loot[] {
+    const { blocks, isVictims } = this.#arena;
+    if (this.closing?.isRevoked !== true) return [];
+    const { commitment, mined } = this.closing;
+    const { toSelfDelay } = commitment.request.parameters;
+    const all = commitment.built.outputs.flatMap(({ kind, index, amountSat }): Loot[] => {
+      const outpoint = commitment.outpoint({ index });
+      if (kind === 'to_local') return [{ outpoint, amountSat, height: mined.height + toSelfDelay }];
+      const second = kind === 'htlc' ? blocks.spender(outpoint) : undefined;
+      if (second === undefined || isVictims(second.txid)) return [];
+      return [
+        { outpoint: { txid: txidOf(second.txid), outputIndex: 0 }, amountSat, height: second.height + toSelfDelay },
+      ];
+    });
+    return all.filter(({ outpoint }) => blocks.spender(outpoint) === undefined);
+  }
+
+  broadcast({ which, minedAfter, pin }: Extract<Deed, { kind: 'broadcast' }>): void {
+    const { peer } = this;
+    if (this.closing !== undefined || this.#published !== undefined) return;
+    const commitment = chosen(peer.ownCommitments, which);
+    this.#published = { commitment, minedHeight: this.#arena.blocks.height + minedAfter };
+    this.pin = pin ?? this.pin;
+    if (peer.isHonest) peer.leave();
+    if (minedAfter > 0) this.#offerCommitment(commitment);
+  }
+
+  /** Must be called after each block, before the victim sees it. */
+  blockMined(): void {
+    const { blocks, payments, numRevoked } = this.#arena;
+    const { peer } = this;
+    payments.readOnions(peer);
+    const mined = blocks.spender(peer.funding);
+    if (this.closing === undefined && mined !== undefined) {
+      const commitment = this.#commitmentOf(mined.txid);
+      const isRevoked = !commitment.isVictims && commitment.number < numRevoked(peer);
+      this.closing = { commitment, mined, isRevoked };
+      peer.leave();
+    }
+    // A pin must be in the mempool before the victim's own transaction.
+    if (this.closing?.isRevoked === false) this.#pinClaims(this.closing);
+  }
+
+  /** Must be called before each block, when the victim has done all that it wants to. */
+  beforeBlock(): void {
+    if (this.closing === undefined) this.#getCommitmentMined();
+    else if (this.closing.isRevoked) this.#cheat(this.closing);
+    else for (const output of this.#unspentHtlcs(this.closing)) this.#takeHtlc(this.closing.commitment, output);
+  }
+
+  #getCommitmentMined(): void {
+    const { blocks, isVictims } = this.#arena;
+    const { peer } = this;
+    const published = this.#published;
+    const isDue = published !== undefined && blocks.height >= published.minedHeight;
+    if (isDue || this.#needsChain()) {
+      if (peer.isHonest) peer.leave();
+      return blocks.favour((isDue ? published.commitment : chosen(peer.ownCommitments, 'latest')).signed(peer.keys));
+    }
+    const rival = blocks.waiting(peer.funding);
+    if (rival === undefined && published !== undefined) this.#offerCommitment(published.commitment);
+    if (rival !== undefined && this.cyclesCommitments && isVictims(rival.transaction.txid)) {
+      const own = published?.commitment ?? chosen(peer.ownCommitments, 'latest');
+      this.#cycle(rival, own.anchorClaim(), own.signed(peer.keys));
+    }
+    this.#pinCommitment();
+  }
+
+  /** Tells whether an HTLC makes it worth the neighbour's while to have a commitment in the next block. */
+  #needsChain(): boolean {
+    const { blocks, payments, victimsHtlcs } = this.#arena;
+    const { peer } = this;
+    // After a stall the two ends may disagree about which HTLCs are left.
+    return [...peer.context.htlcs.rows(), ...victimsHtlcs(peer)].some(({ details }) => {
+      const payment = payments.of(details);
+      if (payment?.incoming?.peer === peer)
+        return blocks.height >= details.cltvExpiry + (peer.isHonest ? GRACE_BLOCKS : -1);
+      if (payment === undefined) return false;
+      payments.outgoing(peer, details);
+      const isClaiming = peer.isHonest && this.wouldClaim(payment);
+      return (isClaiming && blocks.height >= details.cltvExpiry - 2) || this.#isLastMoment(payment);
+    });
+  }
+
+  #offerCommitment(commitment: Commitment): void {
+    const { blocks, purse } = this.#arena;
+    const transaction = commitment.signed(this.peer.keys);
+    if (!blocks.offer(transaction)) {
+      // A child lifts the commitment over the mempool's floor.
+      const claim = commitment.anchorClaim();
+      const coin = purse.coin();
+      if (claim === undefined || coin === undefined || blocks.waiting(this.peer.funding) !== undefined) return;
+      const leastFeeSat = BigInt(Math.ceil(((transaction.weight() + 800) * this.#lowestPerKw) / 1_000));
+      if (!blocks.offer(transaction, this.#spend(claim, { coin, leastFeeSat }))) return;
+    }
+    this.#tell(`puts its commitment ${commitment.number} into the mempool`);
+    this.#pinCommitment();
+  }
+
+  #pinCommitment(): void {
+    const { blocks } = this.#arena;
+    const waiting = this.pin && blocks.waiting(this.peer.funding);
+    const anchor = waiting && this.#commitmentOf(waiting.transaction.txid).anchorClaim();
+    if (this.pin === undefined || anchor === undefined) return;
+    const child = blocks.waiting(anchor.outpoint)?.transaction.transaction;
+    if (child === undefined) this.#pinned(anchor, this.#descendants(this.pin), 'the commitment');
+    else if (blocks.waiting(restOf(child)) === undefined && child.outs.length === 1)
+      this.#descend(child, this.#descendants(this.pin));
+  }
+
+  #pinClaims({ commitment }: Closing): void {
+    const { blocks, payments } = this.#arena;
+    if (this.peer.isHonest || this.closing === undefined) return;
+    for (const output of this.#unspentHtlcs(this.closing)) {
+      const claim = commitment.isOutgoing(output.htlc) ? payments.of(output.htlc)?.answer?.claim : undefined;
+      const preimage = this.#preimageOf(output.htlc);
+      if (claim === undefined || claim === 'miner' || claim === 'cycle' || preimage === undefined) continue;
+      if (blocks.height < output.htlc.cltvExpiry || blocks.waiting(commitment.outpoint(output)) !== undefined) continue;
+      const what = `its claim by the preimage of payment ${payments.of(output.htlc)?.number}`;
+      this.#pinned(commitment.htlcClaim(output, preimage), [0, ...this.#descendants(claim)], what);
+    }
+  }
+
+  #descendants(pin: Pin): readonly number[] {
+    return DESCENDANTS[(this.#numPins += 1) > MAX_HEAVY_PINS ? 'two' : pin];
+  }
+
+  /** Spends an output at the lowest feerate that the mempool takes, with a line of descendants. */
+  #pinned(claim: Claim, [ballast = 0, ...others]: readonly number[], what: string): void {
+    const coin = this.#arena.purse.coin();
+    if (coin === undefined) return;
+    const first = this.#spend(claim, { coin, ballast, feeratePerKw: this.#lowestPerKw });
+    if (!this.#arena.blocks.offer(first)) return;
+    const size = Math.max(ballast, ...others) > 0 ? 'large' : 'small';
+    this.#tell(`pins ${what} with ${size} descendants`);
+    this.#descend(first, others);
+  }
+
+  #descend(parent: Transaction, [ballast, ...others]: readonly number[]): void {
+    if (ballast === undefined) return;
+    // A replacement must pay all fees of a large descendant, so that pays as much as it can without getting mined.
+    const feeratePerKw = Math.max(this.#lowestPerKw, ballast > 0 ? Math.floor(this.#arena.market.askedPerKw() / 2) : 0);
+    const child = spend({ coin: restOf(parent), ballast, feeratePerKw });
+    if (this.#arena.blocks.offer(child)) this.#descend(child, others);
+  }
+
+  #takeHtlc(commitment: Commitment, output: HtlcOutput): void {
+    const { blocks, payments, isVictims } = this.#arena;
+    const { htlc } = output;
+    if (!commitment.isOutgoing(htlc)) {
+      if (blocks.height >= htlc.cltvExpiry) blocks.favour(this.#spend(commitment.htlcClaim(output, undefined)));
+      return;
+    }
+    const payment = payments.outgoing(this.peer, htlc);
+    const preimage = this.#preimageOf(htlc);
+    if (payment?.answer === undefined || preimage === undefined) return;
+    const { answer, after, claim: way = 'miner' } = payment.answer;
+    const dueHeight = (answer === 'withhold' ? htlc.cltvExpiry : payment.height) + after;
+    const claim = commitment.htlcClaim(output, preimage);
+    if ((way === 'miner' && blocks.height >= dueHeight) || this.#isLastMoment(payment))
+      return blocks.favour(this.#spend(claim));
+    const rival = way === 'cycle' ? blocks.waiting(claim.outpoint) : undefined;
+    if (rival !== undefined && isVictims(rival.transaction.txid)) this.#cycle(rival, claim);
+  }
+
+  /**
+   * Replaces the victim's transaction by one that spends a coin too, and that by one that spends only the coin. Neither
+   * is in the mempool then (CVE-2023-40231).
+   */
+  #cycle(rival: Waiting, claim: Claim | undefined, parent?: Transaction): void {
+    const { blocks, market, purse, payments } = this.#arena;
+    const coin = purse.coin();
+    const stakeMsat = payments.all.reduce((sum, { outgoing, incoming }) => {
+      const leg = [outgoing, incoming].find((each) => each?.peer === this.peer);
+      return sum + (leg?.amountMsat ?? 0n);
+    }, 0n);
+    const isSafe = rival.feeratePerKw < 0.8 * market.askedPerKw();
+    if (claim === undefined || coin === undefined || isSafe || this.cyclingSat > SPITE * toSatFloor(stakeMsat)) return;
+    const feeratePerKw = rival.feeratePerKw + FLOOR_FEERATE_PER_KW;
+    const parentSat = BigInt(Math.ceil(((parent?.weight() ?? 0) * FLOOR_FEERATE_PER_KW) / 1_000));
+    const first = this.#spend(claim, { coin, feeratePerKw, leastFeeSat: rival.feeSat + parentSat + 600n });
+    if (!blocks.offer(...(parent ? [parent] : []), first)) return;
+    const leastFeeSat = (blocks.waiting(coin)?.feeSat ?? 0n) + 200n;
+    if (!blocks.offer(spend({ coin, leastFeeSat }))) return;
+    this.cyclingSat += leastFeeSat;
+    this.#tell(`cycles ${rival.transaction.txid.slice(0, 8)} out of the mempool, for ${leastFeeSat} sat`);
+  }
+
+  /** Spends one HTLC of a revoked commitment in each block, which breaks a penalty that takes several. */
+  #cheat(closing: Closing): void {
+    const { blocks } = this.#arena;
+    const { commitment } = closing;
+    const claims = this.#unspentHtlcs(closing).flatMap((output) => {
+      const isOutgoing = commitment.isOutgoing(output.htlc);
+      const preimage = isOutgoing ? this.#preimageOf(output.htlc) : undefined;
+      const isReady = isOutgoing ? preimage !== undefined : blocks.height >= output.htlc.cltvExpiry;
+      return isReady ? [commitment.htlcClaim(output, preimage)] : [];
+    });
+    for (const claim of claims.slice(0, 1)) blocks.favour(this.#spend(claim));
+    for (const { outpoint, amountSat, height } of this.loot) {
+      if (blocks.height + 1 >= height) blocks.favour(this.#spend(commitment.delayedClaim(outpoint, amountSat)));
+    }
+  }
+
+  /** Tells whether the preimage comes too late for the victim from now on, or is no secret any more. */
+  #isLastMoment({ incoming, outgoing }: Payment): boolean {
+    const lastHeight = incoming?.expiry ?? (outgoing?.expiry ?? 0) + PATIENCE_BLOCKS;
+    const isSettled = incoming?.removal !== undefined && outgoing?.removal === undefined;
+    return this.#arena.blocks.height >= lastHeight || (!this.peer.isHonest && isSettled);
+  }
+
+  /** Returns the preimage of an HTLC that the victim offered, if this neighbour would use it. */
+  #preimageOf(htlc: { readonly paymentHash: Uint8Array }): Uint8Array | undefined {
+    const payment = this.#arena.payments.of(htlc);
+    return this.peer.isHonest && payment?.answer?.answer !== 'fulfill' ? undefined : payment?.preimage;
+  }
+
+  /** Tells whether a preimage can take an HTLC's output now. */
+  #isLive({ commitment }: Closing, htlc: HtlcOutput['htlc']): boolean {
+    const payment = this.#arena.payments.of(htlc);
+    if (commitment.isOutgoing(htlc)) return payment?.answer?.answer === 'fulfill';
+    return payment?.kind === 'receive' || payment?.outgoing?.removal === 'fulfilled';
+  }
+
+  #unspentHtlcs({ commitment }: Closing): HtlcOutput[] {
+    return commitment.built.htlcs.filter((each) => this.#arena.blocks.spender(commitment.outpoint(each)) === undefined);
+  }
+
+  #commitmentOf(txid: string): Commitment {
+    const wanted = txidOf(txid);
+    const found = this.peer.commitments.findLast(({ built }) => equals(built.txid, wanted));
+    if (found === undefined) throw new Error(`${txid} spends the funding of ${this.peer.name}, and is no commitment`);
+    return found;
+  }
+
+  /** Returns a feerate that blocks do not take, and that a rising floor does not evict at once. */
+  get #lowestPerKw(): number {
+    return Math.max(Math.ceil(1.4 * this.#arena.market.floorPerKw), FLOOR_FEERATE_PER_KW);
+  }
+
+  #spend(claim: Claim, terms: Omit<Spending, 'claim'> = {}): Transaction {
+    const sign = (sighash: Uint8Array): Uint8Array => this.#sign(this.peer.context.data.channelIndex, claim, sighash);
+    return spend({ claim: { claim, sign }, ...terms });
+  }
+
+  #tell(what: string): void {
+    this.#arena.tell(`${this.peer.name} ${what}`);
+  }
+}
+
+function chosen(own: readonly Commitment[], which: Extract<Deed, { kind: 'broadcast' }>['which']): Commitment {
+  const best = (worth: (commitment: Commitment) => bigint): Commitment =>
+    own.reduce((a, b) => (worth(b) > worth(a) ? b : a));
+  if (which === 'richest') return best(({ request }) => request.spec.toLocalMsat);
+  if (which === 'dearest') return best(({ built }) => built.feeSatoshis);
+  const last = own.length - 1;
+  const place = which === 'latest' ? last : which === 'previous' ? last - 1 : Math.floor((which * own.length) / 100);
+  return own[Math.max(place, 0)] as Commitment;
+}

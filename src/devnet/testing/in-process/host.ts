@@ -1,0 +1,247 @@
+import { z } from 'zod';
+import { imageOf } from '../../../adapters/sqlite/database-image.ts';
+import type { TopologyNode } from '../../topology/topology.ts';
+import { MeshError } from '../mesh-error.ts';
+import type { MeshImage } from '../mesh-image.ts';
+import { Mesh, type MeshOptions } from '../simulated/mesh.ts';
+import type { MeshNode } from '../simulated/node.ts';
+import { signerOfWords } from '../simulated/signers.ts';
+import type { NodeName, TestNode } from '../test-mesh.ts';
+import { Member, type Identity } from './member.ts';
+import type { World } from './node-life.ts';
+import { optionsOf, wordsOf } from './node-options.ts';
+import { caughtUp, Pace, todayMs } from './pace.ts';
+
+export interface HostOptions {
+  readonly seed: string;
+  /** The clock begins at this time, or keeps up with the system's. */
+  readonly date: number | 'today';
+  /** These options of the simulation replace those that suit the tests of an app. */
+  readonly simulation?: Pick<MeshOptions, 'minDelayMs' | 'maxDelayMs' | 'isStrict' | 'hasBlockNotices'>;
+  /** Changes what a node's settings cannot. */
+  readonly adjust?: (options: MeshNode['options']) => MeshNode['options'];
+}
+
+/** A command's own state goes into snapshots and files by these two. */
+export interface Kept<State> {
+  /** Returns plain JSON. */
+  save(): State;
+  /** Called when the new simulation has its nodes, before they start. */
+  restore(state: State): void;
+}
+
+/** Links are as fast as a local network, so that many payments move the clock but little. */
+const FOR_APPS = { minDelayMs: 1, maxDelayMs: 5, isStrict: false, hasBlockNotices: true, watchesConduct: true };
+
+/** Runs a simulation for a test: it has the nodes' clients and ports, moves the clock, and can go back to an image. */
+export class MeshHost {
+  readonly seed: string;
+  readonly #options: HostOptions;
+  /** A node that has left keeps its port and client, since a revert may bring it back. */
+  readonly #members = new Map<string, Member>();
+  readonly #kept = new Map<string, Kept<unknown>>();
+  /** These nodes were removed. They stay in the simulation, out of a test's sight, since `faults` needs their books. */
+  #removed = new Set<string>();
+  #world: World;
+  #generation = 0;
+  #isStopped = false;
+
+  /** Makes a mesh without nodes. */
+  constructor(options: HostOptions) {
+    this.seed = options.seed;
+    this.#options = options;
+    this.#world = this.#makeWorld(options.date === 'today' ? todayMs() : options.date);
+    this.keep('removed', z.array(z.string()), {
+      save: () => [...this.#removed],
+      restore: (names) => (this.#removed = new Set(names)),
+    });
+    // A snapshot or a warp replaces the simulation, and must not hide from `faults` what went wrong before.
+    for (const list of ['problems', 'hardships'] as const) {
+      this.keep(list, z.array(z.string()), {
+        save: () => this.simulation[list],
+        restore: (lines) => lines.forEach((line) => this.simulation[list].push(line)),
+      });
+    }
+  }
+
+  /** The simulation beneath. A revert replaces it, so nobody may keep it. */
+  get simulation(): Mesh {
+    if (this.#isStopped) throw new MeshError('mesh_stopped', 'this mesh has stopped: start another with startMesh');
+    return this.#world.simulation;
+  }
+
+  get nodes(): TestNode[] {
+    return this.#names.map((name) => this.node(name));
+  }
+
+  node(node: NodeName): TestNode {
+    return this.#member(node).client;
+  }
+
+  simulated(node: NodeName): MeshNode {
+    return this.simulation.named(this.node(node).name);
+  }
+
+  settings(node: NodeName): TopologyNode {
+    return this.#member(node).identity.settings;
+  }
+
+  story(): string {
+    return this.#world.simulation.story();
+  }
+
+  /** Resolves when no message or turn is under way. */
+  quiet(): Promise<void> {
+    return this.#world.pace.quiet();
+  }
+
+  /** Adds nodes and starts them. They have no coins, unless they were removed before: then their data is back. */
+  async add(...nodes: readonly TopologyNode[]): Promise<void> {
+    for (const { name } of nodes) {
+      if (this.#names.includes(name))
+        throw new MeshError('node_exists', `the mesh has ${name} already: choose another name`);
+    }
+    const identities = nodes.map((settings) => ({ settings, words: wordsOf(settings.name) }));
+    await this.#enrol(identities);
+    const simulatedOf = (identity: Identity): MeshNode =>
+      this.#removed.delete(identity.settings.name) ? this.#readmit(identity) : this.#simulate(identity);
+    await this.start(identities.map(simulatedOf));
+  }
+
+  /** Ends a node in order, and hides it from the test. */
+  async remove(node: NodeName): Promise<void> {
+    const simulated = this.simulated(node);
+    await this.simulation.outcome(simulated.stop());
+    this.#removed.add(simulated.name);
+    await this.quiet();
+  }
+
+  /** Starts those of these nodes that are down, and resolves when they have met their peers. */
+  async start(nodes: readonly MeshNode[]): Promise<void> {
+    const { simulation } = this;
+    const known = simulation.problems.length;
+    for (const node of nodes) node.start();
+    const isOver = (): boolean =>
+      simulation.problems.length > known || nodes.every((node) => node.isReady || !node.isUp);
+    await simulation.until('the nodes are up', isOver);
+    if (simulation.problems.length > known && nodes.some((node) => !node.isReady))
+      throw new MeshError('node_failed', simulation.problems.slice(known).join('\n'));
+    await this.quiet();
+  }
+
+  /** Has snapshots and files hold a command's state. The schema checks what comes from a file. */
+  keep<State>(key: string, schema: z.ZodType<State>, { save, restore }: Kept<State>): void {
+    this.#kept.set(key, { save, restore: (state) => restore(schema.parse(state)) });
+  }
+
+  /** Stops all nodes in order, and returns the image of the mesh. The mesh goes on only by `restore`. */
+  async halt(): Promise<MeshImage> {
+    const { simulation } = this;
+    const parts = Object.fromEntries([...this.#kept].map(([key, kept]) => [key, structuredClone(kept.save())]));
+    const running = simulation.nodes.filter(({ isUp }) => isUp);
+    for (const node of running) node.spare();
+    await simulation.outcome(Promise.all(running.map((node) => node.stop())));
+    return {
+      seed: this.seed,
+      generation: this.#generation + 1,
+      timeMs: simulation.clock.now(),
+      chain: simulation.chain.image(),
+      nodes: simulation.nodes.map((node) => ({
+        ...this.#member(node.name, this.#allNames).identity,
+        isUp: running.includes(node),
+        database: imageOf(node.database),
+        backup: node.backup,
+      })),
+      parts,
+    };
+  }
+
+  /** Replaces the simulation by one that begins with this image. */
+  async restore(image: MeshImage): Promise<void> {
+    await this.#enrol(image.nodes);
+    this.#endWorld(this.simulation);
+    const { date } = this.#options;
+    this.#generation = image.generation;
+    this.#world = this.#makeWorld(date === 'today' ? caughtUp(image.timeMs) : Math.max(date, image.timeMs), image);
+    const running = image.nodes.flatMap(({ settings, words, database, backup, isUp }) => {
+      const node = this.#simulate({ settings, words });
+      node.database = this.simulation.world.databases.take(database);
+      node.backup = backup;
+      return isUp ? [node] : [];
+    });
+    for (const [key, kept] of this.#kept) if (Object.hasOwn(image.parts, key)) kept.restore(image.parts[key]);
+    await this.start(running);
+  }
+
+  async stop(): Promise<void> {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#endWorld(this.#world.simulation);
+    await Promise.all([...this.#members.values()].map((member) => member.close()));
+  }
+
+  #makeWorld(startMs: number, image?: MeshImage): World {
+    const seed = `${this.seed}/${this.#generation}`;
+    const options = { ...FOR_APPS, ...this.#options.simulation, seed, nodes: [], startMs, chain: image?.chain };
+    const simulation = new Mesh(options);
+    simulation.allowsHardship = true;
+    const onError = (error: unknown): void =>
+      simulation.world.problem(`a timer threw ${error instanceof Error ? error.stack : String(error)}`);
+    return { simulation, pace: new Pace(simulation.clock, { isToday: this.#options.date === 'today', onError }) };
+  }
+
+  #endWorld(simulation: Mesh): void {
+    simulation.end();
+    this.#world.pace.stop();
+  }
+
+  async #enrol(identities: readonly Identity[]): Promise<void> {
+    for (const { name, implementation } of identities.map(({ settings }) => settings)) {
+      if (implementation !== undefined) {
+        const message = `${name} is to be ${implementation}, which needs a process: start with { processes: true }`;
+        throw new MeshError('needs_processes', message);
+      }
+    }
+    for (const identity of identities) {
+      const { name } = identity.settings;
+      const worldNow = (): World | undefined => (this.#removed.has(name) ? undefined : this.#world);
+      if (!this.#members.has(name)) this.#members.set(name, new Member(identity, worldNow));
+    }
+    await Promise.all([...this.#members.values()].map((member) => member.opened));
+  }
+
+  #simulate(identity: Identity): MeshNode {
+    const node = this.simulation.add(identity.settings.name, signerOfWords(identity.words));
+    node.options = this.#optionsOf(identity.settings);
+    this.#member(node.name, this.#allNames).become(identity, node.nodeId);
+    return node;
+  }
+
+  #readmit({ settings }: Identity): MeshNode {
+    const [node, member] = [this.simulated(settings.name), this.#member(settings.name)];
+    node.crash();
+    node.options = this.#optionsOf(settings);
+    member.become({ ...member.identity, settings }, node.nodeId);
+    return node;
+  }
+
+  #optionsOf(settings: TopologyNode): MeshNode['options'] {
+    const options = optionsOf(settings);
+    return this.#options.adjust?.(options) ?? options;
+  }
+
+  get #allNames(): string[] {
+    return this.#world.simulation.nodes.map(({ name }) => name);
+  }
+
+  get #names(): string[] {
+    return this.#allNames.filter((name) => !this.#removed.has(name));
+  }
+
+  #member(node: NodeName, names = this.#names): Member {
+    const name = typeof node === 'string' ? node : node.name;
+    const member = names.includes(name) ? this.#members.get(name) : undefined;
+    if (member !== undefined) return member;
+    throw new MeshError('node_unknown', `the mesh has no node ${name}: it has ${names.join(', ')}`);
+  }
+}

@@ -1,0 +1,87 @@
+import { packageVersion } from '../../../adapters/process/version.ts';
+import { Answerer, type MethodCall } from '../../../api/answerer.ts';
+import { ApiError, ConnectionError } from '../../../api/errors.ts';
+import type { Logger } from '../../../common/logging.ts';
+import { apiOf } from '../../../daemon/daemon-api.ts';
+import { noTowerApi } from '../../../daemon/tower-api.ts';
+import { nodeApi } from '../../../node/api/node-api.ts';
+import type { Node } from '../../../node/node.ts';
+import type { Mesh } from '../simulated/mesh.ts';
+import type { MeshNode } from '../simulated/node.ts';
+import type { Pace } from './pace.ts';
+
+export const version = packageVersion();
+
+/** A mesh in one process is made of these two, until a revert replaces both. */
+export interface World {
+  readonly simulation: Mesh;
+  readonly pace: Pace;
+}
+
+/** Answers the API of one process of a simulated node, to the typed client and over HTTP alike. */
+export class NodeLife {
+  readonly node: Node;
+  readonly logger: Logger;
+  readonly pace: Pace;
+  readonly #simulated: MeshNode;
+  readonly #simulation: Mesh;
+  readonly #answerer: Answerer;
+  readonly #url: string;
+
+  /** The node must be up. */
+  constructor({ simulation, pace }: World, simulated: MeshNode, { port, url }: { port: number; url: string }) {
+    this.node = simulated.node;
+    this.pace = pace;
+    this.#simulated = simulated;
+    this.#simulation = simulation;
+    this.#url = url;
+    const { events, clock, logger } = this.node.options;
+    this.logger = Object.assign(logger, { level: 'debug' });
+    const api = apiOf(
+      { api: { ...nodeApi(this.node), ...noTowerApi }, startup: async () => undefined },
+      { version, logger, place: () => ({ apiPort: port }), stop: () => void this.#stopAfterAnswer() },
+    );
+    this.#answerer = new Answerer(api, events, clock);
+  }
+
+  get isOver(): boolean {
+    return !this.#simulated.isUp || this.#simulated.node !== this.node;
+  }
+
+  /** Calls the listener when the process ends, unless the result is called before. */
+  onEnd(listener: () => void): () => void {
+    this.#simulated.endListeners.add(listener);
+    return () => void this.#simulated.endListeners.delete(listener);
+  }
+
+  /** Answers once the mesh is quiet. Rejects with `ConnectionError` if the process ends before it has the answer. */
+  async answer(call: MethodCall): Promise<unknown> {
+    if (!this.#simulated.isReady) throw new ApiError('unavailable', 'node_starting', 'the node is not up yet');
+    const { name } = this.#simulated;
+    this.#simulation.trace(() => `${name} is called: ${call.name}`);
+    const endWaiting = this.pace.beginWaiting();
+    let forget = (): void => {};
+    try {
+      return await new Promise((resolve, reject) => {
+        forget = this.onEnd(() =>
+          reject(new ConnectionError('unreachable', this.#url, `${name} ended before it answered ${call.name}`)),
+        );
+        this.#answerer.answer(call).then(resolve, reject);
+      });
+    } catch (error) {
+      this.#simulation.trace(() => `${name} fails ${call.name}: ${error instanceof Error ? error.message : error}`);
+      throw error;
+    } finally {
+      forget();
+      await this.pace.quiet();
+      endWaiting();
+    }
+  }
+
+  async #stopAfterAnswer(): Promise<void> {
+    await this.pace.quiet();
+    // The answer needs a pass of the event loop to leave by its socket.
+    await this.pace.quiet();
+    if (!this.isOver) await this.#simulated.stop();
+  }
+}

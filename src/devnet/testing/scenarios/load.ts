@@ -1,0 +1,39 @@
+/** Finds the scenario that a person names: a shipped one, a YAML or JSON file, or a module. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { readDataFile } from '../../../adapters/files/data-file.ts';
+import { userPath } from '../../../adapters/files/paths.ts';
+import { InputError } from '../../../common/input/errors.ts';
+import { fieldProblems } from '../../../common/input/field-problems.ts';
+import { scenarioSchema } from './plan.ts';
+import type { Scenario } from './scenario.ts';
+import { shippedScenarios } from './shipped.ts';
+
+const refusal = (message: string): InputError => new InputError('invalid_file', message);
+
+/** Checks a scenario that code gives. Throws `InputError`, whose message calls it `name`. */
+export function scenarioOf(input: unknown, name = 'the scenario'): Scenario {
+  const result = scenarioSchema.safeParse(input);
+  if (result.success) return result.data;
+  throw refusal(
+    fieldProblems(result.error)
+      .map(({ text }) => `${name}: ${text}`)
+      .join('\n'),
+  );
+}
+
+export async function loadScenario(name: string): Promise<Scenario> {
+  if (Object.hasOwn(shippedScenarios, name)) return scenarioOf(shippedScenarios[name], name);
+  const path = userPath(name);
+  if (!existsSync(path))
+    throw refusal(`${name} is no file, and none of the scenarios ${Object.keys(shippedScenarios).join(', ')}`);
+  if (!/\.[cm]?[jt]s$/.test(path)) return readDataFile(path, scenarioSchema);
+  const module = (await import(pathToFileURL(resolve(path)).href).catch((error: NodeJS.ErrnoException) => {
+    const isTypeScript = error.code === 'ERR_UNKNOWN_FILE_EXTENSION';
+    const why = isTypeScript ? 'this Node.js runs no TypeScript: use 22.18 or later, or a .mjs file' : error.message;
+    throw refusal(`${name} cannot be loaded: ${why}`);
+  })) as { readonly default?: unknown };
+  if (module.default === undefined) throw refusal(`${name}: expected the scenario as its default export`);
+  return scenarioOf(module.default, name);
+}

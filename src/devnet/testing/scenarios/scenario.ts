@@ -1,0 +1,106 @@
+/** Defines a scenario: a topology, what happens to it, and what must hold in the end. */
+import { z } from 'zod';
+import { integer } from '../../../api/fields.ts';
+import { fields, shortOrLong } from '../../topology/fields.ts';
+import { topologySchema, type TopologyInput } from '../../topology/topology.ts';
+import type { Seeded } from '../seeded.ts';
+import type { TestMesh } from '../test-mesh.ts';
+import type { Outcome, PlayOptions } from './play.ts';
+import type { Dice, Fields, Step, StepKind } from './step.ts';
+
+const MAX_STEPS = 10_000;
+const MAX_PAUSE_MS = 3_600_000;
+
+/** A check looks at the settled mesh. It throws, or returns a line for each thing that is wrong. */
+export type Check = (mesh: TestMesh) => Promise<readonly string[] | void> | readonly string[] | void;
+
+/** A scenario with a world of its own draws, plays and judges its seeds by itself, without a test mesh. */
+export interface World {
+  stepsOf(seed: number): readonly Step[];
+  play(seed: number, options: PlayOptions): Promise<Outcome>;
+}
+
+const isFunction = (input: unknown): boolean => typeof input === 'function';
+const code = <Type>() => z.custom<Type>(isFunction, { error: 'expected a function, which only a module can give' });
+const pauseMs = integer(0, MAX_PAUSE_MS).optional();
+
+/** A number stands for itself, and `[least, most]` for one that the seed draws. */
+const range = (most: number) =>
+  shortOrLong(
+    (input) => !Array.isArray(input),
+    integer(0, most).transform((only): [number, number] => [only, only]),
+    z
+      .tuple([integer(0, most), integer(0, most)], { error: 'expected a number, or [least, most]' })
+      .refine(([least, greatest]) => least <= greatest, { error: 'expected the smaller number first' }),
+  );
+
+/** A step is written as `heal`, or as `pay: { from: alice }`. The seed draws the fields that are left out. */
+const givenStep = z
+  .preprocess(
+    (input: string | Readonly<Record<string, Fields | null>>) => (typeof input === 'string' ? { [input]: {} } : input),
+    z.record(z.string(), z.looseObject({ pauseMs }, { error: 'expected fields, such as { node: alice }' }).nullable(), {
+      error: 'expected a step, such as pay: { from: alice, to: bob }',
+    }),
+  )
+  .refine((step) => Object.keys(step).length === 1, { error: 'expected one kind of step, with its fields inside it' })
+  .transform((step) => {
+    const [kind = '', given] = Object.entries(step)[0] ?? [];
+    return { kind, given: given ?? {} };
+  });
+export const givenSteps = z.array(givenStep, { error: 'expected a list of steps' }).max(MAX_STEPS);
+
+const weight = integer(0, 1_000_000);
+const choice = shortOrLong(
+  (input) => typeof input !== 'object',
+  weight.transform((often) => ({ weight: often, atMost: undefined, pauseMs: undefined })),
+  z.looseObject({ weight, atMost: integer(0, MAX_STEPS).optional(), pauseMs }),
+);
+const choices = z
+  .record(z.string(), choice, { error: 'expected a weight for each kind of step, such as pay: 10' })
+  .default({});
+
+export const scenarioFields = fields('a scenario', {
+  description: z.string().optional(),
+  topology: shortOrLong(isFunction, code<(random: Seeded) => TopologyInput>(), topologySchema),
+  /** These steps come first, in their order. */
+  steps: shortOrLong(isFunction, code<(dice: Dice) => z.input<typeof givenSteps>>(), givenSteps).default([]),
+  /** The seed draws `length` more steps from these two, by their weights. */
+  workload: choices,
+  faults: choices,
+  length: range(MAX_STEPS).default([15, 60]),
+  /** The longest time that a message takes on a link without a shape. The seed picks one of a list. */
+  maxDelayMs: z
+    .union([integer(1, 10_000), z.array(integer(1, 10_000)).min(1)], {
+      error: 'expected 1 to 10000 milliseconds, or a list of such numbers',
+    })
+    .default(20),
+  /** Nodes take a transaction for irrevocable at this depth. Less than their own 100 makes closes quicker. */
+  finalityBlocks: integer(3, 100).default(100),
+  expect: fields('what must hold', {
+    /** No channel is closed by force, and no node raises an alarm. */
+    calm: z.boolean().default(false),
+    /** The nodes that run end their forced closes before those start again that are down after the last step. */
+    closesAlone: z.boolean().default(false),
+    /** At least this share of the payments succeeds. */
+    paidPercent: integer(0, 100).default(0),
+    /** The journals of every so many seeds are audited, which costs more than the run. 0 audits none. */
+    auditEvery: integer(0, 1_000_000).default(10),
+  }).prefault({}),
+  stepKinds: z
+    .record(
+      z.string(),
+      z.custom<StepKind>((kind) => isFunction((kind as Partial<StepKind> | null)?.run), {
+        error: 'expected an object with the function run, which only a module can give',
+      }),
+    )
+    .default({}),
+  world: z
+    .custom<World>((world) => isFunction((world as Partial<World> | null)?.play), {
+      error: 'expected an object with the function play, which only a module can give',
+    })
+    .optional(),
+  checks: z.record(z.string(), code<Check>()).default({}),
+});
+
+export type ScenarioInput = z.input<typeof scenarioFields>;
+export type Scenario = z.output<typeof scenarioFields>;

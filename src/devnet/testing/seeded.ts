@@ -1,0 +1,59 @@
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+
+/** A seeded generator (xoshiro128**): the only source of chance in a simulation, so that a seed gives one run. */
+export class Seeded {
+  #state: readonly [number, number, number, number];
+  readonly #name: string;
+
+  constructor(name: string) {
+    const digest = sha256(new TextEncoder().encode(name));
+    this.#name = name;
+    const words = new DataView(digest.buffer, digest.byteOffset);
+    const word = (index: number): number => words.getUint32(4 * index, true);
+    this.#state = [word(0), word(1), word(2), word(3)];
+  }
+
+  /** A generator of its own for `purpose`: what one part draws does not change what another one does. */
+  fork(purpose: string): Seeded {
+    return new Seeded(`${this.#name}/${purpose}`);
+  }
+
+  /** In [0, 1). */
+  next(): number {
+    return this.#word() / 0x1_0000_0000;
+  }
+
+  /** A whole number from `least` to `most`, both included. */
+  between(least: number, most: number): number {
+    return least + Math.floor(this.next() * (most - least + 1));
+  }
+
+  /** True in `percent` of 100 cases. */
+  chance(percent: number): boolean {
+    return this.next() * 100 < percent;
+  }
+
+  pick<T>(items: readonly T[]): T {
+    const item = items[this.between(0, items.length - 1)];
+    if (item === undefined) throw new RangeError('expected something to pick from');
+    return item;
+  }
+
+  shuffled<T>(items: readonly T[]): T[] {
+    const rest = [...items];
+    return items.flatMap(() => rest.splice(this.between(0, rest.length - 1), 1));
+  }
+
+  bytes(size: number): Uint8Array {
+    return Uint8Array.from({ length: size }, () => this.#word() >>> 24);
+  }
+
+  #word(): number {
+    const [a, b, c, d] = this.#state;
+    const result = Math.imul(rotate(Math.imul(b, 5), 7), 9) >>> 0;
+    this.#state = [a ^ d ^ b, b ^ c ^ a, c ^ a ^ (b << 9), rotate(d ^ b, 11)];
+    return result;
+  }
+}
+
+const rotate = (word: number, by: number): number => (word << by) | (word >>> (32 - by));

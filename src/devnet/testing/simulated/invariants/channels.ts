@@ -1,0 +1,81 @@
+/** Compares what the two ends of a channel say about it. */
+import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import type { OutputHtlc } from '../../../../../machines/onchain/output.ts';
+import { hexOf } from '../../../../../protocols/hex.ts';
+import { settlementOf, type Settlement } from '../../../../lightning/channels/settlement.ts';
+import type { ChannelEnd, MeshChannel } from './ends.ts';
+
+/** An honest node fails a channel with an honest peer for these reasons only. */
+const HONEST_FAILURES: ReadonlySet<string> = new Set(['force_close', 'htlc_timed_out', 'fulfilment_deadline']);
+
+/** Tells whether a block holds a commitment of the channel. */
+export const isForced = ({ snapshot }: ChannelEnd): boolean => snapshot.data.ending !== undefined;
+
+export const sharesOf = ({ snapshot }: ChannelEnd): Settlement =>
+  settlementOf(snapshot, { rows: () => snapshot.htlcs });
+
+/** Both ends agree on what each has, or on how the channel ended. */
+export function channelFaults(channel: MeshChannel, allowsForcedClose: boolean): string[] {
+  const { opener, accepter } = channel;
+  const [a, b] = [opener.snapshot, accepter.snapshot];
+  const states = [a, b].map(({ value }) => JSON.stringify(value.lifecycle));
+  const spends = [a, b].map(({ data }) => data.fundingSpend && hexOf(data.fundingSpend.transaction));
+  const isExcused = ({ failure }: ChannelData): boolean =>
+    failure === undefined || (allowsForcedClose && (failure.by === 'remote' || HONEST_FAILURES.has(failure.code)));
+  const name = `the channel of ${opener.node.name} (${opener.index}) with ${accepter.node.name} (${accepter.index})`;
+  return [
+    ...expect(
+      states[0] === states[1] && (states[0] === '"normal"' || states[0] === '"closed"'),
+      `it is ${states.join(' and ')}`,
+    ),
+    ...[a, b].flatMap(({ data }) => expect(isExcused(data), `it failed: ${data.failure?.reason}`)),
+    ...expect(spends[0] === spends[1], 'the ends saw different closing transactions'),
+    ...(isForced(opener) ? shareFaults(channel) : commitmentFaults(channel)),
+  ].map((what) => `${name}: ${what}`);
+}
+
+const expect = (holds: boolean, what: string): string[] => (holds ? [] : [what]);
+
+/** A forced close stops the dance at any point, so only the shares that the chain gives must agree. */
+function shareFaults({ opener, accepter }: MeshChannel): string[] {
+  const [a, b] = [sharesOf(opener), sharesOf(accepter)];
+  return [
+    ...expect(a.pending.length + b.pending.length === 0, 'HTLCs are pending'),
+    ...expect(
+      a.localMsat === b.remoteMsat && a.remoteMsat === b.localMsat,
+      `the ends see different shares: ${a.localMsat}/${a.remoteMsat} and ${b.remoteMsat}/${b.localMsat}`,
+    ),
+    ...expect(
+      a.localMsat + a.remoteMsat === opener.snapshot.data.fundingSatoshis * 1_000n,
+      'the shares are not the capacity',
+    ),
+  ];
+}
+
+function commitmentFaults({ opener: { snapshot: a }, accepter: { snapshot: b } }: MeshChannel): string[] {
+  return [
+    ...expect(a.htlcs.length + b.htlcs.length === 0, 'HTLCs are pending'),
+    ...expect(a.data.feeUpdates.length + b.data.feeUpdates.length === 0, 'a feerate is pending'),
+    ...expect(a.data.feeratePerKw === b.data.feeratePerKw, 'the ends have different feerates'),
+    ...expect(
+      a.data.toLocalMsat === b.data.toRemoteMsat && a.data.toRemoteMsat === b.data.toLocalMsat,
+      `the ends see different balances: ${a.data.toLocalMsat}/${a.data.toRemoteMsat} and ${b.data.toRemoteMsat}/${b.data.toLocalMsat}`,
+    ),
+    ...expect(
+      a.data.toLocalMsat + a.data.toRemoteMsat === a.data.fundingSatoshis * 1_000n,
+      'the balances are not the capacity',
+    ),
+    ...expect(a.data.toLocalMsat >= 0n && a.data.toRemoteMsat >= 0n, 'a balance is negative'),
+    ...expect(
+      a.data.localCommitmentNumber === b.data.remoteCommitmentNumber &&
+        a.data.remoteCommitmentNumber === b.data.localCommitmentNumber,
+      'the ends count different commitments',
+    ),
+  ];
+}
+
+/** Returns the HTLCs of a confirmed commitment that were too small for an output. The miners got them. */
+export const trimmedHtlcs = ({ snapshot }: ChannelEnd): OutputHtlc[] =>
+  snapshot.data.outputs.flatMap(({ kind, htlc, amountSat }) =>
+    kind === 'no_output' && htlc !== undefined && amountSat === htlc.amountMsat / 1_000n ? [htlc] : [],
+  );

@@ -1,0 +1,174 @@
+/**
+ * Accounts for every millisatoshi of each node, in three steps: its shares of the channels are what its payments made of
+ * them, the chain gave it its share of each channel that ended, and its wallet has the coins that the chain gives it.
+ */
+import { Transaction } from 'bitcoinjs-lib';
+import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import { simpleCloseTxids } from '../../../../../machines/channel/simple-closes.ts';
+import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
+import { hexOf } from '../../../../../protocols/hex.ts';
+import { maxOf, sumOf } from '../../../../../protocols/units.ts';
+import { decodeMessage } from '../../../../../protocols/wire/messages.ts';
+import type { Mesh } from '../mesh.ts';
+import type { MeshNode } from '../node.ts';
+import { isForced, sharesOf, trimmedHtlcs } from './channels.ts';
+import { ALL, allEnds, endName, type ChannelEnd, type Channels, type MeshChannel } from './ends.ts';
+import { Ledger, takerOf, type Coin, type Transfer } from './ledger.ts';
+
+export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
+  const ledger = new Ledger(mesh);
+  const { coins } = ledger;
+  const ends = allEnds(channels);
+  const fundingOf = ({ snapshot: { data } }: ChannelEnd): Coin | undefined =>
+    data.funding && ledger.coin(data.funding.txid, data.funding.outputIndex);
+  const fundings = new Set(ends.map(fundingOf));
+  return [
+    ...mesh.nodes.flatMap((node) => [
+      ...shareFaults(
+        node,
+        ends.filter((end) => end.node === node),
+      ),
+      ...walletFaults(node, coins),
+    ]),
+    ...channels.pairs.flatMap((channel) => {
+      const funding = fundingOf(channel.opener);
+      if (funding === undefined) return [`no block has the funding of ${endName(channel.opener)}`];
+      return [...fundingFaults(channel.opener, funding, fundings), ...endingFaults(channel, funding.spentBy)];
+    }),
+    ...(mesh.allowsHardship ? [] : strayFaults(coins, fundings)),
+  ];
+}
+
+/** Where no owner withdraws and no channel fails, wallets pay only for channels, and channels pay only to wallets. */
+function strayFaults(coins: readonly Coin[], fundings: ReadonlySet<Coin | undefined>): string[] {
+  return coins.flatMap((coin) => {
+    if (coin.spentBy === undefined) return [];
+    const { txid, outputs } = coin.spentBy;
+    if (coin.owner !== undefined && !outputs.some((output) => fundings.has(output)))
+      return [`${txid} spends ${coin.amountSat} sat of ${coin.owner.name}, and funds no channel`];
+    const lostSat = fundings.has(coin) ? totalSat(outputs.filter(({ owner }) => owner === undefined)) : 0n;
+    return lostSat === 0n ? [] : [`${txid} pays ${lostSat} sat of a channel to no wallet`];
+  });
+}
+
+/** A node's shares are those at the start, and what it was paid, has paid and has earned. */
+function shareFaults({ name, node: { payments } }: MeshNode, ends: readonly ChannelEnd[]): string[] {
+  const expectedMsat = sumOf([
+    ...ends.map(firstShareMsat),
+    ...payments.listInvoices({ ...ALL, status: 'paid' }).invoices.map(({ receivedMsat }) => receivedMsat ?? 0n),
+    ...payments
+      .listPayments({ ...ALL, status: 'succeeded' })
+      .payments.map(({ amountMsat, feeMsat }) => -amountMsat - feeMsat),
+    ...payments.listForwards(ALL).forwards.map(({ feeMsat }) => feeMsat),
+  ]);
+  const actualMsat = sumOf(ends.map((end) => sharesOf(end).localMsat));
+  const excessMsat = actualMsat - expectedMsat;
+  // An HTLC without an output counts for its sender, whatever became of its payment.
+  const doubtMsat = sumOf(ends.flatMap(trimmedHtlcs).map(({ amountMsat }) => amountMsat));
+  return -doubtMsat <= excessMsat && excessMsat <= doubtMsat
+    ? []
+    : [`${name}'s shares of its channels are ${actualMsat} msat, expected ${expectedMsat} (${excessMsat})`];
+}
+
+/** The journal's first event says what was pushed. */
+function firstShareMsat(end: ChannelEnd): bigint {
+  for (const { entry } of end.node.node.channelStore.journal(end.index, 0, 3)) {
+    const { event, wire } = entry;
+    if (event.type === 'open') return end.snapshot.data.fundingSatoshis * 1_000n - event.pushMsat;
+    const message = wire && decodeMessage(wire);
+    if (message?.type === 'open_channel') return message.pushMsat;
+  }
+  throw new Error(`the journal of ${endName(end)} does not tell how it was opened`);
+}
+
+function walletFaults(node: MeshNode, coins: readonly Coin[]): string[] {
+  const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = node.node.wallet.balance();
+  const actualSat = confirmedSat + unconfirmedSat + reservedSat + immatureSat;
+  const expectedSat = totalSat(coins.filter(({ owner, spentBy }) => owner === node && spentBy === undefined));
+  return actualSat === expectedSat
+    ? []
+    : [`${node.name}'s wallet counts ${actualSat} sat, and the chain has ${expectedSat} for it`];
+}
+
+/** The opener alone pays for a channel, and gets the change. One transaction may fund several channels. */
+function fundingFaults(opener: ChannelEnd, funding: Coin, fundings: ReadonlySet<Coin | undefined>): string[] {
+  const { inputs, outputs, txid } = funding.madeBy;
+  const isSound =
+    funding.amountSat === opener.snapshot.data.fundingSatoshis &&
+    [...inputs, ...outputs].every((coin) => coin.owner === opener.node || fundings.has(coin));
+  return isSound ? [] : [`${txid} moves other money than the capacity of ${endName(opener)} and its change`];
+}
+
+function endingFaults(channel: MeshChannel, closing: Transfer | undefined): string[] {
+  const { opener, accepter } = channel;
+  if ((closing !== undefined) !== (opener.snapshot.value.lifecycle === 'closed'))
+    return [`${endName(opener)} and the chain disagree on whether it is closed`];
+  if (closing === undefined) return [];
+  return [opener, accepter].flatMap((end) =>
+    isForced(end) ? forcedCloseFaults(end, closing) : mutualCloseFaults(channel, end, closing),
+  );
+}
+
+function mutualCloseFaults(channel: MeshChannel, end: ChannelEnd, closing: Transfer): string[] {
+  const { toLocalMsat, localShutdownScript, fundingSpend } = end.snapshot.data;
+  const outs = fundingSpend === undefined ? [] : Transaction.fromBuffer(fundingSpend.transaction).outs;
+  const paidSat = totalSat(
+    closing.outputs.filter((_, index) => hexOf(outs[index]?.script ?? new Uint8Array()) === hexOf(localShutdownScript)),
+  );
+  const dueMsat = toLocalMsat - closingCostMsat(channel, end);
+  return paidSat * 1_000n === dueMsat
+    ? []
+    : [`the close of ${endName(end)} pays it ${paidSat} sat, expected ${dueMsat} msat`];
+}
+
+/**
+ * A node takes its share of a commitment, less what has no output there: the opener's fee and anchors, dust, and what
+ * is below a satoshi. Nothing but anchors may be left.
+ */
+function forcedCloseFaults(end: ChannelEnd, commitment: Transfer): string[] {
+  const { isOpener, fundingSatoshis, local, remote } = end.snapshot.data;
+  const outputs = commitment.outputs.filter(({ amountSat }) => amountSat !== ANCHOR_SAT);
+  const left = outputs.filter((coin) => takerOf(coin) === undefined);
+  if (left.length > 0) return isOpener ? [`${totalSat(left)} sat of ${endName(end)} came to no wallet`] : [];
+  const takenSat = totalSat(outputs.filter((coin) => takerOf(coin) === end.node));
+  const dueSat = sharesOf(end).localMsat / 1_000n;
+  const trimmed = trimmedHtlcs(end).filter(({ direction }) => direction === 'offered');
+  const hasBalance = end.snapshot.data.outputs.some(({ kind }) => kind === 'to_local' || kind === 'to_remote');
+  const dustSat = hasBalance ? 0n : maxOf(local.dustLimitSatoshis, remote?.dustLimitSatoshis ?? 0n);
+  const mayLackSat = isOpener
+    ? fundingSatoshis - totalSat(outputs)
+    : dustSat + sumOf(trimmed.map(({ amountMsat }) => amountMsat / 1_000n + 1n)) + BigInt(outputs.length);
+  return takenSat <= dueSat && dueSat - takenSat <= mayLackSat
+    ? []
+    : [`${end.node.name} took ${takenSat} sat of the commitment of ${endName(end)}, whose share is ${dueSat}`];
+}
+
+const totalSat = (coins: readonly Coin[]): bigint => sumOf(coins.map(({ amountSat }) => amountSat));
+
+/**
+ * What the mutual close took from one end (BOLT 3, "Closing Transaction"): of its payer the fee, of both what is below
+ * a satoshi or dust.
+ */
+function closingCostMsat({ opener, accepter }: MeshChannel, { snapshot: { data } }: ChannelEnd): bigint {
+  // Who hears of it from the chain alone never agreed.
+  const agreed = opener.snapshot.data.agreedClosing ?? accepter.snapshot.data.agreedClosing;
+  const feeSat =
+    agreed === undefined ? simpleFeeSat([opener, accepter], data) : data.isOpener ? agreed.feeSatoshis : 0n;
+  const dueSat = data.toLocalMsat / 1_000n - feeSat;
+  const isDust = dueSat < (agreed === undefined ? P2WPKH_DUST_SAT : data.local.dustLimitSatoshis);
+  return data.toLocalMsat - (isDust ? 0n : dueSat * 1_000n);
+}
+
+/** BOLT 3, "Dust Limits". */
+const P2WPKH_DUST_SAT = 294n;
+
+/** Returns the fee that the confirmed `closing_complete` named, if this end sent it. One end at least has its terms. */
+function simpleFeeSat(ends: readonly ChannelEnd[], own: ChannelData): bigint {
+  const txid = own.fundingSpend && Transaction.fromBuffer(own.fundingSpend.transaction).getId();
+  const confirmed = ends
+    .map(({ snapshot: { data } }) => data.simpleClose?.signed?.[simpleCloseTxids(data).indexOf(txid ?? '')]?.terms)
+    .find((terms) => terms !== undefined);
+  return confirmed && hexOf(confirmed.closerScriptpubkey) === hexOf(own.localShutdownScript)
+    ? confirmed.feeSatoshis
+    : 0n;
+}

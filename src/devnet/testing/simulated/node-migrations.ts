@@ -1,0 +1,54 @@
+import { tokenMigrations } from '../../../api/tokens/token-store.ts';
+import { sweepMigrations } from '../../../bitcoin/sweep/sweep-store.ts';
+import { walletMigrations } from '../../../bitcoin/wallet/schema.ts';
+import type { Migration } from '../../../common/storage/database.ts';
+import { copyMigrations } from '../../../lightning/backup/copy-store.ts';
+import { channelMigrations } from '../../../lightning/channels/schema.ts';
+import { gossipMigrations } from '../../../lightning/gossip/schema.ts';
+import { offersMigrations } from '../../../lightning/offers/schema.ts';
+import { tradeMigrations } from '../../../lightning/payments/http-records/schema.ts';
+import { labelMigrations } from '../../../lightning/payments/labels.ts';
+import { paymentKeyMigrations } from '../../../lightning/payments/payment-keys.ts';
+import { paymentsMigrations } from '../../../lightning/payments/schema.ts';
+import { tipMigrations } from '../../../lightning/payments/tips/tip-store.ts';
+import { blobMigrations } from '../../../lightning/peers/held-blobs.ts';
+import { peerMigrations } from '../../../lightning/peers/peer-store.ts';
+import { liquidityMigrations } from '../../../lightning/routing/liquidity/liquidity-store.ts';
+import { chainMigrations } from '../../../node/chain/chain-feed.ts';
+import { updateMigrations } from '../../../node/network/channel-updates.ts';
+import { booksMigrations } from '../../../node/payments/create-payments.ts';
+import { policyMigrations } from '../../../node/policies/forwarding-policies.ts';
+import { mailMigrations } from '../../../services/mail/inbox.ts';
+import { streamMigrations } from '../../../services/stream-channels/stream-store.ts';
+import { lndTowerMigrations } from '../../../services/watchtower/client/lnd/schema.ts';
+import { towerMigrations } from '../../../services/watchtower/client/tower-store.ts';
+
+/**
+ * Lists the migrations that a node runs at its start, by component and in its order. Simulated nodes begin with a copy
+ * of their result, since running them for each would cost a third of a mesh's start.
+ */
+export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
+  channels: channelMigrations,
+  forwarding_policies: policyMigrations,
+  streams: streamMigrations,
+  wallet: walletMigrations,
+  chain: chainMigrations,
+  sweep: sweepMigrations,
+  peers: peerMigrations,
+  gossip: gossipMigrations,
+  channel_updates: updateMigrations,
+  liquidity: liquidityMigrations,
+  tokens: tokenMigrations,
+  payments: paymentsMigrations,
+  labels: labelMigrations,
+  trade: tradeMigrations,
+  tips: tipMigrations,
+  'payment keys': paymentKeyMigrations,
+  books: booksMigrations,
+  mail: mailMigrations,
+  offers: offersMigrations,
+  'backup copies': copyMigrations,
+  'peer storage': blobMigrations,
+  towers: towerMigrations,
+  'lnd-towers': lndTowerMigrations,
+};

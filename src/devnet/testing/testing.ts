@@ -1,0 +1,126 @@
+/** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
+import { randomBytes } from 'node:crypto';
+import { chainKinds, type ChainKind } from '../cluster/choices.ts';
+import { readTopology } from '../topology/file.ts';
+import { topologyOf, type Topology, type TopologyInput } from '../topology/topology.ts';
+import { startInProcess } from './in-process/mesh.ts';
+import { MeshError } from './mesh-error.ts';
+import { loadingError, readMeshFile } from './mesh-file.ts';
+import { withNamedNodes, type MeshWith, type NamesOf } from './named-nodes.ts';
+import { START_MS } from './simulated/chain.ts';
+import type { Unreliable } from './unreliable/faults.ts';
+import { withFaults, type ReliableNodes } from './unreliable/unreliable-mesh.ts';
+
+export { ApiError, ConnectionError } from '../../api/errors.ts';
+export { InputError } from '../../common/input/errors.ts';
+export {
+  TopologyError,
+  type ChannelInput,
+  type NodeInput,
+  type Topology,
+  type TopologyInput,
+} from '../topology/topology.ts';
+export type { ChainStatus } from '../cluster/chain/inputs.ts';
+export type { HoldTerms } from './hold-commands.ts';
+export { MeshError } from './mesh-error.ts';
+export type { ScenarioInput } from './scenarios/scenario.ts';
+export type { MeshWith, NamesOf } from './named-nodes.ts';
+export type { NodeName, Snapshot, TestMesh, TestNode } from './test-mesh.ts';
+export type { Fault, Unreliable, UnreliableOptions } from './unreliable/faults.ts';
+
+export interface MeshOptions extends TopologyInput {
+  /** A YAML or JSON file gives the nodes and channels. */
+  readonly file?: string | undefined;
+  /** The mesh begins as `save` wrote it to this file, instead of with `nodes` and `channels`. */
+  readonly from?: string | undefined;
+  /** The same seed, date and calls give the same journals. The default is a new seed. */
+  readonly seed?: string | undefined;
+  /** The date that the nodes' clock shows. The default is `today`, or a fixed day in 2023 if a seed is given. */
+  readonly date?: Date | 'today' | undefined;
+  /** With a seed here, the nodes' clients and URLs fail now and then as they do in production. */
+  readonly unreliable?: Unreliable | undefined;
+  /** Each node runs as a `runneld` of its own, on real time. The methods are the same, but a seed replays nothing. */
+  readonly processes?: boolean | undefined;
+  /** A mesh on processes can run on a real bitcoind: RUNNEL_BITCOIND, or one on the PATH. */
+  readonly chain?: ChainKind | undefined;
+}
+
+/** Starts a mesh, and resolves once its channels can be used and every node knows them. `stop` ends it. */
+export async function startMesh<const Options extends MeshOptions>(
+  options: Options,
+): Promise<MeshWith<NamesOf<Options>> & (Options['unreliable'] extends Unreliable ? ReliableNodes : unknown)>;
+export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> {
+  checkOptions(options);
+  const { unreliable } = options;
+  if (unreliable !== undefined) return withFaults(unreliable, () => startMesh({ ...options, unreliable: undefined }));
+  const { from, seed = randomBytes(4).toString('hex') } = options;
+  assertOneOrigin(options);
+  const origin = from === undefined ? await topologyIn(options) : readMeshFile(from);
+  checkKind(options);
+  if (options.processes === true) {
+    // A mesh in one process needs none of these modules.
+    const { startOnProcesses } = await import('./processes/mesh.ts');
+    const { savedMesh } = await import('../cluster/snapshots/unpack.ts');
+    const start = 'chain' in origin ? savedMesh(from ?? '', origin) : origin;
+    return withNamedNodes(await startOnProcesses(start, { seed, chain: options.chain }));
+  }
+  const { mesh } = await startInProcess(origin, { seed, date: dateOf(options) }).catch((error: unknown) => {
+    throw from === undefined ? error : loadingError(from, error);
+  });
+  return withNamedNodes(mesh);
+}
+
+const OPTIONS: Record<keyof MeshOptions, true> = {
+  nodes: true,
+  channels: true,
+  file: true,
+  from: true,
+  seed: true,
+  date: true,
+  unreliable: true,
+  processes: true,
+  chain: true,
+};
+
+/** Plain JavaScript has no compiler to find a misspelt option. */
+function checkOptions(options: MeshOptions): void {
+  const refuse = (message: string): never => {
+    throw new MeshError('invalid_options', message);
+  };
+  if (typeof options !== 'object' || options === null || Array.isArray(options))
+    refuse("expected options, such as { channels: [['alice', 'bob']] }");
+  for (const key of Object.keys(options))
+    if (!Object.hasOwn(OPTIONS, key)) refuse(`${key} is no option: expected ${Object.keys(OPTIONS).join(', ')}`);
+  for (const key of ['seed', 'file', 'from'] as const)
+    if (options[key] !== undefined && typeof options[key] !== 'string') refuse(`${key}: expected a string`);
+}
+
+function assertOneOrigin({ from, file, nodes, channels }: MeshOptions): void {
+  if ([from, file, nodes ?? channels].filter((origin) => origin !== undefined).length <= 1) return;
+  throw new MeshError('invalid_options', 'expected either from, or file, or nodes and channels: each gives all nodes');
+}
+
+const topologyIn = async (options: MeshOptions): Promise<Topology> =>
+  options.file === undefined ? topologyOf(options) : readTopology(options.file);
+
+function checkKind({ chain = 'embedded', processes, date = 'today' }: MeshOptions): void {
+  const refuse = (message: string): never => {
+    throw new MeshError('invalid_options', message);
+  };
+  if (!chainKinds.includes(chain)) refuse(`chain: expected ${chainKinds.join(' or ')}, got ${String(chain)}`);
+  if (chain === 'bitcoind' && processes !== true) refuse('a bitcoind runs on real time: add { processes: true }');
+  if (processes === true && date !== 'today')
+    refuse('processes begin today: leave date out, and call warp for a later day');
+}
+
+function dateOf({ seed, date }: MeshOptions): number | 'today' {
+  if (date === undefined) return seed === undefined ? 'today' : START_MS;
+  if (date === 'today') return date;
+  // The chain's first blocks are of that day, and a block's time has 32 bits.
+  if (date instanceof Date && date.getTime() >= START_MS && date.getUTCFullYear() < 2_100) return date.getTime();
+  const earliest = new Date(START_MS).toISOString();
+  throw new MeshError(
+    'invalid_options',
+    `date: expected 'today' or a Date from ${earliest} to 2099, got ${String(date)}`,
+  );
+}

@@ -1,0 +1,64 @@
+/** Declares what a running mesh offers to the code that reads and changes its topology. Both kinds of mesh do. */
+import type { Sat } from '../../../protocols/units.ts';
+import { ApiError } from '../../api/errors.ts';
+import type { Output } from '../../sdk/client/client.ts';
+import type { Party } from './open.ts';
+import { MAX_NODES, type TopologyNode } from './topology.ts';
+
+export type ChannelSummary = Output<'channels'>['channels'][number];
+
+export interface Member extends Party {
+  readonly settings: TopologyNode;
+  readonly isUp: boolean;
+}
+
+export interface Site {
+  members(): readonly Member[];
+  connect(from: Member, to: Member): Promise<void>;
+  /** Sends a coin to a node's wallet. The next block confirms it. */
+  fund(node: Member, amountSat: Sat): Promise<void>;
+  /** Resolves once the nodes that run have seen the blocks. */
+  mine(blocks: number): Promise<void>;
+  /** Asks `missing` until it returns undefined. Throws with its last answer if that takes too long. */
+  until(what: string, missing: () => Promise<string | undefined>): Promise<void>;
+}
+
+/** Throws `ApiError` if the mesh has no such node. */
+export function memberOf(site: Site, name: string): Member {
+  const members = site.members();
+  const member = members.find((each) => each.name === name);
+  if (member !== undefined) return member;
+  const hint = `the nodes are ${members.map((each) => each.name).join(', ')}`;
+  throw new ApiError('notFound', 'unknown_node', `the mesh has no node named ${name}`, { hint });
+}
+
+export function assertUp(...members: readonly Member[]): void {
+  const down = members.find(({ isUp }) => !isUp);
+  if (down === undefined) return;
+  throw new ApiError('unavailable', 'node_down', `${down.name} does not run`, { hint: `restart ${down.name} first` });
+}
+
+/** Throws `ApiError` unless a node of this name can join the mesh. */
+export function assertRoomFor(site: Site, name: string): void {
+  const members = site.members();
+  if (members.some((member) => member.name === name)) {
+    throw new ApiError('conflict', 'node_exists', `the mesh has a node named ${name}`, { hint: 'choose another name' });
+  }
+  if (members.length < MAX_NODES) return;
+  throw new ApiError('refused', 'mesh_full', `a mesh has at most ${MAX_NODES} nodes`, { hint: 'remove one first' });
+}
+
+/** Tells whether a channel is open or about to be. */
+export const isLasting = ({ state }: ChannelSummary): boolean => ['opening', 'confirming', 'normal'].includes(state);
+export const isUsable = ({ state, connection }: ChannelSummary): boolean =>
+  state === 'normal' && connection === 'online';
+
+/** Returns a function that runs tasks one after the other. Two changes at once would spend each other's coins. */
+export function oneAtATime(): <Result>(task: () => Promise<Result>) => Promise<Result> {
+  let last: Promise<unknown> = Promise.resolve();
+  return (task) => {
+    const result = last.then(task);
+    last = result.catch(() => {});
+    return result;
+  };
+}

@@ -1,0 +1,211 @@
+/**
+ * Defines a topology: the nodes of a test mesh and the channels between them. Code, files, the control API and the
+ * command line share these schemas. What they give out they also take in.
+ */
+import { z } from 'zod';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { toMsat, MAX_SATOSHIS, type Msat, type Sat } from '../../../protocols/units.ts';
+import { firstProblems } from '../../common/input/error-size.ts';
+import { fieldProblems } from '../../common/input/field-problems.ts';
+import { configSchema } from '../../daemon/config/schema.ts';
+import { implementations } from '../cluster/choices.ts';
+import { amount, fields, nodeName, shortOrLong, type AmountInput } from './fields.ts';
+import { nodeSettings, sidePolicy, type SidePolicy } from './node-settings.ts';
+
+export const MAX_NODES = 100;
+export const MAX_CHANNELS = 1_000;
+export const DEFAULT_CAPACITY_SAT = 1_000_000n;
+/** No node can be set to accept a smaller channel. */
+const MIN_CAPACITY_SAT = 1_000n;
+/** A wallet funds each channel from one block's reward. */
+const MAX_CAPACITY_SAT = 1_000_000_000n;
+
+/** Thrown for a topology, or a change of one, that cannot be built. */
+export class TopologyError extends RunnelError {}
+
+export const nodeFields = fields('a node', {
+  name: nodeName,
+  /** Without it, the node is Runnel's. */
+  implementation: z.enum(implementations, { error: `expected one of ${implementations.join(', ')}` }).optional(),
+  ...nodeSettings,
+}).superRefine(({ name: _name, implementation, ...settings }, context) => {
+  if (implementation === undefined) return;
+  for (const [key] of Object.entries(settings).filter(([, value]) => value !== undefined)) {
+    const message = `expected none for a node of ${implementation}: these are Runnel's settings; fees go into a channel's policies`;
+    context.addIssue({ code: 'custom', path: [key], message });
+  }
+});
+export type TopologyNode = Readonly<z.output<typeof nodeFields>>;
+
+/** A node is a name, or a name with settings. */
+export const nodeSchema = shortOrLong(
+  (input) => typeof input !== 'object' || input === null,
+  nodeName.transform((name): TopologyNode => ({ name })),
+  nodeFields,
+);
+export type NodeInput = z.input<typeof nodeSchema>;
+
+export interface TopologyChannel {
+  /** This node opens and funds the channel. */
+  readonly from: string;
+  readonly to: string;
+  readonly capacitySat: Sat;
+  /** This part of the capacity begins on the side of `to`. */
+  readonly pushMsat: Msat;
+  readonly private: boolean;
+  /** What each side asks for forwarding, by the name of its node. */
+  readonly policies: Readonly<Partial<Record<string, SidePolicy>>>;
+}
+
+const capacity = amount('sat', MIN_CAPACITY_SAT, MAX_CAPACITY_SAT);
+
+const PERCENT = /^([0-9]{1,3})(?:\.([0-9]{1,4}))?\s?%$/;
+const share = z
+  .string()
+  .trim()
+  .regex(PERCENT, { error: 'expected a share of the capacity, such as 30% or 12.5%' })
+  .transform((text) => {
+    const [, whole = '', decimals = ''] = PERCENT.exec(text) ?? [];
+    return { ppm: BigInt(whole + decimals.padEnd(4, '0')) };
+  });
+const push = shortOrLong(
+  (input) => typeof input === 'string' && input.includes('%'),
+  share,
+  amount('msat', 0n, toMsat(MAX_SATOSHIS)),
+);
+
+const HALF = { ppm: 500_000n };
+
+/** Returns a share of the capacity, by default half. It is rounded down, since lnd pushes whole satoshis only. */
+export const pushOf = (capacitySat: Sat, { ppm } = HALF): Msat => toMsat((capacitySat * ppm) / 1_000_000n);
+
+export const channelFields = fields('a channel', {
+  from: nodeName,
+  to: nodeName,
+  capacitySat: capacity.default(DEFAULT_CAPACITY_SAT),
+  /** An amount, or a share such as `30%`. The default is half of the capacity. */
+  pushMsat: push.optional(),
+  private: z.boolean({ error: 'expected true or false' }).default(false),
+  policies: z
+    .record(z.string(), sidePolicy.optional(), { error: 'expected a policy under the name of each side' })
+    .default({}),
+}).transform(({ from, to, capacitySat, pushMsat: given, private: isPrivate, policies }, context) => {
+  const refuse = (path: string[], message: string): void => context.addIssue({ code: 'custom', path, message });
+  const pushMsat = typeof given === 'bigint' ? given : pushOf(capacitySat, given);
+  if (from === to) refuse(['to'], `expected two nodes, got ${to} twice`);
+  if (pushMsat >= toMsat(capacitySat)) {
+    refuse(['pushMsat'], `expected less than the capacity: to have all on ${to}'s side, let ${to} open the channel`);
+  }
+  for (const side of Object.keys(policies)) {
+    if (side !== from && side !== to) refuse(['policies', side], `expected a side of the channel: ${from} or ${to}`);
+  }
+  const channel: TopologyChannel = { from, to, capacitySat, pushMsat, private: isPrivate, policies };
+  return channel;
+});
+
+type ShortChannel = readonly [from: string, to: string, capacitySat?: AmountInput];
+const notShort = {
+  error: 'expected two names and a capacity, such as [alice, bob, 1000000], with no comma in the number',
+};
+const shortChannel = z
+  .array(z.unknown(), { error: 'expected each channel in brackets of its own, such as [[alice, bob], [bob, carol]]' })
+  .min(2, notShort)
+  .max(3, notShort)
+  .pipe(z.tuple([nodeName, nodeName, capacity.optional()]))
+  .transform(([from, to, capacitySat]): z.input<typeof channelFields> => ({ from, to, capacitySat }))
+  .pipe(channelFields) as unknown as z.ZodType<TopologyChannel, ShortChannel>;
+
+/** A text counts as the short form, whose brackets were forgotten. */
+const isShortChannel = (input: unknown): boolean => Array.isArray(input) || typeof input === 'string';
+
+/** A channel is `['alice', 'bob', 1_000_000n]`, or an object that says more. */
+export const channelSchema = shortOrLong(isShortChannel, shortChannel, channelFields);
+export type ChannelInput = z.input<typeof channelSchema>;
+
+const usualTerms = configSchema.shape.channel.parse({});
+/** BOLT 7, "The announcement_signatures Message": channels are announced from six confirmations on. */
+const ANNOUNCEMENT_DEPTH = 6;
+
+/** Returns the number of blocks after which any channel between these nodes is usable and announced. */
+export const depthFor = (nodes: readonly TopologyNode[]): number =>
+  Math.max(ANNOUNCEMENT_DEPTH, ...nodes.map(({ channel }) => channel?.minDepth ?? 0));
+
+/** Says which of its two nodes would refuse a channel for its size, and what to do then. */
+export function capacityProblem(
+  { from, to, capacitySat }: TopologyChannel,
+  nodes: readonly TopologyNode[],
+): string | undefined {
+  for (const { name, implementation, channel: terms } of nodes) {
+    if (implementation !== undefined || (name !== from && name !== to)) continue;
+    const { minFundingSat, maxFundingSat } = { ...usualTerms, ...terms };
+    if (capacitySat > maxFundingSat) {
+      return `${name} takes at most ${maxFundingSat} sat: choose less, or give both nodes a higher channel.maxFundingSat`;
+    }
+    if (name === to && capacitySat < minFundingSat) {
+      return `${name} takes at least ${minFundingSat} sat: choose more, or give ${name} a lower channel.minFundingSat`;
+    }
+  }
+  return undefined;
+}
+
+export interface Topology {
+  readonly nodes: readonly TopologyNode[];
+  readonly channels: readonly TopologyChannel[];
+}
+
+export interface TopologyInput {
+  /** If given, this lists all nodes. Without it, the nodes are those that the channels name. */
+  readonly nodes?: readonly NodeInput[] | undefined;
+  readonly channels?: readonly ChannelInput[] | undefined;
+}
+
+const listOf = <Item extends z.ZodType>(item: Item, most: number, what: string) =>
+  z
+    .array(z.unknown(), { error: `expected a list of ${what}` })
+    .max(most, { error: `expected at most ${most} ${what}` })
+    .pipe(z.array(item));
+
+export const topologySchema = fields('a topology', {
+  nodes: listOf(nodeSchema, MAX_NODES, 'nodes').optional(),
+  channels: listOf(channelSchema, MAX_CHANNELS, 'channels').default([]),
+}).transform(({ nodes: listed, channels }, context): Topology => {
+  const refuse = (path: (string | number)[], message: string): void =>
+    context.addIssue({ code: 'custom', path, message });
+  const nodes = listed ?? [...new Set(channels.flatMap(({ from, to }) => [from, to]))].map((name) => ({ name }));
+  const names = nodes.map(({ name }) => name);
+  if (nodes.length === 0) refuse([], 'expected at least one node or channel');
+  if (nodes.length > MAX_NODES) refuse(['channels'], `expected at most ${MAX_NODES} nodes, got ${nodes.length}`);
+  for (const [index, name] of names.entries()) {
+    if (names.indexOf(name) < index) refuse(['nodes', index], `expected each name once, got ${name} again`);
+  }
+  for (const [index, channel] of channels.entries()) {
+    const problem = capacityProblem(channel, nodes);
+    if (problem !== undefined) refuse(['channels', index, 'capacitySat'], problem);
+    for (const side of ['from', 'to'] as const) {
+      if (names.includes(channel[side])) continue;
+      refuse(
+        ['channels', index, side],
+        `${channel[side]} is not among the nodes: correct the name, or add it to nodes`,
+      );
+    }
+  }
+  return { nodes, channels };
+}) as unknown as z.ZodType<Topology, TopologyInput>;
+
+/** Checks a topology, a node or a channel that code gives. Throws `TopologyError`, which names field and cause. */
+export function checked<Schema extends z.ZodType>(schema: Schema, input: z.input<Schema>): z.output<Schema> {
+  const result = schema.safeParse(input);
+  if (result.success) return result.data;
+  const problems = fieldProblems(result.error).map(({ text }) => text);
+  throw new TopologyError('invalid_topology', firstProblems(problems).join('\n'));
+}
+
+/** Returns the topology in its long form, with all defaults. Throws `TopologyError`. */
+export const topologyOf = ({ nodes, channels }: TopologyInput): Topology =>
+  checked(topologySchema, { nodes, channels });
+
+/** Returns a topology, node or channel as plain JSON, with amounts as decimal strings. Its schema reads that again. */
+export const asJson = (value: object): object =>
+  JSON.parse(
+    JSON.stringify(value, (_, inner: unknown) => (typeof inner === 'bigint' ? String(inner) : inner)),
+  ) as object;

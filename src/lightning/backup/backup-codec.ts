@@ -1,0 +1,112 @@
+import { base64 } from '@scure/base';
+import { toString, fromString } from 'uint8arrays';
+import { concat } from 'uint8arrays/concat';
+import { hexOf } from '../../../protocols/hex.ts';
+import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import type { BackupCipher } from '../../bitcoin/keys/signer-api.ts';
+import { backupContent, type BackupContent } from './backup-content.ts';
+import { backupLine } from './backup-text.ts';
+import { BackupError } from './errors.ts';
+
+/**
+ * A backup's text may have at most this many bytes, since it may come from a stranger. This is enough for some ten
+ * thousand channels.
+ */
+export const MAX_BACKUP_BYTES = 32 * 1024 * 1024;
+
+/**
+ * A backup with stream channels has version 2. Versions of Runnel that do not know such channels then ask for a later
+ * one, and still read all other backups.
+ */
+const VERSIONS = { plain: 1, withStreams: 2 } as const;
+const LATEST = VERSIONS.withStreams;
+export const NONCE_BYTES = 24;
+export const TAG_BYTES = 16;
+/** A backup is a header, which is authenticated but not encrypted, and a part that only the seed can decrypt. */
+const FORMAT = /^(runnel-channel-backup v([1-9][0-9]{0,8}) ([a-z0-9]{1,16}) ([0-9a-f]{16})) ([A-Za-z0-9+/]+={0,2})$/;
+
+export interface BackupOwner {
+  /** The chain's name as bitcoind has it. */
+  readonly network: string;
+  readonly nodeId: Uint8Array;
+  readonly cipher: BackupCipher;
+}
+
+/**
+ * Returns a backup as one line of text: `runnel-channel-backup v<version> <network> <fingerprint of the seed> <base64>`.
+ * `nonce` has 24 random bytes.
+ */
+export function encodeBackup(content: BackupContent, { network, cipher }: BackupOwner, nonce: Uint8Array): string {
+  const version = content.streams === undefined ? VERSIONS.plain : VERSIONS.withStreams;
+  const header = `runnel-channel-backup v${version} ${network} ${hexOf(cipher.fingerprint)}`;
+  const sealed = cipher.seal(bytes(encodeJson(content)), nonce, bytes(header));
+  return `${header} ${base64.encode(concat([nonce, sealed]))}\n`;
+}
+
+/**
+ * Reads a text that `encodeBackup` wrote, also if it was wrapped since. The text may come from anyone, so this throws `BackupError` unless this
+ * node's own seed encrypted it, unaltered, for this network.
+ */
+export function decodeBackup(text: string, { network, nodeId, cipher }: BackupOwner): BackupContent {
+  if (text.length > MAX_BACKUP_BYTES) {
+    throw damaged(`expected at most ${MAX_BACKUP_BYTES} bytes, got ${text.length}`);
+  }
+  const [, header = '', version, itsNetwork = '', fingerprint = '', base64 = ''] = FORMAT.exec(backupLine(text)) ?? [];
+  if (version === undefined) throw damaged('it is not a complete channel backup of Runnel');
+  if (Number(version) > LATEST) {
+    throw new BackupError(
+      'backup_version',
+      `expected a channel backup of format version ${LATEST} or lower, got version ${version}: use a later version of Runnel`,
+      { expected: LATEST, got: Number(version) },
+    );
+  }
+  if (itsNetwork !== network) {
+    throw new BackupError(
+      'backup_of_another_network',
+      `expected a channel backup for ${network}, got one for ${itsNetwork}`,
+      { expected: network, got: itsNetwork },
+    );
+  }
+  const ours = hexOf(cipher.fingerprint);
+  if (fingerprint !== ours) {
+    throw new BackupError(
+      'backup_of_another_seed',
+      `expected a channel backup of this node's seed (${ours}), got one of the seed ${fingerprint}`,
+      { expected: ours, got: fingerprint },
+    );
+  }
+  const content = open(base64, cipher, header);
+  if (hexOf(content.nodeId) !== hexOf(nodeId)) throw damaged('it belongs to another node');
+  return content;
+}
+
+function open(base64: string, cipher: BackupCipher, header: string): BackupContent {
+  const sealed = fromBase64(base64);
+  if (sealed.length <= NONCE_BYTES + TAG_BYTES) throw damaged('it ends too early');
+  const plaintext = cipher.open(sealed.subarray(NONCE_BYTES), sealed.subarray(0, NONCE_BYTES), bytes(header));
+  if (plaintext === undefined) throw damaged('it was changed after it was made');
+  let value: unknown;
+  try {
+    value = decodeJson(toString(plaintext));
+  } catch (error) {
+    throw damaged(`its content is not valid JSON: ${(error as Error).message}`);
+  }
+  const content = backupContent.safeParse(value);
+  if (content.success) return content.data;
+  const [issue] = content.error.issues;
+  throw damaged(`its content is not that of a backup: ${issue?.path.join('.')}: ${issue?.message}`);
+}
+
+/** Decodes base64 and accepts only one text for the same bytes: the unused bits of the last character must be zero. */
+function fromBase64(text: string): Uint8Array {
+  try {
+    return base64.decode(text);
+  } catch {
+    throw damaged('it is not valid base64');
+  }
+}
+
+const bytes = (text: string): Uint8Array => fromString(text);
+
+const damaged = (why: string): BackupError =>
+  new BackupError('backup_damaged', `the channel backup is damaged: ${why}`);

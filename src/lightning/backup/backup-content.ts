@@ -1,0 +1,112 @@
+import { z } from 'zod';
+import type { SideParameters } from '../../../machines/channel/data.ts';
+import type { StaticChannel } from '../../../machines/channel/recovering.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { isPeerAddress } from '../../common/input/peer-address.ts';
+import type { BackupStream } from './backup-stream.ts';
+
+/** Describes one channel of a backup: the facts about it that never change, and the addresses of its peer. */
+export interface BackupChannel extends StaticChannel {
+  /** Multiaddrs, with the most likely one first. */
+  readonly addresses: readonly string[];
+}
+
+/** Holds the content of a backup. There is no secret in it: all keys derive from the seed by the channels' indexes. */
+export interface BackupContent {
+  readonly createdAtMs: number;
+  readonly nodeId: Uint8Array;
+  /** No block below this height concerns the wallet or one of these channels. */
+  readonly scanFromHeight: number;
+  /** No channel has used this index or a higher one. */
+  readonly nextChannelIndex: number;
+  readonly channels: readonly BackupChannel[];
+  /** Left out if there is none, since earlier versions of Runnel refuse a field that they do not know. */
+  readonly streams?: readonly BackupStream[];
+}
+
+/** A backup keeps at most this many addresses of one peer. */
+export const MAX_ADDRESSES = 8;
+const MAX_CHANNELS = 100_000;
+const MAX_SAT = 2_100_000_000_000_000n;
+const MAX_U64 = 0xffff_ffff_ffff_ffffn;
+/** Consensus: an output with a longer script cannot be spent. */
+const MAX_SCRIPT_BYTES = 10_000;
+
+const bytes = (min: number, max = min) =>
+  z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length >= min && value.length <= max, {
+    error: `expected ${min === max ? min : `${min} to ${max}`} bytes`,
+  });
+const point = z.custom<Uint8Array>((value) => value instanceof Uint8Array && secp256k1.isPublicKey(value), {
+  error: 'expected a public key',
+});
+const amount = (max: bigint) => z.bigint().min(0n).max(max);
+const integer = (max: number) => z.int().min(0).max(max);
+const height = integer(499_999_999);
+/** BIP 32: a hardened step has 31 bits. */
+const channelIndex = integer(0x7fff_fffe);
+
+const address = z.string().refine(isPeerAddress, { error: 'expected a multiaddr' });
+
+const side: z.ZodType<SideParameters> = z.strictObject({
+  dustLimitSatoshis: amount(MAX_U64),
+  maxHtlcValueInFlightMsat: amount(MAX_U64),
+  channelReserveSatoshis: amount(MAX_U64),
+  htlcMinimumMsat: amount(MAX_U64),
+  toSelfDelay: integer(0xffff),
+  maxAcceptedHtlcs: integer(0xffff),
+  fundingPubkey: point,
+  revocationBasepoint: point,
+  paymentBasepoint: point,
+  delayedPaymentBasepoint: point,
+  htlcBasepoint: point,
+  upfrontShutdownScript: bytes(0, MAX_SCRIPT_BYTES),
+});
+
+const channel = z.strictObject({
+  channelIndex,
+  isOpener: z.boolean(),
+  openedAtHeight: height,
+  remoteNodeId: point,
+  addresses: z.array(address).max(MAX_ADDRESSES),
+  announce: z.boolean(),
+  fundingSatoshis: amount(MAX_SAT),
+  funding: z.strictObject({ txid: bytes(32), outputIndex: integer(0xffff) }),
+  // The field is left out while no block holds the funding transaction.
+  shortChannelId: amount(MAX_U64).optional(),
+  local: side,
+  remote: side,
+  localShutdownScript: bytes(0, MAX_SCRIPT_BYTES),
+});
+
+const stream: z.ZodType<BackupStream> = z.strictObject({
+  channelIndex,
+  funding: z.strictObject({ txid: bytes(32), outputIndex: integer(0xffff) }),
+  capacitySat: amount(MAX_SAT),
+  expiryHeight: height,
+  payee: z.string().max(2_000),
+  payeeKey: point,
+  payeeSalt: bytes(16),
+  openedAtHeight: height,
+  createdAtMs: z.int().min(0),
+});
+
+type Indexed = { readonly channelIndex: number };
+const indexesIn = ({ channels, streams = [] }: { channels: Indexed[]; streams?: Indexed[] | undefined }): number[] =>
+  [...channels, ...streams].map((each) => each.channelIndex);
+
+/** Checks the content of a backup, which may come from anyone. */
+export const backupContent: z.ZodType<BackupContent> = z
+  .strictObject({
+    createdAtMs: z.int().min(0),
+    nodeId: point,
+    scanFromHeight: height,
+    nextChannelIndex: integer(0x7fff_ffff),
+    channels: z.array(channel).max(MAX_CHANNELS),
+    streams: z.array(stream).min(1).max(MAX_CHANNELS).optional(),
+  })
+  .refine((content) => new Set(indexesIn(content)).size === indexesIn(content).length, {
+    error: 'expected no channel index twice',
+  })
+  .refine((content) => indexesIn(content).every((index) => index < content.nextChannelIndex), {
+    error: 'expected no channel index above the next one',
+  }) as z.ZodType<BackupContent>;

@@ -1,0 +1,99 @@
+import { concat, fromString } from 'uint8arrays';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+/** Makes and reads the copies of the channel backup that peers store (BOLT 1, "Peer storage"). */
+import { deflateText, inflateText } from '../../common/storage/deflate.ts';
+import { NONCE_BYTES, TAG_BYTES, type BackupOwner } from './backup-codec.ts';
+import { backupContent, type BackupChannel, type BackupContent } from './backup-content.ts';
+import type { BackupStream } from './backup-stream.ts';
+
+/** Each copy has the largest size that BOLT 1 allows, so that its size tells nothing. */
+export const COPY_BYTES = 65_531;
+const VERSION = 1;
+/** The encrypted part is the version (1 byte), a length (2 bytes), the content as deflated JSON, and zeros. */
+const HEAD_BYTES = 3;
+const PLAIN_BYTES = COPY_BYTES - NONCE_BYTES - TAG_BYTES;
+
+/** A copy opens only for its holder, so that nobody can hand it in under any number of other ids. */
+const headerOf = ({ network }: BackupOwner, holder: NodeId): Uint8Array =>
+  fromString(`runnel-peer-copy ${network} ${holder}`);
+
+const packed = (content: BackupContent): Uint8Array => deflateText(encodeJson(content));
+
+export const numChannelsIn = ({ channels, streams = [] }: Pick<BackupContent, 'channels' | 'streams'>): number =>
+  channels.length + streams.length;
+
+/** Returns a hash that is the same for copies with the same channels, whenever they were made. */
+export const digestOf = ({ channels, streams }: BackupContent): string =>
+  hexOf(sha256(fromString(encodeJson({ channels, streams }))));
+
+/**
+ * Returns the backup without the channels that peers opened and that no block has confirmed. Strangers can make those
+ * for nothing, and the node may forget them, so an old copy would show them as lost.
+ */
+export const withoutUnfunded = (content: BackupContent): BackupContent => ({
+  ...content,
+  channels: content.channels.filter(({ isOpener, shortChannelId }) => isOpener || shortChannelId !== undefined),
+});
+
+/**
+ * Returns as much of the backup as fits into a copy. The holder's own channels come first, then those of the next
+ * peers in the order of their ids, around and around. So each copy leads to peers whose copies go on from there.
+ */
+export function copyFor(content: BackupContent, holder: NodeId): BackupContent {
+  const fits = (part: BackupContent): boolean => packed(part).length <= PLAIN_BYTES - HEAD_BYTES;
+  if (fits(content)) return content;
+  const { channels, streams = [], ...rest } = content;
+  const placeOf = (each: BackupChannel | BackupStream): string => {
+    const id = hexOf('payeeKey' in each ? each.payeeKey : each.remoteNodeId);
+    return `${id < holder ? 1 : 0}${id}`;
+  };
+  const ring = [...channels, ...streams]
+    .map((each) => ({ each, place: placeOf(each) }))
+    .sort((a, b) => Number(a.place > b.place) - Number(a.place < b.place));
+  const first = (count: number): BackupContent => {
+    const chosen = new Set(ring.slice(0, count).map(({ each }) => each));
+    const some = streams.filter((each) => chosen.has(each));
+    return {
+      ...rest,
+      channels: channels.filter((each) => chosen.has(each)),
+      ...(some.length > 0 && { streams: some }),
+    };
+  };
+  let [fitting, tooMany] = [0, ring.length];
+  while (tooMany - fitting > 1) {
+    const middle = (fitting + tooMany) >> 1;
+    if (fits(first(middle))) fitting = middle;
+    else tooMany = middle;
+  }
+  return first(fitting);
+}
+
+/** Encrypts what `copyFor` returned. `nonce` has 24 random bytes. */
+export function encodeCopy(content: BackupContent, owner: BackupOwner, holder: NodeId, nonce: Uint8Array): Uint8Array {
+  const body = packed(content);
+  const plain = new Uint8Array(PLAIN_BYTES);
+  plain.set([VERSION, body.length >> 8, body.length & 0xff]);
+  plain.set(body, HEAD_BYTES);
+  return concat([nonce, owner.cipher.seal(plain, nonce, headerOf(owner, holder))]);
+}
+
+/**
+ * Reads what a peer returned. It is `foreign` unless this node's seed encrypted it for this peer and network, and
+ * `unreadable` if a later version of Runnel did.
+ */
+export function decodeCopy(
+  blob: Uint8Array,
+  owner: BackupOwner,
+  holder: NodeId,
+): BackupContent | 'foreign' | 'unreadable' {
+  if (blob.length !== COPY_BYTES) return 'foreign';
+  const plain = owner.cipher.open(blob.subarray(NONCE_BYTES), blob.subarray(0, NONCE_BYTES), headerOf(owner, holder));
+  if (plain === undefined) return 'foreign';
+  const [version, high = 0, low = 0] = plain;
+  if (version !== VERSION) return 'unreadable';
+  const text = inflateText(plain.subarray(HEAD_BYTES, HEAD_BYTES + ((high << 8) | low)));
+  return backupContent.safeParse(decodeJson(text)).data ?? 'unreadable';
+}

@@ -1,0 +1,81 @@
+import type { NodeId } from '../../../protocols/units.ts';
+import type { Database, Migration } from '../../common/storage/database.ts';
+
+export const copyMigrations: readonly Migration[] = [
+  {
+    name: 'copies at peers, and those that were needed',
+    sql: `CREATE TABLE backup_copies (
+            node_id TEXT PRIMARY KEY, digest TEXT NOT NULL, num_channels INTEGER NOT NULL,
+            made_at INTEGER NOT NULL, returned_at INTEGER
+          ) STRICT, WITHOUT ROWID;
+          CREATE TABLE found_copies (
+            node_id TEXT PRIMARY KEY, num_channels INTEGER NOT NULL, found_at INTEGER NOT NULL, blob BLOB
+          ) STRICT;`,
+  },
+];
+
+/** A peer holds this copy of the backup, as far as this node knows. */
+export interface CopyRecord {
+  readonly nodeId: NodeId;
+  readonly digest: string;
+  readonly numChannels: number;
+  readonly madeAtMs: number;
+  /** Undefined until the peer has shown that it holds this copy: nothing else acknowledges it. */
+  readonly returnedAtMs: number | undefined;
+}
+
+/** A peer returned a copy with channels that the node lacked. */
+export interface FoundCopy {
+  readonly nodeId: NodeId;
+  readonly numChannels: number;
+  readonly foundAtMs: number;
+  /** The copy stays here until its channels are restored, since the peer may not return it again. */
+  readonly blob: Uint8Array | undefined;
+}
+
+/** Stores what the node knows of its backup's copies at peers. */
+export class CopyStore {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+    database.migrate('backup copies', copyMigrations);
+  }
+
+  records(): CopyRecord[] {
+    return this.#database
+      .all<CopyRecord>(
+        `SELECT node_id AS nodeId, digest, num_channels AS numChannels, made_at AS madeAtMs, returned_at AS returnedAtMs
+         FROM backup_copies`,
+      )
+      .map((row) => ({ ...row, returnedAtMs: row.returnedAtMs ?? undefined }));
+  }
+
+  digestAt(nodeId: NodeId): string | undefined {
+    return this.#database.get<{ digest: string }>('SELECT digest FROM backup_copies WHERE node_id = ?', nodeId)?.digest;
+  }
+
+  record({ nodeId, digest, numChannels, madeAtMs, returnedAtMs }: CopyRecord): void {
+    const values = [nodeId, digest, numChannels, madeAtMs, returnedAtMs ?? null];
+    this.#database.run('INSERT OR REPLACE INTO backup_copies VALUES (?, ?, ?, ?, ?)', ...values);
+  }
+
+  forget(nodeId: NodeId): void {
+    if (this.digestAt(nodeId) !== undefined) this.#database.run('DELETE FROM backup_copies WHERE node_id = ?', nodeId);
+  }
+
+  /** Returns the copies that were needed, the oldest first. */
+  found(): FoundCopy[] {
+    return this.#database
+      .all<FoundCopy>(
+        `SELECT node_id AS nodeId, num_channels AS numChannels, found_at AS foundAtMs, blob
+         FROM found_copies ORDER BY found_at, node_id`,
+      )
+      .map((row) => ({ ...row, blob: row.blob ?? undefined }));
+  }
+
+  saveFound({ nodeId, numChannels, foundAtMs, blob }: FoundCopy): void {
+    const values = [nodeId, numChannels, foundAtMs, blob ?? null];
+    this.#database.run('INSERT OR REPLACE INTO found_copies VALUES (?, ?, ?, ?)', ...values);
+  }
+}

@@ -1,0 +1,64 @@
+import type { Signer } from '../../bitcoin/keys/signer-api.ts';
+import type { ChannelStore } from './channel-store.ts';
+import type { ChannelKeys } from './channel-wire.ts';
+
+export interface ChannelIndexesOptions {
+  readonly store: Pick<ChannelStore, 'nextIndex' | 'saveNextIndex'>;
+  readonly signer: Signer;
+}
+
+/** Gives each channel its index. The signer derives the channel's keys from that, so no index is used twice. */
+export class ChannelIndexes {
+  readonly #options: ChannelIndexesOptions;
+  #next: number;
+  #savedNext: number;
+  #spareKeys: ChannelKeys | undefined;
+
+  constructor(options: ChannelIndexesOptions) {
+    this.#options = options;
+    this.#next = options.store.nextIndex();
+    this.#savedNext = this.#next;
+  }
+
+  /** Returns the first index that no channel has used. */
+  get next(): number {
+    return this.#next;
+  }
+
+  take(): number {
+    return this.#next++;
+  }
+
+  /** Counts all indexes below `next` as used. */
+  skipTo(next: number): void {
+    this.#next = Math.max(this.#next, next);
+  }
+
+  /**
+   * Takes back the index of an attempt to open a channel whose keys have signed nothing, if it was the last one. The
+   * next channel gets it, so that a stranger's attempts cannot use up the indexes.
+   *
+   * The keys are kept too. Deriving them is the most expensive thing that a stranger's attempt causes.
+   */
+  takeBack(index: number, keys: ChannelKeys): void {
+    if (index !== this.#next - 1) return;
+    this.#next = index;
+    this.#spareKeys = keys;
+  }
+
+  keysOf(index: number): ChannelKeys {
+    const { signer } = this.#options;
+    if (this.#spareKeys?.channel.channelIndex === index) return this.#spareKeys;
+    return { node: signer.node, channel: signer.channel(index) };
+  }
+
+  /** Writes the next index. Called inside the turn's transaction. */
+  persist(): void {
+    if (this.#next !== this.#savedNext) this.#options.store.saveNextIndex(this.#next);
+  }
+
+  /** Call this when the turn is on disk, before any index is taken back. */
+  committed(): void {
+    this.#savedNext = this.#next;
+  }
+}

@@ -1,0 +1,212 @@
+import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { decodeJson } from '../../../protocols/json.ts';
+import type { Msat } from '../../../protocols/units.ts';
+import { StorageError, type Database } from '../../common/storage/database.ts';
+import { HtlcStore } from './htlc-store.ts';
+import { packEntries, SEVERAL, unpackEntries, type PackedEntries } from './journal-packing.ts';
+import { entryText, type ChainedEntry, type JournalHead, type Journals, type NewEntry } from './journal.ts';
+import { channelMigrations } from './schema.ts';
+
+interface ChannelRow {
+  readonly channel_index: number;
+  readonly row: string;
+}
+
+interface JournalRecord extends PackedEntries {
+  readonly sequence: number;
+}
+
+/** A journal is cut short by at most this many checkpoints at once. */
+const CHECKPOINTS_AT_ONCE = 8;
+
+/** Stores channels, their HTLCs and their journals. The caller opens the turn's transaction for the writes. */
+export class ChannelStore implements Journals {
+  readonly htlcs: HtlcStore;
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.htlcs = new HtlcStore(database);
+    database.migrate('channels', channelMigrations);
+  }
+
+  /**
+   * Returns the first channel index that was never used. It grows even when no channel comes of it, since keys derive
+   * from it.
+   */
+  nextIndex(): number {
+    return this.#database.get<{ next: number }>('SELECT next FROM channel_indexes')?.next ?? 0;
+  }
+
+  saveNextIndex(next: number): void {
+    this.#database.run('UPDATE channel_indexes SET next = ?', next);
+  }
+
+  /** Returns the indexes of live or ended channels, oldest first. */
+  indexes(which: 'live' | 'ended'): number[] {
+    const sql = 'SELECT channel_index FROM channels WHERE ended = ? ORDER BY channel_index';
+    return this.#database
+      .all<{ channel_index: number }>(sql, which === 'ended')
+      .map(({ channel_index: index }) => index);
+  }
+
+  load(channelIndex: number): ChannelSnapshot | undefined {
+    const found = this.#database.get<ChannelRow>(
+      'SELECT channel_index, row FROM channels WHERE channel_index = ?',
+      channelIndex,
+    );
+    if (found === undefined) return undefined;
+    const { value, data } = decodeJson(found.row) as Pick<ChannelSnapshot, 'value' | 'data'>;
+    return { value, data, htlcs: this.htlcs.load(channelIndex) };
+  }
+
+  save(data: ChannelData, row: string, ended: boolean): void {
+    this.#database.run(
+      `INSERT INTO channels (channel_index, peer, row, ended, first_local_msat) VALUES (?, ?, ?, ?, ?)
+       ON CONFLICT (channel_index) DO UPDATE SET row = excluded.row, ended = excluded.ended`,
+      data.channelIndex,
+      data.remoteNodeId,
+      row,
+      ended,
+      data.toLocalMsat,
+    );
+  }
+
+  /** Returns our balance before any payment. Channels of earlier versions have it only in their journals. */
+  firstLocalMsat(channelIndex: number): Msat | undefined {
+    const sql = 'SELECT first_local_msat FROM channels WHERE channel_index = ?';
+    return this.#database.get<{ first_local_msat: Msat | null }>(sql, channelIndex)?.first_local_msat ?? undefined;
+  }
+
+  /** Deletes all of a channel. */
+  forget(channelIndex: number): void {
+    for (const table of [
+      'htlcs',
+      'htlc_onions',
+      'htlc_attributions',
+      'past_htlcs',
+      'journal',
+      'journal_checkpoints',
+      'channels',
+    ])
+      this.#database.run(`DELETE FROM ${table} WHERE channel_index = ?`, channelIndex);
+  }
+
+  /** Writes entries as one row. A checkpoint must come alone, since the journal is cut short before its row. */
+  append(channelIndex: number, entries: readonly NewEntry[]): void {
+    const last = entries.at(-1);
+    if (last === undefined) return;
+    const { entry, hash } = last;
+    this.#database.run(
+      'INSERT INTO journal (channel_index, sequence, hash, entry, entries) VALUES (?, ?, ?, ?, ?)',
+      channelIndex,
+      entry.sequence,
+      hash,
+      packEntries(entries),
+      entries.length,
+    );
+    if (entry.event.type !== 'checkpoint') return;
+    this.#database.run(
+      'INSERT INTO journal_checkpoints (channel_index, sequence) VALUES (?, ?)',
+      channelIndex,
+      entry.sequence,
+    );
+  }
+
+  /** Returns at most `limit` entries of the journal, beginning with entry `from`. */
+  journal(channelIndex: number, from: number, limit: number): ChainedEntry[] {
+    const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ?
+      ORDER BY sequence LIMIT 1`;
+    const entries: ChainedEntry[] = [];
+    for (let next = from; entries.length < limit;) {
+      const row = this.#database.get<JournalRecord>(sql, channelIndex, next);
+      if (row === undefined) break;
+      const wanted = unpackEntries(row).slice(next - row.sequence - 1);
+      entries.push(...wanted.slice(0, limit - entries.length));
+      next = row.sequence + 1;
+    }
+    return entries;
+  }
+
+  /** Returns the last entry's place in the chain, which the next entry follows. */
+  journalHead(channelIndex: number): JournalHead | undefined {
+    const sql = 'SELECT sequence, hash FROM journal WHERE channel_index = ? ORDER BY sequence DESC LIMIT 1';
+    const last = this.#database.get<Pick<JournalRecord, 'sequence' | 'hash'>>(sql, channelIndex);
+    return (
+      last && {
+        length: last.sequence + 1,
+        hash: last.hash,
+        checkpoint: this.lastCheckpoint(channelIndex, last.sequence),
+      }
+    );
+  }
+
+  /** Returns the sequence of the first entry that was not dropped. */
+  journalStart(channelIndex: number): number | undefined {
+    const sql = 'SELECT sequence - entries + 1 AS start FROM journal WHERE channel_index = ? ORDER BY sequence LIMIT 1';
+    return this.#database.get<{ start: number }>(sql, channelIndex)?.start;
+  }
+
+  /** Returns the sequence of the last checkpoint at or before that entry. */
+  lastCheckpoint(channelIndex: number, sequence: number): number | undefined {
+    const sql =
+      'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence <= ? ORDER BY sequence DESC LIMIT 1';
+    return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
+  }
+
+  /** Returns the sequence of the first checkpoint after that entry. */
+  nextCheckpoint(channelIndex: number, sequence: number): number | undefined {
+    const sql =
+      'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence > ? ORDER BY sequence LIMIT 1';
+    return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
+  }
+
+  /**
+   * Returns the entries that have these bytes in them, of the turns that end from entry `from` on and before `end`.
+   * Rows hold bytes as they are, so only those that match are unpacked, and those in the formats of earlier versions.
+   */
+  mentions(channelIndex: number, bytes: Uint8Array, from: number, end: number): number[] {
+    const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ? AND sequence < ?
+      AND (substr(entry, 1, 1) != ? OR instr(entry, ?) > 0) ORDER BY sequence`;
+    const hex = hexOf(bytes);
+    return this.#database
+      .all<JournalRecord>(sql, channelIndex, from, end, Uint8Array.of(SEVERAL), bytes)
+      .flatMap(unpackEntries)
+      .flatMap(({ entry }) => (entryText(entry).includes(hex) ? [entry.sequence] : []));
+  }
+
+  /**
+   * Drops the entries before a checkpoint, so that at least `keep` entries remain. It advances by a few checkpoints at
+   * a time, so that no turn takes long over a journal that has grown without limit.
+   */
+  pruneJournal(channelIndex: number, keep: number): void {
+    const length = this.journalHead(channelIndex)?.length ?? 0;
+    const eligible = this.#database.all<Pick<JournalRecord, 'sequence'>>(
+      'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence <= ? ORDER BY sequence LIMIT ?',
+      channelIndex,
+      length - keep,
+      CHECKPOINTS_AT_ONCE,
+    );
+    const first = eligible.at(-1);
+    if (first === undefined) return;
+    for (const table of ['journal', 'journal_checkpoints']) {
+      this.#database.run(`DELETE FROM ${table} WHERE channel_index = ? AND sequence < ?`, channelIndex, first.sequence);
+    }
+  }
+}
+
+/** Loads a channel that must be on disk. A missing row is damage. */
+export function mustLoad(store: Pick<ChannelStore, 'load'>, channelIndex: number): ChannelSnapshot {
+  const snapshot = store.load(channelIndex);
+  if (snapshot !== undefined) return snapshot;
+  throw new StorageError('storage_damaged', `expected a row for channel ${channelIndex}, got none`);
+}
+
+/** Returns the end of a channel's journal. Every channel on disk has one, so a missing journal is damage. */
+export function mustHaveJournal(store: ChannelStore, channelIndex: number): JournalHead {
+  const head = store.journalHead(channelIndex);
+  if (head !== undefined) return head;
+  throw new StorageError('storage_damaged', `expected a journal for channel ${channelIndex}, got none`);
+}

@@ -1,0 +1,164 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import { unsignedAnnouncement } from '../../../machines/channel/announcing.ts';
+import { closingRequest } from '../../../machines/channel/closing.ts';
+import { channelIdOf, negotiated } from '../../../machines/channel/context.ts';
+import type { ChannelData, SignedClose } from '../../../machines/channel/data.ts';
+import type { ChannelEffect } from '../../../machines/channel/effects.ts';
+import { fundingOf, type ClosingRequest, type CommitmentRequest } from '../../../machines/channel/requests.ts';
+import { leadingClose, simpleClosing } from '../../../machines/channel/simple-closes.ts';
+import {
+  closingSighash,
+  closingSignedByRemote,
+  buildClosing,
+  completeClosing,
+} from '../../../machines/commitment/closing-transaction.ts';
+import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
+import { commitmentSighash, completeCommitment, htlcSighash } from '../../../machines/commitment/signatures.ts';
+import { channelAnnouncementHash } from '../../../protocols/gossip/channel-announcement.ts';
+import type { Message } from '../../../protocols/wire/messages.ts';
+import type { ChannelSigner, NodeSigner, OutputSigner } from '../../bitcoin/keys/signer-api.ts';
+
+export interface ChannelKeys {
+  readonly node: NodeSigner;
+  readonly channel: ChannelSigner & Pick<OutputSigner, 'signRevokedOutput'>;
+}
+
+/** The part of a channel's keys that its messages need. A replay answers from the journal instead of the signer. */
+export interface WireKeys {
+  readonly node: Pick<NodeSigner, 'signGossip'>;
+  readonly channel: Omit<ChannelSigner, 'channelIndex' | 'publicKeys' | 'signLocalCommitment' | 'signAudit'>;
+}
+
+/**
+ * Returns the wire message that an effect asks for, completed by the signer with signatures, revocation secrets and
+ * points. Returns undefined for an effect that sends nothing. Signatures are deterministic, so the same effect gives
+ * the same bytes after a restart.
+ */
+export function wireMessage(effect: ChannelEffect, data: ChannelData, keys: WireKeys): Message | undefined {
+  const channelId = channelIdOf(data);
+  switch (effect.type) {
+    case 'send':
+    case 'sendReestablish':
+      return effect.message;
+    case 'sendSigned':
+      return signedMessage(effect.message, effect.commitment, data, keys);
+    case 'sendRevocation': {
+      const revoked = effect.revokedCommitmentNumber;
+      return {
+        type: 'revoke_and_ack',
+        channelId,
+        perCommitmentSecret: keys.channel.perCommitmentSecret(revoked, data.localCommitmentNumber),
+        nextPerCommitmentPoint: keys.channel.perCommitmentPoint(revoked + 2),
+      };
+    }
+    case 'sendReady':
+      return {
+        type: 'channel_ready',
+        channelId,
+        secondPerCommitmentPoint: keys.channel.perCommitmentPoint(1),
+        ...(data.localAlias !== undefined && { shortChannelIdAlias: data.localAlias }),
+      };
+    case 'sendClosingSigned': {
+      const { parameters, feeSatoshis } = effect.closing;
+      const signature = keys.channel.signMutualClose(closingSighash(buildClosing(parameters, feeSatoshis)));
+      return {
+        type: 'closing_signed',
+        channelId,
+        feeSatoshis,
+        signature,
+        ...(effect.feeRange && { feeRange: effect.feeRange }),
+      };
+    }
+    case 'sendCloseSignatures': {
+      const { terms, variants } = effect;
+      const { closer, ...fields } = terms;
+      const signatures = variants.map((variant) => [
+        variant,
+        keys.channel.signMutualClose(closingSighash(simpleClosing(data, { terms, variant }))),
+      ]);
+      const type = closer === 'local' ? 'closing_complete' : 'closing_sig';
+      return { type, channelId, ...fields, ...Object.fromEntries(signatures) };
+    }
+    case 'sendAnnouncementSignatures': {
+      const { shortChannelId } = effect;
+      const hash = channelAnnouncementHash(unsignedAnnouncement(negotiated(data), shortChannelId));
+      return {
+        type: 'announcement_signatures',
+        channelId,
+        shortChannelId,
+        nodeSignature: keys.node.signGossip(hash),
+        bitcoinSignature: keys.channel.signChannelAnnouncement(hash),
+      };
+    }
+    default:
+      return undefined;
+  }
+}
+
+function signedMessage(
+  type: 'funding_created' | 'funding_signed' | 'commitment_signed',
+  { parameters, commitmentNumber, perCommitmentPoint, keys: derived, spec }: CommitmentRequest,
+  data: ChannelData,
+  keys: WireKeys,
+): Message {
+  const built = buildCommitment(parameters, commitmentNumber, derived, spec);
+  const { signature, htlcSignatures } = keys.channel.signRemoteCommitment({
+    sighash: commitmentSighash(built),
+    perCommitmentPoint,
+    htlcSighashes: built.htlcs.map((_, index) => htlcSighash(built, index, 'remote')),
+  });
+  if (type === 'funding_created') {
+    const { txid, outputIndex } = fundingOf(negotiated(data));
+    return {
+      type,
+      temporaryChannelId: data.temporaryChannelId,
+      fundingTxid: txid,
+      fundingOutputIndex: outputIndex,
+      signature,
+    };
+  }
+  if (type === 'funding_signed') return { type, channelId: channelIdOf(data), signature };
+  // A `commitment_signed` names the funding transaction that the signed commitment spends (BOLT 2, "Committing Updates
+  // So Far: commitment_signed").
+  return { type, channelId: channelIdOf(data), signature, htlcSignatures, fundingTxid: parameters.fundingTxid };
+}
+
+/**
+ * Returns the mutual close with both signatures (BOLT 3, "Legacy Closing Transaction"), in the variant that the peer
+ * signed.
+ */
+export function signedClosing(
+  { parameters, feeSatoshis }: ClosingRequest,
+  remoteSignature: Uint8Array,
+  keys: ChannelKeys,
+): Transaction {
+  const built = closingSignedByRemote(parameters, feeSatoshis, remoteSignature);
+  return completeClosing(built, keys.channel.signMutualClose(closingSighash(built)), remoteSignature);
+}
+
+/** Returns a close of `option_simple_close` with both signatures (BOLT 3, "Closing Transaction"). */
+export function signedSimpleClose(data: ChannelData, close: SignedClose, keys: ChannelKeys): Transaction {
+  const built = simpleClosing(data, close);
+  return completeClosing(built, keys.channel.signMutualClose(closingSighash(built)), close.remoteSignature);
+}
+
+/** Returns the mutual close that is expected to confirm, if both sides have signed one. */
+export function signedMutualClose(data: ChannelData, keys: ChannelKeys): Transaction | undefined {
+  const { agreedClosing: agreed } = data;
+  if (agreed !== undefined)
+    return signedClosing(closingRequest(negotiated(data), agreed.feeSatoshis, 'remote'), agreed.remoteSignature, keys);
+  const close = leadingClose(data);
+  return close && signedSimpleClose(data, close, keys);
+}
+
+/** Returns our latest commitment with both signatures, for a forced close. The signer refuses a revoked one. */
+export function signedCommitment(
+  request: CommitmentRequest,
+  remoteSignature: Uint8Array,
+  keys: ChannelKeys,
+): Transaction {
+  const { commitmentNumber } = request;
+  const built = buildCommitment(request.parameters, commitmentNumber, request.keys, request.spec);
+  const signature = keys.channel.signLocalCommitment(commitmentSighash(built), commitmentNumber, commitmentNumber);
+  return completeCommitment(built, signature, remoteSignature);
+}

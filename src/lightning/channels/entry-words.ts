@@ -1,0 +1,46 @@
+import type { ChannelFailure } from '../../../machines/channel/data.ts';
+/** Says in words what an entry of a journal is about, and why a channel failed. */
+import { shortened } from '../../../protocols/harmless-text.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { decodeEntry, decodeWire, type DecodedField } from './decoded.ts';
+import type { JournalEntry } from './journal.ts';
+
+type Told = Pick<JournalEntry, 'event' | 'wire' | 'signed'>;
+
+/** Returns the names of the signed messages that left with an entry. A checkpoint only repeats an earlier one. */
+export const sentWith = ({ event, signed }: Told): string[] =>
+  event.type === 'checkpoint' ? [] : signed.map((bytes) => decodeWire(bytes).name);
+
+/** Returns an entry's event with its amounts, numbers and short texts, and what the node sent with it. */
+export function entryWords(entry: Told): string {
+  // In an audit file, the state of a checkpoint may hold anything, and none of it is shown here.
+  if (entry.event.type === 'checkpoint') return entry.event.type;
+  const { name, fields } = decodeEntry(entry);
+  const facts = fields.flatMap(fieldWords).join(', ');
+  const event = `${entry.wire === undefined ? '' : 'the peer sent '}${name}${facts === '' ? '' : ` (${facts})`}`;
+  const sent = sentWith(entry).map((each) => `the node sent ${each}`);
+  return [...(name === 'turnEnded' && sent.length > 0 ? [] : [event]), ...sent].join('; ');
+}
+
+const MAX_TEXT = 80;
+
+function fieldWords({ name, type, value, unit }: DecodedField): string[] {
+  if (type === 'amount')
+    return [`${name.replace(/(?:Msat|Sat|Satoshis)$/, '')} ${unit === 'sat' ? value : formatMsat(BigInt(value))} sat`];
+  if (type === 'hex') return name === 'paymentHash' ? [`${name} ${value.slice(0, 16)}…`] : [];
+  if (type === 'text' && name === 'data') return [`${name} “${shortened(value, MAX_TEXT)}”`];
+  return type === 'list' || name === 'reference' ? [] : [`${name} ${value.slice(0, MAX_TEXT)}`];
+}
+
+/** Quotes a peer's text. The peer means itself by "this node" or "we", which a reader would take for their own node. */
+export function peersWords(text: string): string {
+  const self = /\b(?:this node|we|our|us)\b/i.exec(text)?.[0];
+  return `“${text}”${self === undefined ? '' : ` (by “${self}” the peer means itself)`}`;
+}
+
+export const failureWords = ({ code, reason }: ChannelFailure): string =>
+  code !== 'peer_error'
+    ? reason
+    : reason === ''
+      ? 'the peer sent an error without a text'
+      : `the peer says: ${peersWords(reason)}`;

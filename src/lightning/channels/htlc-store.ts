@@ -1,0 +1,181 @@
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { HtlcChange, HtlcRow } from '../../../machines/htlc/htlc-table.ts';
+import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
+import type { OutputHtlc } from '../../../machines/onchain/output.ts';
+import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import { toMsat, type Msat } from '../../../protocols/units.ts';
+import { u64, type Database, type SqlParameter } from '../../common/storage/database.ts';
+
+interface HtlcRecord {
+  readonly id_u64: bigint;
+  readonly direction: 'offered' | 'received';
+  readonly amount_msat: Msat;
+  readonly payment_hash: Uint8Array;
+  readonly cltv_expiry: number;
+  readonly onion: Uint8Array;
+  readonly path_key: Uint8Array | null;
+  readonly state: HtlcRow['state'];
+  readonly removal: string | null;
+  readonly attribution: Uint8Array | null;
+}
+
+/** The states of HTLCs that nobody has signed, as SQL. */
+const UNSIGNED = "'SENT_ADD_HTLC', 'RCVD_ADD_HTLC'";
+
+const IS_HTLC = 'channel_index = ? AND direction = ? AND id_u64 = ?';
+
+/** The condition takes a channel, a direction, and the first and last id of a run. */
+const IN_RUN = 'channel_index = ? AND direction = ? AND id_u64 BETWEEN ? AND ?';
+
+/** These HTLCs of one direction went to the same state, or ended. */
+interface Move {
+  readonly direction: HtlcDetails['direction'];
+  readonly state: HtlcRow['state'] | undefined;
+  readonly ids: bigint[];
+}
+
+/**
+ * Stores the HTLCs of channels. An HTLC changes its state in five turns or more, so its onion and its attribution
+ * data have rows of their own that are written once, and HTLCs with ids in a row that take the same step share one
+ * statement.
+ */
+export class HtlcStore {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  load(channelIndex: number): HtlcRow[] {
+    const sql = `SELECT * FROM htlcs JOIN htlc_onions USING (channel_index, direction, id_u64)
+      LEFT JOIN htlc_attributions USING (channel_index, direction, id_u64)
+      WHERE channel_index = ? ORDER BY direction, id_u64`;
+    return this.#database.all<HtlcRecord>(sql, channelIndex).map((row) => ({
+      details: {
+        direction: row.direction,
+        id: row.id_u64,
+        amountMsat: row.amount_msat,
+        paymentHash: row.payment_hash,
+        cltvExpiry: row.cltv_expiry,
+        onionRoutingPacket: row.onion,
+        ...(row.path_key && { pathKey: row.path_key }),
+      },
+      state: row.state,
+      removal: removalOf(row),
+    }));
+  }
+
+  save(channel: ChannelData, changes: readonly HtlcChange[]): void {
+    const moves = new Map<string, Move>();
+    for (const { before, after } of changes) {
+      if (after !== undefined && (after.details !== before?.details || after.removal !== before.removal)) {
+        if (after.details !== before?.details) this.#add(channel, after);
+        if (after.removal !== before?.removal) this.#saveRemoval(channel, after, before?.removal);
+      } else if (before !== undefined) {
+        const { direction, id } = before.details;
+        const name = after?.state ?? direction;
+        const move = moves.get(name) ?? { direction, state: after?.state, ids: [] };
+        move.ids.push(u64(id));
+        moves.set(name, move);
+      }
+    }
+    for (const { direction, state, ids } of moves.values()) {
+      for (const { first, last } of runsOf(ids)) {
+        const run = [channel.channelIndex, direction, first, last];
+        if (state === undefined) this.#end(channel, run);
+        else this.#database.run(`UPDATE htlcs SET state = ? WHERE ${IN_RUN}`, state, ...run);
+      }
+    }
+  }
+
+  /**
+   * Returns the HTLCs that may have had an output in this commitment of the peer. It includes those that were pending
+   * when the turn began, since one of them may end with the very revocation that makes the commitment an old one.
+   */
+  past(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
+    const columns = 'direction, id_u64, amount_msat, payment_hash, cltv_expiry';
+    const sql = `SELECT ${columns} FROM past_htlcs WHERE channel_index = ? AND last_commitment >= ? AND first_commitment <= ?
+      UNION ALL
+      SELECT ${columns} FROM htlcs WHERE channel_index = ? AND first_commitment <= ? AND state NOT IN (${UNSIGNED})`;
+    const parameters = [channelIndex, commitmentNumber, commitmentNumber, channelIndex, commitmentNumber];
+    return this.#database.all<HtlcRecord>(sql, ...parameters).map((row) => ({
+      direction: row.direction,
+      id: row.id_u64,
+      amountMsat: row.amount_msat,
+      paymentHash: row.payment_hash,
+      cltvExpiry: row.cltv_expiry,
+    }));
+  }
+
+  /** Writes a new HTLC. One that was undone may have left its id to it in the same turn. */
+  #add({ channelIndex, remoteCommitmentNumber }: ChannelData, { details, state }: HtlcRow): void {
+    const { direction, id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = details;
+    const key = [channelIndex, direction, u64(id)];
+    this.#database.run(
+      `INSERT INTO htlcs (channel_index, direction, id_u64, amount_msat, payment_hash, cltv_expiry, first_commitment,
+         state)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?)
+       ON CONFLICT DO UPDATE SET state = excluded.state,
+         amount_msat = excluded.amount_msat, payment_hash = excluded.payment_hash, cltv_expiry = excluded.cltv_expiry`,
+      ...key,
+      amountMsat,
+      paymentHash,
+      cltvExpiry,
+      remoteCommitmentNumber,
+      state,
+    );
+    this.#database.run(
+      'INSERT OR REPLACE INTO htlc_onions VALUES (?, ?, ?, ?, ?)',
+      ...key,
+      onionRoutingPacket,
+      pathKey,
+    );
+  }
+
+  /** Writes how an HTLC ends. The peer's unsigned failure, which is `earlier` then, may be undone or replaced. */
+  #saveRemoval({ channelIndex }: ChannelData, { details, state, removal }: HtlcRow, earlier?: HtlcRemoval): void {
+    const key = [channelIndex, details.direction, u64(details.id)];
+    const text = removal && encodeJson({ ...removal, attribution: undefined });
+    this.#database.run(`UPDATE htlcs SET state = ?, removal = ? WHERE ${IS_HTLC}`, state, text, ...key);
+    if (earlier !== undefined) this.#database.run(`DELETE FROM htlc_attributions WHERE ${IS_HTLC}`, ...key);
+    if (removal !== undefined && removal.kind !== 'malformed' && removal.attribution !== undefined)
+      this.#database.run('INSERT INTO htlc_attributions VALUES (?, ?, ?, ?)', ...key, removal.attribution);
+  }
+
+  /**
+   * Moves HTLCs that are over to the table `past_htlcs`. BOLT 5, "Revoked Transaction Close Handling": as long as the
+   * channel lives, the node must know every HTLC that was in a commitment of the peer, to take its output if the peer
+   * broadcasts that commitment.
+   *
+   * Two kinds are not kept. HTLCs below the dust limit have no output. HTLCs that were removed before anyone signed
+   * them were in no commitment, and a peer could make any number of them.
+   */
+  #end({ remoteCommitmentNumber, remote }: ChannelData, run: readonly SqlParameter[]): void {
+    this.#database.run(
+      `INSERT INTO past_htlcs
+       SELECT channel_index, id_u64, direction, amount_msat, payment_hash, cltv_expiry, first_commitment, ?
+       FROM htlcs WHERE amount_msat >= ? AND state NOT IN (${UNSIGNED}) AND ${IN_RUN}`,
+      remoteCommitmentNumber,
+      toMsat(remote?.dustLimitSatoshis ?? 0n),
+      ...run,
+    );
+    for (const table of ['htlcs', 'htlc_onions', 'htlc_attributions'])
+      this.#database.run(`DELETE FROM ${table} WHERE ${IN_RUN}`, ...run);
+  }
+}
+
+function removalOf({ removal, attribution }: HtlcRecord): HtlcRemoval | undefined {
+  if (removal === null) return undefined;
+  return { ...(decodeJson(removal) as HtlcRemoval), ...(attribution && { attribution }) };
+}
+
+/** Returns the ids as runs without a gap. */
+function runsOf(ids: bigint[]): { first: bigint; last: bigint }[] {
+  const runs: { first: bigint; last: bigint }[] = [];
+  for (const id of ids.sort((a, b) => (a < b ? -1 : 1))) {
+    const run = runs.at(-1);
+    if (run?.last === id - 1n) run.last = id;
+    else runs.push({ first: id, last: id });
+  }
+  return runs;
+}

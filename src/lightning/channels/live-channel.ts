@@ -1,0 +1,379 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import {
+  createChannel,
+  quiescenceOf,
+  restoreChannel,
+  snapshotOf,
+  type ChannelActor,
+  type ChannelSnapshot,
+  type ChannelStateValue,
+} from '../../../machines/channel/channel.ts';
+import { negotiated, type ChannelEnvironment } from '../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { ChannelEffect } from '../../../machines/channel/effects.ts';
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { isImmature } from '../../../machines/channel/maturity.ts';
+import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { localCommitment } from '../../../machines/channel/requests.ts';
+import { violationOf } from '../../../machines/channel/rules.ts';
+import { secretStoreOf } from '../../../machines/commitment/secrets.ts';
+import type { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
+import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
+import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
+import { bumpOf, claimsOf } from '../../../machines/onchain/claims.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
+import type { PaidTransaction } from '../../bitcoin/wallet/types.ts';
+import { signedCommitment, signedMutualClose, wireMessage, type ChannelKeys } from './channel-wire.ts';
+import { pointsOf, repeatedSignature } from './checkpoint.ts';
+import {
+  changedRegions,
+  entryText,
+  GENESIS,
+  hashEntry,
+  type Checkpoint,
+  type JournalEntry,
+  type JournalEvent,
+  type JournalHead,
+  type NewEntry,
+} from './journal.ts';
+
+/** A channel's machine threw, which is a fault in this program. The channel is frozen and comes back from disk. */
+export class ChannelFaultError extends RunnelError {
+  readonly channelIndex: number;
+
+  constructor(channelIndex: number, cause: unknown) {
+    super(
+      'channel_fault',
+      `channel ${channelIndex} is frozen: ${cause instanceof Error ? cause.message : String(cause)}`,
+      { channelIndex },
+      { cause },
+    );
+    this.channelIndex = channelIndex;
+  }
+}
+
+/** The effects that one event caused, in their order, each with the wire bytes that it became, if any. */
+export interface Outcome {
+  /**
+   * The event changed nothing and caused no effect, as a warning may. It leaves no entry, since a peer could fill the
+   * disk with such events.
+   */
+  readonly isInert: boolean;
+  readonly effects: readonly { readonly effect: ChannelEffect; readonly bytes: Uint8Array | undefined }[];
+}
+
+/** The fields of an entry that the event itself does not give. */
+type Noted = Partial<Pick<JournalEntry, 'wire' | 'signed' | 'points' | 'transitions'>>;
+
+/** A replay without secrets cannot make the wire messages of these effects, so the journal holds their bytes. */
+export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
+  'sendSigned',
+  'sendRevocation',
+  'sendReady',
+  'sendClosingSigned',
+  'sendCloseSignatures',
+  'sendAnnouncementSignatures',
+]);
+
+/** The top states of the chart's lifecycle, without the states inside them. */
+export type Lifecycle =
+  | keyof UnionToIntersection<Exclude<ChannelStateValue['lifecycle'], string>>
+  | Extract<ChannelStateValue['lifecycle'], string>;
+
+/** Returns the top state of the lifecycle, such as `opening` or `normal`. */
+export const lifecycleOf = ({ lifecycle }: ChannelStateValue): Lifecycle =>
+  (typeof lifecycle === 'string' ? lifecycle : Object.keys(lifecycle)[0]) as Lifecycle;
+
+/**
+ * Tells whether this node counts on the funding: a block holds it and a commitment can spend it, or the channel is
+ * zero-conf and nothing speaks against it.
+ */
+export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
+  confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
+
+type UnionToIntersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void
+  ? I
+  : never;
+
+/** A channel in memory: its actor, its keys, and the journal entries of the present turn. */
+export class LiveChannel {
+  readonly index: number;
+  /** The peer's node id. */
+  readonly nodeId: NodeId;
+  readonly keys: ChannelKeys;
+  readonly #policy: ChannelPolicy;
+  readonly #actor: ChannelActor;
+  #fault: unknown;
+  #effects: ChannelEffect[] = [];
+  #points: Record<string, Uint8Array> = {};
+  #entries: JournalEntry[] = [];
+  #head: JournalHead;
+  #isFromDisk: boolean;
+
+  private constructor(
+    { channelIndex, remoteNodeId }: ChannelData,
+    keys: ChannelKeys,
+    policy: ChannelPolicy,
+    head: JournalHead | undefined,
+    start: (environment: ChannelEnvironment) => ChannelActor,
+  ) {
+    this.index = channelIndex;
+    this.nodeId = hexOf(remoteNodeId);
+    this.keys = keys;
+    this.#policy = policy;
+    this.#isFromDisk = head !== undefined;
+    this.#head = head ?? { length: 0, hash: GENESIS, checkpoint: undefined };
+    this.#actor = start({
+      policy,
+      localPoint: (number) => this.#point(number),
+      emit: (effect) => void this.#effects.push(effect),
+    });
+    this.#actor.subscribe({ error: (error) => void (this.#fault = error) });
+  }
+
+  static create(data: ChannelData, keys: ChannelKeys, policy: ChannelPolicy, time: number): LiveChannel {
+    const channel = new LiveChannel(data, keys, policy, undefined, (environment) => createChannel(data, environment));
+    channel.#note(time, { type: 'created', data, policy });
+    return channel;
+  }
+
+  static restore(snapshot: ChannelSnapshot, keys: ChannelKeys, policy: ChannelPolicy, head: JournalHead): LiveChannel {
+    return new LiveChannel(snapshot.data, keys, policy, head, (environment) => restoreChannel(snapshot, environment));
+  }
+
+  /** The channel came back from disk, and its next event must be `restored`. */
+  get isFromDisk(): boolean {
+    return this.#isFromDisk;
+  }
+
+  get data(): ChannelData {
+    return this.#actor.getSnapshot().context.data;
+  }
+
+  get htlcs(): HtlcTable {
+    return this.#actor.getSnapshot().context.htlcs;
+  }
+
+  get value(): ChannelStateValue {
+    return this.#actor.getSnapshot().value as ChannelStateValue;
+  }
+
+  /** Returns the top state of the lifecycle, such as `opening` or `normal`. */
+  get lifecycle(): Lifecycle {
+    return lifecycleOf(this.value);
+  }
+
+  /**
+   * A block holds the channel's funding. A reorg may take it out again, and until it is back nobody can be held to
+   * anything.
+   */
+  get isConfirmed(): boolean {
+    return this.data.confirmation !== undefined;
+  }
+
+  get isFunded(): boolean {
+    return isFunded(this);
+  }
+
+  /** The channel accepts HTLCs: it is connected, reestablished, in its normal state and not paused. */
+  get isUsable(): boolean {
+    return this.lifecycle === 'normal' && this.value.connection === 'online' && !this.isPaused && this.isFunded;
+  }
+
+  /** The channel is quiescent, or on its way there. It is for a minute at most. */
+  get isPaused(): boolean {
+    return quiescenceOf(this.value) !== undefined;
+  }
+
+  /** The channel has updates to sign, which it does at the end of the turn. */
+  get isReadyToSign(): boolean {
+    return this.value.remoteCommitment === 'readyToSign' && this.value.connection === 'online';
+  }
+
+  /** Returns the outputs of this channel's ending that the node may spend now, without the deadlines of forwards. */
+  get claims(): Claim[] {
+    return this.claimsBeside(() => undefined);
+  }
+
+  /** Returns the same outputs, with the deadlines that the HTLCs upstream set. */
+  claimsBeside(upstreamExpiryOf: UpstreamExpiryOf): Claim[] {
+    return claimsOf(this.#actor.getSnapshot().context, upstreamExpiryOf);
+  }
+
+  /**
+   * Our commitment waits for a block. It also waits where a reorg took out the peer's commitment, which may not come
+   * back before the deadlines of its HTLCs.
+   *
+   * This is false until a block holds the funding. That may not exist, so a commitment that spends it is worth no fee.
+   */
+  get awaitsCommitment(): boolean {
+    const { lifecycle } = this.value;
+    const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
+    const mayBeOurs =
+      lifecycle === 'failed' || ending === 'local' || (typeof ending === 'object' && 'remote' in ending);
+    const { fundingSpend, localSignatures } = this.data;
+    return mayBeOurs && this.isConfirmed && fundingSpend === undefined && localSignatures !== undefined;
+  }
+
+  /** Returns our commitment while it waits for a block, without regard to the mempool and to forwards. */
+  get bump(): CommitmentBump | undefined {
+    return this.bumpBeside(undefined, () => undefined);
+  }
+
+  /** Returns the commitment to pay for while `inMempool` spends the funding output. See `bumpOf`. */
+  bumpBeside(inMempool: Transaction | undefined, upstreamExpiryOf: UpstreamExpiryOf): CommitmentBump | undefined {
+    const { context } = this.#actor.getSnapshot();
+    const { data, htlcs, environment } = context;
+    if (!this.awaitsCommitment || data.localSignatures === undefined) return undefined;
+    const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
+    const own = signedCommitment(request, data.localSignatures.signature, this.keys);
+    return bumpOf(context, own, inMempool, upstreamExpiryOf);
+  }
+
+  /**
+   * Returns the mutual close, signed by both, while it waits for a block. As with `bump`, a block must hold the funding
+   * first: until then, a peer may have named any output as the funding.
+   */
+  get waitingClose(): PaidTransaction | undefined {
+    const {
+      data,
+      value: { lifecycle },
+    } = this;
+    const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
+    const isMutual = ending === 'mutual' || (typeof ending === 'object' && 'simple' in ending);
+    if (!isMutual || !this.isConfirmed || data.fundingSpend !== undefined) return undefined;
+    const transaction = signedMutualClose(data, this.keys);
+    if (transaction === undefined) return undefined;
+    const paidSat = transaction.outs.reduce((sum, { value }) => sum + value, 0n);
+    return { transaction, feeSat: data.fundingSatoshis - paidSat };
+  }
+
+  /** The channel failed, and may make room for another one. */
+  get canMakeRoom(): boolean {
+    return this.#actor.getSnapshot().can({ type: 'placeNeeded' });
+  }
+
+  /** The channel waits for its peer's `funding_signed`. */
+  get awaitsFundingSigned(): boolean {
+    const { lifecycle } = this.value;
+    return typeof lifecycle === 'object' && 'opening' in lifecycle && lifecycle.opening === 'awaitingSignature';
+  }
+
+  /** Tells whether the `funding_signed` that the channel waits for is valid. */
+  isFundedBy(message: MessageOf<'funding_signed'>): boolean {
+    // The last entry of the journal holds `#points`. This question is no event, so the points that it asks for go into
+    // a new object. The message is copied, since `violationOf` keeps its answer by message.
+    this.#points = {};
+    return violationOf(this.#actor.getSnapshot().context, { ...message }) === undefined;
+  }
+
+  /** Gives the event to the chart and adds an entry to the journal. Throws `ChannelFaultError` if the machine threw. */
+  send(event: ExternalChannelEvent, wire: Uint8Array | undefined, time: number): Outcome {
+    const before = this.#actor.getSnapshot();
+    this.#effects = [];
+    this.#points = {};
+    this.#isFromDisk = false;
+    this.#actor.send(event);
+    if (this.#fault !== undefined) throw new ChannelFaultError(this.index, this.#fault);
+    const effects = this.#effects.map((effect) => {
+      const message = wireMessage(effect, this.data, this.keys);
+      return { effect, bytes: message && encodeMessage(message) };
+    });
+    const transitions = changedRegions(before.value as ChannelStateValue, this.value);
+    const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
+    if (isUnmoved && effects.length === 0) return { isInert: true, effects };
+    this.#note(time, this.#journalEvent(event), {
+      // The message is encoded again to drop unknown records (BOLT 1, "Type-Length-Value Format"), with which a peer
+      // could fill the disk.
+      wire: wire !== undefined && event.type === 'message' ? encodeMessage(event.message) : undefined,
+      signed: effects.flatMap(({ effect, bytes }) =>
+        bytes !== undefined && signerMade.has(effect.type) ? [bytes] : [],
+      ),
+      points: this.#points,
+      transitions,
+    });
+    return { isInert: false, effects };
+  }
+
+  /** Returns the turn's entries, chained. The last one carries the hash of the row that is written with it. */
+  takeEntries(stateHash: Uint8Array, htlcs: Readonly<Record<string, string>>): NewEntry[] {
+    const last = this.#entries.length - 1;
+    const chained = this.#entries.map((entry, index) =>
+      this.#chain(index === last ? { ...entry, htlcs, stateHash } : entry),
+    );
+    this.#entries = [];
+    return chained;
+  }
+
+  /** Returns the number of entries since the last checkpoint. */
+  get entriesSinceCheckpoint(): number {
+    return this.#head.length - (this.#head.checkpoint ?? 0);
+  }
+
+  /** Returns a checkpoint that follows the turn's entries. The entries before it may then be dropped. */
+  takeCheckpoint(stateHash: Uint8Array, time: number): NewEntry {
+    const {
+      data,
+      htlcs,
+      keys: { channel },
+    } = this;
+    const latest = data.localCommitmentNumber;
+    const signature = repeatedSignature(data, htlcs);
+    const message = signature && wireMessage(signature, data, this.keys);
+    const event: Checkpoint = {
+      type: 'checkpoint',
+      previous: this.#head.hash,
+      snapshot: snapshotOf(this.#actor),
+      policy: this.#policy,
+      revokedSecrets: secretStoreOf(latest, (number) => channel.perCommitmentSecret(number, latest)),
+    };
+    const signed = message === undefined ? [] : [encodeMessage(message)];
+    const points = pointsOf(data, (number) => channel.perCommitmentPoint(number));
+    return this.#chain({ ...this.#entryOf(time, event, { signed, points }), stateHash });
+  }
+
+  /** The channel is over, and the manager drops it from memory. */
+  get isEnded(): boolean {
+    return this.lifecycle === 'closed' || this.lifecycle === 'abandoned';
+  }
+
+  /** Asks the signer for a point, and notes the answer for the journal: a replay has no signer to ask. */
+  #point(commitmentNumber: number): Uint8Array {
+    const point = this.keys.channel.perCommitmentPoint(commitmentNumber);
+    this.#points[commitmentNumber] = point;
+    return point;
+  }
+
+  #chain(entry: JournalEntry): NewEntry {
+    const text = entryText(entry);
+    const hash = hashEntry(this.#head.hash, text);
+    const { sequence, event } = entry;
+    this.#head = {
+      length: sequence + 1,
+      hash,
+      checkpoint: event.type === 'checkpoint' ? sequence : this.#head.checkpoint,
+    };
+    return { entry, hash, text };
+  }
+
+  #journalEvent(event: ExternalChannelEvent): JournalEvent {
+    if (event.type === 'message') return { type: 'message', name: event.message.type };
+    return event.type === 'restored' ? { type: 'restored', policy: this.#policy } : event;
+  }
+
+  #note(time: number, event: JournalEvent, what?: Noted): void {
+    this.#entries.push(this.#entryOf(time, event, what));
+  }
+
+  #entryOf(
+    time: number,
+    event: JournalEvent,
+    { wire, signed = [], points = {}, transitions = {} }: Noted = {},
+  ): JournalEntry {
+    const sequence = this.#head.length + this.#entries.length;
+    return { event, htlcs: {}, points, sequence, signed, stateHash: undefined, time, transitions, wire };
+  }
+}

@@ -1,0 +1,96 @@
+import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { letOthersWork } from '../../common/runtime/other-work.ts';
+import type { JournalEvent, Journals } from './journal.ts';
+import { ChannelReplay, type ReplayStep } from './replay.ts';
+import type { Waypoints } from './waypoints.ts';
+
+/** A channel as it was after one entry of its journal, and what that entry did. */
+export interface Moment extends ReplayStep {
+  readonly hash: Uint8Array;
+  /**
+   * The height of the last block that the journal had named by then. Blocks that changed nothing for the channel are
+   * not in the journal.
+   */
+  readonly blockHeight: number;
+  /** The channel before the entry. Undefined for the first entry, and for a checkpoint, which changes nothing. */
+  readonly previous: ChannelSnapshot | undefined;
+  /** The channel at that moment, with its HTLCs and points. */
+  readonly channel: ChannelReplay;
+}
+
+/** After this many entries, other tasks of the process get their turn. */
+const ENTRIES_AT_ONCE = 20;
+/** The search for the last block goes back at most this many entries before a checkpoint. */
+const MOST_SEARCHED = 500;
+
+/**
+ * Takes a channel back to its state after an entry of this node's own journal, by a replay from the checkpoint before
+ * it. Returns undefined if the journal does not have the entry, or has dropped it. Throws `ReplayError` for a journal
+ * that contradicts itself. With `waypoints`, the replay begins at the nearest one, and leaves new ones on its way.
+ */
+export async function replayTo(
+  store: Journals,
+  channelIndex: number,
+  sequence: number,
+  waypoints?: Waypoints,
+): Promise<Moment | undefined> {
+  const start = store.lastCheckpoint(channelIndex, sequence) ?? 0;
+  const near = waypoints?.nearest(channelIndex, start, sequence);
+  const replay = near?.resume() ?? new ChannelReplay({ isTrusted: true });
+  let blockHeight = near?.blockHeight;
+  for (let from = near?.next ?? start; from <= sequence; from += ENTRIES_AT_ONCE) {
+    const entries = store.journal(channelIndex, from, Math.min(ENTRIES_AT_ONCE, sequence - from + 1));
+    // The journal may have been cut short meanwhile. Then there is nothing to begin from.
+    if (entries[0]?.entry.sequence !== from) return undefined;
+    for (const chained of entries) {
+      const previous = chained.entry.sequence === sequence && sequence > start ? replay.snapshot : undefined;
+      const step = replay.step(chained);
+      blockHeight = heightIn(chained.entry.event) ?? blockHeight;
+      if (chained.entry.sequence !== sequence) continue;
+      return {
+        ...step,
+        hash: chained.hash,
+        blockHeight: blockHeight ?? heightBefore(store, channelIndex, start) ?? heightOf(replay.data),
+        previous,
+        channel: replay,
+      };
+    }
+    waypoints?.add({ channelIndex, next: replay.next, blockHeight, resume: replay.save() });
+    await letOthersWork();
+  }
+  return undefined;
+}
+
+/** Returns the chain's height, if the event names one. */
+function heightIn(event: JournalEvent): number | undefined {
+  switch (event.type) {
+    case 'blockConnected':
+      return event.height;
+    case 'blockDisconnected':
+      return event.height - 1;
+    case 'fundingDepth':
+    case 'fundingSpent':
+      return event.depth > 0 ? event.blockHeight + event.depth - 1 : undefined;
+    default:
+      return undefined;
+  }
+}
+
+/** Returns the last height that the entries before a checkpoint name, if the journal still has them. */
+function heightBefore(store: Journals, channelIndex: number, checkpoint: number): number | undefined {
+  const from = Math.max(store.journalStart(channelIndex) ?? 0, checkpoint - MOST_SEARCHED);
+  const heights = store
+    .journal(channelIndex, from, checkpoint - from)
+    .flatMap(({ entry }) => heightIn(entry.event) ?? []);
+  return heights.at(-1);
+}
+
+/** Returns the highest block that a channel's data names. */
+const heightOf = ({ openedAtHeight, confirmation, fundingSpend, outputs = [] }: ChannelData): number =>
+  Math.max(
+    openedAtHeight,
+    confirmation === undefined ? 0 : confirmation.blockHeight + confirmation.depth - 1,
+    fundingSpend?.blockHeight ?? 0,
+    ...outputs.map(({ blockHeight, spend }) => spend?.blockHeight ?? blockHeight),
+  );

@@ -1,0 +1,102 @@
+import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import type { Block, BlockRef } from '../../bitcoin/chain/chain.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { GossipLimits } from './limits.ts';
+import type { GossipStore } from './store.ts';
+
+export interface ChannelWatchOptions {
+  readonly store: GossipStore;
+  readonly clock: Clock;
+  readonly limits: GossipLimits;
+  readonly self: NodeId;
+}
+
+/**
+ * Keeps the announced channels in step with the chain and with time. The watch must get every block after the last one
+ * that it got, also those from the time when the node was down. Otherwise a channel that was spent in a missed block
+ * stays until it is stale.
+ */
+export class ChannelWatch {
+  readonly #store: GossipStore;
+  readonly #clock: Clock;
+  readonly #limits: GossipLimits;
+  readonly #self: NodeId;
+
+  constructor({ store, clock, limits, self }: ChannelWatchOptions) {
+    this.#store = store;
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#self = self;
+  }
+
+  /** Marks channels whose funding output the block spends. Forgets channels that were spent long ago or are stale. */
+  blockConnected(block: Block): void {
+    this.#restore(block);
+    for (const transaction of block.transactions) {
+      for (const { hash, index } of transaction.ins) {
+        const scid = this.#store.channelAt(displayTxid(hash), index);
+        if (scid !== undefined && this.#store.channel(scid)?.spentHeight === undefined) {
+          this.#store.setSpent(scid, block.height);
+        }
+      }
+    }
+    this.#prune(block.height);
+  }
+
+  /**
+   * Restores the channels that the removed block had spent. A channel whose funding transaction was in the block is
+   * treated as spent.
+   */
+  blockDisconnected({ height }: BlockRef): void {
+    for (const [scid, { spentHeight }] of this.#store.channels()) {
+      if (scidToParts(scid).blockHeight >= height) this.#store.setSpent(scid, height);
+      else if (spentHeight !== undefined && spentHeight >= height) this.#store.setSpent(scid, undefined);
+    }
+  }
+
+  /** Restores channels whose funding transaction was removed by a reorg and is now back at the same place. */
+  #restore(block: Block): void {
+    for (const [scid, { spentHeight, fundingTxid }] of this.#store.channels()) {
+      if (spentHeight === undefined) continue;
+      const { blockHeight, transactionIndex } = scidToParts(scid);
+      if (blockHeight !== block.height) continue;
+      if (block.transactions[transactionIndex]?.getId() === fundingTxid) this.#store.setSpent(scid, undefined);
+    }
+  }
+
+  #prune(height: number): void {
+    const { forgetSpentAfterBlocks, staleAfterSeconds } = this.#limits;
+    const oldest = Math.floor(this.#clock.now() / 1000) - staleAfterSeconds;
+    const forgotten: bigint[] = [];
+    for (const [scid, { spentHeight, addedAt }] of this.#store.channels()) {
+      // BOLT 7, "The `channel_announcement` Message": a channel is kept for 72 blocks after its spend, since a splice
+      // could be announced in that time.
+      if (spentHeight !== undefined && height >= spentHeight + forgetSpentAfterBlocks) forgotten.push(scid);
+      else if (this.#lastSign(scid, addedAt) < oldest && !this.#isOurs(scid)) forgotten.push(scid);
+    }
+    for (const scid of forgotten) this.#store.removeChannel(scid);
+  }
+
+  /**
+   * Returns the time from which a channel's age is counted. BOLT 7, "Recommendation on Pruning Stale Entries": the
+   * older of the two sides' newest updates counts, since a channel needs both. A side without any update gets as much
+   * time from the announcement on. If the announcement is dated later than now, because the clock was set back, the
+   * channel is forgotten and learned again.
+   */
+  #lastSign(scid: bigint, addedAt: number): number {
+    const { graph } = this.#store;
+    const announcedAt = addedAt * 1000 > this.#clock.now() + this.#limits.maxFutureSeconds * 1000 ? 0 : addedAt;
+    return Math.min(...([0, 1] as const).map((direction) => graph.policy(scid, direction)?.timestamp ?? announcedAt));
+  }
+
+  /**
+   * Tells whether a channel is ours. Our own channels stay as long as they exist, since their announcement is needed
+   * when the peer comes back after weeks.
+   */
+  #isOurs(scid: bigint): boolean {
+    const channel = this.#store.graph.channel(scid);
+    return channel !== undefined && (channel.nodeId1 === this.#self || channel.nodeId2 === this.#self);
+  }
+}

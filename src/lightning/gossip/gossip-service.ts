@@ -1,0 +1,286 @@
+import { RunnelError } from '../../../protocols/errors.ts';
+import { decodeGossip } from '../../../protocols/gossip/gossip-message.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import type { Block, BlockRef, Chain } from '../../bitcoin/chain/chain.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
+import type { Database } from '../../common/storage/database.ts';
+import type { GossipVerdict, Network } from '../network/network.ts';
+import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
+import type { GraphChange } from '../routing/graph/graph-change.ts';
+import { ChannelWatch } from './channel-watch.ts';
+import { DirectGossip } from './direct-gossip.ts';
+import { Disputes } from './disputes.ts';
+import { asProblem, GossipSyncError } from './errors.ts';
+import { FundingCheck } from './funding-check.ts';
+import { defaultGossipLimits, type GossipLimits } from './limits.ts';
+import { newsOf } from './news.ts';
+import type { GossipOutcome } from './outcome.ts';
+import { GossipStore } from './store.ts';
+import { updatedChannel } from './sync-messages.ts';
+import { SyncResponder } from './sync-responder.ts';
+import { SyncScheduler } from './sync-scheduler.ts';
+import { GossipSync, type SyncReport } from './sync.ts';
+import { GossipTally } from './tally.ts';
+import { GossipValidator, type Provenance } from './validator.ts';
+import { CheckerStoppedError } from './verify/errors.ts';
+import type { SignatureChecker } from './verify/signature-checker.ts';
+
+export interface GossipServiceOptions {
+  readonly self: NodeId;
+  readonly chainHash: Uint8Array;
+  readonly chain: Pick<Chain, 'outputAt' | 'tip'>;
+  readonly database: Database;
+  readonly network: Pick<
+    Network,
+    'startGossip' | 'publishGossip' | 'tellGossip' | 'requestSync' | 'distrustGossip' | 'mayAlterUpdates'
+  >;
+  /** This service only reads the graph. Changes go through `apply` (`Router.applyGossip`). */
+  readonly graph: ChannelGraph;
+  readonly apply: (change: GraphChange) => void;
+  readonly clock: Clock;
+  readonly knownFeatures: Uint8Array;
+  readonly signatures: SignatureChecker;
+  readonly limits?: Partial<GossipLimits>;
+  /**
+   * Called for each judged message, after the messages that had waited for it. For our own messages, `from` is this
+   * node.
+   */
+  readonly onOutcome?: (outcome: GossipOutcome, from: NodeId) => void;
+  /** Called for failures that have no caller to throw to: a full disk, or a message that could not be published. */
+  readonly onProblem: (error: RunnelError) => void;
+}
+
+const RETRY_MS = 5_000;
+/** Peers are asked to send messages that are at most this old. Older messages come with a sync. */
+const HEARD_SINCE_SECONDS = 3_600;
+/**
+ * Messages that had waited for an announcement are passed on this long after it, so that they do not arrive elsewhere
+ * before it.
+ */
+const PASS_ON_DELAY_MS = 20;
+
+/**
+ * The entry to everything in BOLT 7. The service judges and stores what comes in, publishes what goes out, and catches
+ * up with peers.
+ */
+export class GossipService {
+  readonly store: GossipStore;
+  readonly tally = new GossipTally();
+  readonly #options: GossipServiceOptions;
+  readonly #funding: FundingCheck;
+  readonly #validator: GossipValidator;
+  readonly #watch: ChannelWatch;
+  readonly #responder: SyncResponder;
+  readonly #sync: GossipSync;
+  readonly #disputes: Disputes;
+  readonly #direct: DirectGossip;
+  readonly #scheduler: SyncScheduler;
+  readonly #unfounded: RateLimiter;
+  readonly #timers = new Set<() => void>();
+  #lastPublished: Promise<void> = Promise.resolve();
+  #isStopped = false;
+
+  constructor(options: GossipServiceOptions) {
+    const limits = { ...defaultGossipLimits, ...options.limits };
+    const { onProblem } = options;
+    this.#options = options;
+    this.store = new GossipStore({ ...options, limits, onStorageError: onProblem });
+    this.#funding = new FundingCheck({ ...options, limits });
+    this.#validator = new GossipValidator({
+      ...options,
+      limits,
+      funding: this.#funding,
+      store: this.store,
+      onAccepted: (gossip, from) => {
+        // What this node says of itself is on disk before others hear it. Otherwise a node that crashes would not know
+        // that it has disabled a channel, and would never enable it again.
+        if (from === options.self) this.store.flush();
+        const news = newsOf(gossip, from, this.store);
+        if (news !== undefined) options.network.tellGossip(news);
+        if (gossip.message.type === 'channel_announcement') this.#scheduler.hurry(options.graph.channelCount);
+      },
+      onOutcome: (outcome, from) => {
+        this.tally.judged(outcome.reason);
+        options.onOutcome?.(outcome, from);
+      },
+    });
+    this.#watch = new ChannelWatch({ ...options, limits, store: this.store });
+    this.#responder = new SyncResponder({ ...options, limits, store: this.store });
+    this.#disputes = new Disputes({ ...options, limits, store: this.store, validator: this.#validator });
+    this.#sync = new GossipSync({
+      ...options,
+      limits,
+      store: this.store,
+      validator: this.#validator,
+      funding: this.#funding,
+      tally: this.tally,
+      disputes: this.#disputes,
+      onFound: (messages) => {
+        if (!this.#isStopped) void this.#passOn(messages);
+        this.#scheduler.hurry(options.graph.channelCount);
+      },
+    });
+    this.#direct = new DirectGossip({
+      limits,
+      mayForward: (peer) => this.#validator.mayForward(peer),
+      judge: (message, peer) => this.#judge(message, { from: peer, solicited: true }),
+      onTrue: (message) => void this.#passOn([decodeGossip(message).raw]),
+      onLie: (peer) => options.network.distrustGossip(peer),
+    });
+    this.#unfounded = new RateLimiter(options.clock, limits.unfounded, limits.maxRateKeys);
+    this.#scheduler = new SyncScheduler({ ...options, limits, syncWith: (peer) => this.#caughtUpWith(peer) });
+  }
+
+  /** Fills the graph from the database. */
+  start(): void {
+    this.store.load();
+  }
+
+  /** Writes everything that is not on disk yet, and ends all attempts to publish. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#scheduler.stop();
+    for (const cancel of this.#timers) cancel();
+    this.#timers.clear();
+    this.#options.signatures.stop();
+    this.store.stop();
+  }
+
+  /** Judges a broadcast message, for `NetworkHandlers.onGossip`. Never throws. */
+  async onGossip(message: Uint8Array, from: NodeId): Promise<GossipVerdict> {
+    return this.#judge(message, { from, solicited: false });
+  }
+
+  /** Handles a message that a peer sent over its link: see `DirectGossip.hear`. */
+  onDirectGossip(message: Uint8Array, from: NodeId): boolean {
+    return this.#direct.hear(message, from);
+  }
+
+  /**
+   * Drops everything that the peer sent over its link and that is not judged yet, for
+   * `NetworkHandlers.onGossipDistrusted`.
+   */
+  peerDistrusted(peer: NodeId): void {
+    this.#direct.forget(peer);
+  }
+
+  /** Answers a peer's query, for `NetworkHandlers.onSyncRequest`. Throws `GossipSyncError` for a bad request. */
+  async *onSyncRequest(from: NodeId, request: Uint8Array): AsyncIterable<Uint8Array> {
+    yield* this.#responder.answer(from, request);
+  }
+
+  /** Catches up with a connected peer at once: see `GossipSync.syncWith`. */
+  syncWith(peer: NodeId): Promise<SyncReport> {
+    return this.#sync.syncWith(peer);
+  }
+
+  /**
+   * Call this when both `init` messages are exchanged with a peer. The node then catches up with the peer when its turn
+   * comes, and from time to time after that. `hasGossip` says that the peer has gossip to share (BOLT 9's
+   * `gossip_queries`).
+   */
+  peerConnected(peer: NodeId, hasGossip: boolean): void {
+    const { network, clock } = this.#options;
+    network.startGossip(peer, hasGossip ? Math.floor(clock.now() / 1000) - HEARD_SINCE_SECONDS : undefined);
+    if (hasGossip) this.#scheduler.peerConnected(peer);
+  }
+
+  peerDisconnected(peer: NodeId): void {
+    this.#scheduler.peerDisconnected(peer);
+  }
+
+  /**
+   * Publishes a message of our own, after those before it. The message is judged like any other, so that nothing leaves
+   * that others must refuse. If it only has to wait, for a block or for the chain's answer, it is published later.
+   */
+  publish(message: Uint8Array): void {
+    this.#lastPublished = this.#lastPublished.then(() => this.#publish(message));
+  }
+
+  /** Resolves when every message given to `publish` so far has left, or waits for a block or the chain. */
+  published(): Promise<void> {
+    return this.#lastPublished;
+  }
+
+  /** Call this for every block, in order, also for those that the node missed while it was down. */
+  async blockConnected(block: Block): Promise<void> {
+    this.#watch.blockConnected(block);
+    await this.#passOn(await this.#validator.heightReached(block.height));
+  }
+
+  blockDisconnected(block: BlockRef): void {
+    this.#funding.forget();
+    this.#watch.blockDisconnected(block);
+  }
+
+  async #judge(message: Uint8Array, provenance: Provenance): Promise<GossipVerdict> {
+    const { onProblem } = this.#options;
+    if (this.#isStopped) return 'ignore';
+    this.tally.broadcastBytes += message.length;
+    try {
+      const outcome = await this.#validator.validate(message, provenance);
+      const isUnfounded = outcome.reason === 'no_output' || outcome.reason === 'wrong_output';
+      if (isUnfounded && !this.#unfounded.take(provenance.from)) return 'reject';
+      if (outcome.released.length > 0) this.#after(PASS_ON_DELAY_MS, () => void this.#passOn(outcome.released));
+      const disputed =
+        outcome.verdict === 'reject' && outcome.reason === 'bad_signature' ? updatedChannel(message) : undefined;
+      if (disputed === undefined) return outcome.verdict;
+      return this.#disputes.open(provenance.from, disputed) ? 'ignore' : 'reject';
+    } catch (error) {
+      if (!(error instanceof CheckerStoppedError)) onProblem(asProblem(error));
+      return 'ignore';
+    }
+  }
+
+  async #publish(message: Uint8Array): Promise<void> {
+    const { self, onProblem } = this.#options;
+    if (this.#isStopped) return;
+    try {
+      const outcome = await this.#validator.validate(message, { from: self, solicited: true });
+      if (outcome.verdict !== 'accept') {
+        if (outcome.verdict === 'later' && !this.#isStopped) this.#after(RETRY_MS, () => this.publish(message));
+        return;
+      }
+      await this.#passOn([message]);
+      await this.#passOn(outcome.released);
+    } catch (error) {
+      onProblem(asProblem(error));
+    }
+  }
+
+  /** Syncs with a peer and reports every failure, since syncs that the scheduler starts have no caller. */
+  async #caughtUpWith(peer: NodeId): Promise<SyncReport> {
+    try {
+      return await this.syncWith(peer);
+    } catch (error) {
+      if (error instanceof GossipSyncError && error.code === 'sync_bad_reply')
+        this.#options.network.distrustGossip(peer);
+      const problem = asProblem(error);
+      throw new RunnelError(
+        problem.code,
+        `catching up with ${peer}: ${problem.message}`,
+        { ...problem.details, nodeId: peer },
+        { cause: error },
+      );
+    }
+  }
+
+  #after(delayMs: number, action: () => void): void {
+    const cancel = this.#options.clock.setTimer(delayMs, () => {
+      this.#timers.delete(cancel);
+      action();
+    });
+    this.#timers.add(cancel);
+  }
+
+  async #passOn(messages: readonly Uint8Array[]): Promise<void> {
+    for (const message of messages) {
+      try {
+        await this.#options.network.publishGossip(message);
+      } catch (error) {
+        this.#options.onProblem(asProblem(error));
+      }
+    }
+  }
+}

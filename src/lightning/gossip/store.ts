@@ -1,0 +1,303 @@
+import { RunnelError } from '../../../protocols/errors.ts';
+import { updateDirection } from '../../../protocols/gossip/channel-update.ts';
+import { decodeGossip, isGossip, type GossipOf } from '../../../protocols/gossip/gossip-message.ts';
+import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
+import { updateChecksum } from '../../../protocols/gossip/update-checksum.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { toMsat, type DisplayTxid, type NodeId } from '../../../protocols/units.ts';
+import { missingRequired } from '../../../protocols/wire/features.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { StorageError, type Database } from '../../common/storage/database.ts';
+import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
+import { policyOf, type Direction, type Usability } from '../routing/graph/channel.ts';
+import type { GraphChange } from '../routing/graph/graph-change.ts';
+import { ALIAS_BYTES, decodeImage, encodeImage, NOT_ANNOUNCED, type GraphImage } from './graph-image.ts';
+import { KnownChannels, type ChannelFacts, type KnownChannel } from './known-channels.ts';
+import type { GossipLimits } from './limits.ts';
+import { GossipRows, type ChannelRow } from './store-rows.ts';
+
+export interface GossipStoreOptions {
+  readonly database: Database;
+  /** The store only reads the graph, and changes it through `apply`. */
+  readonly graph: ChannelGraph;
+  readonly apply: (change: GraphChange) => void;
+  readonly clock: Clock;
+  /** The features that this node knows. Channels that require others are stored, but no payment is routed over them. */
+  readonly knownFeatures: Uint8Array;
+  readonly limits: GossipLimits;
+  readonly onStorageError: (error: StorageError) => void;
+}
+
+/** A new image is made when this many rows have changed, and at least this share of all channels. */
+const MIN_CHANGED = 2_000;
+const CHANGED_SHARE = 8;
+
+interface AnnouncedNode {
+  readonly timestamp: number;
+  readonly alias: Uint8Array;
+}
+
+/** A channel whose funding a reorg has removed counts as spent in its own block or before. No splice does that. */
+function usabilityOf(scid: bigint, featuresKnown: boolean, spentHeight: number | undefined): Usability {
+  if (spentHeight === undefined) return { usable: featuresKnown };
+  return { usable: false, maybeSpliced: featuresKnown && spentHeight > scidToParts(scid).blockHeight };
+}
+
+/**
+ * Stores accepted gossip. The messages are in the database, and what must be found quickly is in memory. The graph
+ * follows from both. The store checks nothing.
+ */
+export class GossipStore {
+  readonly #options: GossipStoreOptions;
+  readonly #rows: GossipRows;
+  readonly #channels: KnownChannels;
+  readonly #nodes = new Map<NodeId, AnnouncedNode>();
+
+  constructor(options: GossipStoreOptions) {
+    this.#options = options;
+    this.#channels = new KnownChannels(options.graph);
+    this.#rows = new GossipRows({ ...options, onFlushed: () => this.#imageIfDue() });
+  }
+
+  get graph(): ChannelGraph {
+    return this.#options.graph;
+  }
+
+  /** True while the disk does not keep up, so that nothing more is accepted for now. */
+  get isFull(): boolean {
+    return this.#rows.isFull;
+  }
+
+  /**
+   * Fills the graph with the messages of earlier runs. A row that cannot be read is dropped, since peers have it too.
+   */
+  load(): void {
+    const found = this.#rows.image(this.#options.knownFeatures);
+    const image = found && decodeImage(found.image);
+    if (found === undefined || image === undefined) {
+      for (const row of this.#rows.channels()) this.#loadChannel(row);
+      for (const row of this.#rows.nodes()) this.#loadNode(row.message);
+      if (this.#channels.size > 0) this.#writeImage();
+      return;
+    }
+    this.#loadImage(image);
+    const nodes = new Set(found.nodes);
+    for (const scid of found.channels) {
+      const ends = this.#endsOf(scid);
+      this.#forget(scid);
+      // These nodes were forgotten with their last channel. That channel may come back just now.
+      for (const nodeId of ends) if (!this.graph.hasNode(nodeId)) nodes.add(nodeId);
+      const row = this.#rows.channel(scid);
+      if (row !== undefined) this.#loadChannel(row);
+    }
+    for (const nodeId of nodes) {
+      const message = this.graph.hasNode(nodeId) ? this.#rows.nodeAnnouncement(nodeId) : undefined;
+      if (message !== undefined) this.#loadNode(message);
+      else this.#nodes.delete(nodeId);
+    }
+  }
+
+  channel(scid: bigint): Readonly<KnownChannel> | undefined {
+    return this.#channels.get(scid);
+  }
+
+  /** Returns the channel with this funding output, or undefined if there is none. */
+  channelAt(txid: DisplayTxid, outputIndex: number): bigint | undefined {
+    return this.#channels.at(txid, outputIndex);
+  }
+
+  channels(): IterableIterator<[scid: bigint, known: Readonly<KnownChannel>]> {
+    return this.#channels.entries();
+  }
+
+  /** Returns the channel's announcement, byte for byte. */
+  announcement(scid: bigint): Uint8Array | undefined {
+    return this.#rows.announcement(scid);
+  }
+
+  /** Returns the newest update of one direction. */
+  update(scid: bigint, direction: Direction): Uint8Array | undefined {
+    return this.#rows.update(scid, direction);
+  }
+
+  /** Returns the newest announcement of a node. */
+  nodeAnnouncement(nodeId: NodeId): Uint8Array | undefined {
+    return this.#nodes.has(nodeId) ? this.#rows.nodeAnnouncement(nodeId) : undefined;
+  }
+
+  /** Returns the alias in a node's newest announcement, as its 32 bytes. */
+  alias(nodeId: NodeId): Uint8Array | undefined {
+    return this.#nodes.get(nodeId)?.alias;
+  }
+
+  /** Returns BOLT 7's checksum of the newest update of one direction, or 0 if there is none. */
+  updateChecksum(scid: bigint, direction: Direction): number {
+    return this.#channels.get(scid)?.checksum(direction) ?? 0;
+  }
+
+  /** Returns the time of a node's newest announcement, or undefined if there is none. */
+  nodeTimestamp(nodeId: NodeId): number | undefined {
+    return this.#nodes.get(nodeId)?.timestamp;
+  }
+
+  /** Adds a channel, unless it is already there. */
+  addChannel(gossip: GossipOf<'channel_announcement'>, facts: ChannelFacts): void {
+    if (this.#channels.get(gossip.message.shortChannelId) !== undefined) return;
+    this.#takeChannel(gossip, facts);
+    this.#rows.putChannel(gossip.message.shortChannelId, gossip.raw, facts);
+  }
+
+  /** Adds an update. Its channel must be in the store. */
+  addUpdate(gossip: GossipOf<'channel_update'>): void {
+    this.#takeUpdate(gossip);
+    this.#rows.putUpdate(gossip.message.shortChannelId, updateDirection(gossip.message), gossip.raw);
+  }
+
+  /** Adds an announcement of a node, which must have a channel. */
+  addNode(gossip: GossipOf<'node_announcement'>): void {
+    this.#takeNode(gossip);
+    this.#rows.putNode(hexOf(gossip.message.nodeId), gossip.raw);
+  }
+
+  /** Records the height at which the funding output was spent, or undefined when a reorg restored the output. */
+  setSpent(scid: bigint, spentHeight: number | undefined): void {
+    const known = this.#channels.get(scid);
+    if (known === undefined) return;
+    known.spentHeight = spentHeight;
+    this.#options.apply({
+      type: 'channel_usable',
+      shortChannelId: scid,
+      ...usabilityOf(scid, known.featuresKnown, spentHeight),
+    });
+    this.#rows.setSpent(scid, spentHeight);
+  }
+
+  /** Forgets a channel, and those of its nodes that have no other channel (BOLT 7, "Pruning the Network View"). */
+  removeChannel(scid: bigint): void {
+    const ends = this.#endsOf(scid);
+    if (!this.#forget(scid)) return;
+    this.#rows.deleteChannel(scid);
+    for (const nodeId of ends) {
+      if (!this.graph.hasNode(nodeId) && this.#nodes.delete(nodeId)) this.#rows.deleteNode(nodeId);
+    }
+  }
+
+  flush(): void {
+    this.#rows.flush();
+  }
+
+  /** Writes everything to disk, with an image for the next start. */
+  stop(): void {
+    this.#rows.stop();
+    if (this.#rows.changedCount > 0) this.#writeImage();
+  }
+
+  #imageIfDue(): void {
+    if (this.#rows.changedCount > Math.max(MIN_CHANGED, this.#channels.size / CHANGED_SHARE)) this.#writeImage();
+  }
+
+  /** Writes the image. It must match the rows on disk, so no image is made while the disk refuses them. */
+  #writeImage(): void {
+    if (!this.#rows.isSaved) return;
+    const { knownFeatures, onStorageError } = this.#options;
+    try {
+      this.#rows.writeImage(encodeImage(this.#image()), knownFeatures);
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      onStorageError(error);
+    }
+  }
+
+  #image(): GraphImage {
+    const { graph } = this;
+    const nodeTimestamp = new Uint32Array(graph.nodeSlots).fill(NOT_ANNOUNCED);
+    const nodeAlias = new Uint8Array(graph.nodeSlots * ALIAS_BYTES);
+    for (let node = 0; node < graph.nodeSlots; node += 1) {
+      const known = this.#nodes.get(graph.nodeId(node));
+      if (known === undefined) continue;
+      nodeTimestamp[node] = known.timestamp;
+      nodeAlias.set(known.alias, node * ALIAS_BYTES);
+    }
+    return { ...graph.columns(), ...this.#channels.columns(), nodeTimestamp, nodeAlias };
+  }
+
+  #loadImage(image: GraphImage): void {
+    this.#options.apply({ type: 'restored', columns: image });
+    this.#channels.restore(image);
+    for (const [node, timestamp] of image.nodeTimestamp.entries()) {
+      if (timestamp === NOT_ANNOUNCED) continue;
+      const alias = image.nodeAlias.slice(node * ALIAS_BYTES, (node + 1) * ALIAS_BYTES);
+      this.#nodes.set(this.graph.nodeId(node), { timestamp, alias });
+    }
+  }
+
+  /** Removes a channel from memory and from the graph. Returns false if it is not there. */
+  #forget(scid: bigint): boolean {
+    if (this.#channels.get(scid) === undefined) return false;
+    this.#channels.delete(scid);
+    this.#options.apply({ type: 'channel_removed', shortChannelId: scid });
+    return true;
+  }
+
+  #endsOf(scid: bigint): NodeId[] {
+    const channel = this.graph.channel(scid);
+    return channel === undefined ? [] : [channel.nodeId1, channel.nodeId2];
+  }
+
+  #loadChannel(row: ChannelRow): void {
+    const facts = {
+      capacitySat: row.capacity_sat,
+      fundingTxid: row.funding_txid,
+      addedAt: row.added_at,
+      spentHeight: row.spent_height ?? undefined,
+    };
+    this.#readable(row.message, 'channel_announcement', (gossip) => this.#takeChannel(gossip, facts));
+    if (this.graph.channelIndex(row.short_channel_id_u64) === undefined) return;
+    for (const direction of [0, 1] as const) {
+      const message = this.#rows.update(row.short_channel_id_u64, direction);
+      if (message !== undefined) this.#readable(message, 'channel_update', (gossip) => this.#takeUpdate(gossip));
+    }
+  }
+
+  #loadNode(message: Uint8Array): void {
+    this.#readable(message, 'node_announcement', (gossip) => this.#takeNode(gossip));
+  }
+
+  #takeChannel({ message }: GossipOf<'channel_announcement'>, facts: ChannelFacts): void {
+    const { shortChannelId } = message;
+    // BOLT 7: a channel with an unknown even feature is announced like any other, but not routed over.
+    const featuresKnown = missingRequired(message.features, this.#options.knownFeatures).length === 0;
+    const [nodeId1, nodeId2] = [hexOf(message.nodeId1), hexOf(message.nodeId2)];
+    const usability = usabilityOf(shortChannelId, featuresKnown, facts.spentHeight);
+    const channel = { shortChannelId, nodeId1, nodeId2, capacityMsat: toMsat(facts.capacitySat), ...usability };
+    this.#options.apply({ type: 'channel_added', channel });
+    this.#channels.add(shortChannelId, facts, featuresKnown);
+  }
+
+  #takeUpdate({ raw, message }: GossipOf<'channel_update'>): void {
+    const { shortChannelId } = message;
+    const direction = updateDirection(message);
+    this.#channels.get(shortChannelId)?.setChecksum(direction, updateChecksum(raw));
+    this.#options.apply({ type: 'channel_updated', shortChannelId, direction, policy: policyOf(message) });
+  }
+
+  #takeNode({ message }: GossipOf<'node_announcement'>): void {
+    const nodeId = hexOf(message.nodeId);
+    this.#nodes.set(nodeId, { timestamp: message.timestamp, alias: message.alias.slice() });
+    const usable = missingRequired(message.features, this.#options.knownFeatures).length === 0;
+    this.#options.apply({ type: 'node_usable', nodeId, usable });
+  }
+
+  #readable<N extends 'channel_announcement' | 'channel_update' | 'node_announcement'>(
+    message: Uint8Array,
+    name: N,
+    take: (gossip: GossipOf<N>) => void,
+  ): void {
+    try {
+      const gossip = decodeGossip(message);
+      if (isGossip(gossip, name)) take(gossip as unknown as GossipOf<N>);
+    } catch (error) {
+      if (!(error instanceof RunnelError)) throw error;
+    }
+  }
+}

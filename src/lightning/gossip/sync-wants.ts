@@ -1,0 +1,87 @@
+import type { NodeId } from '../../../protocols/units.ts';
+import type { FundingCheck } from './funding-check.ts';
+import type { GossipLimits } from './limits.ts';
+import { timeOfUpdate } from './rules.ts';
+import type { GossipStore } from './store.ts';
+import { WANT } from './sync-messages.ts';
+import { UNKNOWN_TIMESTAMP, type SyncOffer } from './sync-offer.ts';
+
+/** Lists the messages that this node lacks about one channel that a peer offers. */
+export interface Want {
+  readonly shortChannelId: bigint;
+  /** The messages to ask for, as BOLT 7's `encoded_query_flags`. */
+  readonly flags: bigint;
+  /** The channels and nodes that the messages are about. No other peer is asked about them meanwhile. */
+  readonly subjects: readonly (bigint | NodeId)[];
+}
+
+/** Returns the messages that this node lacks about the channel at an index of an offer, or undefined if it has all. */
+export type Wanted = (index: number) => Want | undefined;
+
+/**
+ * Chooses the announcements and updates of channels to ask for: unknown ones, and newer ones with other content.
+ *
+ * Most updates in a network only repeat the content of the one before. A repeated update is wanted once ours is halfway
+ * to being stale. The same holds for an update whose time the peer does not give, since BOLT 9's `gossip_queries_ex` is
+ * optional. A channel that the chain did not know a moment ago is not wanted.
+ */
+export function wantedChannels(
+  offer: SyncOffer,
+  store: GossipStore,
+  funding: Pick<FundingCheck, 'isEmpty'>,
+  limits: GossipLimits,
+  nowSeconds: number,
+): Wanted {
+  const oldest = nowSeconds - limits.staleAfterSeconds;
+  const newest = nowSeconds + limits.maxFutureSeconds;
+  const ageing = nowSeconds - limits.staleAfterSeconds / 2;
+  return (index) => {
+    const shortChannelId = offer.shortChannelIds[index] ?? 0n;
+    const isKnown = store.channel(shortChannelId) !== undefined;
+    if (!isKnown && funding.isEmpty(shortChannelId)) return undefined;
+    const theirs = [offer.timestamps[2 * index] ?? 0, offer.timestamps[2 * index + 1] ?? 0] as const;
+    // If both sides have been silent for two weeks, the channel would be pruned at once. A time of 0 means that there
+    // is no update, perhaps because the channel is new.
+    if (!isKnown && theirs.every((timestamp) => timestamp !== 0 && timestamp < oldest)) return undefined;
+    let flags = isKnown ? 0n : WANT.announcement;
+    for (const direction of [0, 1] as const) {
+      const ours = timeOfUpdate(shortChannelId, direction, { store, limits, nowSeconds }) ?? 0;
+      const isUntold = theirs[direction] === UNKNOWN_TIMESTAMP;
+      const isSame =
+        isKnown &&
+        (isUntold || offer.checksums[2 * index + direction] === store.updateChecksum(shortChannelId, direction));
+      // An update with a time outside these limits would be refused.
+      const isTimely = isUntold || (theirs[direction] >= oldest && theirs[direction] <= newest);
+      const isWanted = theirs[direction] > ours && isTimely && !(isSame && ours >= ageing);
+      if (isWanted) flags |= WANT.updates[direction];
+    }
+    return flags === 0n ? undefined : { shortChannelId, flags, subjects: [shortChannelId] };
+  };
+}
+
+/**
+ * Chooses the announcements of nodes to ask for, each through one of the node's channels. These are the nodes without
+ * an announcement here, and those whose turn it is to be asked for again (`NodeRounds`). Nodes in `asked` are left out.
+ */
+export function wantedNodes(
+  offer: SyncOffer,
+  store: GossipStore,
+  isTheirTurn: (nodeId: NodeId) => boolean,
+  asked: ReadonlySet<bigint | NodeId>,
+): Wanted {
+  return (index) => {
+    const shortChannelId = offer.shortChannelIds[index] ?? 0n;
+    const channel = store.graph.channel(shortChannelId);
+    if (channel === undefined) return undefined;
+    const ends = [channel.nodeId1, channel.nodeId2] as const;
+    let flags = 0n;
+    const subjects: NodeId[] = [];
+    for (const direction of [0, 1] as const) {
+      const nodeId = ends[direction];
+      if (asked.has(nodeId) || (store.nodeTimestamp(nodeId) !== undefined && !isTheirTurn(nodeId))) continue;
+      flags |= WANT.nodes[direction];
+      subjects.push(nodeId);
+    }
+    return flags === 0n ? undefined : { shortChannelId, flags, subjects };
+  };
+}

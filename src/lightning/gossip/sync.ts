@@ -1,0 +1,204 @@
+import type { NodeId } from '../../../protocols/units.ts';
+import { encodeMessage } from '../../../protocols/wire/messages.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Network } from '../network/network.ts';
+import type { Disputes } from './disputes.ts';
+import { ExpectedAnswers } from './expected-answers.ts';
+import type { FundingCheck } from './funding-check.ts';
+import { JudgingQueue } from './judging-queue.ts';
+import type { GossipLimits } from './limits.ts';
+import { NodeRounds } from './node-rounds.ts';
+import type { GossipStore } from './store.ts';
+import { badReply, isEnd } from './sync-messages.ts';
+import { rangeQuery, readOffer, type SyncOffer } from './sync-offer.ts';
+import { wantedChannels, wantedNodes, type Want, type Wanted } from './sync-wants.ts';
+import type { GossipTally } from './tally.ts';
+import type { GossipValidator } from './validator.ts';
+
+export interface SyncReport {
+  /** The number of channels that the peer knows, and the number of questions about a channel that it was sent. */
+  readonly offered: number;
+  readonly requested: number;
+  readonly accepted: number;
+}
+
+export interface GossipSyncOptions {
+  readonly network: Pick<Network, 'requestSync'>;
+  readonly validator: GossipValidator;
+  readonly store: GossipStore;
+  readonly chainHash: Uint8Array;
+  readonly clock: Clock;
+  readonly limits: GossipLimits;
+  readonly tally: GossipTally;
+  readonly funding: Pick<FundingCheck, 'isEmpty'>;
+  readonly disputes: Pick<Disputes, 'isExcused'>;
+  /**
+   * Called after a sync that brought a few new messages, even if it then failed. They must be passed on: their broadcast
+   * has either missed this node, or will end here as a duplicate.
+   */
+  readonly onFound: (messages: readonly Uint8Array[]) => void;
+}
+
+/** After it has looked at this many channels of an offer, a sync lets other tasks of the process run. */
+const LOOKED_AT_IN_ONE_GO = 2_000;
+
+/**
+ * Catches up with what peers know, with BOLT 7's own queries. A sync first asks which channels there are, with the
+ * times and checksums of their updates. Then it asks for the missing messages, some hundred channels at a time, and
+ * judges each like any other gossip. Announcements of nodes come last, so that it asks for each one once.
+ *
+ * Several syncs at once share the work. Each leaves out what another peer is being asked for, and looks at it again
+ * when that peer has answered or failed.
+ *
+ * BOLT 7's queries are specified, so all peers answer them alike. They also make a sync resumable without any stored
+ * state: accepted messages are in the store and are not asked for again, so a broken sync simply starts again, with any
+ * peer. They cost 24 bytes a channel beside the missing messages. Set reconciliation would save most of that: of
+ * mainnet's channels 1.2 MB, beside messages of 33.6 MB.
+ *
+ * The sync limits the channels that a peer may claim and the messages that answer a query. The network limits bytes and
+ * time.
+ */
+export class GossipSync {
+  readonly #options: GossipSyncOptions;
+  /** The channels and nodes that some peer is being asked about. */
+  readonly #inFlight = new Set<bigint | NodeId>();
+  readonly #waiting = new Set<() => void>();
+  readonly #nodeRounds: NodeRounds;
+
+  constructor(options: GossipSyncOptions) {
+    this.#options = options;
+    this.#nodeRounds = new NodeRounds(options.clock, options.limits);
+  }
+
+  /**
+   * Catches up with one peer. Throws `GossipSyncError` for an invalid answer, and what `Network.requestSync` throws.
+   * Messages that were accepted before stay.
+   */
+  async syncWith(peer: NodeId): Promise<SyncReport> {
+    const { chainHash, limits, store, clock, funding, validator } = this.#options;
+    const offer = await readOffer(this.#ask(peer, rangeQuery(chainHash)), chainHash, limits.maxSyncChannels);
+    const queue = new JudgingQueue(validator, peer, limits.maxFalseChannels);
+    const channels = wantedChannels(offer, store, funding, limits, Math.floor(clock.now() / 1000));
+    try {
+      const ofChannels = await this.#fetch(peer, queue, offer, channels, new Set());
+      const asked = new Set<bigint | NodeId>();
+      const nodes = wantedNodes(offer, store, this.#nodeRounds.next(store.graph.nodeCount), asked);
+      const ofNodes = await this.#fetch(peer, queue, offer, nodes, asked);
+      return { offered: offer.shortChannelIds.length, requested: ofChannels + ofNodes, accepted: queue.accepted };
+    } finally {
+      if (queue.found.length > 0) this.#options.onFound(queue.found);
+    }
+  }
+
+  /**
+   * Asks for everything in the offer that is wanted, each subject once, and records it in `asked`. Returns the number
+   * of questions about a channel.
+   */
+  async #fetch(
+    peer: NodeId,
+    queue: JudgingQueue,
+    offer: SyncOffer,
+    wanted: Wanted,
+    asked: Set<bigint | NodeId>,
+  ): Promise<number> {
+    let requested = 0;
+    let left: Iterable<number> = offer.shortChannelIds.keys();
+    for (;;) {
+      const deferred: number[] = [];
+      for await (const batch of this.#batches(left, wanted, asked, deferred)) {
+        requested += batch.length;
+        await this.#askFor(peer, queue, batch);
+      }
+      if (deferred.length === 0) return requested;
+      left = deferred;
+      if (this.#inFlight.size > 0) await new Promise<void>((resolve) => this.#waiting.add(resolve));
+    }
+  }
+
+  /**
+   * Returns the wanted channels in batches, and reserves them, so that no other sync asks for them. Those that another
+   * sync has reserved go to `deferred`.
+   */
+  async *#batches(
+    indexes: Iterable<number>,
+    wanted: Wanted,
+    asked: Set<bigint | NodeId>,
+    deferred: number[],
+  ): AsyncGenerator<readonly Want[], void> {
+    const { clock, limits } = this.#options;
+    let batch: Want[] = [];
+    let looked = 0;
+    try {
+      for (const index of indexes) {
+        // A large offer must not keep channels and payments waiting.
+        if (++looked % LOOKED_AT_IN_ONE_GO === 0) await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+        const want = wanted(index);
+        if (want === undefined) continue;
+        if (want.subjects.some((subject) => this.#inFlight.has(subject))) {
+          deferred.push(index);
+          continue;
+        }
+        this.#take(want, asked);
+        batch.push(want);
+        if (batch.length < limits.syncBatch) continue;
+        yield batch;
+        this.#release(batch);
+        batch = [];
+      }
+      if (batch.length > 0) yield batch;
+    } finally {
+      this.#release(batch);
+    }
+  }
+
+  #take({ subjects }: Want, asked: Set<bigint | NodeId>): void {
+    for (const subject of subjects) {
+      this.#inFlight.add(subject);
+      asked.add(subject);
+    }
+  }
+
+  #release(batch: readonly Want[]): void {
+    for (const { subjects } of batch) for (const subject of subjects) this.#inFlight.delete(subject);
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const wake of waiting) wake();
+  }
+
+  /**
+   * Asks for one batch of messages (BOLT 7, "The `query_short_channel_ids`/`reply_short_channel_ids_end` Messages").
+   */
+  async #askFor(peer: NodeId, queue: JudgingQueue, batch: readonly Want[]): Promise<void> {
+    const { chainHash, store, disputes } = this.#options;
+    const shortChannelIds = batch.map(({ shortChannelId }) => shortChannelId);
+    const queryFlags = batch.map(({ flags }) => flags);
+    const query = encodeMessage({ type: 'query_short_channel_ids', chainHash, shortChannelIds, queryFlags });
+    // Each channel has an announcement, two updates and two nodes, and one message ends the answer.
+    const most = 5 * batch.length + 1;
+    const expected = new ExpectedAnswers(shortChannelIds, store.graph);
+    let received = 0;
+    let ended = false;
+    const answers = new ExpectedAnswers(shortChannelIds, store.graph);
+    for await (const bytes of this.#ask(peer, query, (message) => answers.isAnswer(message))) {
+      if (ended || ++received > most) throw badReply(`expected at most ${most} messages, and the end after them`);
+      ended = isEnd(bytes);
+      if (!ended && expected.admit(bytes)) await queue.push(bytes);
+    }
+    const disputed = await queue.finish();
+    if (!ended) throw badReply('the answers ended before reply_short_channel_ids_end');
+    for (const scid of disputed) {
+      if (!(await disputes.isExcused(peer, scid))) throw badReply('the peer passed on a forged update');
+    }
+  }
+
+  async *#ask(
+    peer: NodeId,
+    query: Uint8Array,
+    isAnswer?: (message: Uint8Array) => boolean,
+  ): AsyncGenerator<Uint8Array, void> {
+    for await (const bytes of this.#options.network.requestSync(peer, query, isAnswer)) {
+      this.#options.tally.syncBytes += bytes.length;
+      yield bytes;
+    }
+  }
+}

@@ -1,0 +1,96 @@
+import type { Rate } from '../../common/runtime/rate-limiter.ts';
+
+/** Limits on what peers can make a node store, do or wait for. */
+export interface NetworkLimits {
+  /** All connections. Inbound ones beyond this number are refused. */
+  readonly maxConnections: number;
+  /** The connections of one peer: two after simultaneous dials, and one more while a dead one is not yet noticed. */
+  readonly maxConnectionsPerPeer: number;
+  /** The peers whose records libp2p keeps. It would keep all that it has ever heard of, and node ids cost nothing. */
+  readonly maxKnownPeers: number;
+  /** New inbound connections per second from this machine, which all nodes of a cluster share. */
+  readonly maxInboundPerSecond: number;
+  /**
+   * New inbound connections from another address in this machine's own network. Many peers may be behind it: a proxy, a
+   * router, containers.
+   */
+  readonly inboundPerNeighbour: Rate;
+  /** New inbound connections from any other host, or IPv6 network. */
+  readonly inboundPerHost: Rate;
+  /** The bytes that may be queued for one peer before it is disconnected. */
+  readonly maxQueuedBytes: number;
+  /**
+   * The bytes that may be queued for all peers with channels, and for all others. Beyond a sum, the peer with the most is
+   * disconnected. The buffers of libp2p below the links have the same sums again.
+   */
+  readonly maxHeldForKept: number;
+  readonly maxHeldForStrangers: number;
+  /** The time that a connect may take in all, and the part of it for finding the peer's addresses. */
+  readonly connectTimeoutMs: number;
+  readonly lookupTimeoutMs: number;
+  /** The time that a peer may take, after it opens a stream, to say what it wants. */
+  readonly handshakeTimeoutMs: number;
+  /**
+   * Every `pingIntervalMs` each peer is asked whether it is there. It is dropped if it does not answer within
+   * `pingTimeoutMs`.
+   *
+   * This finds a peer that hangs or whose host is gone; a process that has died is noticed at once anyway. A machine
+   * under load must have time to answer, since a link lost by mistake costs more than one lost late. Pings are rare,
+   * since each opens a stream at both ends: with one every 3 s they were much of the work of an idle node in a mesh of
+   * 20.
+   */
+  readonly pingIntervalMs: number;
+  readonly pingTimeoutMs: number;
+  /** The peers of one host whose gossip counts as independent. This machine and its neighbours have no such limit. */
+  readonly maxGossipPeersPerHost: number;
+  /**
+   * The gossip messages that are validated at once, and that wait for it: of one peer, and of all. Any others are
+   * ignored.
+   */
+  readonly gossipConcurrency: number;
+  readonly maxGossipQueuePerPeer: number;
+  readonly maxGossipQueue: number;
+  /** BOLT 7, "Rebroadcasting": how often Lightning peers are told the news of others. */
+  readonly gossipFlushMs: number;
+  /** The sync streams that are answered at once, and the time and bytes that one may take. */
+  readonly maxSyncStreams: number;
+  readonly syncTimeoutMs: number;
+  readonly syncIdleTimeoutMs: number;
+  readonly maxSyncBytes: number;
+}
+
+export const defaultNetworkLimits: NetworkLimits = {
+  maxConnections: 300,
+  maxConnectionsPerPeer: 4,
+  maxKnownPeers: 2_000,
+  maxInboundPerSecond: 64,
+  inboundPerNeighbour: { burst: 64, perSecond: 16 },
+  inboundPerHost: { burst: 64, perSecond: 8 },
+  maxGossipPeersPerHost: 64,
+  maxQueuedBytes: 8 * 1024 * 1024,
+  maxHeldForKept: 128 * 1024 * 1024,
+  maxHeldForStrangers: 32 * 1024 * 1024,
+  connectTimeoutMs: 10_000,
+  lookupTimeoutMs: 5_000,
+  handshakeTimeoutMs: 5_000,
+  pingIntervalMs: 30_000,
+  pingTimeoutMs: 10_000,
+  gossipConcurrency: 16,
+  maxGossipQueuePerPeer: 512,
+  maxGossipQueue: 4_096,
+  gossipFlushMs: 60_000,
+  maxSyncStreams: 16,
+  syncTimeoutMs: 300_000,
+  syncIdleTimeoutMs: 15_000,
+  maxSyncBytes: 256 * 1024 * 1024,
+};
+
+/**
+ * A link of the mesh takes some eight round trips to come up, where one of BOLT 8 takes three. Over Tor that is 7 s, and
+ * more with each packet that is lost.
+ */
+export const defaultMeshLimits: NetworkLimits = {
+  ...defaultNetworkLimits,
+  connectTimeoutMs: 30_000,
+  handshakeTimeoutMs: 15_000,
+};

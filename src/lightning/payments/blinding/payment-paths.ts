@@ -1,0 +1,106 @@
+/** These functions make the blinded paths over which an invoice is paid (BOLT 4, "`payload` format"). */
+import { relayedMsat, totalRelay } from '../../../../machines/forwarding/blinded-relay.ts';
+import { bytesOf } from '../../../../protocols/hex.ts';
+import type { BlindedPayInfo, PayablePath } from '../../../../protocols/onion/blinded-path.ts';
+import { blindPath } from '../../../../protocols/onion/blinding.ts';
+import { encodePadded, type PaymentRelay, type RecipientData } from '../../../../protocols/onion/recipient-data.ts';
+import { MAX_MSAT, maxOf, minOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
+import type { RandomBytes } from '../../../common/runtime/clock.ts';
+import type { InboundChannel } from '../directory.ts';
+import { roundedDown, type Approach } from './path-choice.ts';
+
+export interface PathTerms {
+  readonly self: NodeId;
+  /** Only this node can read the secret, and knows by it that a payment came over one of the invoice's paths. */
+  readonly pathId: Uint8Array;
+  readonly amountMsat: Msat | undefined;
+  readonly minFinalCltvExpiryDelta: number;
+  readonly expirySeconds: number;
+  readonly blockHeight: number;
+}
+
+interface PlannedPath {
+  readonly hops: readonly { readonly nodeId: NodeId; readonly data: RecipientData }[];
+  readonly payInfo: BlindedPayInfo;
+}
+
+/** Payers of a blinded path may add no blocks for those that are mined while their HTLC travels, so the path does. */
+const TRAVEL_BLOCKS = 3;
+/** A payer may add up to this many blocks to an expiry, to hide how far away the payee is. */
+const SHADOW_BLOCKS = 1_008;
+/** A path outlasts its invoice even if blocks come twice as fast as they should. */
+const SECONDS_PER_FAST_BLOCK = 300;
+const FREE: PaymentRelay = { cltvExpiryDelta: 0, feeProportionalMillionths: 0, feeBaseMsat: 0n };
+
+/** Makes a path of each approach. The data of all hops of all paths has one length. */
+export function paymentPaths(approaches: readonly Approach[], terms: PathTerms, random: RandomBytes): PayablePath[] {
+  const planned = approaches.map((approach) => planPath(approach, terms));
+  const padded = encodePadded(planned.flatMap(({ hops }) => hops.map(({ data }) => data)));
+  return planned.map(({ hops, payInfo }) => {
+    const clear = hops.map(({ nodeId }) => ({ nodeId: bytesOf(nodeId), data: padded.shift() ?? new Uint8Array() }));
+    return { path: blindPath(clear, random(32)), payInfo };
+  });
+}
+
+/** A path that begins at a peer gets a dummy hop at this node. So it is as long as one that begins further away. */
+function planPath(approach: Approach, terms: PathTerms): PlannedPath {
+  const { self, pathId, blockHeight, expirySeconds } = terms;
+  const { channels } = approach;
+  const forwarders = [
+    ...channels.map((channel) => ({
+      nodeId: channel.from,
+      next: { shortChannelId: channel.shortChannelId },
+      paymentRelay: relayOf(channel),
+    })),
+    ...(channels.length === 1 ? [{ nodeId: self, next: { nextNodeId: bytesOf(self) }, paymentRelay: FREE }] : []),
+  ];
+  const finalDelta = terms.minFinalCltvExpiryDelta + TRAVEL_BLOCKS;
+  const lastHeight = blockHeight + Math.ceil(expirySeconds / SECONDS_PER_FAST_BLOCK) + SHADOW_BLOCKS;
+  const htlcMinimumMsat = channels.reduce((most, channel) => maxOf(most, channel.htlcMinimumMsat), 1n);
+  const relayFrom = (index: number) => totalRelay(forwarders.slice(index).map(({ paymentRelay }) => paymentRelay));
+  const constraintsAt = (index: number) => ({
+    maxCltvExpiry: lastHeight + finalDelta + relayFrom(index).cltvExpiryDelta,
+    htlcMinimumMsat,
+  });
+  const total = relayFrom(0);
+  return {
+    hops: [
+      ...forwarders.map(({ nodeId, next, paymentRelay }, index) => ({
+        nodeId,
+        data: { ...next, paymentRelay, paymentConstraints: constraintsAt(index) },
+      })),
+      { nodeId: self, data: { pathId, paymentConstraints: constraintsAt(forwarders.length) } },
+    ],
+    payInfo: {
+      ...total,
+      cltvExpiryDelta: total.cltvExpiryDelta + finalDelta,
+      htlcMinimumMsat,
+      htlcMaximumMsat: maxOf(htlcMinimumMsat, maximumMsat(approach, terms.amountMsat)),
+      features: new Uint8Array(),
+    },
+  };
+}
+
+/**
+ * Returns a tenth more than a channel asks. The path then survives a small rise, so that a payer learns little from
+ * watching whose new fee breaks it (BOLT 4, "Route Blinding").
+ */
+function relayOf({ cltvExpiryDelta, feeProportionalMillionths, feeBaseMsat }: InboundChannel): PaymentRelay {
+  const raised = (value: number): number => value + Math.ceil(value / 10);
+  return {
+    cltvExpiryDelta: raised(cltvExpiryDelta),
+    feeProportionalMillionths: raised(feeProportionalMillionths),
+    feeBaseMsat: BigInt(raised(feeBaseMsat)),
+  };
+}
+
+/** Returns the most that one HTLC can bring to this node. No invoice takes more than twice its amount. */
+function maximumMsat({ channels, receivableMsat }: Approach, amountMsat: Msat | undefined): Msat {
+  // Each node takes its fee from what the channel before it has brought.
+  const carriedMsat = channels.reduce(
+    (before, channel) => minOf(relayedMsat(before, relayOf(channel)), channel.htlcMaximumMsat),
+    MAX_MSAT,
+  );
+  const limitMsat = receivableMsat === undefined ? carriedMsat : roundedDown(minOf(carriedMsat, receivableMsat));
+  return minOf(limitMsat, amountMsat === undefined ? MAX_MSAT : 2n * amountMsat);
+}

@@ -1,0 +1,389 @@
+import { equals } from 'uint8arrays';
+import type { ReturnCode } from '../../../machines/channel/effects.ts';
+import { chooseChannel } from '../../../machines/forwarding/channel-choice.ts';
+import {
+  type CircuitData,
+  type CircuitEffect,
+  type CircuitEvent,
+  type CircuitFailure,
+  type HtlcLocation,
+  type OutgoingHtlc,
+} from '../../../machines/forwarding/circuit.ts';
+import type { CircuitState } from '../../../machines/forwarding/forwarding.machine.ts';
+import { GIVE_UP_BLOCKS } from '../../../machines/forwarding/rules.ts';
+import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { forwardRecord, type CircuitStore } from './circuit-store.ts';
+import type { OwnChannel } from './directory.ts';
+import { ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
+import { htlcKey } from './htlc-key.ts';
+import { type LaneCounts } from './lanes.ts';
+import { newCircuit, restoredCircuit, storedCircuit, type ForwardRequest, type LiveCircuit } from './live-circuit.ts';
+import type { MaskedFailures } from './masked-failures.ts';
+import type { NextHop } from './onion-reader.ts';
+import { outgoingChannel } from './outgoing-channel.ts';
+import type { PresentTurn } from './present-turn.ts';
+import type { UnexpectedEvent } from './records.ts';
+import type { Upstream } from './upstream.ts';
+
+export interface CircuitsOptions extends ForwardQueueOptions {
+  readonly store: CircuitStore;
+  readonly presentTurn: PresentTurn;
+  readonly upstream: Upstream;
+  readonly maskedFailures: MaskedFailures;
+  readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
+}
+
+const REFERENCE = 'forward/';
+
+/** The forwarding circuits that are not finished. There are at most as many as HTLCs in our channels. */
+export class Circuits {
+  readonly #options: CircuitsOptions;
+  readonly #byIncoming = new Map<string, LiveCircuit>();
+  readonly #byOutgoing = new Map<string, LiveCircuit>();
+  readonly #touched = new Set<LiveCircuit>();
+  /** The circuits that asked a channel for an HTLC. The channel answers within the turn. */
+  readonly #asking = new Set<LiveCircuit>();
+  readonly #queue: ForwardQueue;
+
+  constructor(options: CircuitsOptions) {
+    this.#options = options;
+    this.#queue = new ForwardQueue(options, (key) => this.#resume(key));
+    this.#load();
+  }
+
+  get size(): number {
+    return this.#byIncoming.size;
+  }
+
+  get laneCounts(): LaneCounts {
+    return this.#queue.lanes.counts;
+  }
+
+  /** Returns the expiry of the incoming HTLC for which this outgoing one was offered, also if that was given up. */
+  upstreamExpiry(outgoing: HtlcLocation): number | undefined {
+    const live = this.#byOutgoing.get(htlcKey(outgoing))?.actor;
+    return (live ?? this.#options.store.failedOver(outgoing.channelIndex, outgoing.id))?.data.incoming.cltvExpiry;
+  }
+
+  /** Pairs a received HTLC with an outgoing one, and asks a channel to the next node for it. */
+  forward(request: ForwardRequest): void {
+    const { directory, clock } = this.#options;
+    const outgoing = outgoingChannel(directory, request.next);
+    const lane = this.#queue.laneOf(request.channelIndex, outgoing.channel?.channelIndex);
+    const circuit = newCircuit(request, outgoing, lane, clock.now());
+    this.#byIncoming.set(circuit.key, circuit);
+    this.#admit(circuit, request.next, outgoing.channel);
+  }
+
+  /**
+   * Takes the notice, repeated after a restart, that a channel holds the HTLC. Returns false if no circuit knows it.
+   */
+  received(htlc: HtlcLocation): boolean {
+    return this.#tell(this.#byIncoming.get(htlcKey(htlc)), { type: 'htlcReceived' });
+  }
+
+  /** Takes a channel's answer to the request `reference`. Returns false if the request was not made by a circuit. */
+  offered(reference: string, { id }: HtlcDetails): boolean {
+    return this.#tell(this.#byReference(reference), { type: 'htlcOffered', id });
+  }
+
+  refused(reference: string): boolean {
+    const circuit = this.#byReference(reference);
+    if (circuit === undefined) return false;
+    const { request, actor, refusedBy } = circuit;
+    refusedBy.push(actor.data.outgoing.channelIndex ?? -1);
+    if (request === undefined || actor.state !== 'offering') this.#refuse(circuit);
+    else this.#admit(circuit, request.next, this.#named(actor.data));
+    return true;
+  }
+
+  fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array, attribution?: Uint8Array): boolean {
+    const circuit = this.#byOutgoing.get(htlcKey(htlc)) ?? this.#failedBefore(htlc);
+    return this.#tell(circuit, { type: 'htlcFulfilled', paymentPreimage, attribution });
+  }
+
+  failed(htlc: HtlcLocation, removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }>): boolean {
+    return this.#tell(this.#byOutgoing.get(htlcKey(htlc)), { type: 'htlcFailed', removal });
+  }
+
+  returned(htlc: HtlcLocation, code: ReturnCode): boolean {
+    const circuit = this.#byOutgoing.get(htlcKey(htlc));
+    if (circuit === undefined) return false;
+    return this.#tell(circuit, { type: 'htlcReturned', code, channelUpdate: this.#channelUpdate(circuit.actor.data) });
+  }
+
+  ended(htlc: HtlcLocation, removal: HtlcRemoval): boolean {
+    const isPaid = removal.kind === 'fulfilled';
+    return this.#tell(this.#byIncoming.get(htlcKey(htlc)), { type: 'htlcEnded', isPaid });
+  }
+
+  /**
+   * Gives up the forwards whose incoming HTLC expires soon while the outgoing one is still on chain. A peer may leave
+   * an HTLC of ours there that is too small to be worth the fee of taking it back. The channel that the payment came
+   * from must not have to go on chain for it as well.
+   */
+  blockHeight(height: number): void {
+    const late = [...this.#byIncoming.values()].filter(
+      ({ actor: { state, data } }) => state === 'offered' && height >= data.incoming.cltvExpiry - GIVE_UP_BLOCKS,
+    );
+    if (late.length === 0) return;
+    const isOpen = new Map(
+      Array.from(this.#options.directory.channels(), (each) => [each.channelIndex, !each.isDisabled]),
+    );
+    for (const circuit of late) {
+      const { incoming, outgoing } = circuit.actor.data;
+      const isOutgoingOver = isOpen.get(outgoing.channelIndex ?? -1) === false;
+      if (isOutgoingOver && isOpen.get(incoming.channelIndex) === true)
+        this.#send(circuit, { type: 'incomingExpires' });
+    }
+  }
+
+  /**
+   * Answers the circuits that asked a channel in an earlier turn and got no answer. It runs at the beginning of a turn.
+   * The onion, which no other HTLC has, shows whether the channel has offered the HTLC.
+   */
+  reconcile(): void {
+    // The copy leaves out the circuits that ask again during the loop.
+    const unanswered = [...this.#asking];
+    for (const circuit of unanswered) {
+      const { data } = circuit.actor;
+      const offered = this.#options.directory.offeredHtlcs(data.outgoing.channelIndex ?? -1);
+      const found = offered.find(({ onionRoutingPacket }) => equals(sha256(onionRoutingPacket), circuit.onionHash));
+      if (found === undefined) this.#refuse(circuit);
+      else this.#send(circuit, { type: 'htlcOffered', id: found.id });
+    }
+  }
+
+  /** Repeats the warnings after a restart, since the money is still at risk. */
+  repeatWarnings(): void {
+    for (const circuit of this.#byIncoming.values()) this.#options.presentTurn.afterCommit(() => this.#warn(circuit));
+  }
+
+  persist(): void {
+    const { store, clock } = this.#options;
+    for (const circuit of this.#touched) {
+      const { actor } = circuit;
+      if (actor.isFinished) {
+        circuit.finishedAtMs ??= clock.now();
+        this.#forget(circuit);
+      }
+      if (actor.isChanged) store.save(storedCircuit(circuit));
+      actor.markSaved();
+    }
+    this.#touched.clear();
+  }
+
+  reset(): void {
+    this.#byIncoming.clear();
+    this.#byOutgoing.clear();
+    this.#touched.clear();
+    this.#asking.clear();
+    this.#queue.lanes.clear();
+    this.stop();
+    this.#load();
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#queue.stop();
+  }
+
+  #load(): void {
+    for (const row of this.#options.store.live()) {
+      const { incoming, outgoing } = row.data;
+      const circuit = restoredCircuit(row, this.#queue.laneOf(incoming.channelIndex, outgoing.channelIndex));
+      this.#byIncoming.set(circuit.key, circuit);
+      this.#index(circuit);
+      this.#queue.moved(circuit, undefined);
+    }
+  }
+
+  /** Gives the circuit the best channel to the next node. If none will do, it fails as the named one does. */
+  #admit(circuit: LiveCircuit, { to, onion, pathKey }: NextHop, named: OwnChannel | undefined): void {
+    const { directory } = this.#options;
+    const { actor, refusedBy } = circuit;
+    const { incoming, outgoing } = actor.data;
+    const blockHeight = directory.blockHeight();
+    const choice =
+      named &&
+      chooseChannel({
+        incoming,
+        outgoing,
+        blockHeight,
+        isBlinded: pathKey !== undefined,
+        named: typeof to === 'bigint' ? named : undefined,
+        toPeer: () => directory.toPeer(named.peer),
+        refusedBy,
+        admissionTo: (channelIndex) => this.#queue.admission(circuit, channelIndex),
+      });
+    if (choice === undefined && refusedBy.length > 0) return this.#refuse(circuit);
+    if (actor.state === 'offering') this.#send(circuit, { type: 'channelRefused' });
+    const { channel, admission } = choice ?? { channel: named, admission: 'pass' };
+    this.#send(circuit, {
+      type: 'forward',
+      onionRoutingPacket: onion,
+      pathKey,
+      channel: channel && { channelUpdate: this.#channelUpdate(actor.data, named), ...channel },
+      blockHeight,
+      admission,
+    });
+  }
+
+  #refuse(circuit: LiveCircuit): void {
+    this.#send(circuit, { type: 'htlcRefused', channelUpdate: this.#channelUpdate(circuit.actor.data) });
+  }
+
+  /** Ends the wait of a circuit. Both channels may have changed meanwhile, so all is checked again. */
+  #resume(key: string): void {
+    const circuit = this.#byIncoming.get(key);
+    if (circuit?.actor.state !== 'waiting') return;
+    const { directory } = this.#options;
+    const { request, actor } = circuit;
+    if (request === undefined || directory.isUnwelcome(request.channelIndex, request.htlc, true)) this.#refuse(circuit);
+    else this.#admit(circuit, request.next, this.#named(actor.data));
+  }
+
+  /** Finds the failed circuit of an HTLC that the chain seemed to have given back for good. */
+  #failedBefore({ channelIndex, id }: HtlcLocation): LiveCircuit | undefined {
+    const row = this.#options.store.failedOver(channelIndex, id);
+    return row && restoredCircuit(row, undefined);
+  }
+
+  #tell(circuit: LiveCircuit | undefined, event: CircuitEvent): boolean {
+    if (circuit === undefined) return false;
+    this.#send(circuit, event);
+    return true;
+  }
+
+  #send(circuit: LiveCircuit, event: CircuitEvent): void {
+    const { presentTurn } = this.#options;
+    if (!this.#touched.has(circuit)) {
+      this.#touched.add(circuit);
+      const before = circuit.actor.state;
+      presentTurn.afterCommit(() => {
+        if (circuit.actor.state !== before) this.#publish(circuit, before);
+      });
+    }
+    const {
+      state,
+      data: { outgoing },
+    } = circuit.actor;
+    for (const effect of circuit.actor.send(event)) this.#perform(circuit, effect);
+    if (outgoing.id !== circuit.actor.data.outgoing.id) this.#forgetOutgoing(outgoing);
+    this.#index(circuit);
+    this.#queue.moved(circuit, state);
+  }
+
+  #publish(circuit: LiveCircuit, before: CircuitState): void {
+    const { publish } = this.#options;
+    const forward = forwardRecord(storedCircuit(circuit));
+    publish({ type: 'forward', forward });
+    if (circuit.lane !== undefined) {
+      if (forward.limit === undefined) this.#queue.lanes.eased(circuit.lane);
+      else if (before !== 'failing') this.#queue.lanes.refused(circuit.lane, forward.limit);
+    }
+    this.#warn(circuit);
+    if (before === 'stranded' && circuit.actor.state === 'failed')
+      publish({ type: 'lossAverted', key: REFERENCE + circuit.key });
+  }
+
+  /** Reports money that this forward has lost or may lose. */
+  #warn({ key, actor: { state, data } }: LiveCircuit): void {
+    const { publish } = this.#options;
+    const loss = {
+      type: 'loss',
+      key: REFERENCE + key,
+      paymentHash: data.paymentHash,
+      amountMsat: data.outgoing.amountMsat,
+    } as const;
+    if (state === 'stranded') {
+      publish({
+        ...loss,
+        isCertain: false,
+        reason: 'the incoming HTLC of a forward ended on chain while the outgoing one is still in flight',
+      });
+    }
+    if (state === 'lost') {
+      publish({
+        ...loss,
+        isCertain: true,
+        reason: 'the outgoing HTLC of a forward was paid, the incoming one was not',
+      });
+    }
+  }
+
+  #perform(circuit: LiveCircuit, effect: CircuitEffect): void {
+    const { presentTurn, upstream, onUnexpected } = this.#options;
+    const { incoming, paymentHash } = circuit.actor.data;
+    switch (effect.type) {
+      case 'offerHtlc': {
+        const { channelIndex, amountMsat, cltvExpiry, onionRoutingPacket, pathKey } = effect;
+        presentTurn.offerHtlc(channelIndex, {
+          reference: REFERENCE + circuit.key,
+          amountMsat,
+          paymentHash,
+          cltvExpiry,
+          onionRoutingPacket,
+          ...(pathKey && { pathKey }),
+        });
+        return;
+      }
+      case 'fulfillIncoming':
+        upstream.fulfill(incoming, circuit.sharedSecret, effect.paymentPreimage, effect.attribution);
+        return;
+      case 'failIncoming':
+        this.#fail(circuit, effect.failure, effect.attribution);
+        return;
+      case 'unexpected':
+        onUnexpected({ actor: 'forwarding', key: circuit.key, state: circuit.actor.state, event: effect.event });
+    }
+  }
+
+  /**
+   * BOLT 4, "Returning Errors": a failure of our own gets a new packet, another node's packet gets our layer around it.
+   * The introduction node of a blinded path shows neither. Further inside, the incoming channel masks both.
+   */
+  #fail(
+    { actor, sharedSecret, introducedOnionHash }: LiveCircuit,
+    failure: CircuitFailure,
+    attribution?: Uint8Array,
+  ): void {
+    const { upstream, maskedFailures } = this.#options;
+    const { incoming } = actor.data;
+    if (introducedOnionHash !== undefined) maskedFailures.fail(incoming, sharedSecret, introducedOnionHash);
+    else if (failure.by === 'us') upstream.fail(incoming, sharedSecret, failure.failure);
+    else upstream.passFailure(incoming, sharedSecret, failure.reason, attribution);
+  }
+
+  #named({ outgoing }: CircuitData): OwnChannel | undefined {
+    return this.#options.directory.byShortChannelId(outgoing.shortChannelId);
+  }
+
+  /** A failure tells only of the channel that the onion names, whichever channel was asked for the HTLC. */
+  #channelUpdate(data: CircuitData, named: OwnChannel | undefined = this.#named(data)): Uint8Array {
+    return named === undefined
+      ? new Uint8Array()
+      : this.#options.directory.channelUpdate(named.channelIndex, data.outgoing.shortChannelId);
+  }
+
+  #byReference(reference: string): LiveCircuit | undefined {
+    return reference.startsWith(REFERENCE) ? this.#byIncoming.get(reference.slice(REFERENCE.length)) : undefined;
+  }
+
+  #index(circuit: LiveCircuit): void {
+    if (circuit.actor.state === 'offering') this.#asking.add(circuit);
+    else this.#asking.delete(circuit);
+    const { channelIndex, id } = circuit.actor.data.outgoing;
+    if (channelIndex !== undefined && id !== undefined) this.#byOutgoing.set(htlcKey({ channelIndex, id }), circuit);
+  }
+
+  #forget(circuit: LiveCircuit): void {
+    this.#byIncoming.delete(circuit.key);
+    this.#forgetOutgoing(circuit.actor.data.outgoing);
+  }
+
+  #forgetOutgoing({ channelIndex, id }: OutgoingHtlc): void {
+    if (channelIndex !== undefined && id !== undefined) this.#byOutgoing.delete(htlcKey({ channelIndex, id }));
+  }
+}

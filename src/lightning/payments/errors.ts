@@ -1,0 +1,82 @@
+import { RunnelError } from '../../../protocols/errors.ts';
+
+/**
+ * A request about payments is refused for one of these reasons. A refused request changes nothing.
+ *
+ * - `invoice_wrong_network`, `invoice_expired`: the invoice is for another network, or too old
+ * - `amount_missing`: the invoice leaves the amount to the payer, who gave none
+ * - `amount_not_asked`: the invoice asks for another amount than the one given
+ * - `amount_invalid`: the amount is not between 1 msat and all the bitcoin there can be
+ * - `payee_is_self`: the blinded paths of the invoice end at this node
+ * - `paths_unusable`: no blinded path of the invoice can be used
+ * - `parts_required`: the invoice must be paid in several parts, and only one is allowed
+ * - `probe_blinded`: a probe cannot learn whether it reached a payee behind blinded paths
+ * - `circle_invalid`: money cannot go round between these channels
+ * - `payment_in_flight`: a payment of the same hash is in flight, and the payee would be paid twice
+ * - `budget_exceeded`: the payment may cost more than its token may spend now
+ * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: nothing is known of that hash
+ * - `payment_hash_taken`: another invoice has the payment hash
+ * - `payment_hash_used`: an invoice that was to be new has the payment hash of another payment
+ * - `no_blinded_path`: an invoice must hide this node, and no peer can begin a blinded path
+ * - `idempotency_key_taken`: the key has led to a payment with other terms
+ * - `label_taken`: another invoice has the label
+ * - `preimage_wrong`, `preimage_missing`: the preimage is not that of the hold invoice, or nobody gave it
+ * - `chain_old`: the chain has had no block for hours, so an HTLC may have expired
+ * - `invoice_not_accepted`: no payment is held that the owner could take
+ * - `invoice_not_open`: the invoice is paid, and so cannot be canceled
+ * - `invoice_of_another`: a token with limits may not settle a hold invoice that it has not made
+ * - `invoice_not_paid`: the invoice received nothing that could be given back
+ * - `invoice_settling`: the peer has not confirmed yet that it handed over the payment of the invoice
+ * - `refund_exceeds`: the invoice received less, or other refunds have given it back
+ * - `records_invalid`: a payment cannot carry these records for the payee
+ * - `split_invalid`: a tip cannot be split among these payees
+ * - `return_invoice_own`, `return_invoice_used`: a refund cannot go to this invoice
+ */
+export type PaymentErrorCode =
+  | 'invoice_wrong_network'
+  | 'invoice_expired'
+  | 'amount_missing'
+  | 'amount_not_asked'
+  | 'amount_invalid'
+  | 'payee_is_self'
+  | 'paths_unusable'
+  | 'parts_required'
+  | 'probe_blinded'
+  | 'circle_invalid'
+  | 'payment_in_flight'
+  | 'budget_exceeded'
+  | 'payment_unknown'
+  | 'probe_unknown'
+  | 'invoice_unknown'
+  | 'payment_hash_taken'
+  | 'payment_hash_used'
+  | 'no_blinded_path'
+  | 'idempotency_key_taken'
+  | 'label_taken'
+  | 'preimage_wrong'
+  | 'preimage_missing'
+  | 'chain_old'
+  | 'invoice_not_accepted'
+  | 'invoice_not_open'
+  | 'invoice_of_another'
+  | 'invoice_not_paid'
+  | 'invoice_settling'
+  | 'refund_exceeds'
+  | 'records_invalid'
+  | 'split_invalid'
+  | 'return_invoice_own'
+  | 'return_invoice_used';
+
+export class PaymentError extends RunnelError {
+  declare readonly code: PaymentErrorCode;
+
+  constructor(code: PaymentErrorCode, message: string, details: Readonly<Record<string, unknown>> = {}) {
+    super(code, message, details);
+  }
+}
+
+/** Makes the error for a payment hash, in hex, that is being paid. */
+export const stillInFlight = (paymentHash: string): PaymentError =>
+  new PaymentError('payment_in_flight', `a payment with the payment hash ${paymentHash} is still in flight`, {
+    paymentHash,
+  });

@@ -1,0 +1,70 @@
+import type { CircuitState } from '../../../machines/forwarding/forwarding.machine.ts';
+import { MAX_WAIT_MS, type Admission } from '../../../machines/forwarding/peer-share.ts';
+import type { ChannelDirectory } from './directory.ts';
+import { Lanes, type Lane, type LanesOptions, type Place } from './lanes.ts';
+import type { LiveCircuit } from './live-circuit.ts';
+import { Timers } from './timers.ts';
+
+const PLACES: Partial<Record<CircuitState, Place>> = {
+  waiting: 'waiting',
+  offering: 'passing',
+  offered: 'passing',
+  stranded: 'passing',
+};
+
+export interface ForwardQueueOptions extends LanesOptions {
+  readonly directory: ChannelDirectory;
+  /** Runs `work` soon, in a turn of its own. */
+  readonly later: (work: () => void) => void;
+}
+
+/** Keeps each circuit at its place in its lane, and says when the wait of one is over. */
+export class ForwardQueue {
+  readonly lanes: Lanes<LiveCircuit>;
+  readonly #directory: ChannelDirectory;
+  readonly #timers: Timers;
+  readonly #resume: (key: string) => void;
+
+  /** `resume` gets the key of a waiting circuit once its lane has room, or it has waited for too long. */
+  constructor(options: ForwardQueueOptions, resume: (key: string) => void) {
+    this.lanes = new Lanes(options);
+    this.#directory = options.directory;
+    this.#timers = new Timers(options.clock, options.later);
+    this.#resume = resume;
+  }
+
+  laneOf(incomingIndex: number, outgoingIndex: number | undefined): Lane<LiveCircuit> | undefined {
+    const peer = this.#directory.peerOf(incomingIndex);
+    return peer === undefined || outgoingIndex === undefined ? undefined : this.lanes.of(peer, outgoingIndex);
+  }
+
+  /** Returns what the incoming peer's share of a channel allows the circuit. */
+  admission(circuit: LiveCircuit, channelIndex: number): Admission {
+    const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
+    return lane === undefined ? 'pass' : this.lanes.admission(lane, circuit);
+  }
+
+  /** Tells the lanes of a circuit's new state and channel. The room that it leaves goes to those that wait. */
+  moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
+    const { lane, key, actor, createdAtMs } = circuit;
+    const [from, to] = [before && PLACES[before], PLACES[actor.state]];
+    if (to === 'waiting') this.#timers.set(key, createdAtMs + MAX_WAIT_MS, () => this.#resume(key));
+    if (lane === undefined) return;
+    const { channelIndex = lane.channelIndex } = actor.data.outgoing;
+    if (from === to && channelIndex === lane.channelIndex) return;
+    if (channelIndex !== lane.channelIndex) circuit.lane = this.lanes.of(lane.peer, channelIndex);
+    this.lanes.move(lane, circuit, from, undefined);
+    this.lanes.move(circuit.lane ?? lane, circuit, undefined, to);
+    if (from === 'waiting' && to !== 'waiting') this.#timers.cancel(key);
+    if (from !== 'passing') return;
+    for (const next of lane.waiting) {
+      if (this.lanes.admission(lane, next) === 'wait') break;
+      this.#resume(next.key);
+    }
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#timers.clear();
+  }
+}

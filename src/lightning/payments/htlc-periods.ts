@@ -1,0 +1,58 @@
+/** Reads from payments, invoices and forwards when and in which channels a payment hash was on its way. */
+import { MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
+import type { Database } from '../../common/storage/database.ts';
+import { RECENT_FORWARDS } from './hash-search.ts';
+
+/** Each HTLC of a record was added to the channel within this time, or was in the channel then. */
+export interface HtlcPeriod {
+  readonly channelIndex: number;
+  readonly sinceMs: number;
+  readonly untilMs: number;
+}
+
+interface PeriodRow {
+  readonly channel_index: number;
+  readonly since_ms: number;
+  readonly until_ms: number;
+}
+
+/** `channelIndexes` names all channels, since the table of an invoice's channels is ordered by channel. */
+export function htlcPeriods(
+  database: Database,
+  paymentHash: Uint8Array,
+  channelIndexes: readonly number[],
+): HtlcPeriod[] {
+  const ofPayment = database.all<PeriodRow>(
+    `SELECT DISTINCT channel_index, created_ms AS since_ms, MIN(deadline_ms, IFNULL(finished_ms, deadline_ms)) AS until_ms
+       FROM payments CROSS JOIN payment_parts USING (created_ms, payment_hash)
+       WHERE payment_hash = ? AND htlc_u64 IS NOT NULL`,
+    paymentHash,
+  );
+  const ofInvoice = database.all<PeriodRow>(
+    `SELECT c.channel_index, i.paid_ms AS since_ms, i.paid_ms AS until_ms
+       FROM invoices i CROSS JOIN json_each(?) AS known CROSS JOIN invoice_channels c
+       WHERE i.payment_hash = ? AND i.paid_ms IS NOT NULL
+         AND c.channel_index = known.value AND c.created_ms = i.created_ms AND c.payment_hash = i.payment_hash`,
+    JSON.stringify(channelIndexes),
+    paymentHash,
+  );
+  const ofForwards = database
+    .all<PeriodRow & { readonly outgoing_channel: number | null }>(
+      `SELECT incoming_channel AS channel_index, IIF(outgoing_htlc_u64 IS NULL, NULL, outgoing_channel) AS outgoing_channel,
+           created_ms AS since_ms, MIN(created_ms + ${MAX_WAIT_MS}, IFNULL(finished_ms, created_ms + ${MAX_WAIT_MS})) AS until_ms
+         FROM ${RECENT_FORWARDS} AND payment_hash = ?`,
+      paymentHash,
+    )
+    .flatMap((row) => (row.outgoing_channel === null ? [row] : [row, { ...row, channel_index: row.outgoing_channel }]));
+  // A peer can have one hash forwarded any number of times, so each channel gets one period for all.
+  const periods = new Map<number, HtlcPeriod>();
+  for (const { channel_index: channelIndex, since_ms, until_ms } of [...ofPayment, ...ofInvoice, ...ofForwards]) {
+    const { sinceMs = since_ms, untilMs = until_ms } = periods.get(channelIndex) ?? {};
+    periods.set(channelIndex, {
+      channelIndex,
+      sinceMs: Math.min(sinceMs, since_ms),
+      untilMs: Math.max(untilMs, until_ms),
+    });
+  }
+  return [...periods.values()];
+}

@@ -1,0 +1,291 @@
+import type { Msat } from '../../../../protocols/units.ts';
+import type { Database } from '../../../common/storage/database.ts';
+import { chargeOf } from '../budgets.ts';
+import { hashKey } from '../invoice-store.ts';
+import { readPage, type Condition } from '../list-page.ts';
+import type { LivePayment } from '../live-payment.ts';
+import type { StoredPayment } from '../payment-store.ts';
+import type { Page, PaymentStatus } from '../records.ts';
+import { Allowances } from './allowances.ts';
+import { placeOf } from './place.ts';
+import { tradeMigrations } from './schema.ts';
+import { readDays, readSums, type PageOfSums } from './sums.ts';
+
+/** A program says this when it buys something by HTTP with a payment. */
+export interface PurchaseTerms {
+  readonly url: string;
+  /** The payer needs this, with the preimage, to use what it pays for. */
+  readonly challenge: string;
+  /** The most that all purchases of the payer may cost in any 24 hours, fees included. */
+  readonly perDayMsat?: Msat;
+  /** The same for its purchases from this host. */
+  readonly perHostDayMsat?: Msat;
+}
+
+/** A purchase counts against the budgets of this token, for this host. */
+export interface Buyer {
+  /** The token with limits that pays, or undefined for the one that may do all. */
+  readonly tokenId: number | undefined;
+  readonly host: string;
+}
+
+/** A payer reports this about the credit that a purchase gave it. */
+export interface Usage {
+  readonly requests: number;
+  readonly spentMsat: Msat;
+  readonly leftMsat: Msat;
+}
+
+export interface PurchaseRecord extends Buyer, Usage {
+  readonly paymentHash: Uint8Array;
+  /** Origin and path. */
+  readonly url: string;
+  readonly status: PaymentStatus;
+  readonly amountMsat: Msat;
+  readonly feeMsat: Msat;
+  readonly isClosed: boolean;
+  readonly createdAtMs: number;
+  readonly finishedAtMs: number | undefined;
+}
+
+/** The secrets by which a purchase is used. */
+export interface Credential {
+  readonly challenge: string;
+  /** Undefined until the payment has succeeded. */
+  readonly preimage: Uint8Array | undefined;
+}
+
+export interface PurchaseQuery extends Page {
+  readonly tokenId?: number;
+  readonly host?: string;
+  readonly isUnspent?: boolean;
+}
+
+export interface PurchaseSum extends Usage {
+  readonly host?: string;
+  readonly url?: string;
+  readonly day?: string;
+  readonly purchases: number;
+  readonly amountMsat: Msat;
+  readonly feeMsat: Msat;
+}
+
+interface PurchaseRow {
+  readonly payment_hash: Uint8Array;
+  readonly token_id: number | null;
+  readonly host: string;
+  readonly url: string;
+  readonly status: PaymentStatus;
+  readonly amount_msat: Msat;
+  readonly charged_msat: Msat;
+  readonly created_ms: number;
+  readonly finished_ms: number | null;
+  readonly requests: number;
+  readonly spent_msat: Msat;
+  readonly left_msat: Msat;
+  readonly is_closed: number;
+}
+
+type SumRow = Pick<PurchaseRow, 'amount_msat' | 'charged_msat' | 'requests' | 'spent_msat' | 'left_msat'> & {
+  readonly purchases: number;
+  readonly host?: string;
+  readonly url?: string;
+  readonly day?: string;
+};
+
+/** Purchases can be added up by one of these. */
+export type PurchaseGroup = 'host' | 'route' | 'day';
+
+const COLUMNS = { host: 'host', route: 'url' } as const;
+const SUMS = `COUNT(*) AS purchases, SUM(amount_msat) AS amount_msat, SUM(charged_msat) AS charged_msat,
+  SUM(requests) AS requests, SUM(spent_msat) AS spent_msat, SUM(left_msat) AS left_msat`;
+
+/**
+ * Keeps what was bought by HTTP. A purchase begins in the turn of its payment, and is written and updated with it. So a
+ * payer that starts again finds all that it paid for.
+ */
+export class Purchases {
+  readonly allowances: Allowances;
+  readonly #database: Database;
+  /** The purchases that began in this turn and are not on disk yet, by payment hash. */
+  readonly #begun = new Map<string, Buyer & Pick<PurchaseTerms, 'url' | 'challenge'>>();
+  /** The buyer of each purchase whose payment is in memory. */
+  readonly #buyers = new WeakMap<LivePayment, Buyer>();
+
+  constructor(database: Database) {
+    this.#database = database;
+    database.migrate('trade', tradeMigrations);
+    this.allowances = new Allowances(database);
+  }
+
+  /** Notes what a payment that begins is for. */
+  begin(payment: LivePayment, terms: PurchaseTerms): void {
+    const buyer = { tokenId: payment.tokenId, ...placeOf(terms.url) };
+    this.#buyers.set(payment, buyer);
+    this.#begun.set(payment.key, { ...buyer, challenge: terms.challenge });
+  }
+
+  /** Finds the buyer of a payment that continues after a restart, or that failed and is tried again without terms. */
+  resume(payment: LivePayment): void {
+    const buyer = this.#begun.get(payment.key) ?? this.get(payment.actor.data.paymentHash);
+    if (buyer !== undefined) this.#buyers.set(payment, buyer);
+  }
+
+  /** Returns the buyer if a payment in memory is for a purchase. */
+  buyerOf(payment: LivePayment): Buyer | undefined {
+    return this.#buyers.get(payment);
+  }
+
+  /**
+   * Returns the cost of a token's purchases that ended after `sinceMs`. With `host`, only those from that host count.
+   */
+  chargedSince(tokenId: number | undefined, sinceMs: number, host?: string): Msat {
+    const row = this.#database.get<{ charged_msat: Msat }>(
+      `SELECT COALESCE(SUM(charged_msat), 0) AS charged_msat FROM purchases
+         WHERE token_id IS ? AND finished_ms > ? AND host = COALESCE(?, host)`,
+      tokenId,
+      sinceMs,
+      host,
+    );
+    return row?.charged_msat ?? 0n;
+  }
+
+  /** Writes what a turn has changed of a payment, if that is for a purchase. The caller has opened the transaction. */
+  save(payment: StoredPayment): void {
+    const { state, data, createdAtMs, finishedAtMs } = payment;
+    const { paymentHash, amountMsat } = data;
+    const key = hashKey(paymentHash);
+    const chargedMsat = chargeOf(payment);
+    const begun = this.#begun.get(key);
+    if (begun !== undefined) {
+      for (const table of ['purchases', 'purchase_challenges'])
+        this.#database.run(`DELETE FROM ${table} WHERE payment_hash = ?`, paymentHash);
+      this.#database.run(
+        `INSERT INTO purchases (payment_hash, token_id, host, url, status, amount_msat, charged_msat, created_ms, left_msat)
+         VALUES (?, ?, ?, ?, 'inFlight', ?, ?, ?, ?)`,
+        paymentHash,
+        begun.tokenId,
+        begun.host,
+        begun.url,
+        amountMsat,
+        chargedMsat,
+        createdAtMs,
+        amountMsat,
+      );
+      this.#database.run(
+        'INSERT INTO purchase_challenges (payment_hash, challenge) VALUES (?, ?)',
+        paymentHash,
+        begun.challenge,
+      );
+      this.#begun.delete(key);
+    }
+    this.#database.run(
+      'UPDATE purchases SET status = ?, charged_msat = ?, finished_ms = ? WHERE payment_hash = ?',
+      state === 'succeeded' || state === 'failed' ? state : 'inFlight',
+      chargedMsat,
+      finishedAtMs,
+      paymentHash,
+    );
+  }
+
+  /** Forgets what is not on disk. */
+  reset(): void {
+    this.#begun.clear();
+  }
+
+  get(paymentHash: Uint8Array): PurchaseRecord | undefined {
+    const row = this.#database.get<PurchaseRow>('SELECT * FROM purchases WHERE payment_hash = ?', paymentHash);
+    return row && fromRow(row);
+  }
+
+  credentialOf(paymentHash: Uint8Array): Credential | undefined {
+    const row = this.#database.get<{ challenge: string; preimage: Uint8Array | null }>(
+      `SELECT c.challenge, p.preimage FROM purchase_challenges c LEFT JOIN payments p USING (payment_hash)
+         WHERE c.payment_hash = ?`,
+      paymentHash,
+    );
+    return row && { challenge: row.challenge, preimage: row.preimage ?? undefined };
+  }
+
+  list(query: PurchaseQuery): {
+    readonly total: number;
+    readonly purchases: readonly PurchaseRecord[];
+    readonly next: string | undefined;
+  } {
+    const { total, rows, next } = readPage<PurchaseRow>(this.#database, 'purchases', conditionsOf(query), query);
+    return { total, purchases: rows.map(fromRow), next };
+  }
+
+  /** Returns how many purchases succeeded, the requests that were paid from them, and their cost with fees. */
+  total(): { readonly purchases: number; readonly requests: number; readonly chargedMsat: Msat } {
+    const row = this.#database.get<Pick<SumRow, 'purchases' | 'requests' | 'charged_msat'>>(
+      'SELECT purchases, requests, charged_msat FROM purchase_totals',
+    );
+    return { purchases: row?.purchases ?? 0, requests: row?.requests ?? 0, chargedMsat: row?.charged_msat ?? 0n };
+  }
+
+  /** Adds up the purchases that succeeded. */
+  sums(by: PurchaseGroup, query: PurchaseQuery): PageOfSums<PurchaseSum> {
+    const conditions: Condition[] = [["status = 'succeeded'"], ...conditionsOf(query)];
+    const { rows, ...page }: PageOfSums<SumRow> =
+      by === 'day'
+        ? readDays(this.#database, { table: 'purchases', conditions, sums: SUMS }, query)
+        : readSums(this.#database, { source: 'purchases', conditions, keys: [COLUMNS[by]], sums: SUMS }, query);
+    return { ...page, rows: rows.map(sumFromRow) };
+  }
+
+  /**
+   * Notes what the payer knows of its credit. A payer that asks in parallel may report an earlier state last: the one
+   * with more requests is the later. No payment bought more than its amount, so no more is counted.
+   */
+  update(paymentHash: Uint8Array, { requests, spentMsat, leftMsat }: Usage, isClosed: boolean | undefined): void {
+    this.#database.run(
+      `UPDATE purchases SET requests = ?, spent_msat = MIN(?, amount_msat), left_msat = MIN(?, amount_msat),
+         is_closed = COALESCE(?, is_closed) WHERE payment_hash = ? AND requests <= ?`,
+      requests,
+      spentMsat,
+      leftMsat,
+      isClosed,
+      paymentHash,
+      requests,
+    );
+  }
+}
+
+function conditionsOf({ tokenId, host, isUnspent }: PurchaseQuery): Condition[] {
+  const conditions: Condition[] = [];
+  if (tokenId !== undefined) conditions.push(['token_id = ?', tokenId]);
+  if (host !== undefined) conditions.push(['host = ?', host]);
+  // The index `purchases_unspent` has the same condition.
+  if (isUnspent === true) conditions.push(["status <> 'failed' AND is_closed = 0 AND left_msat > 0"]);
+  return conditions;
+}
+
+function fromRow(row: PurchaseRow): PurchaseRecord {
+  const { status, amount_msat: amountMsat } = row;
+  return {
+    paymentHash: row.payment_hash,
+    tokenId: row.token_id ?? undefined,
+    host: row.host,
+    url: row.url,
+    status,
+    amountMsat,
+    feeMsat: status === 'succeeded' ? row.charged_msat - amountMsat : 0n,
+    requests: row.requests,
+    spentMsat: row.spent_msat,
+    leftMsat: status === 'failed' ? 0n : row.left_msat,
+    isClosed: row.is_closed === 1,
+    createdAtMs: row.created_ms,
+    finishedAtMs: row.finished_ms ?? undefined,
+  };
+}
+
+function sumFromRow({ amount_msat, charged_msat, spent_msat, left_msat, ...row }: SumRow): PurchaseSum {
+  return {
+    ...row,
+    amountMsat: amount_msat,
+    feeMsat: charged_msat - amount_msat,
+    spentMsat: spent_msat,
+    leftMsat: left_msat,
+  };
+}

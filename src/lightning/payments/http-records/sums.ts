@@ -1,0 +1,98 @@
+import { localTime } from '../../../common/local-time.ts';
+import type { Database } from '../../../common/storage/database.ts';
+import { all, parametersOf, within, type Condition } from '../list-page.ts';
+import { DEFAULT_PAGE_LIMIT, type Page } from '../records.ts';
+
+export interface PageOfSums<Row> {
+  /** The number of groups, on all pages. */
+  readonly total: number;
+  readonly rows: readonly Row[];
+  /** The `cursor` of the next page; undefined on the last page. */
+  readonly next: string | undefined;
+}
+
+interface SumsQuery {
+  readonly conditions: readonly Condition[];
+  /** The sums to compute, in SQL. */
+  readonly sums: string;
+}
+
+/**
+ * Adds up the rows of a source that have the same values in `keys`. Returns one page of the sums, the largest amount
+ * first.
+ */
+export function readSums<Row extends object>(
+  database: Database,
+  query: SumsQuery & { readonly source: string; readonly keys: readonly string[] },
+  page: Page,
+): PageOfSums<Row> {
+  const { source, conditions, keys, sums } = query;
+  const filters = [...conditions, ...within(page)];
+  const [start, limit] = rangeOf(page);
+  // With the plus, SQLite reads the rows by time and not by an index on a key, which takes several times as long.
+  const groups = keys.map((key) => `+${key}`).join(', ');
+  const rows = database.all<Row & { total: number }>(
+    `SELECT ${keys.join(', ')}, ${sums}, COUNT(*) OVER () AS total FROM ${source} WHERE ${all(filters)}
+       GROUP BY ${groups} ORDER BY SUM(amount_msat) DESC, ${keys.join(', ')} LIMIT ? OFFSET ?`,
+    ...parametersOf(filters),
+    limit,
+    start,
+  );
+  // A page behind the last one has no row that says how many there are.
+  if (rows.length === 0 && start > 0) {
+    const { cursor: _cursor, ...rest } = page;
+    return { ...readSums<Row>(database, query, { ...rest, offset: 0, limit: 1 }), rows: [], next: undefined };
+  }
+  const named = rows.map(({ total: _total, ...row }) => row as Row);
+  return pageOf(named, start, rows[0]?.total ?? 0);
+}
+
+/**
+ * Adds up the rows of a table by the day on which they were made, in the zone of this process. Returns one page of the
+ * sums, the newest day first. SQLite takes long to find the day of each row, so each day is a query of its own.
+ */
+export function readDays<Row extends object>(
+  database: Database,
+  query: SumsQuery & { readonly table: 'purchases' | 'sales' },
+  page: Page,
+): PageOfSums<Row & { readonly day: string }> {
+  const { table, conditions, sums } = query;
+  const filters = [...conditions, ...within(page)];
+  const [start, limit] = rangeOf(page);
+  const days = daysOf(database, table, filters);
+  const rows = days.slice(start, start + limit).flatMap(({ firstMs, lastMs }) => {
+    const ofDay = [...filters, ...within({ sinceMs: firstMs, untilMs: lastMs })];
+    const found = database.all<Row>(`SELECT ${sums} FROM ${table} WHERE ${all(ofDay)}`, ...parametersOf(ofDay));
+    return found.map((row) => ({ day: localTime(lastMs).slice(0, 'YYYY-MM-DD'.length), ...row }));
+  });
+  return pageOf(rows, start, days.length);
+}
+
+/** Returns the days on which rows were made, the newest first: the midnight of each, and the time of its last row. */
+function daysOf(
+  database: Database,
+  table: string,
+  filters: readonly Condition[],
+): readonly { readonly firstMs: number; readonly lastMs: number }[] {
+  const days: { firstMs: number; lastMs: number }[] = [];
+  for (let beforeMs = Number.MAX_SAFE_INTEGER; ;) {
+    const latest = database.get<{ created_ms: number }>(
+      `SELECT created_ms FROM ${table} WHERE ${all([...filters, ['created_ms < ?']])} ORDER BY created_ms DESC LIMIT 1`,
+      ...parametersOf(filters),
+      beforeMs,
+    );
+    if (latest === undefined) return days;
+    beforeMs = new Date(latest.created_ms).setHours(0, 0, 0, 0);
+    days.push({ firstMs: beforeMs, lastMs: latest.created_ms });
+  }
+}
+
+const rangeOf = ({ limit = DEFAULT_PAGE_LIMIT, offset = 0, cursor }: Page): readonly [start: number, limit: number] => [
+  cursor === undefined ? offset : Number(cursor.split('.')[1]),
+  limit,
+];
+
+function pageOf<Row>(rows: readonly Row[], start: number, total: number): PageOfSums<Row> {
+  const end = start + rows.length;
+  return { total, rows, next: rows.length > 0 && end < total ? `0.${end}.${total}` : undefined };
+}

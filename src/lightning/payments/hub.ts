@@ -1,0 +1,352 @@
+import { hexOf } from '../../../protocols/hex.ts';
+import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
+import type { Invoice } from '../../../protocols/invoice/invoice.ts';
+import type { Msat, NodeId } from '../../../protocols/units.ts';
+import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
+import type { RouteRequest } from '../routing/route-request.ts';
+import type { Spender } from './budget.ts';
+import type { DayLimits } from './budgets.ts';
+import type { PaymentsDesk } from './desk.ts';
+import { PaymentError, stillInFlight } from './errors.ts';
+import type { KeepTerms, KeptHtlcs } from './htlc-keeper.ts';
+import type { AllowanceRecord } from './http-records/allowances.ts';
+import { Purchases } from './http-records/purchases.ts';
+import type { InvoiceRequest } from './invoice-maker.ts';
+import type { LaneCounts } from './lanes.ts';
+import { expiryMs, paymentHashOf } from './payable.ts';
+import { PaymentActors, type PaymentActorsOptions } from './payment-actors.ts';
+import type { PaymentKey } from './payment-keys.ts';
+import {
+  planInvoice,
+  planKeysend,
+  routeQuestion,
+  type FindRouteRequest,
+  type KeysendRequest,
+  type Payer,
+  type PaymentPlan,
+  type PayRequest,
+} from './payment-request.ts';
+import type { StoredPayment } from './payment-store.ts';
+import { PaymentsReader, unknown } from './payments-reader.ts';
+import { planProbe, type ProbeRequest } from './probe.ts';
+import { checkRebalancing, planRebalancing, type RebalanceRequest, type OwnNode } from './rebalancing.ts';
+import type { InvoiceRecord, PaymentRecord, ProbeRecord } from './records.ts';
+import { Refunds, type RefundRequest } from './refunds.ts';
+import type { Tip } from './tips/tip-store.ts';
+import type { TipRequest } from './tips/tips.ts';
+
+export type PaymentHubOptions = Omit<PaymentActorsOptions, 'stores' | 'labels' | 'purchases' | 'onSettled'> &
+  Pick<Payer, 'nodeId' | 'chainHash'>;
+
+interface Label {
+  /** The owner's name for the invoice or payment. */
+  readonly label?: string;
+}
+
+interface PayOnce {
+  readonly key?: PaymentKey;
+  /** The payee was asked for a new invoice. One that is paid already would pass for this payment, and is refused. */
+  readonly isNew?: boolean;
+}
+
+/**
+ * Answers what the API asks of payments, invoices and tips. Each request is a turn in which the hub tells the actors
+ * what to do. To the dispatcher, the hub stands for these actors.
+ */
+export class PaymentHub extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
+  readonly purchases: Purchases;
+  readonly desk: PaymentsDesk;
+  readonly #options: PaymentHubOptions;
+  readonly #payer: Payer;
+  readonly #refunds: Refunds;
+  readonly #actors: PaymentActors;
+
+  constructor(options: PaymentHubOptions) {
+    super(options.database);
+    this.#options = options;
+    const { stores, labels } = this;
+    this.purchases = new Purchases(options.database);
+    this.#payer = {
+      ...options,
+      isOwnInvoice: (hash, text) => stores.invoices.get(hash)?.invoice === text.toLowerCase(),
+    };
+    this.#refunds = new Refunds({
+      payer: this.#payer,
+      ...options,
+      ...stores,
+      live: () => this.#actors.payments.live(),
+    });
+    this.#actors = new PaymentActors({
+      ...options,
+      stores,
+      labels,
+      purchases: this.purchases,
+      publish: (notice) => options.publish(this.complete(notice)),
+      onSettled: (paymentHash) => this.#refunds.invoiceSettled(paymentHash),
+    });
+    this.desk = this.#actors.desk((request) => planInvoice(request, this.#payer, this.#actors.moment()));
+  }
+
+  /** Must be called once the channels are loaded. */
+  start(): Promise<void> {
+    return this.#actors.start();
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#actors.stop();
+  }
+
+  handle(event: PaymentsEvent, turn: Turn): void {
+    this.#actors.handle(event, turn);
+  }
+
+  endTurn(turn: Turn): void {
+    this.#actors.endTurn(turn);
+  }
+
+  persist(): void {
+    this.#actors.persist();
+  }
+
+  reset(): void {
+    this.#actors.reset();
+  }
+
+  /**
+   * Makes an invoice, with route hints for channels that gossip does not announce. Rejects with `PaymentError` or
+   * `InvoiceError`.
+   */
+  createInvoice({ label, ...request }: InvoiceRequest & Label): Promise<InvoiceRecord> {
+    return this.#actors.begin(() => {
+      if (label !== undefined) this.labels.checkFree(label);
+      const made = this.#actors.invoices.create(request);
+      if (label !== undefined) this.labels.set('invoice', made.paymentHash, label);
+      return this.completeInvoice(made);
+    });
+  }
+
+  /** Cancels an invoice and fails the parts that are held for it. Rejects with `PaymentError`. */
+  cancelInvoice(paymentHash: Uint8Array): Promise<InvoiceRecord> {
+    return this.#actors.command(() => this.completeInvoice(this.#actors.invoices.cancel(paymentHash)));
+  }
+
+  /**
+   * Takes the payment that a hold invoice holds. The preimage may be left out if this node made it. Settling twice is
+   * the same as once. `tokenId` names the token with limits that asks. Rejects with `PaymentError`.
+   */
+  settleInvoice(paymentHash: Uint8Array, preimage?: Uint8Array, tokenId?: number): Promise<InvoiceRecord> {
+    return this.#actors.command(() =>
+      this.completeInvoice(this.#actors.invoices.settle(paymentHash, preimage, tokenId)),
+    );
+  }
+
+  /**
+   * Begins to pay an invoice. Resolves with the payment as it is then, in most cases in flight. An invoice that is paid
+   * already is not paid again, also after its expiry, and neither is a second one with the same `key`.
+   * `tokenId` names the token with limits whose budget pays. Rejects with `InvoiceError`,
+   * `OfferError`, `PaymentError` or `TokenError`, and then nothing is sent.
+   */
+  async pay(
+    { label, purchase, key, isNew = false, ...request }: PayRequest & Label & Pick<PaymentPlan, 'purchase'> & PayOnce,
+    tokenId?: number,
+  ): Promise<PaymentRecord> {
+    const once = (): Uint8Array => {
+      const earlier = key && this.#standingOf(key);
+      if (earlier !== undefined) return earlier;
+      let plan: PaymentPlan;
+      try {
+        plan = this.desk.plan(request);
+      } catch (error) {
+        if (isNew) throw error;
+        return this.#paidBefore(request.invoice, error);
+      }
+      if (isNew && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
+        throw new PaymentError('payment_hash_used', 'the payee has sent an invoice that this node has paid before');
+      const paymentHash = this.#pay({ purchase, ...plan }, tokenId, label);
+      if (key !== undefined) this.#actors.keys.set(key, paymentHash);
+      return paymentHash;
+    };
+    return this.getPayment(await this.#actors.begin(once));
+  }
+
+  /** Returns the payment of an idempotency key, unless there is none or it has failed. Throws `PaymentError`. */
+  paymentOfKey(key: PaymentKey): PaymentRecord | undefined {
+    const paymentHash = this.#standingOf(key);
+    return paymentHash && this.getPayment(paymentHash);
+  }
+
+  /** Begins to pay a node that made no invoice (bLIP 3). Resolves and rejects as `pay` does. */
+  async keysend({ label, ...request }: KeysendRequest & Label, tokenId?: number): Promise<PaymentRecord> {
+    const plan = (): PaymentPlan => planKeysend(request, this.#options.randomBytes, this.#actors.moment());
+    return this.getPayment(await this.#begin(plan, tokenId, label));
+  }
+
+  /** Notes a tip, whose payees get their shares at the end of the minute. Rejects with `PaymentError`. */
+  tip(request: TipRequest): Promise<void> {
+    return this.#actors.command(() => this.#actors.tips.add(request));
+  }
+
+  /** Forgets the tips that wait for a payee. Those in flight stay. */
+  cancelTips(nodeId: NodeId): Promise<void> {
+    return this.#actors.command(() => this.#actors.tips.cancel(nodeId));
+  }
+
+  /** Lists the tips that wait or are in flight. */
+  listTips(): Tip[] {
+    return this.#actors.tips.list();
+  }
+
+  /**
+   * Begins to give back what an invoice received, or part of it. Resolves as `pay` does. A refund that is in flight or
+   * has succeeded is not made again. Rejects with `InvoiceError`, `PaymentError`, `RoutingError` or `TokenError`, and
+   * then nothing is sent.
+   */
+  async refund(request: RefundRequest, tokenId?: number): Promise<PaymentRecord> {
+    const { paymentHash } = request;
+    if (this.stores.invoices.get(paymentHash)?.state === 'settling') await this.#refunds.settled(paymentHash);
+    await this.#actors.command(() => {
+      const plan = this.#refunds.plan(request, tokenId, this.#actors.moment());
+      if (plan !== undefined) this.#actors.payments.pay({ ...plan, tokenId });
+    });
+    return this.getPayment(decodeInvoice(request.invoice).paymentHash);
+  }
+
+  /**
+   * Gives the invoice and the payment with this hash a label, or removes it. Mostly there is only one of the two.
+   * Rejects with `PaymentError` if there is neither, or if another invoice has the label.
+   */
+  setLabel(paymentHash: Uint8Array, label: string | undefined): Promise<void> {
+    const { payments, invoices } = this.stores;
+    return this.#actors.command(() => {
+      const isInvoice = invoices.get(paymentHash) !== undefined;
+      const isPayment = payments.get(paymentHash)?.data.purpose === 'payment';
+      if (!isInvoice && !isPayment) throw unknown('payment_unknown', 'invoice or payment', paymentHash);
+      if (isInvoice && label !== undefined) this.labels.checkFree(label, paymentHash);
+      if (isInvoice) this.labels.set('invoice', paymentHash, label);
+      if (isPayment) this.labels.set('payment', paymentHash, label);
+    });
+  }
+
+  /**
+   * Begins a probe: a payment that nobody can settle. Resolves with the probe as it is then. Rejects with
+   * `InvoiceError`, `PaymentError` or `RoutingError`, and then nothing is sent.
+   */
+  async probe(request: ProbeRequest, tokenId?: number): Promise<ProbeRecord> {
+    const { randomBytes } = this.#options;
+    const plan = (): PaymentPlan => planProbe(request, this.#payer, randomBytes, this.#actors.moment());
+    return this.getProbe(await this.#begin(plan, tokenId));
+  }
+
+  /**
+   * Pays this node itself, out over one channel and back over another. Rejects with `PaymentError` if money cannot go
+   * round between them, and then nothing is sent.
+   */
+  async rebalance(request: RebalanceRequest, ours: OwnNode, tokenId?: number): Promise<PaymentRecord> {
+    checkRebalancing(request, ours);
+    const plan = (): PaymentPlan => {
+      const { invoice = '' } = this.#actors.invoices.create({
+        amountMsat: request.amountMsat,
+        description: 'rebalance',
+      });
+      return planRebalancing(planInvoice({ ...request, invoice }, this.#payer, this.#actors.moment()), request, ours);
+    };
+    // One turn makes the invoice and begins its payment, so no such invoice is on disk without its payment.
+    return this.getPayment(await this.#begin(plan, tokenId));
+  }
+
+  /**
+   * Returns the router's request for a route that is looked for and not paid. Throws `PaymentError` or `RoutingError`.
+   */
+  routeQuestion(request: FindRouteRequest): RouteRequest {
+    return routeQuestion(request, this.#options.directory.blockHeight());
+  }
+
+  /** Reads an invoice. Throws `InvoiceError`. */
+  decode(text: string): Invoice & { readonly isExpired: boolean } {
+    const invoice = decodeInvoice(text);
+    return { ...invoice, isExpired: this.#options.clock.now() >= expiryMs(invoice) };
+  }
+
+  /** Returns what counts against the budget of a token now. */
+  spentMsat(token: Spender): Msat {
+    return this.#actors.payments.budgets.spentMsat(token);
+  }
+
+  /** Throws `PaymentError` or `TokenError` if a token may not lock so much in a stream channel now. */
+  checkLock(tokenId: number, neededMsat: Msat): void {
+    this.#actors.payments.budgets.checkLock(tokenId, neededMsat);
+  }
+
+  /** Sets an allowance within a payer's limits of a day, and returns its amount. Throws `PaymentError`. */
+  allow(wanted: AllowanceRecord, leastMsat: Msat, limits: DayLimits): Msat {
+    return this.#actors.payments.budgets.allow(wanted, leastMsat, limits);
+  }
+
+  /** Makes the node keep received HTLCs on these terms. Only a node of a test mesh may be asked. */
+  keepHtlcs(terms: KeepTerms): Promise<KeptHtlcs> {
+    return this.#actors.command(() => this.#actors.keeper.set(terms));
+  }
+
+  /** Returns the expiry of the incoming HTLC for which a channel offered this one; undefined if it is no forward. */
+  upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
+    return this.#actors.upstreamExpiry(channelIndex, id);
+  }
+
+  /** Counts the forwards that wait, are held, or were refused for their peer's share. */
+  get laneCounts(): LaneCounts {
+    return this.#actors.laneCounts;
+  }
+
+  /** Counts the actors in memory. */
+  get liveActors(): PaymentActors['liveActors'] {
+    return this.#actors.liveActors;
+  }
+
+  protected override findPayment(paymentHash: Uint8Array): StoredPayment | undefined {
+    return this.#actors.payments.justWritten(paymentHash) ?? super.findPayment(paymentHash);
+  }
+
+  /** Begins the payment in a turn, and resolves with its payment hash once that is on disk. */
+  #begin(plan: () => PaymentPlan, tokenId: number | undefined, label?: string): Promise<Uint8Array> {
+    return this.#actors.begin(() => this.#pay(plan(), tokenId, label));
+  }
+
+  #pay(planned: PaymentPlan, tokenId: number | undefined, label: string | undefined): Uint8Array {
+    try {
+      this.#actors.payments.pay({ tokenId, ...planned });
+    } catch (error) {
+      if (planned.search.request.circular === true) this.#actors.invoices.withdraw(planned.paymentHash);
+      throw error;
+    }
+    if (label !== undefined && !this.#isPaidByOther(planned.paymentHash, tokenId))
+      this.labels.set('payment', planned.paymentHash, label);
+    return planned.paymentHash;
+  }
+
+  /**
+   * Returns the hash of an invoice that cannot be paid now, but was paid before. The `refusal` would say that nothing
+   * is paid, and so invite a second payment. It is thrown only if that is true.
+   */
+  #paidBefore(invoice: string, refusal: unknown): Uint8Array {
+    if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;
+    const paymentHash = paymentHashOf(invoice);
+    const state = this.#actors.payments.stateOf(paymentHash);
+    if (state === 'succeeded') return paymentHash;
+    throw state === undefined || state === 'failed' ? refusal : stillInFlight(hexOf(paymentHash));
+  }
+
+  /** Returns the hash of a key's payment if that is in flight or has succeeded. */
+  #standingOf(key: PaymentKey): Uint8Array | undefined {
+    const paymentHash = this.#actors.keys.paymentOf(key);
+    const state = paymentHash && this.#actors.payments.stateOf(paymentHash);
+    return state === undefined || state === 'failed' ? undefined : paymentHash;
+  }
+
+  /** Tells whether the payment succeeded before, and a token with limits did not make it. So it must not change it. */
+  #isPaidByOther(paymentHash: Uint8Array, tokenId: number | undefined): boolean {
+    if (tokenId === undefined) return false;
+    const paid = this.stores.payments.get(paymentHash);
+    return paid?.state === 'succeeded' && paid.tokenId !== tokenId;
+  }
+}

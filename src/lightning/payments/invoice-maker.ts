@@ -1,0 +1,189 @@
+import { MIN_BLOCKS_TO_TAKE } from '../../../machines/invoice/rules.ts';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { bytesOf, hexOf } from '../../../protocols/hex.ts';
+import { BLINDED_INVOICE_FEATURES } from '../../../protocols/invoice/blinded-paths.ts';
+import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
+import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
+import type { Currency } from '../../../protocols/invoice/prefix.ts';
+import type { PayablePath } from '../../../protocols/onion/blinded-path.ts';
+import { MAX_MSAT, toSatFloor, type Msat } from '../../../protocols/units.ts';
+import { encodeFeatures } from '../../../protocols/wire/features.ts';
+import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import type { RandomBytes } from '../../common/runtime/clock.ts';
+import { chooseApproaches, type Hiding } from './blinding/path-choice.ts';
+import { paymentPaths, type PathTerms } from './blinding/payment-paths.ts';
+import type { ChannelDirectory, OwnChannel } from './directory.ts';
+import { PaymentError } from './errors.ts';
+import { secretOfPath } from './onion-reader.ts';
+
+export interface InvoiceRequest {
+  /** If left out, the payer chooses the amount. */
+  readonly amountMsat?: Msat;
+  readonly description?: string;
+  /** SHA-256 of a description that the payer gets by other means. It takes the place of the description. */
+  readonly descriptionHash?: Uint8Array;
+  /** The default is one hour. */
+  readonly expirySeconds?: number;
+  /** Given for a hold invoice, whose payment is held until the owner settles or cancels it. */
+  readonly hold?: HoldTerms;
+  /** The token with limits that makes the invoice. It may refund only those that it made. */
+  readonly tokenId?: number;
+  /** The invoice is deleted some time after its expiry, unless it is paid. */
+  readonly isTemporary?: boolean;
+  /** The invoice has blinded paths in place of this node's id, and can be paid over these alone. */
+  readonly blind?: boolean;
+  /** The default is `wanted`. With `required`, the request is refused if no peer can begin a blinded path. */
+  readonly hiding?: Hiding;
+  /** Writes the text of an invoice with blinded paths that is not one of BOLT 11. It may throw, and nothing is made. */
+  readonly write?: (terms: BlindedTerms) => string;
+}
+
+/** The text of an invoice with blinded paths must say this. */
+export interface BlindedTerms {
+  readonly paymentHash: Uint8Array;
+  readonly paths: readonly PayablePath[];
+  /** False if one of the paths begins at this node. */
+  readonly isHidden: boolean;
+  /** The invoice was made at this time, in seconds since 1970. */
+  readonly timestamp: number;
+  readonly expirySeconds: number;
+}
+
+export interface HoldTerms {
+  /** The hash of a preimage that the owner keeps. If left out, this node makes the preimage and keeps it back. */
+  readonly paymentHash?: Uint8Array;
+  /** The owner has at least this many blocks to decide. The default is a day. */
+  readonly blocks?: number;
+}
+
+export interface InvoiceMakerOptions {
+  readonly currency: Currency;
+  readonly signer: Pick<NodeSigner, 'nodeId' | 'signInvoice'>;
+  readonly randomBytes: RandomBytes;
+  readonly directory: ChannelDirectory;
+}
+
+export interface MadeInvoice {
+  readonly text: string;
+  readonly preimage: Uint8Array | undefined;
+  readonly paymentHash: Uint8Array;
+  readonly paymentSecret: Uint8Array;
+  readonly minFinalCltvExpiryDelta: number;
+  readonly expiresAtMs: number;
+  /** Undefined for an invoice without blinded paths. */
+  readonly isHidden: boolean | undefined;
+}
+
+/** The most route hints in an invoice: enough that one of them works, and few enough for a QR code. */
+const MAX_ROUTE_HINTS = 4;
+export const DEFAULT_EXPIRY_SECONDS = 3_600;
+/**
+ * BOLT 2, "`cltv_expiry_delta` Selection": the number of blocks that the last hop must leave us. It is more than BOLT
+ * 11's default, at which the channel would go on chain for the HTLC. It is also more than what is left when a part is
+ * given up, since blocks are mined while the other parts are still in flight.
+ */
+export const MIN_FINAL_CLTV_EXPIRY_DELTA = MIN_BLOCKS_TO_TAKE + 3;
+
+export const DEFAULT_HOLD_BLOCKS = 144;
+
+/** BOLT 11, "Feature Bits": this node accepts payments in several parts. */
+const FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required', basic_mpp: 'optional' });
+
+/** Makes an invoice, with a new preimage unless the request has a payment hash. Throws `PaymentError` or `InvoiceError` if the request is not valid. */
+export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceRequest, nowMs: number): MadeInvoice {
+  const { currency, signer, randomBytes, directory } = options;
+  const { amountMsat, description, descriptionHash, expirySeconds = DEFAULT_EXPIRY_SECONDS, hold } = request;
+  if (amountMsat !== undefined) checkAmount(amountMsat);
+  const { preimage, paymentHash } = lockOf(hold, randomBytes);
+  const secret = randomBytes(32);
+  const holdBlocks = hold === undefined ? 0 : (hold.blocks ?? DEFAULT_HOLD_BLOCKS);
+  const minFinalCltvExpiryDelta = MIN_FINAL_CLTV_EXPIRY_DELTA + holdBlocks;
+  const timestamp = Math.floor(nowMs / 1_000);
+  const made = { preimage, paymentHash, minFinalCltvExpiryDelta, expiresAtMs: (timestamp + expirySeconds) * 1_000 };
+  const fields = {
+    currency,
+    timestamp,
+    paymentHash,
+    expirySeconds,
+    ...(amountMsat === undefined ? {} : { amountMsat }),
+    ...(descriptionHash === undefined ? { description: description ?? '' } : { descriptionHash }),
+    ...(descriptionHash !== undefined && description !== undefined ? { description } : {}),
+  };
+  if (request.blind !== true && request.write === undefined) {
+    const hints = routeHints(directory).map((hint) => [hint]);
+    const text = encodeInvoice(
+      { paymentSecret: secret, minFinalCltvExpiryDelta, routeHints: hints, features: FEATURES, ...fields },
+      (hash) => signer.signInvoice(hash),
+    );
+    return { text, paymentSecret: secret, isHidden: undefined, ...made };
+  }
+  const { paths, isHidden } = blindedPaths(options, request, {
+    pathId: secret,
+    minFinalCltvExpiryDelta,
+    expirySeconds,
+  });
+  // A reader recovers the key from the signature, so a key that is used once signs in place of the node's (bLIP 39).
+  const text =
+    request.write?.({ paymentHash, paths, isHidden, timestamp, expirySeconds }) ??
+    encodeInvoice({ blindedPaths: paths, features: BLINDED_INVOICE_FEATURES, ...fields }, (hash) =>
+      secp256k1.signRecoverable(hash, randomBytes(32)),
+    );
+  // No payer learns this secret, so nobody can pay the invoice outside its paths to try whether it is this node's.
+  return { text, paymentSecret: secretOfPath(secret), isHidden, ...made };
+}
+
+/** Throws `PaymentError` if this node must be hidden and cannot be. */
+function blindedPaths(
+  { signer, directory, randomBytes }: InvoiceMakerOptions,
+  { amountMsat, hiding = 'wanted' }: InvoiceRequest,
+  terms: Pick<PathTerms, 'pathId' | 'minFinalCltvExpiryDelta' | 'expirySeconds'>,
+): Pick<BlindedTerms, 'paths' | 'isHidden'> {
+  const self = hexOf(signer.nodeId);
+  const approaches = chooseApproaches(directory, { self, amountMsat, hiding });
+  if (approaches.length === 0) {
+    const message = 'no blinded path can hide this node: it needs an open channel with a peer that has route blinding';
+    throw new PaymentError('no_blinded_path', message);
+  }
+  return {
+    paths: paymentPaths(approaches, { self, amountMsat, blockHeight: directory.blockHeight(), ...terms }, randomBytes),
+    isHidden: approaches.every(({ channels }) => channels.length > 0),
+  };
+}
+
+/** Returns the payment hash, and its preimage where this node makes it. */
+function lockOf(hold: HoldTerms | undefined, randomBytes: RandomBytes): Pick<MadeInvoice, 'preimage' | 'paymentHash'> {
+  if (hold?.paymentHash !== undefined) return { preimage: undefined, paymentHash: hold.paymentHash };
+  const preimage = randomBytes(32);
+  return { preimage, paymentHash: sha256(preimage) };
+}
+
+/** Throws `PaymentError` unless the amount can be paid. */
+export function checkAmount(amountMsat: Msat): void {
+  if (amountMsat >= 1n && amountMsat <= MAX_MSAT) return;
+  const expected = amountMsat < 1n ? 'more than 0' : `at most ${toSatFloor(MAX_MSAT)} sat`;
+  throw new PaymentError('amount_invalid', `expected an amount of ${expected}, got ${formatMsat(amountMsat)} sat`, {
+    amountMsat,
+  });
+}
+
+/**
+ * BOLT 11, tagged field `r`: returns the channels that gossip does not announce, those that can receive most first.
+ *
+ * Channels whose peer is offline and empty channels are included. An invoice is paid later than it is made: by then the
+ * peer may be back, or the channel may have been paid out of. The best channel whose peer is online comes first, since
+ * the other peers may stay away.
+ */
+function routeHints(directory: ChannelDirectory): RouteHint[] {
+  const channels = [...directory.channels()]
+    .filter(({ isAnnounced, isDisabled, inbound }) => !isAnnounced && !isDisabled && inbound !== undefined)
+    .sort((a, b) => compare(b.receivableMsat, a.receivableMsat));
+  const here = channels.filter(({ isUsable }) => isUsable).slice(0, 1);
+  return [...new Set([...here, ...channels])].slice(0, MAX_ROUTE_HINTS).flatMap(hintOf);
+}
+
+const hintOf = ({ peer, inbound }: OwnChannel): RouteHint[] =>
+  inbound === undefined ? [] : [{ nodeId: bytesOf(peer), ...inbound }];
+
+const compare = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0);

@@ -1,0 +1,45 @@
+import type { InvoiceState } from '../../../machines/invoice/invoice.machine.ts';
+import { heldMsatOf, lateHeightOf } from '../../../machines/invoice/rules.ts';
+import type { StoredInvoice } from './invoice-store.ts';
+import type { InvoiceRecord, InvoiceStatus } from './records.ts';
+
+const STATUS: Readonly<Record<InvoiceState, InvoiceStatus>> = {
+  open: 'open',
+  collecting: 'accepted',
+  held: 'accepted',
+  // We have released the preimage, so the invoice is paid. What is left concerns only us and our peers.
+  settling: 'paid',
+  paid: 'paid',
+  expired: 'expired',
+  cancelled: 'canceled',
+  lost: 'canceled',
+};
+
+/** A hold invoice is accepted only when all parts are there, since its owner may then deliver what was paid for. */
+export const statusOf = ({ state, data }: Pick<StoredInvoice, 'state' | 'data'>): InvoiceStatus =>
+  state === 'collecting' && data.isHold ? 'open' : STATUS[state];
+
+/** Returns the invoice as the API and the events show it. */
+export function invoiceRecord(stored: StoredInvoice): InvoiceRecord {
+  const { state, data, preimage, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = stored;
+  const { paymentHash, amountMsat, isHold, parts, expiresAtMs, paidAtMs, receivedMsat } = data;
+  const status = statusOf(stored);
+  return {
+    paymentHash,
+    status,
+    invoice,
+    description,
+    tokenId,
+    isTemporary,
+    isHidden: stored.isHidden,
+    customRecords,
+    amountMsat,
+    isHold,
+    held: state === 'held' ? { amountMsat: heldMsatOf(parts), cancelHeight: lateHeightOf(parts) } : undefined,
+    createdAtMs,
+    expiresAtMs,
+    paidAtMs,
+    receivedMsat,
+    preimage: status === 'paid' ? preimage : undefined,
+  };
+}

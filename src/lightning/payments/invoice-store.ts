@@ -1,0 +1,301 @@
+import type { InvoiceState } from '../../../machines/invoice/invoice.machine.ts';
+import type { InvoiceData, InvoicePart } from '../../../machines/invoice/invoice.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Msat } from '../../../protocols/units.ts';
+import { decode, encode } from '../../../protocols/wire/codec.ts';
+import { rawTlvStream, type RawRecord } from '../../../protocols/wire/tlv.ts';
+import { u64, type Database } from '../../common/storage/database.ts';
+import { htlcKey } from './htlc-key.ts';
+import { invoiceRecord } from './invoice-record.ts';
+import { readPage, type Condition } from './list-page.ts';
+import type { InvoiceRecord, InvoiceStatus, Page } from './records.ts';
+import { storedText } from './schema.ts';
+
+/** An invoice's row: the chart's data, and the secrets and texts that the chart does not need. */
+export interface StoredInvoice {
+  readonly state: InvoiceState;
+  readonly data: InvoiceData;
+  /** Undefined for a hold invoice whose owner has not given it yet. */
+  readonly preimage: Uint8Array | undefined;
+  /** The secret that this node shares with the sender of each part, by the part's `htlcKey`. */
+  readonly partSecrets: ReadonlyMap<string, Uint8Array>;
+  /** Undefined for a spontaneous payment. */
+  readonly invoice: string | undefined;
+  readonly description: string | undefined;
+  readonly createdAtMs: number;
+  /** The token with limits that made the invoice, or undefined for the one that may do all. */
+  readonly tokenId: number | undefined;
+  /** The invoice is deleted `TEMPORARY_KEPT_MS` after its expiry, unless it is paid. */
+  readonly isTemporary: boolean;
+  /** Given for an invoice with blinded paths. False if one of them begins at this node, and so names it. */
+  readonly isHidden?: boolean | undefined;
+  /** The payer of a spontaneous payment sent these with it. */
+  readonly customRecords: readonly RawRecord[];
+}
+
+interface InvoiceRow {
+  readonly payment_hash: Uint8Array;
+  readonly state: InvoiceState;
+  readonly invoice: string | null;
+  readonly description: string | null;
+  readonly amount_msat: Msat | null;
+  readonly payment_secret: Uint8Array | null;
+  /** Empty where it is not known. */
+  readonly preimage: Uint8Array;
+  readonly min_final_cltv_expiry_delta: number;
+  readonly is_hold: number;
+  readonly created_ms: number;
+  readonly expires_ms: number | null;
+  readonly total_msat: Msat | null;
+  readonly deadline_ms: number | null;
+  readonly received_msat: Msat | null;
+  readonly paid_ms: number | null;
+  readonly token_id: number | null;
+  readonly is_temporary: number;
+  readonly is_hidden: number | null;
+  readonly custom_records: Uint8Array | null;
+}
+
+interface PartRow {
+  readonly channel_index: number;
+  readonly htlc_u64: bigint;
+  readonly amount_msat: Msat;
+  readonly amt_to_forward_msat: Msat;
+  readonly cltv_expiry: number;
+  readonly shared_secret: Uint8Array;
+}
+
+/** Stands for a preimage that is not known, since the column must have a value. */
+const NOT_KNOWN = new Uint8Array();
+
+export interface InvoiceQuery extends Page {
+  readonly status?: InvoiceStatus;
+  readonly offerId?: string;
+}
+
+export interface InvoiceList {
+  readonly total: number;
+  readonly invoices: readonly InvoiceRecord[];
+  readonly next: string | undefined;
+}
+
+const WHERE: Readonly<Record<InvoiceStatus, string>> = {
+  open: "(state = 'open' OR (state = 'collecting' AND is_hold))",
+  accepted: "(state = 'held' OR (state = 'collecting' AND NOT is_hold))",
+  paid: "state IN ('settling', 'paid')",
+  expired: "state = 'expired'",
+  canceled: "state IN ('cancelled', 'lost')",
+};
+
+/**
+ * Open invoices by the time of their expiry. SQLite would choose `invoices_by_state` by itself, and read all open
+ * or all expired invoices to find the next one.
+ */
+const OPEN = "invoices INDEXED BY invoices_open WHERE state = 'open'";
+/** Nobody can pay these any more, and no HTLC is left. An invoice whose payment was lost stays for the accounts. */
+const TO_DELETE = "invoices INDEXED BY invoices_to_delete WHERE is_temporary AND state IN ('expired', 'cancelled')";
+/** A payer who looks at a temporary invoice too late can still be told that it expired. */
+export const TEMPORARY_KEPT_MS = 3_600_000;
+
+/** Most invoices may be paid over one channel. So they are read by time, and only as many as a page has. */
+const PAID_OVER_CHANNEL = `EXISTS (
+  SELECT 1 FROM invoice_channels c WHERE c.channel_index = ? AND c.created_ms = invoices.created_ms
+    AND c.payment_hash = invoices.payment_hash)`;
+
+/** The table is that of `src/lightning/offers`. */
+const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices WHERE offer_id = ?)';
+
+/** The books need to know what each channel brought, and the rows of the parts go when their HTLCs end. */
+const takenParts = (parts: readonly InvoicePart[]): string =>
+  JSON.stringify(parts.map(({ channelIndex, amountMsat }) => [channelIndex, amountMsat.toString()]));
+
+export class InvoiceStore {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  get(paymentHash: Uint8Array): StoredInvoice | undefined {
+    const row = this.#database.get<InvoiceRow>('SELECT * FROM invoices WHERE payment_hash = ?', paymentHash);
+    return row && this.#fromRow(row);
+  }
+
+  /** Returns the invoices that have HTLCs. */
+  beingPaid(): StoredInvoice[] {
+    const rows = this.#database.all<InvoiceRow>(
+      "SELECT * FROM invoices WHERE state IN ('collecting', 'held', 'settling')",
+    );
+    return rows.map((row) => this.#fromRow(row));
+  }
+
+  /** Returns when the next open invoice expires. */
+  nextExpiryMs(): number | undefined {
+    const row = this.#database.get<{ next: number | null }>(`SELECT MIN(expires_ms) AS next FROM ${OPEN}`);
+    return row?.next ?? undefined;
+  }
+
+  /** Returns open invoices that have expired, at most `limit`. */
+  expired(nowMs: number, limit: number): Uint8Array[] {
+    const rows = this.#database.all<{ payment_hash: Uint8Array }>(
+      `SELECT payment_hash FROM ${OPEN} AND expires_ms <= ? ORDER BY expires_ms LIMIT ?`,
+      nowMs,
+      limit,
+    );
+    return rows.map((row) => row.payment_hash);
+  }
+
+  /** Returns when the next temporary invoice is to be deleted. */
+  nextDeletionMs(): number | undefined {
+    const row = this.#database.get<{ next: number | null }>(`SELECT MIN(expires_ms) AS next FROM ${TO_DELETE}`);
+    return typeof row?.next === 'number' ? row.next + TEMPORARY_KEPT_MS : undefined;
+  }
+
+  /** Returns temporary invoices that are to be deleted, at most `limit`. */
+  outdated(nowMs: number, limit: number): Uint8Array[] {
+    const rows = this.#database.all<{ payment_hash: Uint8Array }>(
+      `SELECT payment_hash FROM ${TO_DELETE} AND expires_ms <= ? ORDER BY expires_ms LIMIT ?`,
+      nowMs - TEMPORARY_KEPT_MS,
+      limit,
+    );
+    return rows.map((row) => row.payment_hash);
+  }
+
+  delete(paymentHash: Uint8Array): void {
+    this.#database.run('DELETE FROM invoices WHERE payment_hash = ?', paymentHash);
+  }
+
+  /** Writes a new invoice, or what has changed of one that the disk has with `partsBefore`. */
+  save(stored: StoredInvoice, partsBefore: readonly InvoicePart[] | undefined): void {
+    const { state, data, preimage = NOT_KNOWN, customRecords } = stored;
+    const taken = state === 'settling' ? takenParts(data.parts) : undefined;
+    const progress = [state, preimage, data.totalMsat, data.deadlineMs, data.receivedMsat, data.paidAtMs, taken];
+    if (partsBefore === undefined) {
+      this.#database.run(
+        `INSERT OR FAIL INTO invoices (state, preimage, total_msat, deadline_ms, received_msat, paid_ms, taken_parts,
+           payment_hash, invoice, description, amount_msat, payment_secret, min_final_cltv_expiry_delta, is_hold,
+           created_ms, expires_ms, token_id, is_temporary, is_hidden, custom_records)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+        ...progress,
+        data.paymentHash,
+        stored.invoice,
+        storedText(stored.description),
+        data.amountMsat,
+        data.paymentSecret,
+        data.minFinalCltvExpiryDelta,
+        data.isHold,
+        stored.createdAtMs,
+        data.expiresAtMs,
+        stored.tokenId,
+        stored.isTemporary,
+        stored.isHidden,
+        customRecords.length === 0 ? undefined : encode(rawTlvStream, customRecords),
+      );
+    } else {
+      this.#database.run(
+        `UPDATE OR FAIL invoices SET state = ?, preimage = ?, total_msat = ?, deadline_ms = ?, received_msat = ?, paid_ms = ?,
+           taken_parts = COALESCE(taken_parts, ?) WHERE payment_hash = ?`,
+        ...progress,
+        data.paymentHash,
+      );
+    }
+    this.#saveParts(stored, partsBefore ?? []);
+  }
+
+  #saveParts({ state, data, partSecrets, createdAtMs }: StoredInvoice, partsBefore: readonly InvoicePart[]): void {
+    const before = new Set(partsBefore.map(htlcKey));
+    const now = new Set(data.parts.map(htlcKey));
+    for (const part of data.parts)
+      if (!before.has(htlcKey(part))) this.#savePart(data.paymentHash, part, partSecrets.get(htlcKey(part)));
+    for (const part of partsBefore) {
+      if (now.has(htlcKey(part))) continue;
+      this.#database.run(
+        'DELETE FROM invoice_parts WHERE channel_index = ? AND htlc_u64 = ?',
+        part.channelIndex,
+        u64(part.id),
+      );
+      // These parts were paid. Those of an invoice in another state were failed.
+      if (state === 'settling' || state === 'paid') this.#saveChannel(data.paymentHash, createdAtMs, part.channelIndex);
+    }
+  }
+
+  list({ status, offerId, ...page }: InvoiceQuery = {}): InvoiceList {
+    const conditions: Condition[] = status === undefined ? [] : [[WHERE[status]]];
+    if (page.channelIndex !== undefined) conditions.push([PAID_OVER_CHANNEL, page.channelIndex]);
+    if (offerId !== undefined) conditions.push([OF_OFFER, offerId]);
+    const totals = page.channelIndex === undefined && offerId === undefined ? 'invoice_totals' : undefined;
+    const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
+    // The parts say how much a hold invoice holds, and for how long. Other records do not show them.
+    const stored = rows.map((row) => (row.state === 'held' ? this.#fromRow(row) : fromRows(row, [])));
+    return { total, invoices: stored.map(invoiceRecord), next };
+  }
+
+  #savePart(paymentHash: Uint8Array, part: InvoicePart, sharedSecret: Uint8Array | undefined): void {
+    this.#database.run(
+      `INSERT INTO invoice_parts (channel_index, htlc_u64, payment_hash, amount_msat, amt_to_forward_msat, cltv_expiry,
+         shared_secret)
+       VALUES (?, ?, ?, ?, ?, ?, ?)`,
+      part.channelIndex,
+      u64(part.id),
+      paymentHash,
+      part.amountMsat,
+      part.amtToForwardMsat,
+      part.cltvExpiry,
+      sharedSecret,
+    );
+  }
+
+  #saveChannel(paymentHash: Uint8Array, createdAtMs: number, channelIndex: number): void {
+    this.#database.run(
+      'INSERT OR IGNORE INTO invoice_channels (channel_index, created_ms, payment_hash) VALUES (?, ?, ?)',
+      channelIndex,
+      createdAtMs,
+      paymentHash,
+    );
+  }
+
+  #fromRow(row: InvoiceRow): StoredInvoice {
+    return fromRows(
+      row,
+      this.#database.all<PartRow>('SELECT * FROM invoice_parts WHERE payment_hash = ?', row.payment_hash),
+    );
+  }
+}
+
+/** Returns a payment hash as the key of a map. */
+export const hashKey = (paymentHash: Uint8Array): string => hexOf(paymentHash);
+
+function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice {
+  const parts = partRows.map((part): InvoicePart => ({
+    channelIndex: part.channel_index,
+    id: part.htlc_u64,
+    amountMsat: part.amount_msat,
+    amtToForwardMsat: part.amt_to_forward_msat,
+    cltvExpiry: part.cltv_expiry,
+  }));
+  return {
+    state: row.state,
+    data: {
+      paymentHash: row.payment_hash,
+      paymentSecret: row.payment_secret ?? undefined,
+      amountMsat: row.amount_msat ?? undefined,
+      minFinalCltvExpiryDelta: row.min_final_cltv_expiry_delta,
+      isHold: row.is_hold === 1,
+      expiresAtMs: row.expires_ms ?? undefined,
+      parts,
+      totalMsat: row.total_msat ?? undefined,
+      deadlineMs: row.deadline_ms ?? undefined,
+      receivedMsat: row.received_msat ?? undefined,
+      paidAtMs: row.paid_ms ?? undefined,
+    },
+    preimage: row.preimage.length === 0 ? undefined : row.preimage,
+    partSecrets: new Map(partRows.map((part, index) => [htlcKey(parts[index] as InvoicePart), part.shared_secret])),
+    invoice: row.invoice ?? undefined,
+    description: row.description ?? undefined,
+    createdAtMs: row.created_ms,
+    tokenId: row.token_id ?? undefined,
+    isTemporary: row.is_temporary === 1,
+    isHidden: row.is_hidden === null ? undefined : row.is_hidden === 1,
+    customRecords: row.custom_records === null ? [] : decode(rawTlvStream, row.custom_records),
+  };
+}

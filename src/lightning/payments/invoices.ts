@@ -1,0 +1,391 @@
+import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
+import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
+import type { InvoiceEffect, InvoiceEvent, InvoicePart } from '../../../machines/invoice/invoice.ts';
+import { unknownDetails } from '../../../machines/invoice/rules.ts';
+import type { FinalPayload } from '../../../protocols/onion/payload.ts';
+import { BoundedMap } from '../../common/runtime/bounded-map.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { isBolt12, type PaymentsListener } from './desk.ts';
+import type { ChannelDirectory } from './directory.ts';
+import { PaymentError } from './errors.ts';
+import { htlcKey } from './htlc-key.ts';
+import { InvoiceExpiry } from './invoice-expiry.ts';
+import { makeInvoice, type InvoiceMakerOptions, type InvoiceRequest } from './invoice-maker.ts';
+import { invoiceRecord } from './invoice-record.ts';
+import { hashKey, type InvoiceStore } from './invoice-store.ts';
+import {
+  liveInvoice,
+  newInvoice,
+  spontaneousInvoice,
+  standInHash,
+  storedInvoice,
+  type LiveInvoice,
+} from './live-invoice.ts';
+import type { PresentTurn } from './present-turn.ts';
+import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from './records.ts';
+import { chainOld, notAccepted, preimageFor } from './settling.ts';
+import { Timers } from './timers.ts';
+import type { Upstream } from './upstream.ts';
+
+/** A received HTLC whose onion ends at this node. */
+export interface FinalHtlc {
+  readonly channelIndex: number;
+  readonly htlc: HtlcDetails;
+  readonly payload: FinalPayload;
+  readonly sharedSecret: Uint8Array;
+}
+
+export interface InvoicesOptions extends InvoiceMakerOptions {
+  readonly store: InvoiceStore;
+  readonly presentTurn: PresentTurn;
+  readonly upstream: Upstream;
+  readonly directory: ChannelDirectory;
+  readonly clock: Clock;
+  /** Runs `work` soon, in a turn of its own. */
+  readonly later: (work: () => void) => void;
+  readonly publish: (notice: PaymentsNotice) => void;
+  /** Deletes what is kept of an invoice elsewhere. It runs in the turn that deletes the invoice. */
+  readonly onDeleted: (paymentHash: Uint8Array) => void;
+  readonly onReceived: PaymentsListener['received'];
+  /** Called once it is on disk that the HTLCs which paid an invoice have ended. */
+  readonly onSettled: (paymentHash: Uint8Array) => void;
+  readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
+}
+
+/** Programs pay most invoices within moments. So many of the newest open ones are kept, and need not be read again. */
+const RECENT_INVOICES = 1_024;
+
+/** The invoices. Those that have HTLCs or that this turn has changed are live, all others wait on disk. */
+export class Invoices {
+  readonly #options: InvoicesOptions;
+  readonly #live = new Map<string, LiveInvoice>();
+  readonly #recent = new BoundedMap<string, LiveInvoice>(RECENT_INVOICES);
+  readonly #byPart = new Map<string, LiveInvoice>();
+  readonly #touched = new Set<LiveInvoice>();
+  /** The turn deletes these when it is written. */
+  readonly #outdated: Uint8Array[] = [];
+  readonly #timers: Timers;
+  readonly #expiry: InvoiceExpiry;
+
+  constructor(options: InvoicesOptions) {
+    this.#options = options;
+    this.#timers = new Timers(options.clock, options.later);
+    this.#expiry = new InvoiceExpiry({
+      ...options,
+      timers: this.#timers,
+      expire: (hash) => this.#expire(hash),
+      remove: (hash) => this.#remove(hash),
+    });
+    this.#load();
+  }
+
+  get size(): number {
+    return this.#live.size;
+  }
+
+  /** Makes an invoice. Throws `PaymentError` or `InvoiceError`, and then nothing is made. */
+  create(request: InvoiceRequest): InvoiceRecord {
+    const nowMs = this.#options.clock.now();
+    const { text, preimage, isHidden, ...terms } = makeInvoice(this.#options, request, nowMs);
+    if (preimage === undefined && this.#find(terms.paymentHash) !== undefined) {
+      const message = 'another invoice has this payment hash: each invoice needs a hash of its own';
+      throw new PaymentError('payment_hash_taken', message, { paymentHash: hashKey(terms.paymentHash) });
+    }
+    const made = newInvoice(
+      { amountMsat: request.amountMsat, isHold: request.hold !== undefined, ...terms },
+      {
+        preimage,
+        invoice: text,
+        description: request.description,
+        createdAtMs: nowMs,
+        tokenId: request.tokenId,
+        isTemporary: request.isTemporary === true,
+        isHidden,
+        customRecords: [],
+      },
+    );
+    const invoice = this.#add(made);
+    this.#touch(invoice);
+    return invoiceRecord(storedInvoice(invoice));
+  }
+
+  /**
+   * Cancels an invoice. One that cannot be paid any more stays as it is. Throws `PaymentError` if the invoice is
+   * unknown or paid.
+   */
+  cancel(paymentHash: Uint8Array): InvoiceRecord {
+    const invoice = this.#known(paymentHash);
+    if (isPaid(invoice)) {
+      const message = 'the invoice is paid: only one that is not paid can be canceled';
+      throw new PaymentError('invoice_not_open', message, { paymentHash: invoice.key, status: 'paid' });
+    }
+    this.#send(invoice, { type: 'cancel', blockHeight: this.#options.directory.blockHeight() });
+    return invoiceRecord(storedInvoice(invoice));
+  }
+
+  /**
+   * Takes the payment that a hold invoice holds. `given` is its preimage, unless this node has kept it back. Throws
+   * `PaymentError` if that is not the preimage, or if the payment is not there, and then nobody learns the preimage.
+   */
+  settle(paymentHash: Uint8Array, given: Uint8Array | undefined, tokenId?: number): InvoiceRecord {
+    const { clock, directory } = this.#options;
+    const invoice = this.#known(paymentHash);
+    const preimage = preimageFor(storedInvoice(invoice), given);
+    if (!isPaid(invoice)) {
+      if (invoice.actor.state !== 'held') throw notAccepted(storedInvoice(invoice));
+      // Settling reveals the preimage and binds the maker to deliver. Whoever has the preimage was given that choice.
+      if (tokenId !== undefined && given === undefined && storedInvoice(invoice).tokenId !== tokenId)
+        throw new PaymentError('invoice_of_another', 'this token has not made the hold invoice, and gives no preimage');
+      if (directory.isChainOld()) throw chainOld();
+      invoice.preimage = preimage;
+      this.#send(invoice, { type: 'settle', blockHeight: directory.blockHeight(), nowMs: clock.now() });
+      // The chart cancels instead if the first part is too near its expiry by now.
+      if (!isPaid(invoice)) throw notAccepted(storedInvoice(invoice));
+    }
+    return invoiceRecord(storedInvoice(invoice));
+  }
+
+  /** Cancels an invoice unless it is paid or unknown. */
+  withdraw(paymentHash: Uint8Array): void {
+    const invoice = this.#find(paymentHash);
+    if (invoice !== undefined && !isPaid(invoice)) this.cancel(paymentHash);
+  }
+
+  /** Returns an invoice as it is in the present turn. */
+  get(paymentHash: Uint8Array): InvoiceRecord | undefined {
+    const invoice = this.#find(paymentHash);
+    return invoice && invoiceRecord(storedInvoice(invoice));
+  }
+
+  /** Deletes an invoice of an earlier turn now, unless a payment has come for it. */
+  discard(paymentHash: Uint8Array): void {
+    const invoice = this.#find(paymentHash);
+    if (invoice?.actor.state === 'open') this.cancel(paymentHash);
+    if (invoice?.actor.state === 'cancelled' || invoice?.actor.state === 'expired') this.#remove(paymentHash);
+  }
+
+  /** Takes an HTLC whose payment ends here. It pays an invoice, is a spontaneous payment, or is failed. */
+  arrived({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
+    const { upstream, directory, clock } = this.#options;
+    const { amtToForwardMsat, outgoingCltvValue, paymentData } = payload;
+    const { id, amountMsat, cltvExpiry } = htlc;
+    const part: InvoicePart = { channelIndex, id, amountMsat, cltvExpiry, amtToForwardMsat };
+    const blockHeight = directory.blockHeight();
+    const named = this.#find(htlc.paymentHash);
+    const standIn = named && standInHash(named, payload);
+    const known = standIn === undefined ? named : this.#find(standIn);
+    const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now(), standIn);
+    if (made === undefined) {
+      upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
+      return;
+    }
+    const invoice = known ?? this.#add(made);
+    invoice.partSecrets.set(htlcKey(part), sharedSecret);
+    this.#send(invoice, {
+      type: 'partArrived',
+      part,
+      amtToForwardMsat,
+      outgoingCltvValue,
+      payment: paymentData,
+      blockHeight,
+      nowMs: clock.now(),
+    });
+    // A refused spontaneous payment leaves no trace: it is neither stored nor reported.
+    if (known === undefined && invoice.actor.state === 'open') {
+      this.#live.delete(invoice.key);
+      this.#touched.delete(invoice);
+    }
+  }
+
+  /**
+   * Takes the notice, repeated after a restart, that a channel holds the HTLC. Returns false if no invoice knows it.
+   */
+  received(htlc: HtlcLocation): boolean {
+    return this.#tell({ type: 'htlcReceived', htlc });
+  }
+
+  ended(htlc: HtlcLocation, { kind }: HtlcRemoval): boolean {
+    return this.#tell({ type: 'htlcEnded', htlc, isPaid: kind === 'fulfilled' });
+  }
+
+  blockHeight(blockHeight: number): void {
+    for (const invoice of this.#live.values()) {
+      const { state } = invoice.actor;
+      if (state === 'collecting' || state === 'held') this.#send(invoice, { type: 'blockHeight', blockHeight });
+    }
+  }
+
+  persist(): void {
+    const { store } = this.#options;
+    for (const invoice of this.#touched) {
+      const { actor, key, savedParts } = invoice;
+      if (actor.isChanged) {
+        store.save(storedInvoice(invoice), savedParts);
+        invoice.savedParts = actor.markSaved().data.parts;
+      }
+      if (actor.state === 'open' || actor.isFinished) this.#live.delete(key);
+      if (actor.state === 'open') this.#recent.set(key, invoice);
+    }
+    this.#touched.clear();
+    for (const paymentHash of this.#outdated.splice(0)) store.delete(paymentHash);
+  }
+
+  reset(): void {
+    this.stop();
+    this.#live.clear();
+    this.#recent.clear();
+    this.#byPart.clear();
+    this.#touched.clear();
+    this.#outdated.length = 0;
+    this.#load();
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#timers.clear();
+  }
+
+  #load(): void {
+    for (const row of this.#options.store.beingPaid()) {
+      const invoice = this.#add(liveInvoice(row));
+      const { deadlineMs } = invoice.actor.data;
+      if (invoice.actor.state === 'collecting' && deadlineMs !== undefined) this.#awaitRest(invoice, deadlineMs);
+    }
+    this.#expiry.watch();
+  }
+
+  #find(paymentHash: Uint8Array): LiveInvoice | undefined {
+    const key = hashKey(paymentHash);
+    const live = this.#live.get(key);
+    if (live !== undefined) return live;
+    const invoice = this.#recent.get(key) ?? this.#read(paymentHash);
+    this.#recent.delete(key);
+    if (invoice !== undefined) this.#touch(this.#add(invoice));
+    return invoice;
+  }
+
+  #read(paymentHash: Uint8Array): LiveInvoice | undefined {
+    const row = this.#options.store.get(paymentHash);
+    return row && liveInvoice(row);
+  }
+
+  /** Throws `PaymentError` `invoice_unknown`. */
+  #known(paymentHash: Uint8Array): LiveInvoice {
+    const invoice = this.#find(paymentHash);
+    if (invoice !== undefined) return invoice;
+    const key = hashKey(paymentHash);
+    throw new PaymentError('invoice_unknown', `no invoice has the payment hash ${key}`, { paymentHash: key });
+  }
+
+  #add(invoice: LiveInvoice): LiveInvoice {
+    this.#live.set(invoice.key, invoice);
+    this.#indexParts(invoice);
+    return invoice;
+  }
+
+  #expire(paymentHash: Uint8Array): void {
+    const invoice = this.#find(paymentHash);
+    if (invoice !== undefined) this.#send(invoice, { type: 'expire' });
+  }
+
+  #remove(paymentHash: Uint8Array): void {
+    this.#outdated.push(paymentHash);
+    this.#options.onDeleted(paymentHash);
+  }
+
+  #tell(event: Extract<InvoiceEvent, { type: 'htlcReceived' | 'htlcEnded' }>): boolean {
+    const invoice = this.#byPart.get(htlcKey(event.htlc));
+    if (invoice === undefined) return false;
+    this.#send(invoice, event);
+    return true;
+  }
+
+  #send(invoice: LiveInvoice, event: InvoiceEvent): void {
+    this.#touch(invoice);
+    const { receivedMsat: beforeMsat = 0n, paymentHash } = invoice.actor.data;
+    for (const effect of invoice.actor.send(event)) this.#perform(invoice, effect);
+    this.#indexParts(invoice);
+    const { receivedMsat = 0n } = invoice.actor.data;
+    if (receivedMsat !== beforeMsat && isBolt12(invoice.invoice))
+      this.#options.onReceived(paymentHash, beforeMsat, receivedMsat);
+  }
+
+  #touch(invoice: LiveInvoice): void {
+    const { presentTurn, publish, onSettled } = this.#options;
+    if (this.#touched.has(invoice)) return;
+    this.#touched.add(invoice);
+    const before = invoice.actor.isChanged ? undefined : invoice.actor.state;
+    const { receivedMsat: beforeMsat = 0n, paymentHash } = invoice.actor.data;
+    presentTurn.afterCommit(() => {
+      const { isChanged: isRefused, state, data } = invoice.actor;
+      const lostMsat = beforeMsat - (data.receivedMsat ?? 0n);
+      if (lostMsat > 0n) {
+        const reason = 'an HTLC that was taken for an invoice was given back to its payer on chain';
+        publish({
+          type: 'loss',
+          key: `invoice/${invoice.key}`,
+          isCertain: true,
+          paymentHash,
+          amountMsat: lostMsat,
+          reason,
+        });
+      }
+      if (isRefused || (state === before && lostMsat <= 0n)) return;
+      if (before === 'settling' && state !== before) onSettled(paymentHash);
+      // The states `settling` and `paid` have one status, and a shop that gets its event twice may deliver twice.
+      if (before === 'settling' && state === 'paid' && lostMsat === 0n) return;
+      publish({ type: 'invoice', invoice: invoiceRecord(storedInvoice(invoice)) });
+      if (state === 'open') this.#expiry.opened(data.expiresAtMs);
+      if (state === 'cancelled') this.#expiry.watch();
+    });
+  }
+
+  #perform(invoice: LiveInvoice, effect: InvoiceEffect): void {
+    const { upstream, onUnexpected } = this.#options;
+    switch (effect.type) {
+      case 'fulfillPart': {
+        const sharedSecret = invoice.partSecrets.get(htlcKey(effect.part));
+        if (invoice.preimage === undefined || sharedSecret === undefined)
+          throw new Error(`the preimage of invoice ${invoice.key}, or the secret of its part, is not known`);
+        upstream.fulfill(effect.part, sharedSecret, invoice.preimage);
+        return;
+      }
+      case 'failPart': {
+        const sharedSecret = invoice.partSecrets.get(htlcKey(effect.part));
+        if (sharedSecret !== undefined) upstream.fail(effect.part, sharedSecret, effect.failure);
+        return;
+      }
+      case 'setTimer':
+        this.#awaitRest(invoice, effect.atMs);
+        return;
+      case 'clearTimer':
+        this.#timers.cancel(invoice.key);
+        return;
+      case 'unexpected':
+        onUnexpected({ actor: 'invoice', key: invoice.key, state: invoice.actor.state, event: effect.event });
+    }
+  }
+
+  #awaitRest(invoice: LiveInvoice, atMs: number): void {
+    this.#timers.set(invoice.key, atMs, () => {
+      // By now that set of parts may have ended, and another one begun that has its own deadline.
+      const live = this.#live.get(invoice.key);
+      const deadlineMs = live?.actor.data.deadlineMs;
+      if (live === undefined || deadlineMs === undefined || deadlineMs > this.#options.clock.now()) return;
+      this.#send(live, { type: 'mppTimeout' });
+    });
+  }
+
+  /** Finds the invoice by the HTLCs that it has now. The secrets of its former HTLCs are dropped. */
+  #indexParts(invoice: LiveInvoice): void {
+    const now = new Set(invoice.actor.data.parts.map(htlcKey));
+    for (const key of invoice.partSecrets.keys()) {
+      if (now.has(key)) continue;
+      invoice.partSecrets.delete(key);
+      this.#byPart.delete(key);
+    }
+    for (const key of now) this.#byPart.set(key, invoice);
+  }
+}
+
+const isPaid = (invoice: LiveInvoice): boolean => invoiceRecord(storedInvoice(invoice)).status === 'paid';

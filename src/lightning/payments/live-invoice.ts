@@ -1,0 +1,124 @@
+import { equals } from 'uint8arrays';
+import type { InvoiceState } from '../../../machines/invoice/invoice.machine.ts';
+import {
+  createInvoiceActor,
+  restoreInvoice,
+  type InvoiceData,
+  type InvoiceEffect,
+  type InvoiceEvent,
+  type InvoicePart,
+} from '../../../machines/invoice/invoice.ts';
+import { knowsSecret, MIN_BLOCKS_TO_TAKE } from '../../../machines/invoice/rules.ts';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import type { FinalPayload } from '../../../protocols/onion/payload.ts';
+import { LiveActor } from '../../common/runtime/live-actor.ts';
+import { hashKey, type StoredInvoice } from './invoice-store.ts';
+
+/** An invoice in memory: its actor, and the data that the chart does not need. */
+export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'preimage'> {
+  readonly key: string;
+  readonly actor: LiveActor<InvoiceEvent, InvoiceEffect, InvoiceState, InvoiceData>;
+  /** The owner of a hold invoice may give it later. */
+  preimage: Uint8Array | undefined;
+  readonly partSecrets: Map<string, Uint8Array>;
+  /** The parts as they are on disk. Undefined if the invoice is not stored yet. */
+  savedParts: readonly InvoicePart[] | undefined;
+}
+
+/** Makes an open invoice. */
+export function newInvoice(
+  asked: Pick<
+    InvoiceData,
+    'paymentHash' | 'paymentSecret' | 'amountMsat' | 'minFinalCltvExpiryDelta' | 'isHold' | 'expiresAtMs'
+  >,
+  rest: Pick<
+    StoredInvoice,
+    'preimage' | 'invoice' | 'description' | 'createdAtMs' | 'tokenId' | 'isTemporary' | 'isHidden' | 'customRecords'
+  >,
+): LiveInvoice {
+  const data: InvoiceData = {
+    parts: [],
+    totalMsat: undefined,
+    deadlineMs: undefined,
+    receivedMsat: undefined,
+    paidAtMs: undefined,
+    ...asked,
+  };
+  const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => createInvoiceActor(data, emit));
+  return { key: hashKey(asked.paymentHash), actor, partSecrets: new Map(), savedParts: undefined, ...rest };
+}
+
+/**
+ * Makes the record for a spontaneous payment (bLIP 3): the payer made the preimage, and the onion brings it. Returns
+ * undefined if it does not. The record is found by `recordHash`.
+ */
+export function spontaneousInvoice(
+  paymentHash: Uint8Array,
+  { keysendPreimage: preimage, customRecords = [] }: Pick<FinalPayload, 'keysendPreimage' | 'customRecords'>,
+  createdAtMs: number,
+  recordHash = paymentHash,
+): LiveInvoice | undefined {
+  if (preimage === undefined || !equals(sha256(preimage), paymentHash)) return undefined;
+  return newInvoice(
+    {
+      paymentHash: recordHash,
+      paymentSecret: undefined,
+      amountMsat: undefined,
+      // No invoice asked the payer for more blocks than this node needs.
+      minFinalCltvExpiryDelta: MIN_BLOCKS_TO_TAKE,
+      isHold: false,
+      expiresAtMs: undefined,
+    },
+    {
+      preimage,
+      invoice: undefined,
+      description: undefined,
+      createdAtMs,
+      tokenId: undefined,
+      isTemporary: false,
+      customRecords,
+    },
+  );
+}
+
+/**
+ * Returns the hash under which an HTLC is looked up and recorded, if it has the hash of a blinded invoice and came over
+ * none of its paths. The node must answer as one without that invoice does. Else the payer, who learns the preimage,
+ * could find the payee as the one node that refuses a keysend with it. No payer can know the hash that stands in.
+ */
+export function standInHash({ isHidden, actor: { data } }: LiveInvoice, payload: FinalPayload): Uint8Array | undefined {
+  if (isHidden === undefined || knowsSecret(data, payload.paymentData)) return undefined;
+  return data.paymentSecret && sha256(data.paymentSecret);
+}
+
+/** Restores an invoice from its row. */
+export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoice {
+  const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => restoreInvoice(state, data, emit));
+  return {
+    ...rest,
+    key: hashKey(data.paymentHash),
+    actor: actor.markSaved(),
+    partSecrets: new Map(rest.partSecrets),
+    savedParts: data.parts,
+  };
+}
+
+/** Returns the row that is to be saved. */
+export function storedInvoice(live: LiveInvoice): StoredInvoice {
+  const { actor, preimage, partSecrets, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = live;
+  const { isHidden } = live;
+  const { state, data } = actor;
+  return {
+    state,
+    data,
+    preimage,
+    partSecrets,
+    invoice,
+    description,
+    createdAtMs,
+    tokenId,
+    isTemporary,
+    isHidden,
+    customRecords,
+  };
+}

@@ -1,0 +1,41 @@
+import type { PaymentData } from '../../../machines/payment/payment.ts';
+import type { Route } from '../../../machines/payment/route.ts';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { randomSecretKey } from '../../../protocols/crypto/secret-key.ts';
+import { bytesOf } from '../../../protocols/hex.ts';
+import { encodePayload } from '../../../protocols/onion/payload.ts';
+import { createOnion } from '../../../protocols/onion/sphinx.ts';
+import type { RandomBytes } from '../../common/runtime/clock.ts';
+import { blindedHopPayloads, pathKeyOfHtlc } from '../routing/blinded/blinded-payloads.ts';
+import { hopPayloads } from '../routing/hop-payloads.ts';
+import type { PartSecrets, PaymentSearch } from './payment-store.ts';
+
+export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
+  readonly packet: Uint8Array;
+  /** The HTLC must carry this key, since a blinded path begins with it. */
+  readonly pathKey: Uint8Array | undefined;
+}
+
+/**
+ * Makes the onion of one part with a session key of its own, and the secrets that are to be stored with the part.
+ * Throws `OnionRouteError` if the route does not fit into an onion, `RoutingError` or `CryptoError` if it is not valid.
+ */
+export function makePartOnion(
+  route: Route,
+  { request, details }: PaymentSearch,
+  { paymentHash, amountMsat: totalMsat }: PaymentData,
+  randomBytes: RandomBytes,
+): PartOnion {
+  const tail = request.blindedPaths?.find(({ index }) => index === route.blindedPath?.index);
+  const payloads = tail ? blindedHopPayloads(route, tail, totalMsat) : hopPayloads(route, { totalMsat, ...details });
+  const hops = payloads.map(({ nodeId, payload }) => ({
+    nodeId: bytesOf(nodeId),
+    payload: encodePayload(payload),
+  }));
+  const { packet, sharedSecrets } = createOnion({
+    sessionKey: randomSecretKey(randomBytes),
+    hops,
+    associatedData: paymentHash,
+  });
+  return { packet, sharedSecrets, onionHash: sha256(packet), pathKey: tail && pathKeyOfHtlc(route, tail) };
+}

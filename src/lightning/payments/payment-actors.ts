@@ -1,0 +1,282 @@
+import type { HtlcNotice } from '../../../machines/channel/effects.ts';
+import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
+import type { Database } from '../../common/storage/database.ts';
+import type { Spenders } from './budget.ts';
+import { Circuits } from './circuits.ts';
+import type { PaymentsDesk, PaymentsListener } from './desk.ts';
+import { HtlcKeeper } from './htlc-keeper.ts';
+import type { Purchases } from './http-records/purchases.ts';
+import type { InvoiceMakerOptions } from './invoice-maker.ts';
+import { Invoices, type InvoicesOptions } from './invoices.ts';
+import type { Labels } from './labels.ts';
+import type { LaneCounts, LanesOptions } from './lanes.ts';
+import { MaskedFailures } from './masked-failures.ts';
+import { OnionsSeen } from './onions-seen.ts';
+import { PaymentKeys } from './payment-keys.ts';
+import { planKeysend, type Moment } from './payment-request.ts';
+import type { PaymentStores } from './payments-reader.ts';
+import { Payments, type PaymentsOptions } from './payments.ts';
+import { PresentTurn } from './present-turn.ts';
+import { Receiver } from './receiver.ts';
+import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
+import { TipStore } from './tips/tip-store.ts';
+import { Tips } from './tips/tips.ts';
+import { Upstream } from './upstream.ts';
+
+export interface PaymentActorsOptions
+  extends
+    Omit<InvoiceMakerOptions, 'signer'>,
+    Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince'>,
+    Pick<InvoicesOptions, 'onSettled'>,
+    Pick<LanesOptions, 'peerShares'> {
+  readonly stores: PaymentStores;
+  readonly labels: Labels;
+  readonly purchases: Purchases;
+  readonly database: Database;
+  readonly tokens: Spenders;
+  readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId' | 'signInvoice'>;
+  /**
+   * Runs `work` in a turn. Resolves with its result once the turn is on disk. Rejects with what `work` threw, or if the
+   * turn is discarded.
+   */
+  readonly inTurn: Dispatcher['inTurn'];
+  /** Takes a notice once its turn is on disk. It must not throw. */
+  readonly publish: (notice: PaymentsNotice) => void;
+  readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
+}
+
+/**
+ * The payments' side of the dispatcher. It gives the channels' notices to the actors that pay, get paid and forward,
+ * performs their effects within the turn, and saves them. Only actors with HTLCs are in memory; all others are on disk
+ * alone.
+ */
+export class PaymentActors implements TurnParticipant<PaymentsEvent> {
+  readonly payments: Payments;
+  readonly invoices: Invoices;
+  readonly tips: Tips;
+  readonly keys: PaymentKeys;
+  readonly keeper: HtlcKeeper;
+  readonly #options: PaymentActorsOptions;
+  readonly #presentTurn = new PresentTurn();
+  readonly #upstream: Upstream;
+  readonly #circuits: Circuits;
+  readonly #maskedFailures: MaskedFailures;
+  readonly #onionsSeen: OnionsSeen;
+  readonly #receiver: Receiver;
+  /** The latest turn that the actors took part in. */
+  #turn: Turn | undefined;
+  #listener: PaymentsListener | undefined;
+
+  constructor(options: PaymentActorsOptions) {
+    this.#options = options;
+    const { stores, labels } = options;
+    this.#upstream = new Upstream(this.#presentTurn, options.clock);
+    const common = {
+      ...options,
+      presentTurn: this.#presentTurn,
+      upstream: this.#upstream,
+      later: (work: () => void) => this.#later(work),
+    };
+    this.payments = new Payments({
+      ...common,
+      store: stores.payments,
+      onEnded: (paymentHash, problem) => this.#listener?.ended(paymentHash, problem),
+      onRebalancingFailed: (paymentHash) => this.invoices.withdraw(paymentHash),
+    });
+    this.#maskedFailures = new MaskedFailures(common);
+    this.#circuits = new Circuits({ ...common, store: stores.circuits, maskedFailures: this.#maskedFailures });
+    this.invoices = new Invoices({
+      ...common,
+      store: stores.invoices,
+      onSettled: options.onSettled,
+      onReceived: (paymentHash, beforeMsat, nowMsat) => this.#listener?.received(paymentHash, beforeMsat, nowMsat),
+      onDeleted: (paymentHash) => labels.set('invoice', paymentHash, undefined),
+    });
+    this.tips = new Tips({
+      ...common,
+      store: new TipStore(options.database),
+      payments: stores.payments,
+      plan: (request) => planKeysend(request, options.randomBytes, this.moment()),
+      pay: (plan) => this.payments.pay(plan),
+    });
+    this.keys = new PaymentKeys(options.database);
+    this.#onionsSeen = new OnionsSeen(options.database);
+    this.keeper = new HtlcKeeper(common);
+    this.#receiver = new Receiver({
+      keeper: this.keeper,
+      signer: options.signer,
+      onionsSeen: this.#onionsSeen,
+      circuits: this.#circuits,
+      invoices: this.invoices,
+      presentTurn: this.#presentTurn,
+      upstream: this.#upstream,
+      maskedFailures: this.#maskedFailures,
+      directory: options.directory,
+    });
+  }
+
+  /**
+   * Must be called once the channels are loaded. Its turn settles every request to a channel that had no answer when
+   * the node stopped, even if nothing else happens.
+   */
+  start(): Promise<void> {
+    return this.command(() => this.#circuits.repeatWarnings());
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.payments.stop();
+    this.invoices.stop();
+    this.tips.stop();
+    this.#maskedFailures.stop();
+    this.#circuits.stop();
+    this.keeper.stop();
+  }
+
+  upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
+    return this.#circuits.upstreamExpiry({ channelIndex, id });
+  }
+
+  handle(event: PaymentsEvent, turn: Turn): void {
+    this.#within(turn, () => {
+      switch (event.type) {
+        case 'htlcNotice':
+          this.#notice(event.channelIndex, event.notice);
+          return;
+        case 'continueQueued':
+          // The event comes again behind this payment's HTLC, so the next payment sees the channel with it.
+          if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
+          return;
+        case 'blockHeight':
+          this.#onionsSeen.blockHeight(event.height);
+          this.#circuits.blockHeight(event.height);
+          this.invoices.blockHeight(event.height);
+          this.keeper.blockHeight(event.height);
+      }
+    });
+  }
+
+  endTurn(turn: Turn): void {
+    if (this.payments.hasQueued) turn.dispatch({ to: 'payments', event: { type: 'continueQueued' } });
+  }
+
+  persist(): void {
+    for (const part of this.#stored) part.persist();
+  }
+
+  reset(): void {
+    for (const part of this.#stored) part.reset();
+    this.#maskedFailures.reset();
+    this.keeper.reset();
+  }
+
+  /** Runs a request of the API in a turn. Resolves and rejects as `inTurn` does. */
+  command<T>(work: () => T): Promise<T> {
+    return this.#options.inTurn((turn) => this.#within(turn, work));
+  }
+
+  /** Runs a request for a new payment or invoice like a command. In a burst of these, all else goes first. */
+  begin<T>(work: () => T): Promise<T> {
+    return this.#options.inTurn((turn) => this.#within(turn, work), { mayWait: true });
+  }
+
+  /** Returns the way to the actors for another part of the node. */
+  desk(plan: PaymentsDesk['plan']): PaymentsDesk {
+    return {
+      command: (work) => this.command(work),
+      begin: (work) => this.begin(work),
+      listen: (listener) => void (this.#listener = listener),
+      afterCommit: (action) => this.#presentTurn.afterCommit(action),
+      plan,
+      invoices: this.invoices,
+      payments: this.payments,
+    };
+  }
+
+  /** Returns the time and the block height at which a payment is planned now. */
+  moment(): Moment {
+    return { nowMs: this.#options.clock.now(), blockHeight: this.#options.directory.blockHeight() };
+  }
+
+  /** Counts the actors in memory. */
+  get liveActors(): { readonly payments: number; readonly invoices: number; readonly circuits: number } {
+    return { payments: this.payments.size, invoices: this.invoices.size, circuits: this.#circuits.size };
+  }
+
+  get laneCounts(): LaneCounts {
+    return this.#circuits.laneCounts;
+  }
+
+  get #stored(): readonly { persist(): void; reset(): void }[] {
+    return [this.#onionsSeen, this.#circuits, this.invoices, this.payments, this.tips, this.keys, this.#options.labels];
+  }
+
+  /**
+   * Runs `work` in a turn, after the answers that earlier turns left open: a channel answers within the turn or never.
+   */
+  #within<T>(turn: Turn, work: () => T): T {
+    return this.#presentTurn.within(turn, () => {
+      if (this.#turn !== turn) {
+        this.#turn = turn;
+        this.#circuits.reconcile();
+        this.payments.reconcile();
+      }
+      return work();
+    });
+  }
+
+  /**
+   * Runs the work of a timer in a turn. If the turn is discarded, `reset` sets the timer again; if the node stops, the
+   * next start does.
+   */
+  #later(work: () => void): void {
+    this.command(work).catch(() => {});
+  }
+
+  /**
+   * Gives a channel's notice to the actor that it concerns. An HTLC that no actor knows is finished already, since
+   * channels repeat their notices after a restart.
+   */
+  #notice(channelIndex: number, notice: HtlcNotice): void {
+    const circuits = this.#circuits;
+    const payments = this.payments;
+    switch (notice.type) {
+      case 'htlcReceived':
+        this.#receiver.receive(channelIndex, notice.htlc);
+        return;
+      case 'htlcOffered': {
+        const { reference, htlc } = notice;
+        if (!circuits.offered(reference, htlc)) payments.offered(reference, { channelIndex, id: htlc.id });
+        return;
+      }
+      case 'htlcRefused':
+        if (!circuits.refused(notice.reference)) payments.refused(notice.reference, notice.code, notice.reason);
+        return;
+      case 'htlcFulfilled': {
+        const htlc = { channelIndex, id: notice.htlc.id };
+        const { paymentPreimage, attribution } = notice;
+        if (!circuits.fulfilled(htlc, paymentPreimage, attribution))
+          payments.fulfilled(htlc, paymentPreimage, attribution);
+        return;
+      }
+      case 'htlcFailed': {
+        const htlc = { channelIndex, id: notice.htlc.id };
+        if (!circuits.failed(htlc, notice.removal)) payments.failed(htlc, notice.removal);
+        return;
+      }
+      case 'htlcReturned': {
+        const htlc = { channelIndex, id: notice.htlc.id };
+        if (!circuits.returned(htlc, notice.code)) payments.returned(htlc, notice.code);
+        return;
+      }
+      case 'htlcEnded': {
+        const htlc = { channelIndex, id: notice.htlc.id };
+        this.#upstream.ended(htlc);
+        this.keeper.ended(htlc);
+        if (!circuits.ended(htlc, notice.removal)) this.invoices.ended(htlc, notice.removal);
+      }
+    }
+  }
+}

@@ -1,0 +1,81 @@
+import { equals } from 'uint8arrays';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Database, Migration } from '../../common/storage/database.ts';
+import { PaymentError } from './errors.ts';
+
+export const paymentKeyMigrations: readonly Migration[] = [
+  {
+    name: 'idempotency keys of payments',
+    sql: `
+          CREATE TABLE payment_keys (
+            token_id INTEGER NOT NULL,
+            key TEXT NOT NULL,
+            terms BLOB NOT NULL,
+            payment_hash BLOB NOT NULL,
+            PRIMARY KEY (token_id, key)
+          ) STRICT, WITHOUT ROWID;
+        `,
+  },
+];
+
+/** A payer's name for one intention to pay. Each token has its own names. */
+export interface PaymentKey {
+  readonly key: string;
+  readonly tokenId: number | undefined;
+  /** The hash of what the payer asked for. The same key with other terms is a mistake. */
+  readonly terms: Uint8Array;
+}
+
+interface KeyRow {
+  readonly terms: Uint8Array;
+  readonly payment_hash: Uint8Array;
+}
+
+/** No token with limits has this number. */
+const OWNER = 0;
+
+/**
+ * Keeps which payment an idempotency key has led to. An offer gives a new invoice each time, so the payment hash cannot
+ * show that a call is repeated. The key is written in the turn that begins its payment, and stays as long as that does.
+ */
+export class PaymentKeys {
+  readonly #database: Database;
+  /** The keys of this turn, which are not on disk yet. */
+  readonly #new = new Map<string, readonly [PaymentKey, paymentHash: Uint8Array]>();
+
+  constructor(database: Database) {
+    this.#database = database;
+    database.migrate('payment keys', paymentKeyMigrations);
+  }
+
+  /** Returns the hash of the key's latest payment. Throws `PaymentError` if that had other terms. */
+  paymentOf(key: PaymentKey): Uint8Array | undefined {
+    const row = this.#find(key);
+    if (row === undefined || equals(row.terms, key.terms)) return row?.payment_hash;
+    const message = `the idempotency key ${JSON.stringify(key.key)} was used for another payee, amount, quantity or note`;
+    throw new PaymentError('idempotency_key_taken', message, { paymentHash: hexOf(row.payment_hash) });
+  }
+
+  set(key: PaymentKey, paymentHash: Uint8Array): void {
+    this.#new.set(nameOf(key), [key, paymentHash]);
+  }
+
+  persist(): void {
+    for (const [{ tokenId = OWNER, key, terms }, paymentHash] of this.#new.values())
+      this.#database.run('INSERT OR REPLACE INTO payment_keys VALUES (?, ?, ?, ?)', tokenId, key, terms, paymentHash);
+    this.reset();
+  }
+
+  reset(): void {
+    this.#new.clear();
+  }
+
+  #find(key: PaymentKey): KeyRow | undefined {
+    const added = this.#new.get(nameOf(key));
+    if (added !== undefined) return { terms: added[0].terms, payment_hash: added[1] };
+    const sql = 'SELECT terms, payment_hash FROM payment_keys WHERE token_id = ? AND key = ?';
+    return this.#database.get<KeyRow>(sql, key.tokenId ?? OWNER, key.key);
+  }
+}
+
+const nameOf = ({ tokenId = OWNER, key }: PaymentKey): string => `${tokenId} ${key}`;

@@ -1,0 +1,235 @@
+import type { PaymentPurpose } from '../../../machines/payment/payment.ts';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { bytesOf } from '../../../protocols/hex.ts';
+import { minOf, type Msat, type NodeId } from '../../../protocols/units.ts';
+import type { RawRecord } from '../../../protocols/wire/tlv.ts';
+import type { RandomBytes } from '../../common/runtime/clock.ts';
+import type { BlindedTail } from '../routing/blinded/blinded-tail.ts';
+import { RoutingError } from '../routing/errors.ts';
+import { checkNodeId } from '../routing/graph/channel.ts';
+import { finalPayloadExtraBytes, type PayeeDetails } from '../routing/hop-payloads.ts';
+import { MAX_HTLC_CLTV, type RouteRequest } from '../routing/route-request.ts';
+import type { Weights } from '../routing/weights.ts';
+import { blindedTails, ownInvoice, type PathReader } from './blinded-tails.ts';
+import { checkCustomRecords } from './custom-records.ts';
+import { PaymentError } from './errors.ts';
+import type { PurchaseTerms } from './http-records/purchases.ts';
+import { checkAmount } from './invoice-maker.ts';
+import { readPayable, type Payable, type PayerNetwork } from './payable.ts';
+import type { PaymentSearch } from './payment-store.ts';
+
+/** The limits of a payment's fee, time and parts. */
+export interface PaymentLimits {
+  /** The default is 1 % of the amount, and at least 5 sat. */
+  readonly maxFeeMsat?: Msat;
+  /** The most blocks for which funds may be locked. The default is BOLT 4's limit, 2016. */
+  readonly maxCltvExpiryDelta?: number;
+  /** No attempt begins after this time. The default is 60 seconds. */
+  readonly timeoutSeconds?: number;
+  /** The most HTLCs that are tried in all. Each part counts. */
+  readonly maxAttempts?: number;
+  /** The most HTLCs that are in flight at once. The default is 16, or 1 if the payee does not accept several parts. */
+  readonly maxParts?: number;
+}
+
+export interface PayRequest extends PaymentLimits {
+  readonly invoice: string;
+  /** Needed if the invoice has no amount. */
+  readonly amountMsat?: Msat;
+}
+
+export interface KeysendRequest extends PaymentLimits {
+  readonly nodeId: NodeId;
+  readonly amountMsat: Msat;
+  /** Records that the payee gets with the payment, as `checkCustomRecords` allows them. */
+  readonly customRecords?: readonly RawRecord[];
+}
+
+/** A request for a route that is not paid. */
+export interface FindRouteRequest extends Pick<PaymentLimits, 'maxFeeMsat' | 'maxCltvExpiryDelta'> {
+  readonly nodeId: NodeId;
+  readonly amountMsat: Msat;
+  /** Weights that are left out are the node's own. */
+  readonly weights?: Weights;
+}
+
+/** The plan of a payment or a probe. */
+export interface PaymentPlan {
+  readonly purpose: PaymentPurpose;
+  readonly paymentHash: Uint8Array;
+  readonly amountMsat: Msat;
+  readonly payee: NodeId;
+  /** The token with limits that pays, or undefined for the one that may do all. */
+  readonly tokenId?: number | undefined;
+  /** The payment buys this by HTTP, if a payer said so. */
+  readonly purchase?: PurchaseTerms | undefined;
+  readonly isKeysend: boolean;
+  /** The payment hash of the invoice that a refund gives back. */
+  readonly refundOf?: Uint8Array;
+  readonly invoice: string | undefined;
+  readonly description: string | undefined;
+  readonly deadlineMs: number;
+  readonly maxAttempts: number;
+  readonly search: PaymentSearch;
+}
+
+/** A plan needs this of the node that pays. */
+export interface Payer extends PayerNetwork, PathReader {
+  /** Tells whether this node made the invoice with that hash and text. */
+  readonly isOwnInvoice: (paymentHash: Uint8Array, text: string) => boolean;
+}
+
+/** The time and the height at which a payment begins. */
+export interface Moment {
+  readonly nowMs: number;
+  readonly blockHeight: number;
+}
+
+export const DEFAULT_TIMEOUT_SECONDS = 60;
+const DEFAULT_MAX_ATTEMPTS = 100;
+const DEFAULT_MAX_PARTS = 16;
+const MIN_DEFAULT_FEE_MSAT = 5_000n;
+/**
+ * The final CLTV delta of a spontaneous payment, whose payee has not said how many blocks it needs. Eclair refuses
+ * fewer than 30, and Core Lightning gives 42.
+ */
+const KEYSEND_FINAL_CLTV_DELTA = 42;
+
+export const defaultMaxFeeMsat = (amountMsat: Msat): Msat => {
+  const percent = amountMsat / 100n;
+  return percent > MIN_DEFAULT_FEE_MSAT ? percent : MIN_DEFAULT_FEE_MSAT;
+};
+
+const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_CLTV }: PaymentLimits) => ({
+  maxFeeMsat: maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),
+  // BOLT 4, "`max_htlc_cltv` Selection": nodes refuse HTLCs that expire later.
+  maxTotalCltvDelta: Math.min(maxCltvExpiryDelta, MAX_HTLC_CLTV),
+});
+
+/**
+ * Plans the payment of an invoice of BOLT 11 or BOLT 12. Throws `InvoiceError` or `OfferError` if the text is not an
+ * invoice, and also `PaymentError` if the invoice cannot be paid.
+ */
+export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHeight }: Moment): PaymentPlan {
+  const invoice = readPayable(request.invoice, payer, nowMs);
+  const { paymentHash, payee, way } = invoice;
+  const amountMsat = amountOf(invoice.amountMsat, request.amountMsat);
+  const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
+  const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? DEFAULT_MAX_PARTS);
+  // A path that begins at another node does not show that it leads back here.
+  if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))
+    throw ownInvoice();
+  const { details, ...end } =
+    'paths' in way
+      ? {
+          details: {},
+          finalCltvDelta: 0,
+          expiryMargin: way.expiryMargin,
+          blindedPaths: inPartsIfRequired(invoice, amountMsat, maxParts, blindedTails(way.paths, amountMsat, payer)),
+        }
+      : { finalPayloadExtraBytes: finalPayloadExtraBytes(way.details, amountMsat), ...way };
+  return {
+    purpose: 'payment',
+    paymentHash,
+    amountMsat,
+    payee,
+    isKeysend: false,
+    invoice: request.invoice,
+    description: invoice.description,
+    deadlineMs: Math.min(nowMs + timeoutSeconds * 1_000, invoice.expiresAtMs),
+    maxAttempts,
+    search: {
+      details,
+      maxParts,
+      request: { payee, amountMsat, blockHeight, invoiced: true, ...limitsOf(amountMsat, request), ...end },
+    },
+  };
+}
+
+/** BOLT 12, "Invoice Features": if the payee requires several parts, no path takes the whole amount. */
+function inPartsIfRequired({ parts }: Payable, amountMsat: Msat, maxParts: number, tails: readonly BlindedTail[]) {
+  if (parts !== 'required' || amountMsat === 1n) return tails;
+  if (maxParts === 1)
+    throw new PaymentError('parts_required', 'the invoice must be paid in several parts: allow at least 2');
+  return tails.map(({ policy, ...tail }) => ({
+    ...tail,
+    policy: { ...policy, htlcMaximumMsat: minOf(policy.htlcMaximumMsat, amountMsat - 1n) },
+  }));
+}
+
+/**
+ * Plans a spontaneous payment (bLIP 3): we make the preimage, and it travels in the onion. Throws `PaymentError` or
+ * `RoutingError`.
+ */
+export function planKeysend(
+  request: KeysendRequest,
+  randomBytes: RandomBytes,
+  { nowMs, blockHeight }: Moment,
+): PaymentPlan {
+  const { customRecords = [] } = request;
+  checkCustomRecords(customRecords);
+  const keysendPreimage = randomBytes(32);
+  const details: PayeeDetails = { keysendPreimage, ...(customRecords.length > 0 && { customRecords }) };
+  const unasked = planUnasked(request, sha256(keysendPreimage), details, { nowMs, blockHeight });
+  return { ...unasked, purpose: 'payment', isKeysend: true };
+}
+
+/** Plans a payment to a payee who made no invoice, in one part. Throws `PaymentError` or `RoutingError`. */
+export function planUnasked(
+  request: KeysendRequest,
+  paymentHash: Uint8Array,
+  details: PayeeDetails,
+  { nowMs, blockHeight }: Moment,
+): Omit<PaymentPlan, 'purpose' | 'isKeysend'> {
+  const { nodeId, amountMsat, timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
+  return {
+    paymentHash,
+    amountMsat,
+    payee: nodeId,
+    invoice: undefined,
+    description: undefined,
+    deadlineMs: nowMs + timeoutSeconds * 1_000,
+    maxAttempts,
+    search: {
+      details,
+      // No payment secret tells the payee which parts belong together.
+      maxParts: 1,
+      request: {
+        ...routeQuestion(request, blockHeight),
+        finalPayloadExtraBytes: finalPayloadExtraBytes(details, amountMsat),
+      },
+    },
+  };
+}
+
+/** Returns the router's request for a payee who made no invoice. Throws `PaymentError` or `RoutingError`. */
+export function routeQuestion(request: FindRouteRequest, blockHeight: number): RouteRequest {
+  const { nodeId, amountMsat } = request;
+  checkAmount(amountMsat);
+  checkNodeId(nodeId);
+  if (!secp256k1.isPublicKey(bytesOf(nodeId))) {
+    throw new RoutingError('invalid_node_id', `expected a node id that is a public key, got ${nodeId}`);
+  }
+  return {
+    payee: nodeId,
+    amountMsat,
+    blockHeight,
+    ...limitsOf(amountMsat, request),
+    finalCltvDelta: KEYSEND_FINAL_CLTV_DELTA,
+    ...('weights' in request && request.weights !== undefined && { weights: request.weights }),
+  };
+}
+
+function amountOf(asked: Msat | undefined, given: Msat | undefined): Msat {
+  if (asked !== undefined) {
+    if (given === undefined || given === asked) return asked;
+    throw new PaymentError('amount_not_asked', `expected the amount of the invoice, ${asked} msat, got ${given} msat`, {
+      asked,
+      given,
+    });
+  }
+  if (given === undefined) throw new PaymentError('amount_missing', 'the invoice names no amount, so the payer must');
+  checkAmount(given);
+  return given;
+}

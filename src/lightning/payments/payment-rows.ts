@@ -1,0 +1,90 @@
+import type { PaymentState } from '../../../machines/payment/payment.machine.ts';
+import type { PartOutcome, PaymentFailure, PaymentPart, PaymentPurpose } from '../../../machines/payment/payment.ts';
+import type { Route } from '../../../machines/payment/route.ts';
+import { decodeJson } from '../../../protocols/json.ts';
+import type { Msat, NodeId } from '../../../protocols/units.ts';
+import type { Finding } from '../routing/liquidity/findings.ts';
+import type { PartSecrets, PaymentSearch, StoredPayment } from './payment-store.ts';
+
+/** The tables `payments` and `payment_parts` have these rows. */
+export interface PaymentRow {
+  readonly payment_hash: Uint8Array;
+  readonly purpose: PaymentPurpose;
+  readonly state: PaymentState;
+  readonly payee: NodeId;
+  readonly token_id: number | null;
+  readonly refunded_invoice: Uint8Array | null;
+  readonly amount_msat: Msat;
+  readonly is_keysend: number;
+  readonly invoice: string | null;
+  readonly description: string | null;
+  readonly created_ms: number;
+  readonly finished_ms: number | null;
+  readonly deadline_ms: number;
+  readonly max_attempts: number;
+  readonly preimage: Uint8Array | null;
+  readonly failure: string | null;
+  readonly search: string;
+}
+
+export interface PartRow {
+  readonly number: number;
+  readonly route: string;
+  readonly channel_index: number | null;
+  readonly htlc_u64: bigint | null;
+  readonly outcome: string | null;
+  readonly shared_secrets: Uint8Array;
+  readonly onion_hash: Uint8Array;
+  readonly learnt: string | null;
+}
+
+const SECRET_BYTES = 32;
+
+export function paymentFromRows(row: PaymentRow, parts: readonly PartRow[]): StoredPayment {
+  return {
+    state: row.state,
+    data: {
+      purpose: row.purpose,
+      paymentHash: row.payment_hash,
+      amountMsat: row.amount_msat,
+      maxAttempts: row.max_attempts,
+      deadlineMs: row.deadline_ms,
+      parts: parts.map(partFromRow),
+      paymentPreimage: row.preimage ?? undefined,
+      failure: row.failure === null ? undefined : (decodeJson(row.failure) as PaymentFailure),
+    },
+    payee: row.payee,
+    tokenId: row.token_id ?? undefined,
+    isKeysend: row.is_keysend === 1,
+    refundOf: row.refunded_invoice ?? undefined,
+    invoice: row.invoice ?? undefined,
+    description: row.description ?? undefined,
+    createdAtMs: row.created_ms,
+    finishedAtMs: row.finished_ms ?? undefined,
+    // A payment that an earlier version stored has no `maxParts`: its parts went one at a time.
+    search: { maxParts: 1, ...(decodeJson(row.search) as Omit<PaymentSearch, 'maxParts'>) },
+    partSecrets: new Map(parts.flatMap((part) => secretsFromRow(part))),
+    learnt: new Map(
+      parts.flatMap(({ number, learnt }) => (learnt === null ? [] : [[number, decodeJson(learnt) as Finding[]]])),
+    ),
+  };
+}
+
+function partFromRow(row: PartRow): PaymentPart {
+  const { number, channel_index: channelIndex, htlc_u64: id } = row;
+  return {
+    number,
+    route: decodeJson(row.route) as Route,
+    htlc: channelIndex === null || id === null ? undefined : { channelIndex, id },
+    outcome: row.outcome === null ? undefined : (decodeJson(row.outcome) as PartOutcome),
+  };
+}
+
+/** Returns nothing for a part that ended before a channel was asked for its HTLC. */
+function secretsFromRow(row: PartRow): [number, PartSecrets][] {
+  const { number, channel_index: channelIndex, shared_secrets: joined, onion_hash: onionHash } = row;
+  if (channelIndex === null) return [];
+  const count = joined.length / SECRET_BYTES;
+  const secretAt = (index: number): Uint8Array => joined.slice(index * SECRET_BYTES, (index + 1) * SECRET_BYTES);
+  return [[number, { channelIndex, onionHash, sharedSecrets: Array.from({ length: count }, (_, i) => secretAt(i)) }]];
+}

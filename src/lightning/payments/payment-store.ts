@@ -1,0 +1,285 @@
+import { concat } from 'uint8arrays';
+import type { PaymentState } from '../../../machines/payment/payment.machine.ts';
+import type { PaymentData, PaymentPart, PaymentPurpose } from '../../../machines/payment/payment.ts';
+import { encodeJson } from '../../../protocols/json.ts';
+import type { Msat, NodeId } from '../../../protocols/units.ts';
+import { u64, type Database, type SqlParameter } from '../../common/storage/database.ts';
+import type { PayeeDetails } from '../routing/hop-payloads.ts';
+import type { Finding } from '../routing/liquidity/findings.ts';
+import type { RouteRequest } from '../routing/route-request.ts';
+import { chargeOf, costOf } from './budgets.ts';
+import { readPage, type Condition } from './list-page.ts';
+import { paymentRecord, probeRecord } from './payment-record.ts';
+import { paymentFromRows, type PartRow, type PaymentRow } from './payment-rows.ts';
+import type { Page, PaymentRecord, PaymentStatus, ProbeRecord, ProbeStatus } from './records.ts';
+import { storedText } from './schema.ts';
+import { TokenCharges } from './token-charges.ts';
+
+/** These secrets are stored with a part until its HTLC ends. */
+export interface PartSecrets {
+  /** The channel that was asked for the part's HTLC. */
+  readonly channelIndex: number;
+  /** One secret for each hop. Error packets are read with them. */
+  readonly sharedSecrets: readonly Uint8Array[];
+  /** SHA-256 of the part's onion. It finds the HTLC if the HTLC's id is not known. */
+  readonly onionHash: Uint8Array;
+}
+
+/** The payment's request to the router. What the payment has learned is in the request's exclusions. */
+export interface PaymentSearch {
+  readonly request: RouteRequest;
+  readonly details: PayeeDetails;
+  /** The most parts that are in flight at once. */
+  readonly maxParts: number;
+}
+
+/** A payment's row: the chart's data, and the secrets and times that the chart does not need. */
+export interface StoredPayment {
+  readonly state: PaymentState;
+  readonly data: PaymentData;
+  readonly payee: NodeId;
+  /** The token with limits that made the payment, or undefined for the one that may do all. */
+  readonly tokenId: number | undefined;
+  readonly isKeysend: boolean;
+  /** The payment hash of the invoice that this payment gives back, if it is a refund. */
+  readonly refundOf: Uint8Array | undefined;
+  readonly invoice: string | undefined;
+  readonly description: string | undefined;
+  readonly createdAtMs: number;
+  readonly finishedAtMs: number | undefined;
+  readonly search: PaymentSearch;
+  /** The secrets of the parts, by the parts' numbers. */
+  readonly partSecrets: ReadonlyMap<number, PartSecrets>;
+  /** The router learned this from each part, by the part's number. A payment that has ended teaches nothing more. */
+  readonly learnt: ReadonlyMap<number, readonly Finding[]>;
+}
+
+/** The disk has these parts and this search of a payment. Neither is written again unless it changes. */
+export interface SavedPayment {
+  readonly parts: readonly PaymentPart[];
+  readonly search: PaymentSearch;
+}
+
+export interface PaymentQuery extends Page {
+  readonly status?: PaymentStatus;
+  readonly tokenId?: number;
+}
+
+export interface PaymentList {
+  readonly total: number;
+  readonly payments: readonly PaymentRecord[];
+  readonly next: string | undefined;
+}
+
+export interface ProbeList {
+  readonly total: number;
+  readonly probes: readonly ProbeRecord[];
+}
+
+const IN_FLIGHT = 'finished_ms IS NULL';
+
+const WHERE: Readonly<Record<PaymentStatus, string>> = {
+  inFlight: IN_FLIGHT,
+  succeeded: "state = 'succeeded'",
+  failed: "state = 'failed'",
+};
+
+const WHERE_PROBE: Readonly<Record<ProbeStatus, string>> = {
+  inFlight: IN_FLIGHT,
+  arrived: "state = 'probed'",
+  failed: "state = 'failed'",
+};
+
+/** A payment that succeeded belongs to the channels that carried it, and not to those where an attempt failed. */
+const USES_CHANNEL = `EXISTS (
+  SELECT 1 FROM payment_parts p WHERE p.created_ms = payments.created_ms AND p.payment_hash = payments.payment_hash
+    AND p.channel_index = ? AND (state <> 'succeeded' OR p.outcome = '{"kind":"succeeded"}'))`;
+
+/** The number of finished probes that are kept. Unlike payments, they are not part of the node's accounts. */
+const PROBES_KEPT = 1_000;
+
+export class PaymentStore {
+  readonly charges: TokenCharges;
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.charges = new TokenCharges(database);
+  }
+
+  get(paymentHash: Uint8Array): StoredPayment | undefined {
+    const row = this.#database.get<PaymentRow>('SELECT * FROM payments WHERE payment_hash = ?', paymentHash);
+    return row && this.#fromRow(row);
+  }
+
+  inFlight(): StoredPayment[] {
+    return this.#database
+      .all<PaymentRow>('SELECT * FROM payments WHERE finished_ms IS NULL ORDER BY +rowid')
+      .map((row) => this.#fromRow(row));
+  }
+
+  /** Deletes a failed payment that is tried again, or an old probe. */
+  delete(paymentHash: Uint8Array): void {
+    this.#database.run(
+      `DELETE FROM payment_parts
+         WHERE (created_ms, payment_hash) = (SELECT created_ms, payment_hash FROM payments WHERE payment_hash = ?)`,
+      paymentHash,
+    );
+    this.#database.run('DELETE FROM payments WHERE payment_hash = ?', paymentHash);
+  }
+
+  /** Writes a new payment, or what has changed since it was `before`. */
+  save(payment: StoredPayment, before: SavedPayment | undefined): void {
+    const { data, tokenId, finishedAtMs } = payment;
+    if (before === undefined) this.#insert(payment);
+    else this.#update(payment, before);
+    for (const part of data.parts) {
+      const saved = before?.parts[part.number];
+      if (saved === undefined) this.#insertPart(payment, part);
+      else if (saved !== part) this.#updatePart(payment, part);
+    }
+    if (finishedAtMs === undefined) return;
+    if (tokenId !== undefined) this.charges.add(tokenId, finishedAtMs, chargeOf(payment));
+    if (data.purpose === 'probe') this.#forgetOldProbes();
+  }
+
+  /** Returns what refunds take of the amount that an invoice received: all of them, or only those that have ended. */
+  refundedMsat(invoiceHash: Uint8Array, which: 'all' | 'ended'): Msat {
+    const sums = this.#database.get<{ refunded_msat: Msat }>(
+      `SELECT COALESCE(SUM(refunded_msat), 0) AS refunded_msat FROM payments
+         WHERE refunded_invoice = ?${which === 'all' ? '' : ' AND finished_ms IS NOT NULL'}`,
+      invoiceHash,
+    );
+    return sums?.refunded_msat ?? 0n;
+  }
+
+  /** Lists payments, of one token only if `tokenId` is given. */
+  list({ status, ...page }: PaymentQuery = {}): PaymentList {
+    const { total, stored, next } = this.#page('payment', status && WHERE[status], page);
+    return { total, payments: stored.map(paymentRecord), next };
+  }
+
+  listProbes({ status, ...page }: Page & { readonly status?: ProbeStatus } = {}): ProbeList {
+    const { total, stored } = this.#page('probe', status && WHERE_PROBE[status], page);
+    return { total, probes: stored.map(probeRecord) };
+  }
+
+  #page(
+    purpose: PaymentPurpose,
+    status: string | undefined,
+    { tokenId, ...page }: Omit<PaymentQuery, 'status'>,
+  ): { readonly total: number; readonly stored: readonly StoredPayment[]; readonly next: string | undefined } {
+    // Only few payments are in flight, or belong to one token. The plus keeps SQLite from the index on the purpose, so
+    // that it finds them by that. A channel may have carried most payments, so its payments are read by time, and only
+    // as many as a page has.
+    const areFew = status === IN_FLIGHT || tokenId !== undefined;
+    const conditions: Condition[] = [[`${areFew ? '+' : ''}purpose = '${purpose}'`]];
+    if (status !== undefined) conditions.push([status]);
+    if (tokenId !== undefined) conditions.push(['token_id = ?', tokenId]);
+    if (page.channelIndex !== undefined) conditions.push([USES_CHANNEL, page.channelIndex]);
+    const totals = areFew || page.channelIndex !== undefined ? undefined : 'payment_totals';
+    const { total, rows, next } = readPage<PaymentRow>(this.#database, 'payments', conditions, page, totals);
+    return { total, stored: rows.map((row) => this.#fromRow(row)), next };
+  }
+
+  #forgetOldProbes(): void {
+    const old = this.#database.all<{ payment_hash: Uint8Array }>(
+      "SELECT payment_hash FROM payments WHERE purpose = 'probe' AND finished_ms IS NOT NULL ORDER BY rowid DESC LIMIT -1 OFFSET ?",
+      PROBES_KEPT,
+    );
+    for (const { payment_hash: paymentHash } of old) this.delete(paymentHash);
+  }
+
+  #insert(payment: StoredPayment): void {
+    const { data, payee, tokenId, isKeysend, refundOf, invoice, description, createdAtMs, search } = payment;
+    this.#database.run(
+      `INSERT OR FAIL INTO payments (state, finished_ms, preimage, failure, charged_msat, refunded_msat, payment_hash,
+         purpose, payee, amount_msat, is_keysend, invoice, description,
+         created_ms, deadline_ms, max_attempts, search, token_id, refunded_invoice)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      ...progressOf(payment),
+      data.paymentHash,
+      data.purpose,
+      payee,
+      data.amountMsat,
+      isKeysend,
+      invoice,
+      storedText(description),
+      createdAtMs,
+      data.deadlineMs,
+      data.maxAttempts,
+      encodeJson(search),
+      tokenId,
+      refundOf,
+    );
+  }
+
+  #update(payment: StoredPayment, before: SavedPayment): void {
+    const { data, search } = payment;
+    this.#database.run(
+      `UPDATE OR FAIL payments SET state = ?, finished_ms = ?, preimage = ?, failure = ?, charged_msat = ?, refunded_msat = ?,
+         search = COALESCE(?, search) WHERE payment_hash = ?`,
+      ...progressOf(payment),
+      search === before.search ? undefined : encodeJson(search),
+      data.paymentHash,
+    );
+  }
+
+  #insertPart(payment: StoredPayment, part: PaymentPart): void {
+    const secrets = payment.partSecrets.get(part.number);
+    this.#database.run(
+      `INSERT INTO payment_parts (channel_index, htlc_u64, outcome, learnt, created_ms, payment_hash, number, route,
+         shared_secrets, onion_hash)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      ...progressAndKeyOf(payment, part),
+      encodeJson(part.route),
+      concat([...(secrets?.sharedSecrets ?? [])]),
+      secrets?.onionHash ?? new Uint8Array(),
+    );
+  }
+
+  #updatePart(payment: StoredPayment, part: PaymentPart): void {
+    this.#database.run(
+      `UPDATE payment_parts SET channel_index = ?, htlc_u64 = ?, outcome = ?, learnt = ?
+         WHERE created_ms = ? AND payment_hash = ? AND number = ?`,
+      ...progressAndKeyOf(payment, part),
+    );
+  }
+
+  #fromRow(row: PaymentRow): StoredPayment {
+    const parts = this.#database.all<PartRow>(
+      'SELECT * FROM payment_parts WHERE created_ms = ? AND payment_hash = ? ORDER BY number',
+      row.created_ms,
+      row.payment_hash,
+    );
+    return paymentFromRows(row, parts);
+  }
+}
+
+/** Returns the values of the columns that change while a payment is in flight. */
+function progressOf(payment: StoredPayment): SqlParameter[] {
+  const { state, data, finishedAtMs, tokenId, refundOf } = payment;
+  const chargedMsat = tokenId === undefined ? 0n : chargeOf(payment);
+  const refundedMsat = refundOf === undefined ? 0n : costOf(payment);
+  return [
+    state,
+    finishedAtMs,
+    data.paymentPreimage,
+    data.failure && encodeJson(data.failure),
+    chargedMsat,
+    refundedMsat,
+  ];
+}
+
+function progressAndKeyOf(payment: StoredPayment, { number, htlc, outcome }: PaymentPart): SqlParameter[] {
+  const learnt = payment.learnt.get(number);
+  return [
+    payment.partSecrets.get(number)?.channelIndex,
+    htlc && u64(htlc.id),
+    outcome && encodeJson(outcome),
+    learnt && encodeJson(learnt),
+    payment.createdAtMs,
+    payment.data.paymentHash,
+    number,
+  ];
+}

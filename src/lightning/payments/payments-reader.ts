@@ -1,0 +1,160 @@
+import type { Msat } from '../../../protocols/units.ts';
+import type { Database } from '../../common/storage/database.ts';
+import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-store.ts';
+import { PaymentError } from './errors.ts';
+import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
+import { htlcPeriods, type HtlcPeriod } from './htlc-periods.ts';
+import { invoiceRecord } from './invoice-record.ts';
+import { hashKey, InvoiceStore, type InvoiceList, type InvoiceQuery } from './invoice-store.ts';
+import { Labels, type Labelled } from './labels.ts';
+import { paymentRecord, probeRecord } from './payment-record.ts';
+import {
+  PaymentStore,
+  type PaymentList,
+  type PaymentQuery,
+  type ProbeList,
+  type StoredPayment,
+} from './payment-store.ts';
+import type {
+  ForwardStatus,
+  InvoiceRecord,
+  Page,
+  PaymentRecord,
+  PaymentsNotice,
+  ProbeRecord,
+  ProbeStatus,
+} from './records.ts';
+import { paymentsMigrations } from './schema.ts';
+
+export interface PaymentStores {
+  readonly payments: PaymentStore;
+  readonly invoices: InvoiceStore;
+  readonly circuits: CircuitStore;
+}
+
+/** Reads payments, probes, invoices and forwards from disk, with their labels. It changes nothing. */
+export class PaymentsReader {
+  protected readonly stores: PaymentStores;
+  protected readonly labels: Labels;
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+    database.migrate('payments', paymentsMigrations);
+    this.stores = {
+      payments: new PaymentStore(database),
+      invoices: new InvoiceStore(database),
+      circuits: new CircuitStore(database),
+    };
+    this.labels = new Labels(database);
+  }
+
+  /** Throws `PaymentError` `payment_unknown`. */
+  getPayment(paymentHash: Uint8Array): PaymentRecord {
+    const payment = this.findPayment(paymentHash);
+    if (payment?.data.purpose !== 'payment') throw unknown('payment_unknown', 'payment', paymentHash);
+    return this.withLabel('payment', paymentRecord(payment));
+  }
+
+  /** Throws `PaymentError` `probe_unknown`. */
+  getProbe(paymentHash: Uint8Array): ProbeRecord {
+    const probe = this.stores.payments.get(paymentHash);
+    if (probe?.data.purpose !== 'probe') throw unknown('probe_unknown', 'probe', paymentHash);
+    return probeRecord(probe);
+  }
+
+  /** Throws `PaymentError` `invoice_unknown`. */
+  getInvoice(paymentHash: Uint8Array): InvoiceRecord {
+    const invoice = this.stores.invoices.get(paymentHash);
+    if (invoice === undefined) throw unknown('invoice_unknown', 'invoice', paymentHash);
+    return this.completeInvoice(invoiceRecord(invoice));
+  }
+
+  /** Returns the invoice with this label, if there is one. */
+  invoiceLabelled(label: string): InvoiceRecord | undefined {
+    const paymentHash = this.labels.invoice(label);
+    return paymentHash && this.getInvoice(paymentHash);
+  }
+
+  /** Returns what is known of the payment hashes that begin with these hex digits. See `searchHashes`. */
+  searchHashes(kind: Hashed, digits: string, tokenId?: number): HashMatch[] {
+    return searchHashes(this.#database, kind, digits, tokenId);
+  }
+
+  /** Returns when a payment hash was on its way in which of these channels. */
+  htlcPeriods(paymentHash: Uint8Array, channelIndexes: readonly number[]): HtlcPeriod[] {
+    return htlcPeriods(this.#database, paymentHash, channelIndexes);
+  }
+
+  listPayments(query?: PaymentQuery): PaymentList {
+    const { payments, ...page } = this.stores.payments.list(query);
+    return { ...page, payments: payments.map((payment) => this.withLabel('payment', payment)) };
+  }
+
+  listProbes(query?: Page & { readonly status?: ProbeStatus }): ProbeList {
+    return this.stores.payments.listProbes(query);
+  }
+
+  listInvoices(query?: InvoiceQuery): InvoiceList {
+    const { invoices, ...page } = this.stores.invoices.list(query);
+    return { ...page, invoices: invoices.map((invoice) => this.completeInvoice(invoice)) };
+  }
+
+  listForwards(query?: Page & { readonly status?: ForwardStatus }): ForwardList {
+    return this.stores.circuits.list(query);
+  }
+
+  /** Returns what forwarding has earned and lost in all. */
+  forwardTotals(): ForwardTotals {
+    return this.stores.circuits.totals();
+  }
+
+  /** Returns what a channel has earned by forwarding within some time, or all channels. */
+  earnedWithin(limits: Pick<Page, 'sinceMs' | 'untilMs' | 'channelIndex'>): Msat {
+    return this.stores.circuits.earnedWithin(limits);
+  }
+
+  /** Returns what forwarding has earned since `sinceMs`. */
+  earnedSince(sinceMs: number): Msat {
+    return this.stores.circuits.earnedSince(sinceMs);
+  }
+
+  countForwards(): Readonly<Record<ForwardStatus, number>> {
+    return this.stores.circuits.counts();
+  }
+
+  protected findPayment(paymentHash: Uint8Array): StoredPayment | undefined {
+    return this.stores.payments.get(paymentHash);
+  }
+
+  /** Adds the owner's label, if there is one. */
+  protected withLabel<T extends InvoiceRecord | PaymentRecord>(kind: Labelled, record: T): T {
+    const label = this.labels.get(kind, record.paymentHash);
+    return label === undefined ? record : { ...record, label };
+  }
+
+  /** Adds the owner's label, and what refunds have given back. */
+  protected completeInvoice(invoice: InvoiceRecord): InvoiceRecord {
+    const labelled = this.withLabel('invoice', invoice);
+    if (invoice.receivedMsat === undefined) return labelled;
+    const refundedMsat = this.stores.payments.refundedMsat(invoice.paymentHash, 'all');
+    return refundedMsat === 0n ? labelled : { ...labelled, refundedMsat };
+  }
+
+  /** Adds to the record of a notice what is kept apart from it. */
+  protected complete(notice: PaymentsNotice): PaymentsNotice {
+    if (notice.type === 'invoice') return { ...notice, invoice: this.completeInvoice(notice.invoice) };
+    if (notice.type === 'payment') return { ...notice, payment: this.withLabel('payment', notice.payment) };
+    return notice;
+  }
+}
+
+/** Makes the error for a payment hash of which nothing is known. */
+export function unknown(
+  code: 'payment_unknown' | 'probe_unknown' | 'invoice_unknown',
+  what: string,
+  paymentHash: Uint8Array,
+): PaymentError {
+  const key = hashKey(paymentHash);
+  return new PaymentError(code, `no ${what} has the payment hash ${key}`, { paymentHash: key });
+}

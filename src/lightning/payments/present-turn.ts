@@ -1,0 +1,40 @@
+import type { AddHtlcCommand } from '../../../machines/channel/events.ts';
+import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
+import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
+
+/** The turn that is being made now. The payments' actors reach the channels and the node only through it. */
+export class PresentTurn {
+  #turn: Turn | undefined;
+
+  /** Runs `work` with `turn` as the present turn. */
+  within<T>(turn: Turn, work: () => T): T {
+    const outer = this.#turn;
+    this.#turn = turn;
+    try {
+      return work();
+    } finally {
+      this.#turn = outer;
+    }
+  }
+
+  /** Asks a channel for an HTLC. The channel answers with `htlcOffered` or `htlcRefused` within the turn. */
+  offerHtlc(channelIndex: number, add: Omit<AddHtlcCommand, 'type'>): void {
+    this.#now().dispatch({ to: 'channel', channelIndex, event: { type: 'addHtlc', ...add } });
+  }
+
+  /** Settles or fails an HTLC that we received. */
+  removeHtlc({ channelIndex, id }: HtlcLocation, removal: HtlcRemoval): void {
+    this.#now().dispatch({ to: 'channel', channelIndex, event: { type: 'removeHtlc', id, removal } });
+  }
+
+  /** Runs `action` once the turn is on disk. */
+  afterCommit(action: () => void): void {
+    this.#now().afterCommit(action);
+  }
+
+  #now(): Turn {
+    if (this.#turn === undefined) throw new Error('the payments act only within a turn');
+    return this.#turn;
+  }
+}

@@ -1,0 +1,123 @@
+import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
+import { channelFailure } from '../../../machines/forwarding/rules.ts';
+import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
+import { unknownDetails } from '../../../machines/invoice/rules.ts';
+import { OnionError } from '../../../protocols/onion/errors.ts';
+import { failureCode, type FailureMessage } from '../../../protocols/onion/failures.ts';
+import { onionReplayKey } from '../../../protocols/onion/replay.ts';
+import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
+import type { Circuits } from './circuits.ts';
+import type { ChannelDirectory } from './directory.ts';
+import type { HtlcKeeper } from './htlc-keeper.ts';
+import type { Invoices } from './invoices.ts';
+import type { MaskedFailures } from './masked-failures.ts';
+import { readOnion, type Instruction, type ReadOnion } from './onion-reader.ts';
+import type { OnionsSeen } from './onions-seen.ts';
+import { outgoingChannel } from './outgoing-channel.ts';
+import type { PresentTurn } from './present-turn.ts';
+import type { Upstream } from './upstream.ts';
+
+export interface ReceiverOptions {
+  readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId'>;
+  readonly onionsSeen: OnionsSeen;
+  readonly circuits: Circuits;
+  readonly invoices: Invoices;
+  readonly keeper: HtlcKeeper;
+  readonly presentTurn: PresentTurn;
+  readonly upstream: Upstream;
+  readonly maskedFailures: MaskedFailures;
+  readonly directory: ChannelDirectory;
+}
+
+/** Reads the onion of each received HTLC, and gives the HTLC to the actor that it concerns. */
+export class Receiver {
+  readonly #options: ReceiverOptions;
+
+  constructor(options: ReceiverOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Takes an HTLC that is irrevocably committed. After a restart, the channel reports it again until its end is
+   * decided.
+   */
+  receive(channelIndex: number, htlc: HtlcDetails): void {
+    const { circuits, invoices, keeper, maskedFailures, upstream } = this.#options;
+    const location = { channelIndex, id: htlc.id };
+    if (circuits.received(location) || invoices.received(location) || maskedFailures.has(location)) return;
+    if (keeper.has(location)) return;
+    upstream.received(location);
+    const onion = this.#read(channelIndex, htlc);
+    if (onion === undefined) return;
+    const failure = this.#open(channelIndex, htlc, onion);
+    if (failure !== undefined) this.#fail(location, onion, failure);
+  }
+
+  #fail(location: HtlcLocation, { sharedSecret, introducedOnionHash }: ReadOnion, failure: FailureMessage): void {
+    const { upstream, maskedFailures } = this.#options;
+    if (introducedOnionHash === undefined) upstream.fail(location, sharedSecret, failure);
+    else maskedFailures.fail(location, sharedSecret, introducedOnionHash);
+  }
+
+  /**
+   * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": peels the onion.
+   * A node that cannot read an onion has no key for an error packet, so the peer has to make it.
+   */
+  #read(channelIndex: number, htlc: HtlcDetails): ReadOnion | undefined {
+    try {
+      return readOnion(htlc, this.#options.signer);
+    } catch (error) {
+      if (!(error instanceof OnionError)) throw error;
+      const { failure } = error;
+      const removal = {
+        kind: 'malformed',
+        sha256OfOnion: failure.sha256OfOnion,
+        failureCode: failureCode(failure),
+      } as const;
+      this.#options.presentTurn.removeHtlc({ channelIndex, id: htlc.id }, removal);
+      return undefined;
+    }
+  }
+
+  /** Gives the HTLC to a circuit or an invoice, as its payload says. Returns a failure if the payload is not valid. */
+  #open(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): FailureMessage | undefined {
+    const { onionsSeen, circuits, invoices, keeper, directory } = this.#options;
+    const { instruction, sharedSecret, introducedOnionHash, lastExpiry } = onion;
+    const replayKey = onionReplayKey(sharedSecret);
+    const isNew = onionsSeen.accept({ replayKey, channelIndex, id: htlc.id, cltvExpiry: lastExpiry });
+    // Only the sender of the first onion can read this failure, so whoever replays the onion learns nothing from it.
+    if (!isNew) return { type: 'temporary_node_failure' };
+    if (instruction.type === 'fail') return instruction.failure;
+    // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
+    // max_dust_htlc_exposure_msat".
+    if (directory.isUnwelcome(channelIndex, htlc, instruction.type === 'forward')) return this.#unwelcome(instruction);
+    if (keeper.wants(htlc)) keeper.keep(channelIndex, htlc, () => this.#giveBack(channelIndex, htlc, onion));
+    else if (instruction.type === 'receive')
+      invoices.arrived({ channelIndex, htlc, payload: instruction.payload, sharedSecret });
+    else circuits.forward({ channelIndex, htlc, next: instruction.next, sharedSecret, introducedOnionHash });
+    return undefined;
+  }
+
+  /** Fails an HTLC that was kept, as a payee without the invoice does, or as a node whose next channel is full. */
+  #giveBack(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): void {
+    const { id, amountMsat } = htlc;
+    const failure =
+      onion.instruction.type === 'receive'
+        ? unknownDetails({ amountMsat }, this.#options.directory.blockHeight())
+        : this.#unwelcome(onion.instruction);
+    this.#fail({ channelIndex, id }, onion, failure);
+  }
+
+  /**
+   * Returns the failure for an HTLC that should not have come over its channel. BOLT 4 has no code for that.
+   * `temporary_node_failure` comes closest, but makes lnd avoid every channel of this node for an hour. So only
+   * payments to us get it, where no other channel can be named.
+   */
+  #unwelcome(instruction: Instruction): FailureMessage {
+    if (instruction.type !== 'forward') return { type: 'temporary_node_failure' };
+    const { directory } = this.#options;
+    const { shortChannelId, channel } = outgoingChannel(directory, instruction.next);
+    if (channel === undefined) return { type: 'unknown_next_peer' };
+    return channelFailure(directory.channelUpdate(channel.channelIndex, shortChannelId));
+  }
+}

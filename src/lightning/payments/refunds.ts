@@ -1,0 +1,169 @@
+import { equals } from 'uint8arrays';
+import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
+import type { Msat } from '../../../protocols/units.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { costOf } from './budgets.ts';
+import { PaymentError } from './errors.ts';
+import { statusOf } from './invoice-record.ts';
+import { hashKey, type InvoiceStore, type StoredInvoice } from './invoice-store.ts';
+import type { LivePayment } from './live-payment.ts';
+import {
+  defaultMaxFeeMsat,
+  planInvoice,
+  type Moment,
+  type Payer,
+  type PaymentLimits,
+  type PaymentPlan,
+} from './payment-request.ts';
+import type { PaymentStore } from './payment-store.ts';
+import type { PaymentRouter } from './search-routes.ts';
+import { SettledInvoices } from './settled-invoices.ts';
+
+export interface RefundRequest extends PaymentLimits {
+  /** The payment hash of the invoice that is given back. */
+  readonly paymentHash: Uint8Array;
+  /** An invoice that the payer made to get the money back. */
+  readonly invoice: string;
+  /** The most that the refund may take of what the invoice received, fees included. The default is all that is left. */
+  readonly amountMsat?: Msat;
+}
+
+export interface RefundsOptions {
+  readonly payer: Payer;
+  readonly invoices: Pick<InvoiceStore, 'get'>;
+  readonly payments: Pick<PaymentStore, 'get' | 'refundedMsat'>;
+  /** The payments in flight, and those that have ended in the present turn. */
+  readonly live: () => Iterable<LivePayment>;
+  readonly router: Pick<PaymentRouter, 'findParts'>;
+  readonly clock: Clock;
+}
+
+/** A refund waits so long for the peer to confirm the payment that is given back. */
+const SETTLING_MS = 10_000;
+
+/** Plans payments that give back what an invoice received. All refunds of an invoice cost at most that, with fees. */
+export class Refunds {
+  readonly #options: RefundsOptions;
+  readonly #settled: SettledInvoices;
+
+  constructor(options: RefundsOptions) {
+    this.#options = options;
+    this.#settled = new SettledInvoices(options.clock);
+  }
+
+  /** Waits a while for the peer to confirm that it handed over the payment of the invoice. */
+  settled(paymentHash: Uint8Array): Promise<void> {
+    return this.#settled.next(paymentHash, SETTLING_MS);
+  }
+
+  /** Wakes the refunds that wait for this invoice. */
+  invoiceSettled(paymentHash: Uint8Array): void {
+    this.#settled.settled(paymentHash);
+  }
+
+  /**
+   * Plans a refund, which must begin in the same turn. Returns undefined if this refund is in flight or has succeeded:
+   * a repeated request pays once. Throws `InvoiceError`, `PaymentError` or `RoutingError`.
+   */
+  plan(request: RefundRequest, tokenId: number | undefined, moment: Moment): PaymentPlan | undefined {
+    const { paymentHash } = request;
+    const invoice = this.#invoiceOf(paymentHash, tokenId);
+    const returned = decodeInvoice(request.invoice);
+    if (this.#isBegun(returned.paymentHash, paymentHash)) return undefined;
+    const leftMsat = receivedMsat(invoice) - this.#refundedMsat(paymentHash);
+    const takenMsat = request.amountMsat ?? leftMsat;
+    const neededMsat = returned.amountMsat ?? takenMsat;
+    if (leftMsat < 1n || takenMsat > leftMsat || neededMsat > takenMsat)
+      throw exceeds(neededMsat > takenMsat ? neededMsat : takenMsat, takenMsat < leftMsat ? takenMsat : leftMsat);
+    const limited = (amountMsat: Msat, maxFeeMsat: Msat): PaymentPlan => ({
+      ...planInvoice({ ...request, amountMsat, maxFeeMsat }, this.#options.payer, moment),
+      refundOf: paymentHash,
+    });
+    if (returned.amountMsat === undefined) return this.#planAll(takenMsat, request.maxFeeMsat, limited);
+    const { maxFeeMsat = defaultMaxFeeMsat(neededMsat) } = request;
+    return limited(neededMsat, least(maxFeeMsat, takenMsat - neededMsat));
+  }
+
+  /**
+   * Plans to give back `takenMsat`, less the fee. A payer to whom a route without fees leads gets all of it.
+   *
+   * Otherwise the fee of the best route is taken off, and up to 1 % more, so that another route may follow if that one
+   * fails. The payee must be told one amount for all routes.
+   */
+  #planAll(
+    takenMsat: Msat,
+    maxFeeMsat: Msat = defaultMaxFeeMsat(takenMsat),
+    limited: (amountMsat: Msat, maxFeeMsat: Msat) => PaymentPlan,
+  ): PaymentPlan {
+    const withoutFee = limited(takenMsat, 0n);
+    // The payee gets at least 1 msat.
+    const limitMsat = least(maxFeeMsat, takenMsat - 1n);
+    if (limitMsat < 1n || this.#feeOf(withoutFee) !== undefined) return withoutFee;
+    const feeMsat = this.#feeOf(limited(takenMsat, limitMsat)) ?? limitMsat;
+    const reservedMsat = least(limitMsat, feeMsat + least(feeMsat, takenMsat / 100n));
+    return limited(takenMsat - reservedMsat, reservedMsat);
+  }
+
+  #feeOf({ search }: PaymentPlan): Msat | undefined {
+    const result = this.#options.router.findParts(search.request, search.maxParts);
+    return result.found ? result.totalFeeMsat : undefined;
+  }
+
+  /** Returns the invoice if it has been paid for good, and the token may refund it. */
+  #invoiceOf(paymentHash: Uint8Array, tokenId: number | undefined): StoredInvoice {
+    const invoice = this.#options.invoices.get(paymentHash);
+    const key = hashKey(paymentHash);
+    if (invoice === undefined || (tokenId !== undefined && invoice.tokenId !== tokenId)) {
+      const what = tokenId === undefined ? 'no invoice has' : 'this token made no invoice with';
+      throw new PaymentError('invoice_unknown', `${what} the payment hash ${key}`, { paymentHash: key });
+    }
+    if (invoice.state === 'paid') return invoice;
+    if (invoice.state === 'settling') {
+      const message = 'the peer has not confirmed yet that it handed over the payment of the invoice';
+      throw new PaymentError('invoice_settling', message, { paymentHash: key });
+    }
+    const status = statusOf(invoice);
+    const message = `expected a paid invoice, and this one is ${status}: there is nothing to give back`;
+    throw new PaymentError('invoice_not_paid', message, { paymentHash: key, status });
+  }
+
+  /** Tells whether a refund of this invoice to the payer's invoice is in flight or has succeeded. */
+  #isBegun(returnHash: Uint8Array, invoiceHash: Uint8Array): boolean {
+    const { invoices, payments, live } = this.#options;
+    const paymentHash = hashKey(returnHash);
+    if (invoices.get(returnHash) !== undefined) {
+      const message = 'expected an invoice that the payer made, got one of this node';
+      throw new PaymentError('return_invoice_own', message, { paymentHash });
+    }
+    const stored = payments.get(returnHash);
+    const begun =
+      [...live()].find(({ key }) => key === paymentHash) ?? (stored?.state === 'failed' ? undefined : stored);
+    if (begun === undefined) return false;
+    if (begun.refundOf !== undefined && equals(begun.refundOf, invoiceHash)) return true;
+    const message = 'another payment of this node has used the invoice of the payer: ask for a new one';
+    throw new PaymentError('return_invoice_used', message, { paymentHash });
+  }
+
+  #refundedMsat(invoiceHash: Uint8Array): Msat {
+    let refundedMsat = this.#options.payments.refundedMsat(invoiceHash, 'ended');
+    for (const payment of this.#options.live()) {
+      const { state, data } = payment.actor;
+      if (payment.refundOf !== undefined && equals(payment.refundOf, invoiceHash))
+        refundedMsat += costOf({ ...payment, state, data });
+    }
+    return refundedMsat;
+  }
+}
+
+const receivedMsat = ({ data }: StoredInvoice): Msat => data.receivedMsat ?? 0n;
+
+const least = (a: Msat, b: Msat): Msat => (a < b ? a : b);
+
+function exceeds(neededMsat: Msat, leftMsat: Msat): PaymentError {
+  const message =
+    leftMsat < 1n
+      ? 'all that the invoice received has been given back'
+      : `expected a refund of at most ${formatMsat(leftMsat)} sat with its fee, got ${formatMsat(neededMsat)} sat`;
+  return new PaymentError('refund_exceeds', message, { neededMsat, leftMsat });
+}

@@ -1,0 +1,48 @@
+import { equals } from 'uint8arrays';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { PaymentError } from './errors.ts';
+import { statusOf } from './invoice-record.ts';
+import { hashKey, type StoredInvoice } from './invoice-store.ts';
+import type { InvoiceStatus } from './records.ts';
+
+/**
+ * Returns the preimage with which the owner settles an invoice: the one given, or else the one that this node kept
+ * back. Throws `PaymentError` if it is another's, or if there is none.
+ */
+export function preimageFor({ data, preimage }: StoredInvoice, given: Uint8Array | undefined): Uint8Array {
+  const paymentHash = hashKey(data.paymentHash);
+  if (given !== undefined && !equals(sha256(given), data.paymentHash)) {
+    const message = 'the preimage does not belong to this invoice: its SHA-256 is another payment hash';
+    throw new PaymentError('preimage_wrong', message, { paymentHash });
+  }
+  const known = given ?? preimage;
+  if (known === undefined) {
+    const message = 'expected the preimage: this node does not have it, since the invoice was made with its hash only';
+    throw new PaymentError('preimage_missing', message, { paymentHash });
+  }
+  return known;
+}
+
+const WHY: Readonly<Record<InvoiceStatus, string>> = {
+  open: 'not all of the payment is there yet',
+  accepted: 'only a hold invoice is settled by its owner; this one takes its payment by itself',
+  paid: 'it is paid',
+  expired: 'it has expired, and nobody has paid it',
+  canceled: 'it is canceled, and what was held went back to the payer',
+};
+
+/** Makes the error for an invoice without a payment to take. */
+export function notAccepted(invoice: StoredInvoice): PaymentError {
+  const status = statusOf(invoice);
+  const paymentHash = hashKey(invoice.data.paymentHash);
+  return new PaymentError('invoice_not_accepted', `the invoice cannot be settled: ${WHY[status]}`, {
+    paymentHash,
+    status,
+  });
+}
+
+/**
+ * Makes the error for a payment that may have expired meanwhile: the payer could take it back, and know the preimage.
+ */
+export const chainOld = (): PaymentError =>
+  new PaymentError('chain_old', 'the chain has had no block for hours, so the payment may have expired already');

@@ -1,0 +1,44 @@
+import type { Msat } from '../../../../protocols/units.ts';
+import type { RawRecord } from '../../../../protocols/wire/tlv.ts';
+
+/** The subject of a tip. Each field may be left out. */
+export interface TipSubject {
+  readonly podcast?: string;
+  /** The address of the podcast's feed. */
+  readonly url?: string;
+  readonly episode?: string;
+  readonly message?: string;
+  /** The name that the tipper gives. */
+  readonly sender?: string;
+}
+
+export interface TipAmounts {
+  readonly amountMsat: Msat;
+  /** All payees together get this much. */
+  readonly totalMsat: Msat;
+  /** The position in the episode, in seconds. */
+  readonly ts: number | undefined;
+}
+
+/** bLIP 10, "Specification": podcasting's record has this type. */
+const PODCAST_TYPE = 7_629_169n;
+
+/** Makes the record by which a payee sees what a tip is for (bLIP 10, "Fields"). */
+export function podcastRecord(
+  { podcast, url, episode, message, sender }: TipSubject,
+  { amountMsat, totalMsat, ts }: TipAmounts,
+): RawRecord {
+  const fields = {
+    podcast,
+    url,
+    episode,
+    ts,
+    action: message === undefined ? 'stream' : 'boost',
+    app_name: 'Runnel',
+    message,
+    sender_name: sender,
+    value_msat: Number(amountMsat),
+    value_msat_total: Number(totalMsat),
+  };
+  return { type: PODCAST_TYPE, value: new TextEncoder().encode(JSON.stringify(fields)) };
+}

@@ -1,0 +1,157 @@
+import { LONGEST_WAIT_MINUTES, type TipState } from '../../../../machines/tip/tip.machine.ts';
+import type { TipData } from '../../../../machines/tip/tip.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import type { Database, Migration } from '../../../common/storage/database.ts';
+import type { TipSubject } from './podcast-record.ts';
+
+export const tipMigrations: readonly Migration[] = [
+  {
+    name: 'tips',
+    sql: `
+          CREATE TABLE tips (
+            tip INTEGER PRIMARY KEY,
+            payee TEXT NOT NULL,
+            subject TEXT NOT NULL,
+            ts INTEGER,
+            owed_msat INTEGER NOT NULL,
+            owed_total_msat INTEGER NOT NULL,
+            -- The payment in flight, and its part of the two sums.
+            sent_hash BLOB,
+            sent_msat INTEGER NOT NULL DEFAULT 0,
+            sent_total_msat INTEGER NOT NULL DEFAULT 0,
+            due_ms INTEGER NOT NULL,
+            tries INTEGER NOT NULL DEFAULT 0,
+            problem TEXT,
+            UNIQUE (payee, subject)
+          ) STRICT;
+          CREATE INDEX tips_due ON tips (due_ms);
+        `,
+  },
+];
+
+/** The amount that one payee is to get for one subject, and how far the node has come with it. */
+export interface Tip extends TipData {
+  readonly id: number;
+  readonly nodeId: NodeId;
+  readonly subject: TipSubject;
+  readonly ts: number | undefined;
+  readonly state: TipState;
+  /** The node looks at the tip again at this time. */
+  readonly dueMs: number;
+}
+
+interface TipRow {
+  readonly tip: number;
+  readonly payee: NodeId;
+  readonly subject: string;
+  readonly ts: number | null;
+  readonly owed_msat: Msat;
+  readonly owed_total_msat: Msat;
+  readonly sent_hash: Uint8Array | null;
+  readonly sent_msat: Msat;
+  readonly sent_total_msat: Msat;
+  readonly due_ms: number;
+  readonly tries: number;
+  readonly problem: string | null;
+}
+
+/**
+ * Keeps what is to be tipped. Every change adds to or takes from the amounts that are on disk, so changes of one turn
+ * need not know of each other.
+ */
+export class TipStore {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+    database.migrate('tips', tipMigrations);
+  }
+
+  all(): Tip[] {
+    return this.#database.all<TipRow>('SELECT * FROM tips ORDER BY tip').map(fromRow);
+  }
+
+  /** Returns the tips that are due. Those that have waited longest come first. */
+  due(nowMs: number, limit: number): Tip[] {
+    return this.#database
+      .all<TipRow>(
+        'SELECT * FROM tips WHERE due_ms <= ? OR due_ms > ? ORDER BY due_ms, tip LIMIT ?',
+        nowMs,
+        latestDueMs(nowMs),
+        limit,
+      )
+      .map(fromRow);
+  }
+
+  nextDueMs(nowMs: number): number | undefined {
+    const row = this.#database.get<{ next: number | null }>(
+      'SELECT MIN(CASE WHEN due_ms > ? THEN ? ELSE due_ms END) AS next FROM tips',
+      latestDueMs(nowMs),
+      nowMs,
+    );
+    return row?.next ?? undefined;
+  }
+
+  /** Adds to what a payee is to get. */
+  add(tip: Pick<Tip, 'nodeId' | 'subject' | 'ts' | 'owedMsat' | 'owedTotalMsat' | 'dueMs'>): void {
+    this.#database.run(
+      `INSERT INTO tips (payee, subject, ts, owed_msat, owed_total_msat, due_ms) VALUES (?, ?, ?, ?, ?, ?)
+       ON CONFLICT (payee, subject) DO UPDATE SET ts = COALESCE(excluded.ts, ts),
+         owed_msat = owed_msat + excluded.owed_msat, owed_total_msat = owed_total_msat + excluded.owed_total_msat,
+         due_ms = MIN(due_ms, excluded.due_ms)`,
+      tip.nodeId,
+      JSON.stringify(tip.subject),
+      tip.ts,
+      tip.owedMsat,
+      tip.owedTotalMsat,
+      tip.dueMs,
+    );
+  }
+
+  /**
+   * Writes a tip after an event. The sums change by the difference to `before`, since this turn may have added to them.
+   * A tip that then owes nothing is deleted.
+   */
+  update(before: Tip, after: Tip): void {
+    this.#database.run(
+      `UPDATE tips SET owed_msat = owed_msat + ?, owed_total_msat = owed_total_msat + ?, sent_hash = ?, sent_msat = ?,
+         sent_total_msat = ?, due_ms = ?, tries = ?, problem = ? WHERE tip = ?`,
+      after.owedMsat - before.owedMsat,
+      after.owedTotalMsat - before.owedTotalMsat,
+      after.sent?.paymentHash,
+      after.sent?.amountMsat ?? 0n,
+      after.sent?.totalMsat ?? 0n,
+      after.dueMs,
+      after.tries,
+      after.problem,
+      after.id,
+    );
+    this.#database.run('DELETE FROM tips WHERE tip = ? AND owed_msat = 0 AND sent_hash IS NULL', after.id);
+  }
+
+  /** Deletes the tips for a payee. */
+  cancel(nodeId: NodeId): void {
+    this.#database.run('DELETE FROM tips WHERE payee = ?', nodeId);
+  }
+}
+
+/** No tip waits for longer: one with a later time was written while the clock was ahead, and is due. */
+const latestDueMs = (nowMs: number): number => nowMs + LONGEST_WAIT_MINUTES * 60_000;
+
+/** A row with a payment is in flight, and any other waits: the third state of the chart is never on disk. */
+const fromRow = (row: TipRow): Tip => ({
+  id: row.tip,
+  nodeId: row.payee,
+  subject: JSON.parse(row.subject) as TipSubject,
+  ts: row.ts ?? undefined,
+  state: row.sent_hash === null ? 'waiting' : 'inFlight',
+  owedMsat: row.owed_msat,
+  owedTotalMsat: row.owed_total_msat,
+  sent:
+    row.sent_hash === null
+      ? undefined
+      : { paymentHash: row.sent_hash, amountMsat: row.sent_msat, totalMsat: row.sent_total_msat },
+  dueMs: row.due_ms,
+  tries: row.tries,
+  problem: row.problem ?? undefined,
+});

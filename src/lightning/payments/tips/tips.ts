@@ -1,0 +1,220 @@
+import { stepTip, type TipEffect, type TipEvent } from '../../../../machines/tip/tip.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { NoRoute } from '../../routing/no-route.ts';
+import { checkCustomRecords } from '../custom-records.ts';
+import { PaymentError } from '../errors.ts';
+import { checkAmount } from '../invoice-maker.ts';
+import { defaultMaxFeeMsat, type KeysendRequest, type PaymentPlan } from '../payment-request.ts';
+import type { PaymentStore } from '../payment-store.ts';
+import type { PresentTurn } from '../present-turn.ts';
+import type { UnexpectedEvent } from '../records.ts';
+import type { PaymentRouter } from '../search-routes.ts';
+import { Timers } from '../timers.ts';
+import { podcastRecord, type TipSubject } from './podcast-record.ts';
+import { sharesProblem, splitAmount, type Share } from './split.ts';
+import type { Tip, TipStore } from './tip-store.ts';
+
+export interface TipRequest {
+  readonly amountMsat: Msat;
+  readonly shares: readonly Share[];
+  readonly subject: TipSubject;
+  /** The position in the episode, in seconds. */
+  readonly ts?: number | undefined;
+}
+
+export interface TipsOptions {
+  readonly store: TipStore;
+  readonly payments: Pick<PaymentStore, 'get'>;
+  readonly router: Pick<PaymentRouter, 'findParts'>;
+  readonly clock: Clock;
+  readonly presentTurn: PresentTurn;
+  /** Runs `work` soon, in a turn of its own. */
+  readonly later: (work: () => void) => void;
+  readonly plan: (request: KeysendRequest) => PaymentPlan;
+  readonly pay: (plan: PaymentPlan) => void;
+  readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
+}
+
+/** The plan of a payment for a tip. The amounts are those of `TipPayment`. */
+interface PlannedTip {
+  readonly plan: PaymentPlan;
+  readonly amountMsat: Msat;
+  readonly totalMsat: Msat;
+}
+
+const MINUTE_MS = 60_000;
+/**
+ * One turn looks at no more tips than this, since each may take a search for a route. The next turn looks at the
+ * others.
+ */
+const TIPS_PER_TURN = 20;
+/** A payee's sum of such tips stays far below the largest number that the database can hold. */
+const MAX_TIP_MSAT = 1_000_000_000_000n;
+
+/**
+ * Sends tips. Each payee gets one payment a minute for one subject. The turn that begins the payment also notes it
+ * beside the tip, so a crash neither loses a tip nor pays it twice: the payment's own row says how it ended.
+ */
+export class Tips {
+  readonly #options: TipsOptions;
+  readonly #timers: Timers;
+  /** The changes of this turn, in their order. */
+  readonly #changes: (() => void)[] = [];
+  /** The tips that this turn has changed already. On disk they are as before. */
+  readonly #handled = new Set<number>();
+
+  constructor(options: TipsOptions) {
+    this.#options = options;
+    this.#timers = new Timers(options.clock, options.later);
+    this.#watch();
+  }
+
+  /** Adds a tip to what its payees get at the end of the minute. Throws `PaymentError`. */
+  add({ amountMsat, shares, subject, ts }: TipRequest): void {
+    const { store, clock, presentTurn } = this.#options;
+    checkAmount(amountMsat);
+    if (amountMsat > MAX_TIP_MSAT) {
+      const message = `expected a tip of at most ${formatMsat(MAX_TIP_MSAT)} sat, got ${formatMsat(amountMsat)} sat`;
+      throw new PaymentError('amount_invalid', message, { amountMsat });
+    }
+    const problem = sharesProblem(shares);
+    if (problem !== undefined) throw new PaymentError('split_invalid', problem);
+    // The record must fit into the onion even if the amounts grow while the tip waits, so it is checked with the
+    // longest ones.
+    const longest = { amountMsat: BigInt(Number.MAX_SAFE_INTEGER), totalMsat: BigInt(Number.MAX_SAFE_INTEGER), ts };
+    checkCustomRecords([podcastRecord(subject, longest)]);
+    const dueMs = this.#minutesFrom(clock.now(), 1);
+    splitAmount(amountMsat, shares).forEach((owedMsat, index) => {
+      const { nodeId } = shares[index] as Share;
+      if (owedMsat === 0n) return;
+      this.#changes.push(() => store.add({ nodeId, subject, ts, owedMsat, owedTotalMsat: amountMsat, dueMs }));
+    });
+    presentTurn.afterCommit(() => this.#watch());
+  }
+
+  /** Forgets the tips for a payee. A payment in flight goes on, and is not repeated if it fails. */
+  cancel(nodeId: NodeId): void {
+    const { store } = this.#options;
+    for (const tip of store.all()) if (tip.nodeId === nodeId) this.#handled.add(tip.id);
+    this.#changes.push(() => store.cancel(nodeId));
+  }
+
+  /** Returns the tips that wait or are in flight. */
+  list(): Tip[] {
+    return this.#options.store.all();
+  }
+
+  persist(): void {
+    for (const change of this.#changes) change();
+    this.#clear();
+  }
+
+  reset(): void {
+    this.stop();
+    this.#clear();
+    this.#watch();
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#timers.clear();
+  }
+
+  #clear(): void {
+    this.#changes.length = 0;
+    this.#handled.clear();
+  }
+
+  #watch(): void {
+    const nextMs = this.#options.store.nextDueMs(this.#options.clock.now());
+    if (nextMs === undefined) this.#timers.cancel('due');
+    else this.#timers.set('due', nextMs, () => this.#handleDue());
+  }
+
+  #handleDue(): void {
+    const { store, clock, presentTurn } = this.#options;
+    for (const tip of store.due(clock.now(), TIPS_PER_TURN)) {
+      if (this.#handled.has(tip.id)) continue;
+      this.#handled.add(tip.id);
+      const after = this.#step(tip, { type: 'due' });
+      this.#changes.push(() => store.update(tip, after));
+    }
+    presentTurn.afterCommit(() => this.#watch());
+  }
+
+  /** Takes a tip through an event of its chart, and through the answers to what the chart then wants done. */
+  #step(tip: Tip, event: TipEvent): Tip {
+    const { state, data, effects } = stepTip(tip.state, tip, event);
+    return effects.reduce((next, effect) => this.#perform(next, effect), { ...tip, ...data, state });
+  }
+
+  #perform(tip: Tip, effect: TipEffect): Tip {
+    switch (effect.type) {
+      case 'pay':
+        return this.#step(tip, this.#pay(tip));
+      case 'follow':
+        return this.#step(tip, this.#outcomeOf(tip));
+      case 'wait':
+        return { ...tip, dueMs: this.#minutesFrom(this.#options.clock.now(), effect.minutes) };
+      case 'unexpected':
+        this.#options.onUnexpected({ actor: 'tip', key: tip.nodeId, state: tip.state, event: effect.event });
+        return tip;
+    }
+  }
+
+  /** Finds out how the payment of a tip ended, if it has. */
+  #outcomeOf({ sent }: Tip): TipEvent {
+    const payment = sent && this.#options.payments.get(sent.paymentHash);
+    if (payment?.state === 'succeeded') return { type: 'paid' };
+    if (payment?.state !== 'failed') return { type: 'pending' };
+    return { type: 'failed', problem: payment.data.failure?.message ?? 'the payment failed' };
+  }
+
+  /** Pays what a payee is to get, unless the fee would be out of proportion. Then the tip waits and grows. */
+  #pay(tip: Tip): TipEvent {
+    try {
+      const part = this.#payable(tip);
+      if ('cause' in part) return { type: 'failed', problem: part.cause };
+      const { plan, amountMsat, totalMsat } = part;
+      this.#options.pay(plan);
+      return { type: 'begun', payment: { paymentHash: plan.paymentHash, amountMsat, totalMsat } };
+    } catch (error) {
+      if (!(error instanceof RunnelError)) throw error;
+      return { type: 'failed', problem: error.message };
+    }
+  }
+
+  /** Plans to pay all of a tip or, if that is more than one payment can carry, a part. Or returns why it cannot. */
+  #payable(tip: Tip): PlannedTip | NoRoute {
+    const { router } = this.#options;
+    const whole = this.#plan(tip, tip.owedMsat);
+    const route = router.findParts(whole.plan.search.request, 1);
+    if (route.found) return whole;
+    // The fee comes on top, and is a tenth at most.
+    const mostMsat = ((route.sendable?.onePartMsat ?? 0n) * 10n) / 11n;
+    if (route.reason !== 'constrained' || mostMsat < 1n || mostMsat >= tip.owedMsat) return route;
+    const part = this.#plan(tip, mostMsat);
+    return router.findParts(part.plan.search.request, 1).found ? part : route;
+  }
+
+  #plan({ nodeId, subject, ts, owedMsat, owedTotalMsat }: Tip, amountMsat: Msat): PlannedTip {
+    const totalMsat = (owedTotalMsat * amountMsat) / owedMsat;
+    const tenth = amountMsat / 10n;
+    const usual = defaultMaxFeeMsat(amountMsat);
+    const plan = this.#options.plan({
+      nodeId,
+      amountMsat,
+      maxFeeMsat: tenth < usual ? tenth : usual,
+      customRecords: [podcastRecord(subject, { amountMsat, totalMsat, ts })],
+    });
+    return { plan, amountMsat, totalMsat };
+  }
+
+  /** Returns the end of a minute: with 1 the present one, with 2 the next one. */
+  #minutesFrom(nowMs: number, minutes: number): number {
+    return (Math.floor(nowMs / MINUTE_MS) + minutes) * MINUTE_MS;
+  }
+}

@@ -1,0 +1,65 @@
+import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
+import { attribute, ATTRIBUTION_LENGTH } from '../../../protocols/onion/attribution.ts';
+import { signFailure, wrapErrorPacket } from '../../../protocols/onion/error-packet.ts';
+import type { FailureMessage } from '../../../protocols/onion/failures.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { htlcKey } from './htlc-key.ts';
+import type { PresentTurn } from './present-turn.ts';
+
+/**
+ * An `update_fail_htlc` has room for an error packet of this length. Its other fields take 44 of its 65,535 bytes, and
+ * the record of attribution data has a head of 4.
+ */
+const MAX_PACKET_LENGTH = 65_535 - 44 - 4 - ATTRIBUTION_LENGTH;
+
+/**
+ * Answers received HTLCs in words that only their sender can read, and says with each answer how long this node held
+ * the HTLC (BOLT 4, "Returning Errors" and "Hold times for successful payments"). `downstream` is the attribution data
+ * of the next node, if that sent any.
+ */
+export class Upstream {
+  readonly #presentTurn: PresentTurn;
+  readonly #clock: Clock;
+  /** These times are not stored. After a restart the hold time is unknown, which BOLT 4 allows. */
+  readonly #receivedAtMs = new Map<string, number>();
+
+  constructor(presentTurn: PresentTurn, clock: Clock) {
+    this.#presentTurn = presentTurn;
+    this.#clock = clock;
+  }
+
+  /** Begins the hold time of a new HTLC. */
+  received(htlc: HtlcLocation): void {
+    this.#receivedAtMs.set(htlcKey(htlc), this.#clock.now());
+  }
+
+  /** Forgets an HTLC that is gone for good. */
+  ended(htlc: HtlcLocation): void {
+    this.#receivedAtMs.delete(htlcKey(htlc));
+  }
+
+  fulfill(htlc: HtlcLocation, sharedSecret: Uint8Array, paymentPreimage: Uint8Array, downstream?: Uint8Array): void {
+    const attribution = attribute(sharedSecret, this.#heldMs(htlc), undefined, downstream);
+    this.#presentTurn.removeHtlc(htlc, { kind: 'fulfilled', paymentPreimage, attribution });
+  }
+
+  /** Fails an HTLC for a reason of our own. */
+  fail(htlc: HtlcLocation, sharedSecret: Uint8Array, failure: FailureMessage): void {
+    this.passFailure(htlc, sharedSecret, signFailure(sharedSecret, failure));
+  }
+
+  /**
+   * Fails an HTLC with an error packet, to which this node adds its layer. A packet that leaves no room for attribution
+   * data is cut: the payer cannot read it then, but the HTLC ends.
+   */
+  passFailure(htlc: HtlcLocation, sharedSecret: Uint8Array, whole: Uint8Array, downstream?: Uint8Array): void {
+    const packet = whole.subarray(0, MAX_PACKET_LENGTH);
+    const attribution = attribute(sharedSecret, this.#heldMs(htlc), packet, downstream);
+    this.#presentTurn.removeHtlc(htlc, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, packet), attribution });
+  }
+
+  #heldMs(htlc: HtlcLocation): number | undefined {
+    const atMs = this.#receivedAtMs.get(htlcKey(htlc));
+    return atMs === undefined ? undefined : this.#clock.now() - atMs;
+  }
+}

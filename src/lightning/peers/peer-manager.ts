@@ -1,0 +1,221 @@
+import { fromString } from 'uint8arrays';
+import { negotiatedFeatures, type ChannelFeature } from '../../../machines/channel/features.ts';
+import { isBroadcast } from '../../../protocols/gossip/gossip-message.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
+import {
+  decodeMessage,
+  encodeMessage,
+  UnknownMessageError,
+  WireError,
+  type Message,
+} from '../../../protocols/wire/messages.ts';
+import type { PeerLog } from './peer-log.ts';
+import { Peer, type PeerHandlers, type PeerInfo, type PeerOptions } from './peer.ts';
+
+export interface PeerManagerOptions extends PeerOptions {
+  readonly peerLog: PeerLog;
+  /** Called when the manager forgets a peer that nothing needs any more. */
+  readonly onForgotten?: (nodeId: NodeId) => void;
+}
+
+const MAX_WARNING_BYTES = 1_000;
+
+/** Holds the peers and finds them by their node ids. It decodes what they send. */
+export class PeerManager {
+  readonly #options: PeerManagerOptions;
+  #startedWith: PeerHandlers | undefined;
+  readonly #peers = new Map<NodeId, Peer>();
+  #stopping = false;
+
+  constructor(options: PeerManagerOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Call this once, before the network reports any peer. The handlers come separately because they may need this
+   * manager.
+   */
+  start(handlers: PeerHandlers): void {
+    this.#startedWith = handlers;
+  }
+
+  get #handlers(): PeerHandlers {
+    if (this.#startedWith === undefined) throw new Error('expected start() before the first peer');
+    return this.#startedWith;
+  }
+
+  isUp(nodeId: NodeId): boolean {
+    return this.#peers.get(nodeId)?.isUp === true;
+  }
+
+  /** Returns whether there is a channel with the peer. */
+  isWanted(nodeId: NodeId): boolean {
+    return this.#peers.get(nodeId)?.isWanted === true;
+  }
+
+  list(): PeerInfo[] {
+    return [...this.#peers.values()].map(({ info }) => info);
+  }
+
+  /** Returns the feature bits (BOLT 9) of the peer's last `init`, or no bits for an unknown peer. */
+  features(nodeId: NodeId): Uint8Array {
+    return this.#peers.get(nodeId)?.features ?? new Uint8Array();
+  }
+
+  /** Returns the features of channels that this node's `init` and the peer's last one negotiate. */
+  channelFeatures(nodeId: NodeId): readonly ChannelFeature[] | undefined {
+    return negotiatedFeatures(this.#options.features, this.features(nodeId));
+  }
+
+  /** Returns the address at which this node last reached the peer. */
+  address(nodeId: NodeId): string | undefined {
+    return this.#peers.get(nodeId)?.addresses.reached ?? this.#options.store.address(nodeId);
+  }
+
+  /** Returns the address that a peer gave for itself when it dialled this node. */
+  saidAddress(nodeId: NodeId): string | undefined {
+    return this.#peers.get(nodeId)?.addresses.said ?? this.#options.store.saidAddress(nodeId);
+  }
+
+  /** Stores an address to try for a peer that this node has never reached. */
+  suggestAddress(nodeId: NodeId, address: string): void {
+    const { store } = this.#options;
+    if (this.#peers.has(nodeId) || store.address(nodeId) !== undefined) return;
+    store.saveAddress(nodeId, address);
+  }
+
+  /** Keeps a connection to the peer from now on, for its channels. */
+  want(nodeId: NodeId): void {
+    this.#peer(nodeId).want();
+  }
+
+  unwant(nodeId: NodeId): void {
+    const peer = this.#peers.get(nodeId);
+    if (peer === undefined) return;
+    peer.unwant();
+    this.#forgetIfIdle(peer);
+  }
+
+  /**
+   * Connects, at the given address if there is one, and resolves once both `init` messages are exchanged. Throws
+   * `PeerError`.
+   */
+  async connect(nodeId: NodeId, address?: string): Promise<void> {
+    const peer = this.#peer(nodeId);
+    try {
+      await peer.connect(address);
+    } catch (error) {
+      this.#forgetIfIdle(peer);
+      throw error;
+    }
+  }
+
+  /**
+   * Ends the connection, and neither makes nor accepts another until `admit`. Resolves when the peer is gone. A restart
+   * forgets this.
+   */
+  async keepApart(nodeId: NodeId): Promise<void> {
+    await this.#peer(nodeId).keepApart();
+  }
+
+  /** Allows connections with a peer that was kept apart. */
+  admit(nodeId: NodeId): void {
+    const peer = this.#peers.get(nodeId);
+    if (peer === undefined) return;
+    peer.admit();
+    this.#forgetIfIdle(peer);
+  }
+
+  /** Resolves when the peer is gone, also if it was not connected. */
+  async disconnect(nodeId: NodeId, reason: string): Promise<void> {
+    try {
+      await this.#options.network.disconnect(nodeId, reason);
+    } catch (error) {
+      this.#options.logger.warn({ peer: nodeId, err: error }, 'a connection did not end cleanly');
+    }
+  }
+
+  send(nodeId: NodeId, messages: readonly Uint8Array[]): void {
+    if (messages.length > 0 && this.isUp(nodeId)) this.#options.network.send(nodeId, messages);
+  }
+
+  // The network's handlers call the methods from here on.
+
+  linkUp(nodeId: NodeId, info: { readonly inbound: boolean; readonly address: string }): void {
+    if (!this.#stopping) this.#peer(nodeId).linkUp(info);
+  }
+
+  /**
+   * Notes the address that a peer gave for itself when it dialled this node. From now on this node can dial the peer
+   * too, also after a restart.
+   */
+  addressSaid(nodeId: NodeId, address: string): void {
+    this.#peers.get(nodeId)?.addressSaid(address);
+  }
+
+  linkDown(nodeId: NodeId, reason: string): void {
+    const peer = this.#peers.get(nodeId);
+    if (peer === undefined) return;
+    peer.linkDown(reason);
+    this.#forgetIfIdle(peer);
+  }
+
+  /** Notes that the peer's messages arrive, but that others wait in one direction of the link. */
+  linkBusy(nodeId: NodeId): void {
+    this.#peers.get(nodeId)?.linkBusy();
+  }
+
+  message(nodeId: NodeId, bytes: Uint8Array): void {
+    const peer = this.#peers.get(nodeId);
+    if (peer === undefined) return;
+    let message: Message;
+    try {
+      message = decodeMessage(bytes);
+    } catch (error) {
+      if (peer.isUp && isBroadcast(bytes)) this.#handlers.onUnreadableGossip(nodeId, bytes);
+      else this.#refuse(nodeId, error);
+      return;
+    }
+    peer.message(message, bytes);
+  }
+
+  stop(): void {
+    this.#stopping = true;
+    for (const peer of this.#peers.values()) peer.stopTimer();
+  }
+
+  /**
+   * BOLT 1: an unknown message with an odd type is ignored. An unknown even type, or bytes that are no message, end the
+   * connection.
+   */
+  #refuse(nodeId: NodeId, error: unknown): void {
+    if (error instanceof UnknownMessageError && error.ignorable) return;
+    if (!(error instanceof WireError)) throw error;
+    const { peerLog, network } = this.#options;
+    peerLog(nodeId)?.warn({ peer: nodeId, code: error.code }, `closing the connection: ${error.message}`);
+    const data = fromString(error.message.replace(/[^\x20-\x7e]/g, '?').slice(0, MAX_WARNING_BYTES), 'ascii');
+    network.send(nodeId, [encodeMessage({ type: 'warning', channelId: ALL_CHANNELS, data })]);
+    void this.disconnect(nodeId, error.message);
+  }
+
+  #peer(nodeId: NodeId): Peer {
+    const known = this.#peers.get(nodeId);
+    if (known !== undefined) return known;
+    const peer = new Peer(nodeId, this.#options, {
+      handlers: this.#handlers,
+      disconnect: (id, reason) => this.disconnect(id, reason),
+      isStopping: () => this.#stopping,
+    });
+    this.#peers.set(nodeId, peer);
+    return peer;
+  }
+
+  /** Forgets a peer that is neither connected nor wanted, so that strangers leave nothing behind. */
+  #forgetIfIdle(peer: Peer): void {
+    if (!peer.isIdle || this.#peers.get(peer.nodeId) !== peer) return;
+    peer.forget();
+    this.#peers.delete(peer.nodeId);
+    this.#options.onForgotten?.(peer.nodeId);
+  }
+}

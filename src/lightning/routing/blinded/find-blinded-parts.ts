@@ -1,0 +1,61 @@
+import { maxOf, sumOf } from '../../../../protocols/units.ts';
+import type { NoRoute } from '../no-route.ts';
+import { findParts, type FoundParts } from '../parts/find-parts.ts';
+import type { ExcludedDirection, RouteRequest } from '../route-request.ts';
+import type { PathContext } from '../search/find-path.ts';
+import { edgeOfPath, pathOfEdge } from './blinded-tail.ts';
+
+/**
+ * Finds the parts of a payment to blinded paths, as `findParts` does. A search leaves room in the onion for the longest
+ * path. If that is too little for the way there, the shorter paths are tried without it.
+ */
+export function findBlindedParts(context: PathContext, request: RouteRequest, maxParts: number): FoundParts | NoRoute {
+  const result = preferringFreshPaths(context, request, maxParts);
+  if (result.found || result.ruledOut.hop_limit === 0) return result;
+  const { blindedPaths = [] } = request;
+  const longest = Math.max(...blindedPaths.map(({ onionBytes }) => onionBytes));
+  const shorter = blindedPaths.filter(({ onionBytes }) => onionBytes < longest);
+  return shorter.length === 0 ? result : findBlindedParts(context, { ...request, blindedPaths: shorter }, maxParts);
+}
+
+/**
+ * A path is given up after so many failures. A canceled invoice looks like a lack of balance, and would else be tried
+ * in ever smaller parts.
+ */
+const MAX_FAILURES = 3;
+
+/**
+ * A blinded path does not say why it failed, so one that has failed is tried with less only if the others do not do.
+ * Likewise a path gets more than its `htlc_maximum_msat` in several HTLCs only then: payees often give as the maximum
+ * what they can receive.
+ */
+function preferringFreshPaths(context: PathContext, request: RouteRequest, maxParts: number): FoundParts | NoRoute {
+  const { amountMsat, blindedPaths = [], reserved = [], exclude } = request;
+  const before = exclude?.directions ?? [];
+  const without = (more: readonly ExcludedDirection[]): FoundParts | NoRoute =>
+    findParts(context, { ...request, exclude: { ...exclude, directions: [...before, ...more] } }, maxParts);
+  const avoided = blindedPaths.flatMap(({ index, policy }): ExcludedDirection[] => {
+    const edge = edgeOfPath(index);
+    const isOfPath = (other: ExcludedDirection): boolean => other.shortChannelId === edge.shortChannelId;
+    if (failuresOf(request, index) > 0) return [edge];
+    const roomMsat = policy.htlcMaximumMsat - sumOf(reserved.filter(isOfPath).map((held) => held.amountMsat));
+    return roomMsat < amountMsat ? [{ ...edge, fromMsat: maxOf(roomMsat, 0n) + 1n }] : [];
+  });
+  if (avoided.length > 0) {
+    const fresh = without(avoided);
+    if (fresh.found) return fresh;
+  }
+  const givenUp = blindedPaths.filter(({ index }) => failuresOf(request, index) >= MAX_FAILURES);
+  const result = without(givenUp.map(({ index }) => edgeOfPath(index)));
+  return result.found || blindedPaths.some(({ index }) => failuresOf(request, index) === 0)
+    ? result
+    : { ...result, cause: ALL_FAILED };
+}
+
+const ALL_FAILED =
+  'the payment failed inside the blinded paths, which do not say why: the payee may be offline, unable to receive so ' +
+  'much, or have canceled the invoice';
+
+/** Each failure in a path has added one exclusion to the request. */
+const failuresOf = ({ exclude }: RouteRequest, index: number): number =>
+  exclude?.directions?.filter(({ shortChannelId }) => pathOfEdge(shortChannelId) === index).length ?? 0;

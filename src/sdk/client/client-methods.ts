@@ -1,0 +1,37 @@
+import { z } from 'zod';
+import { safeDecode, safeEncode } from '../../api/compiled.ts';
+import { contract, methodNames, type Input, type MethodName, type Output } from '../../api/contract.ts';
+import { ApiError, ConnectionError } from '../../api/errors.ts';
+import type { MethodSpec } from '../../api/method.ts';
+
+export type Methods = {
+  /**
+   * Calls a method of the API. Amounts are bigint. Rejects with `ApiError`, or with its subclass `ConnectionError` if
+   * no node answers.
+   */
+  [Name in MethodName]: Record<string, never> extends Input<Name>
+    ? (input?: Input<Name>, signal?: AbortSignal) => Promise<Output<Name>>
+    : (input: Input<Name>, signal?: AbortSignal) => Promise<Output<Name>>;
+};
+
+/** Carries the input of a call to the node and its output back, both as JSON. */
+type Carry = (name: MethodName, input: Record<string, unknown>, signal: AbortSignal | undefined) => Promise<unknown>;
+
+/** Makes the typed methods of a client. An input that the node would refuse is not sent. */
+export function typedMethods(url: string, carry: Carry): Methods {
+  const call = async (name: MethodName, input: unknown, signal: AbortSignal | undefined): Promise<unknown> => {
+    const spec: MethodSpec = contract[name];
+    const encoded = safeEncode(spec.input, input);
+    if (!encoded.success) throw new ApiError('invalid', 'invalid_request', z.prettifyError(encoded.error));
+    const output = safeDecode(spec.output, await carry(name, encoded.data, signal));
+    if (output.success) return output.data;
+    throw new ConnectionError(
+      'bad_answer',
+      url,
+      `the answer from ${url} is not that of a Runnel node of this version: ${z.prettifyError(output.error)}`,
+    );
+  };
+  return Object.fromEntries(
+    methodNames.map((name) => [name, (input: unknown = {}, signal?: AbortSignal) => call(name, input, signal)]),
+  ) as Methods;
+}

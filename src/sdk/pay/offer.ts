@@ -1,0 +1,143 @@
+import { hexOf } from '../../../protocols/hex.ts';
+import { fromBase64 } from '../../../protocols/http402/base64.ts';
+import { parseChallenges } from '../../../protocols/http402/challenges.ts';
+import { decodeIdentifier, l402ChallengeOf, type L402Challenge } from '../../../protocols/http402/l402.ts';
+import { readChargeRequest, readSessionRequest } from '../../../protocols/http402/lightning-method.ts';
+import { decodeMacaroon } from '../../../protocols/http402/macaroon.ts';
+import { paymentChallengesOf, type PaymentChallenge, type Receipt } from '../../../protocols/http402/payment-scheme.ts';
+import { readInvoiceTerms } from '../../../protocols/invoice/terms.ts';
+import { toMsat, toSatCeil, type Msat } from '../../../protocols/units.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { PayError } from './errors.ts';
+
+/** The challenges that one invoice meets. Each becomes a credential with the preimage. */
+export interface Keys {
+  readonly l402?: Omit<L402Challenge, 'invoice'> | undefined;
+  readonly charge?: PaymentChallenge | undefined;
+  readonly session?: PaymentChallenge | undefined;
+  /** Only for a payment into a credit that another one began: `session` is then the challenge of that one. */
+  readonly topUp?: TopUp | undefined;
+}
+
+export interface TopUp {
+  readonly challenge: PaymentChallenge;
+  /** The payment hash of a payment that the credit has already. */
+  readonly sessionId: string;
+}
+
+/** What a server asks for in a 402. Only the amount, the hash and the time come from the invoice: the rest is its word. */
+export interface Offer {
+  readonly keys: Keys;
+  readonly invoice: string;
+  readonly amountMsat: Msat;
+  readonly paymentHash: string;
+  /** The credit that the payment goes to. */
+  readonly creditId: string;
+  /** What the request costs, as the server says. */
+  readonly price: Price | undefined;
+}
+
+export interface Price {
+  readonly rateMsat: Msat;
+  readonly per: 'request' | 'second' | 'byte';
+  /** What must be left of a credit for a request to begin. */
+  readonly entryMsat: Msat;
+}
+
+/** Runnel's paywall begins an answer that costs by the byte if this many are paid for. */
+const ENTRY_BYTES = 1_024n;
+
+/**
+ * Reads what a 402 asks for. Returns undefined if it asks for no Lightning payment. Throws `PayError`
+ * `challenge_unusable` if it does, in a form that cannot be paid.
+ */
+export function offerOf({ headers }: Response): Offer | undefined {
+  const header = headers.get('www-authenticate');
+  if (header === null) return undefined;
+  try {
+    return readOffer(header);
+  } catch (cause) {
+    const message = `what the server asks for cannot be paid: ${(cause as Error).message}`;
+    throw new PayError('challenge_unusable', message, { hint: 'tell the owner of the server', cause });
+  }
+}
+
+function readOffer(header: string): Offer | undefined {
+  const challenges = parseChallenges(header);
+  const l402 = l402ChallengeOf(challenges);
+  const payments = paymentChallengesOf(challenges).filter(({ method }) => method === 'lightning');
+  const charge = payments.find(({ intent }) => intent === 'charge');
+  const invoice = l402?.invoice ?? (charge && readChargeRequest(charge.request).methodDetails.invoice);
+  if (invoice === undefined) return undefined;
+  if (/^ln[io]1/i.test(invoice)) throw new Error('expected an invoice of BOLT 11, got a code of BOLT 12');
+  const { amountMsat, paymentHash: hash, expiresAtMs } = readInvoiceTerms(invoice);
+  const paymentHash = hexOf(hash);
+  if (amountMsat === undefined) throw new Error('the invoice names no amount');
+  if (expiresAtMs <= Date.now()) throw new Error(`the invoice expired at ${new Date(expiresAtMs).toISOString()}`);
+  // Another invoice would be another payment.
+  const session = payments.find(
+    ({ intent, request }) => intent === 'session' && readSessionRequest(request).depositInvoice === invoice,
+  );
+  const stated = charge && readChargeRequest(charge.request);
+  if (stated?.methodDetails.invoice === invoice) {
+    expectSame({ paymentHash, amountMsat }, stated.methodDetails.paymentHash, stated.amount);
+  }
+  const deposit = session && readSessionRequest(session.request);
+  if (deposit !== undefined) expectSame({ paymentHash, amountMsat }, deposit.paymentHash, deposit.depositAmount);
+  return {
+    keys: {
+      l402: l402 && { scheme: l402.scheme, macaroon: l402.macaroon },
+      charge: l402 ? undefined : charge,
+      session,
+    },
+    invoice,
+    amountMsat,
+    paymentHash,
+    creditId: (l402 && tokenIdOf(l402.macaroon)) ?? stated?.externalId ?? paymentHash,
+    price: session && priceOf(session),
+  };
+}
+
+/** Throws if a challenge describes another invoice than it has: draft-lightning-charge-00, "Method Details". */
+function expectSame(
+  { paymentHash, amountMsat }: Pick<Offer, 'paymentHash' | 'amountMsat'>,
+  statedHash: string | undefined,
+  statedSat: string | undefined,
+): void {
+  if (statedHash !== undefined && statedHash !== paymentHash) {
+    throw new Error(`the challenge names the payment hash ${statedHash}, and its invoice has ${paymentHash}`);
+  }
+  if (statedSat !== undefined && BigInt(statedSat) !== toSatCeil(amountMsat)) {
+    throw new Error(`the challenge names ${statedSat} sat, and its invoice is for ${formatMsat(amountMsat)} sat`);
+  }
+}
+
+/** Tells whether the server counts what is left of a payment, so that one payment may buy many requests. */
+export const keepsCredit = ({ session }: Keys): boolean => session !== undefined;
+
+function priceOf({ request }: PaymentChallenge): Price | undefined {
+  const { amount, amountMsat, unitType } = readSessionRequest(request);
+  return priceOfUnit(amountMsat === undefined ? toMsat(BigInt(amount)) : BigInt(amountMsat), unitType);
+}
+
+/** The units of Runnel's paywall. Of a unit that somebody else made up, a payer cannot say how many a request takes. */
+export function priceOfUnit(rateMsat: Msat, unitType: string | undefined): Price | undefined {
+  if (unitType === 'request' || unitType === 'maximum') return { rateMsat, per: 'request', entryMsat: rateMsat };
+  if (unitType === 'second') return { rateMsat, per: unitType, entryMsat: rateMsat };
+  return unitType === 'byte' ? { rateMsat, per: unitType, entryMsat: rateMsat * ENTRY_BYTES } : undefined;
+}
+
+/** Returns the price of an answer that costs more while it flows, if its receipt says that. Older paywalls' do not. */
+export function priceOfReceipt(receipt: Receipt | undefined): Price | undefined {
+  const price = receipt?.rateMsat === undefined ? undefined : priceOfUnit(BigInt(receipt.rateMsat), receipt.unitType);
+  return price?.per === 'request' ? undefined : price;
+}
+
+/** Payments for macaroons with the same token id go to the same credit. Other servers may have other identifiers. */
+function tokenIdOf(macaroon: string): string | undefined {
+  try {
+    return hexOf(decodeIdentifier(decodeMacaroon(fromBase64(macaroon)).identifier).tokenId);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,77 @@
+import type { Receipt } from '../../../protocols/http402/payment-scheme.ts';
+import type { Msat } from '../../../protocols/units.ts';
+import { closeCredit, showPayment } from './credentials.ts';
+import type { Credit, Purchase } from './credit.ts';
+import { PayError } from './errors.ts';
+import type { Terms } from './terms.ts';
+
+/** Servers pay back no less than this. */
+const LEAST_MSAT = 1_000n;
+/** For so long after a payment, the paywall is taken to stand before its route still. */
+const SAME_ROUTE_MS = 60_000;
+
+/**
+ * Closes a credit, and resolves with what came back of it. The server pays what is left to invoices of the payer's node,
+ * less the routing fees. It may need one for each payment that made the credit. Less than a satoshi stays there, and
+ * is given up if more came back.
+ */
+export async function refundCredit(credit: Credit, host: string, terms: Terms): Promise<Msat> {
+  let refundedMsat: Msat = 0n;
+  for (let leftMsat = credit.leftMsat; leftMsat >= LEAST_MSAT;) {
+    const { invoice, paymentHash } = await makeInvoice(host, terms);
+    const { refundStatus, leftMsat: restMsat = '0' } = await close(credit, invoice, terms).catch((error: unknown) => {
+      throw failed(host, (error as Error).message, error);
+    });
+    if (refundStatus === 'failed') throw failed(host, 'its payment failed');
+    if (refundStatus === undefined) throw failed(host, 'its payment has not ended yet');
+    if (refundStatus === 'skipped') break;
+    // The node knows what arrived. The server only says what it sent.
+    const { invoices } = await terms.node.invoices({ paymentHash });
+    const receivedMsat = invoices[0]?.receivedMsat ?? 0n;
+    if (receivedMsat === 0n) throw failed(host, 'it says that it has paid, and nothing arrived');
+    refundedMsat += receivedMsat;
+    leftMsat = BigInt(restMsat);
+  }
+  if (refundedMsat > 0n) for (const purchase of credit.purchases) purchase.isClosed = true;
+  return refundedMsat;
+}
+
+async function close(credit: Credit, invoice: string, terms: Terms): Promise<Receipt> {
+  // The server may not have seen a payment yet that no request has used. It must, before it pays back the rest.
+  for (const purchase of credit.purchases) if (purchase.requests === 0) await showPayment(harmless(purchase), terms);
+  return closeCredit(harmless(credit.nextPurchase()), invoice, terms);
+}
+
+/**
+ * Takes the body out of the request that an older purchase was made for. The route may be free by now, and its handler
+ * would take a copy for a new order.
+ */
+function harmless(purchase: Purchase): Purchase {
+  const { request, paidAtMs = 0 } = purchase;
+  if (request === undefined || Date.now() - paidAtMs < SAME_ROUTE_MS) return purchase;
+  return { ...purchase, request: { ...request, init: { ...request.init, body: null } } };
+}
+
+const failed = (host: string, why: string, cause?: unknown): PayError =>
+  new PayError('refund_failed', `${host} did not pay back what is left: ${why}`, {
+    hint: 'try again later. `runnel invoices --status paid` shows what has come back',
+    cause,
+  });
+
+async function makeInvoice(
+  host: string,
+  { node }: Terms,
+): Promise<{ readonly invoice: string; readonly paymentHash: string }> {
+  try {
+    const { invoice, paymentHash } = await node.invoice({ description: `Refund of ${host}`, temporary: true });
+    if (invoice !== undefined) return { invoice, paymentHash };
+    throw new Error('it made none');
+  } catch (cause) {
+    throw new PayError('refund_failed', `the node makes no invoice for the refund: ${(cause as Error).message}`, {
+      hint:
+        'credit belongs to the token that paid for it, and only one of `--can pay,invoice` can have it paid back. ' +
+        "The node's own token, in the file api-token, can do so for all",
+      cause,
+    });
+  }
+}

@@ -1,0 +1,188 @@
+import { Http402Error } from '../../../../protocols/http402/errors.ts';
+import type { Receipt } from '../../../../protocols/http402/payment-scheme.ts';
+import { maxOf, minOf, type Msat } from '../../../../protocols/units.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { KeptAnswers, PaidBefore } from '../credit/kept-answers.ts';
+import type { Ledger } from '../credit/ledger.ts';
+import { paidHeaders } from '../http/headers.ts';
+import type { PaidRequest } from '../http/paid-request.ts';
+import type { Tariff } from '../prices.ts';
+import type { StreamHolders } from '../streams/stream-holders.ts';
+import { Bill } from '../visit/bill.ts';
+import { LocalServed } from '../visit/local-served.ts';
+import { FixedPriceVisit, FreeVisit, OpenPriceVisit } from '../visit/priced.ts';
+import type { Served } from '../visit/served.ts';
+import { ByByteVisit, BySecondVisit } from '../visit/streamed.ts';
+import type { Visit } from '../visit/visit.ts';
+import type { Answer } from './answer.ts';
+import type { ChallengeRate } from './challenge-rate.ts';
+import type { Challenger } from './challenges.ts';
+import type { CreditHolders } from './credit-holders.ts';
+import type { Holder, HolderSearch } from './holder.ts';
+import type { KeyedRun } from './keyed-run.ts';
+import { receiptOf } from './receipts.ts';
+import { Refusal } from './refusal.ts';
+import { RepeatedRequests } from './repeated-requests.ts';
+
+/** A request is served, or the paywall answers it by itself. */
+export type Admission = Served | Answer;
+
+const LOST_SECONDS = 10n;
+
+export interface CashierOptions {
+  readonly credits: CreditHolders;
+  readonly streams: StreamHolders;
+  readonly ledger: Ledger;
+  readonly answers: KeptAnswers;
+  readonly challenger: Challenger;
+  readonly rate: ChallengeRate;
+  readonly clock: Clock;
+  /** A paused answer ends if no payment comes in this time. */
+  readonly pauseMs: number;
+  /** Hears why a debit could not be written. */
+  readonly onProblem: (error: unknown) => void;
+}
+
+/** A request whose credential is valid. */
+interface Order {
+  readonly request: PaidRequest;
+  readonly tariff: Tariff;
+  readonly holder: Holder;
+  readonly resumedMsat: Msat | undefined;
+}
+
+/** Whose request is served. */
+interface ServedFor {
+  readonly holder: Holder;
+  readonly run?: KeyedRun | undefined;
+  readonly isKept?: boolean;
+  /** What the receipt says of a price that is not fixed. */
+  readonly price?: Pick<Receipt, 'unitType' | 'rateMsat'> | undefined;
+}
+
+/** Decides for each request whether a credit pays for it. */
+export class Cashier {
+  readonly #options: CashierOptions;
+  readonly #repeated: RepeatedRequests;
+
+  constructor(options: CashierOptions) {
+    this.#options = options;
+    this.#repeated = new RepeatedRequests(options.answers);
+  }
+
+  /**
+   * `resumedMsat` is given for a request that another process had admitted before it ended: the request has paid at
+   * least so much there.
+   */
+  async admit(request: PaidRequest, tariff: Tariff, resumedMsat?: Msat): Promise<Admission> {
+    let customer: string | undefined;
+    try {
+      const search = this.#searchFor(request.header('authorization'));
+      let holder = search();
+      for (; holder instanceof Promise; holder = search()) await holder;
+      if (holder === undefined) throw new Refusal('payment-required', 'This request costs money.');
+      const { account, pays } = holder;
+      if (pays === 'now') this.#options.rate.paid(request.address, account.id);
+      if (pays !== 'whenSpent' || account.spentMsat > 0n) customer = account.id;
+      const admission = holder.answer(request, tariff) ?? this.#serve({ request, tariff, holder, resumedMsat });
+      return admission instanceof Promise ? await admission : admission;
+    } catch (error) {
+      return this.#options.challenger.refuse(request, tariff, refusalOf(error), customer);
+    }
+  }
+
+  #searchFor(authorization: string | undefined): HolderSearch {
+    if (authorization === undefined) return () => undefined;
+    const { credits, streams } = this.#options;
+    const known = credits.known(authorization);
+    if (known !== undefined) return () => known;
+    return streams.search(authorization) ?? (() => credits.find(authorization));
+  }
+
+  #serve(order: Order): Admission | Promise<Admission> {
+    const { request, tariff } = order;
+    // A free request gets here only if its credential says that it buys nothing. Nobody would close its bill.
+    if (tariff.rateMsat === 0n) throw new Refusal('malformed-credential', 'This request is free: send no credential.');
+    const key = request.header('idempotency-key');
+    return key === undefined ? this.#sell(order) : this.#serveOnce(order, key);
+  }
+
+  async #serveOnce(order: Order, key: string): Promise<Admission> {
+    const { request, tariff, holder, resumedMsat } = order;
+    const { account } = holder;
+    // Meanwhile the account must stay in memory: a second copy could be spent again.
+    account.enter();
+    const repetition = await this.#repeated
+      .enter(account.id, key, request, tariff, resumedMsat !== undefined)
+      .finally(() => account.leave());
+    if (repetition.type === 'answered') return this.#withReceipt(repetition.answer, holder, repetition.before);
+    const { run } = repetition;
+    const paidMsat = run.before?.spentMsat ?? 0n;
+    // The price may depend on more than the address. A repeated request pays what exceeds the first payment.
+    if (tariff.unit !== 'request' || paidMsat < tariff.rateMsat) return this.#sell(order, run);
+    return this.#served(new FreeVisit(account.leftMsat, paidMsat), { holder, run });
+  }
+
+  #sell(order: Order, run?: KeyedRun): Served {
+    const { request, tariff, holder, resumedMsat } = order;
+    const { ledger, rate } = this.#options;
+    const { account } = holder;
+    const coveredMsat = coveredOf(order, run);
+    // A stream that goes on here pauses if too little is left.
+    const goesOn = resumedMsat !== undefined && (tariff.unit === 'second' || tariff.unit === 'byte');
+    const reservedMsat = goesOn ? 0n : maxOf(0n, tariff.entryMsat - coveredMsat);
+    if (!account.reserve(reservedMsat)) {
+      run?.end();
+      throw holder.insufficient();
+    }
+    const onDebit = run && ((chargedMsat: Msat) => run.write(chargedMsat));
+    const onSpent = holder.pays === 'whenSpent' ? () => rate.paid(request.address, account.id) : undefined;
+    const bill = new Bill({ ledger, account, request, reservedMsat, coveredMsat, onDebit, onSpent });
+    if (goesOn) bill.charge(tariff.unit === 'second' ? coveredMsat : resumedMsat);
+    // Other answers are only begun when they are kept, and not paid for.
+    const isKept = run !== undefined && (tariff.unit === 'request' || tariff.unit === 'maximum');
+    const price = tariff.unit === 'request' ? undefined : { unitType: tariff.unit, rateMsat: String(tariff.rateMsat) };
+    return this.#served(this.#visitFor(tariff, bill), { holder, run, isKept, price });
+  }
+
+  #visitFor({ unit, rateMsat }: Tariff, bill: Bill): Visit {
+    if (unit === 'request') return new FixedPriceVisit(bill, rateMsat);
+    if (unit === 'maximum') return new OpenPriceVisit(bill, rateMsat);
+    return new (unit === 'second' ? BySecondVisit : ByByteVisit)(bill, rateMsat, this.#options);
+  }
+
+  #served(visit: Visit, { holder, run, isKept = false, price }: ServedFor): Served {
+    const { clock, onProblem } = this.#options;
+    return new LocalServed({
+      visit,
+      run,
+      isKept,
+      receipt: () => receiptOf(holder, clock, visit.meter.chargedMsat, price),
+      pauseNotice: (missingMsat) => holder.pauseNotice(missingMsat),
+      onProblem,
+    });
+  }
+
+  #withReceipt(answer: Answer, holder: Holder, before: PaidBefore | undefined): Answer {
+    if (before === undefined) return answer;
+    const receipt = receiptOf(holder, this.#options.clock, before.spentMsat);
+    return { ...answer, headers: { ...answer.headers, ...paidHeaders(receipt, (name) => answer.headers[name]) } };
+  }
+}
+
+/**
+ * Returns what a repeated request has paid for already. A client that has lost the beginning of a stream repeats its
+ * request soon, and what was live by then is gone: so only some seconds of such a stream are given again.
+ */
+function coveredOf({ tariff: { unit, rateMsat }, resumedMsat }: Order, run: KeyedRun | undefined): Msat {
+  const spentMsat = run?.before?.spentMsat ?? 0n;
+  if (resumedMsat !== undefined) return maxOf(spentMsat, resumedMsat);
+  return unit === 'second' ? minOf(spentMsat, rateMsat * LOST_SECONDS) : spentMsat;
+}
+
+/** Says why a request is refused. Throws what has another cause. */
+function refusalOf(error: unknown): Refusal {
+  if (error instanceof Refusal) return error;
+  if (error instanceof Http402Error) return new Refusal('malformed-credential', error.message);
+  throw error;
+}

@@ -1,0 +1,125 @@
+import { problemOf } from '../../../../protocols/http402/problems.ts';
+import { maxOf, minOf, toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
+import type { CreditAccount } from '../credit/credit-account.ts';
+import type { PaidRequest } from '../http/paid-request.ts';
+import type { Tariff } from '../prices.ts';
+import type { NodeTerms } from '../streams/node-terms.ts';
+import { problemAnswer, type Answer } from './answer.ts';
+import type { ChallengeRate } from './challenge-rate.ts';
+import { Descriptions } from './descriptions.ts';
+import { writeChallenges } from './offers.ts';
+import type { Refusal } from './refusal.ts';
+import type { Seller } from './seller.ts';
+
+export interface ChallengerOptions {
+  readonly rootKey: Uint8Array;
+  readonly name: string;
+  readonly seller: Seller;
+  readonly rate: ChallengeRate;
+  readonly creditMsat: Msat | undefined;
+  readonly maxCreditMsat: Msat;
+  /** Undefined if the shop takes no stream channels. */
+  readonly streamTerms: NodeTerms | undefined;
+}
+
+/**
+ * Asks for payments. Nothing about a challenge is stored here: it says all that is needed later, and proves that this
+ * paywall made it.
+ */
+export class Challenger {
+  readonly #options: ChallengerOptions;
+  readonly #descriptions = new Descriptions();
+
+  constructor(options: ChallengerOptions) {
+    this.#options = options;
+  }
+
+  /** Answers 402 with the ways to pay, 429 to a client that asks too often, or 503 while the node is away. */
+  async refuse(
+    request: PaidRequest,
+    tariff: Tariff,
+    { problem, message: detail, options }: Refusal,
+    customer: string | undefined,
+  ): Promise<Answer> {
+    const { rate } = this.#options;
+    const { account, more, retrySeconds } = options;
+    if (!rate.admits(request.address, customer)) return tooMany;
+    const amountMsat = this.#amountFor(request, tariff, account);
+    const challenges = await this.#write(request, tariff, amountMsat, account);
+    if (challenges === undefined) return unavailable;
+    return problemAnswer(
+      402,
+      {
+        ...problemOf(problem),
+        detail,
+        description: tariff.description,
+        priceMsat: String(tariff.rateMsat),
+        per: tariff.unit,
+        creditMsat: String(amountMsat),
+        ...(account && { leftMsat: String(account.leftMsat) }),
+        ...more,
+      },
+      {
+        'www-authenticate': challenges,
+        ...(retrySeconds !== undefined && { 'retry-after': String(retrySeconds) }),
+      },
+    );
+  }
+
+  /** Has the node make an invoice, and writes the challenges for it. Returns undefined while the node is away. */
+  async #write(
+    request: PaidRequest,
+    tariff: Tariff,
+    amountMsat: Msat,
+    account: CreditAccount | undefined,
+  ): Promise<string[] | undefined> {
+    const { rootKey, seller, name, streamTerms } = this.#options;
+    for (;;) {
+      const description = this.#descriptions.cut(tariff.description ?? name);
+      const invoice = await seller.invoice(amountMsat, description);
+      if (invoice === undefined) return undefined;
+      await streamTerms?.ready;
+      // The payment that begins a credit gives it its id (`CreditHolders`).
+      const creditId = account?.id ?? invoice.paymentHash;
+      const { headers, excess } = writeChallenges(
+        { rootKey, name, tariff, stream: streamTerms?.latest },
+        { ...invoice, creditId, amountMsat },
+        request.header('accept-payment'),
+      );
+      if (!this.#descriptions.shorten(description, excess)) return headers;
+    }
+  }
+
+  /** All of a payment becomes credit. It is a whole number of satoshis, since many wallets send nothing else. */
+  #amountFor(request: PaidRequest, tariff: Tariff, account: CreditAccount | undefined): Msat {
+    const { creditMsat, maxCreditMsat } = this.#options;
+    const missingMsat = tariff.entryMsat - (account?.freeMsat ?? 0n);
+    const preferredMsat = preferredCreditMsat(request.header('prefer'));
+    const wantedMsat =
+      preferredMsat === undefined
+        ? (tariff.creditMsat ?? creditMsat ?? tariff.usualCreditMsat)
+        : minOf(preferredMsat, maxCreditMsat);
+    return toMsat(toSatCeil(maxOf(maxOf(wantedMsat, missingMsat), 1n)));
+  }
+}
+
+/** Reads the preference `credit-msat` (RFC 7240): how much credit the client wants to buy at once. */
+function preferredCreditMsat(prefer: string | undefined): Msat | undefined {
+  const digits = /(?:^|[,;\s])credit-msat\s*=\s*"?(\d{1,15})"?\s*(?:$|[,;])/i.exec(prefer ?? '')?.[1];
+  return digits === undefined ? undefined : BigInt(digits);
+}
+
+const tooMany = problemAnswer(
+  429,
+  { title: 'Too many requests', detail: 'You asked for prices too often without paying. Try again in a minute.' },
+  { 'retry-after': '60' },
+);
+
+const unavailable = problemAnswer(
+  503,
+  {
+    title: 'Payments are not possible now',
+    detail: 'This server cannot take new payments at the moment. Credit that was paid before is still good.',
+  },
+  { 'retry-after': '10' },
+);

@@ -1,0 +1,117 @@
+import type { Msat } from '../../../../protocols/units.ts';
+import { toSatCeil } from '../../../../protocols/units.ts';
+import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
+import type { CreditAccount } from '../credit/credit-account.ts';
+import type { Answer } from './answer.ts';
+import { verifyCredential, type Proof } from './credentials.ts';
+import type { Holder, PauseNotice } from './holder.ts';
+import { Refusal } from './refusal.ts';
+import { answerAction, type SessionActionsOptions } from './session-actions.ts';
+
+/** Verified credentials are remembered by their text, since clients send the same one with each request. */
+const MAX_REMEMBERED = 5_000;
+/** Longer ones are verified each time. */
+const MAX_REMEMBERED_LENGTH = 4_096;
+
+export interface CreditHoldersOptions extends SessionActionsOptions {
+  readonly rootKey: Uint8Array;
+}
+
+/** Finds the credits that credentials open. The first credential for a payment adds the payment to its credit. */
+export class CreditHolders {
+  readonly #options: CreditHoldersOptions;
+  readonly #proofs = new BoundedMap<string, Proof>(MAX_REMEMBERED);
+
+  constructor(options: CreditHoldersOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the holder of a credential that came before. */
+  known(authorization: string): Holder | undefined {
+    const proof = this.#proofs.get(authorization);
+    const account = proof && this.#options.ledger.find(proof.creditId);
+    return account && new CreditHolder(account, proof, false, this.#options);
+  }
+
+  /** Returns undefined if the `Authorization` header has no credential for a credit. Throws what `verifyCredential` does. */
+  find(authorization: string): Holder | undefined {
+    const { rootKey, ledger } = this.#options;
+    const proof = verifyCredential(rootKey, authorization);
+    if (proof === undefined) return undefined;
+    const hasPaid = ledger.ownerOf(proof.paymentHash) === undefined;
+    const account = this.#accountOf(proof);
+    // The first one stays: who knows the preimage of such a session could open it again.
+    if (proof.action === 'spend' && proof.returnInvoice !== undefined && account.terms.returnInvoice === undefined) {
+      ledger.noteReturnInvoice(account, proof.returnInvoice);
+    }
+    if (proof.action === 'spend' && authorization.length <= MAX_REMEMBERED_LENGTH) {
+      this.#proofs.set(authorization, { ...proof, creditId: account.id });
+    }
+    return new CreditHolder(account, proof, hasPaid, this.#options);
+  }
+
+  #accountOf({ creditId, sessionId, paymentHash, amountMsat }: Proof): CreditAccount {
+    const { ledger } = this.#options;
+    const session = sessionId === undefined ? undefined : ledger.ownerOf(sessionId);
+    if (sessionId !== undefined && session === undefined) throw notFound();
+    const expectedId = session?.id ?? creditId;
+    const account =
+      amountMsat === undefined
+        ? ledger.ownerOf(paymentHash)
+        : ledger.topUp({ creditId: expectedId, paymentHash, amountMsat });
+    if (account === undefined) throw notFound();
+    if (account.id === expectedId) return account;
+    // Anybody can pay into anybody's credit. That must not open the credit to the payer. But clients of sessions name a
+    // credit by its first payment, and send the latest challenge, which was for another one. They open a session with a
+    // return invoice. For all others the challenge stays a second secret: forwarding nodes learn the preimage too.
+    const isSession =
+      sessionId === undefined && account.id === paymentHash && account.terms.returnInvoice !== undefined;
+    if (!isSession) throw new Refusal('invalid-challenge', 'this payment went to another credit');
+    return account;
+  }
+}
+
+const notFound = (): Refusal => new Refusal('lightning/session-not-found', 'nothing was paid for this');
+
+class CreditHolder implements Holder {
+  readonly account: CreditAccount;
+  readonly pays: Holder['pays'];
+  readonly #proof: Proof;
+  readonly #actions: SessionActionsOptions;
+
+  constructor(account: CreditAccount, proof: Proof, hasPaid: boolean, actions: SessionActionsOptions) {
+    this.account = account;
+    this.pays = hasPaid ? 'now' : 'never';
+    this.#proof = proof;
+    this.#actions = actions;
+  }
+
+  get receipt(): Holder['receipt'] {
+    return { method: 'lightning', reference: this.#proof.paymentHash, challengeId: this.#proof.challengeId };
+  }
+
+  answer(): Promise<Answer> | undefined {
+    return this.#proof.action === 'spend' ? undefined : answerAction(this, this.#proof, this.#actions);
+  }
+
+  insufficient(): Refusal {
+    const { account } = this;
+    return new Refusal(
+      'lightning/insufficient-balance',
+      'Your credit is too small for this request. A payment tops it up.',
+      { account },
+    );
+  }
+
+  /** This is the event of draft-lightning-session-00, "payment-need-topup Event". */
+  pauseNotice(missingMsat: Msat): PauseNotice {
+    return {
+      event: 'payment-need-topup',
+      data: {
+        sessionId: this.#proof.paymentHash,
+        balanceSpent: Number(toSatCeil(this.account.spentMsat)),
+        balanceRequired: Number(toSatCeil(missingMsat)),
+      },
+    };
+  }
+}

@@ -1,0 +1,71 @@
+import type { Msat } from '../../../../protocols/units.ts';
+import type { KeptAnswers, PaidBefore, RequestKey } from '../credit/kept-answers.ts';
+import type { Answer } from './answer.ts';
+
+export interface KeyedRunOptions {
+  readonly answers: KeptAnswers;
+  readonly key: RequestKey;
+  /** Undefined if nobody has paid for the request yet. */
+  readonly before: PaidBefore | undefined;
+  /** Called when a repeated request need not wait for this run any more. */
+  readonly onEnd: () => void;
+}
+
+/**
+ * One run of a handler for a request with an `Idempotency-Key`. What it costs is written under the key, in the
+ * transaction of each debit, so that a repeated request is charged only above that.
+ */
+export class KeyedRun {
+  readonly before: PaidBefore | undefined;
+  readonly #options: KeyedRunOptions;
+  #isWritten: boolean;
+  #hasWholeAnswer = false;
+  #isRedirect = false;
+  #wholeAnswer: (() => Answer | undefined) | undefined;
+  #stop: (() => Promise<unknown>) | undefined;
+  #resolveDecided = (): void => {};
+  /** Resolves when it is sure what the request costs, or that this depends on how long its answer flows. */
+  readonly decided = new Promise<void>((resolve) => (this.#resolveDecided = resolve));
+
+  constructor(options: KeyedRunOptions) {
+    this.#options = options;
+    this.before = options.before;
+    this.#isWritten = options.before !== undefined;
+  }
+
+  /** Notes the status of the answer, and where it is found at the first debit if it is to be kept. */
+  begin(status: number, wholeAnswer: (() => Answer | undefined) | undefined): void {
+    this.#isRedirect = status >= 300 && status !== 304;
+    this.#wholeAnswer = wholeAnswer;
+  }
+
+  /** Notes what the request has cost so far. Must be called in the transaction of a debit. */
+  write(spentMsat: Msat): void {
+    const { answers, key } = this.#options;
+    if (this.#isWritten) {
+      answers.raise(key, spentMsat);
+      return;
+    }
+    this.#isWritten = true;
+    const answer = this.#wholeAnswer?.();
+    this.#hasWholeAnswer = answer !== undefined;
+    answers.add(key, spentMsat, answer, this.#isRedirect);
+  }
+
+  /** The answer has begun, and costs more while it flows, unless all of it was there. `stop` ends it. */
+  flow(stop: () => Promise<unknown>): void {
+    if (this.#hasWholeAnswer) return this.end();
+    this.#stop = stop;
+    this.#resolveDecided();
+  }
+
+  /** Ends an answer that still flows: the client repeats its request, so it does not hear this one. */
+  async stop(): Promise<void> {
+    await this.#stop?.();
+  }
+
+  end(): void {
+    this.#options.onEnd();
+    this.#resolveDecided();
+  }
+}

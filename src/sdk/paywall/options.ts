@@ -1,0 +1,125 @@
+import { resolve } from 'node:path';
+import type { Msat } from '../../../protocols/units.ts';
+import { pastedId, pastedWord } from '../../common/input/clean.ts';
+import type { ChallengeLimits } from './admission/challenge-rate.ts';
+import { PaywallError } from './errors.ts';
+import { amountOf } from './prices.ts';
+
+export interface PaywallOptions {
+  /** The address of the node's API, such as `http://127.0.0.1:9737`. */
+  readonly node: string;
+  /**
+   * A token that may make invoices, from `runnel token create --can invoice,refund`. Without `refund`, unspent credit
+   * cannot be paid back. A variable that is not set is refused with a message.
+   */
+  readonly token: string | undefined;
+  /** The fingerprint of the node's key, if the node runs on another machine: `runnel getinfo` shows it. */
+  readonly fingerprint?: string;
+  /**
+   * The folder that holds the credits. The default is `paywall` in the folder where the app is started. All processes of
+   * an app share it.
+   */
+  readonly folder?: string;
+  /** Names the shop in invoices and in the node's list of sales. The default is `paywall`. */
+  readonly name?: string;
+  /** What one payment buys. The default is the price of one request, and a minute or 64 KiB of a stream. */
+  readonly creditMsat?: Msat;
+  /** The most that a client may buy at once, if it asks for more. The default is 10,000 sat. */
+  readonly maxCreditMsat?: Msat;
+  /**
+   * True if a proxy in front of the app ends TLS, or the number of proxies. The app then believes their headers
+   * `X-Forwarded-For` and `X-Forwarded-Proto`. By default, plain HTTP is refused except from this machine.
+   */
+  readonly behindProxy?: boolean | number;
+  /** How often clients may ask for prices without paying. */
+  readonly challengesPerMinute?: Partial<ChallengeLimits>;
+  /**
+   * False if clients may open no stream channels: one-way channels for many small payments. By default they may, if the
+   * node takes them.
+   */
+  readonly streams?: boolean;
+  /** A stream whose payer has nothing left pauses for this time, and then ends. The default is 60 seconds. */
+  readonly pauseSeconds?: number;
+  /** Hears of what a developer should know, such as a node that does not answer. The default prints a warning. */
+  readonly onProblem?: (error: PaywallError) => void;
+}
+
+/** Options as the paywall uses them: complete and checked. */
+export interface CheckedOptions {
+  readonly url: string;
+  readonly token: string;
+  readonly fingerprint: string | undefined;
+  readonly folder: string;
+  readonly name: string;
+  readonly creditMsat: Msat | undefined;
+  readonly maxCreditMsat: Msat;
+  readonly proxies: number;
+  readonly challengesPerMinute: ChallengeLimits;
+  readonly streams: boolean;
+  readonly pauseMs: number;
+  readonly onProblem: (error: PaywallError) => void;
+}
+
+const MAX_PAUSE_SECONDS = 86_400;
+const DEFAULT_LIMITS: ChallengeLimits = { perClient: 60, inAll: 3_000 };
+
+/** Checks the options, which may come from JavaScript or from variables that are not set. Throws `PaywallError`. */
+export function checkOptions(options: PaywallOptions): CheckedOptions {
+  const {
+    name = 'paywall',
+    behindProxy = false,
+    challengesPerMinute,
+    creditMsat,
+    maxCreditMsat = 10_000_000n,
+    pauseSeconds = 60,
+    streams = true,
+  } = options;
+  // The name stands in headers and invoices. The separator of the challenges' parts is `|`.
+  if (!/^[ -{}~]{1,64}$/.test(name)) {
+    throw wrong('name', 'a text of 1 to 64 ASCII characters without "|", such as quotes', name);
+  }
+  const proxies = Number(behindProxy);
+  if (!Number.isSafeInteger(proxies) || proxies < 0) {
+    throw wrong('behindProxy', 'true, false or the number of proxies', behindProxy);
+  }
+  if (typeof pauseSeconds !== 'number' || !(pauseSeconds >= 0 && pauseSeconds <= MAX_PAUSE_SECONDS)) {
+    throw wrong('pauseSeconds', `a number from 0 to ${MAX_PAUSE_SECONDS}`, pauseSeconds);
+  }
+  if (typeof streams !== 'boolean') throw wrong('streams', 'true or false', streams);
+  return {
+    url: checkedUrl(options.node),
+    token: checkedToken(options.token),
+    fingerprint: options.fingerprint,
+    folder: resolve(options.folder ?? 'paywall'),
+    name,
+    creditMsat: creditMsat === undefined ? undefined : amountOf('creditMsat', creditMsat),
+    maxCreditMsat: amountOf('maxCreditMsat', maxCreditMsat),
+    proxies,
+    challengesPerMinute: { ...DEFAULT_LIMITS, ...challengesPerMinute },
+    streams,
+    pauseMs: pauseSeconds * 1_000,
+    onProblem:
+      options.onProblem ??
+      ((error) => process.emitWarning(error.message, { type: 'PaywallWarning', code: error.code })),
+  };
+}
+
+function checkedUrl(node: unknown): string {
+  const text = typeof node === 'string' ? pastedWord(node) : '';
+  if (/^https?:\/\/[^/]/i.test(text) && URL.canParse(text)) return text;
+  throw wrong('node', "the address of the node's API, such as http://127.0.0.1:9737", node);
+}
+
+function checkedToken(token: unknown): string {
+  const text = typeof token === 'string' ? pastedId(token) : '';
+  if (/^[\da-f]{64}$/.test(text)) return text;
+  // The message must not show a token that was cut or mistyped.
+  throw wrong(
+    'token',
+    '64 hex digits from `runnel token create --can invoice,refund`',
+    text === '' ? 'nothing' : `${text.length} characters`,
+  );
+}
+
+const wrong = (name: string, expected: string, got: unknown): PaywallError =>
+  new PaywallError('paywall_option', `${name}: expected ${expected}; got ${String(got)}`);

@@ -1,0 +1,31 @@
+/** Prices as people write them on the command line and in a file. */
+import { formatMsat } from '../../../common/amounts.ts';
+import { readAmountMsat } from '../../../common/input/amounts.ts';
+import { pastedWord } from '../../../common/input/clean.ts';
+import { InputError } from '../../../common/input/errors.ts';
+import { tariffOf, type Price } from '../prices.ts';
+
+const FORMS = 'expected a price such as 2sat, 250msat, "up to 5sat", 1sat/second, 1msat/byte or free';
+const PRICE = /^(up ?to |max |at most )?(\d.*?)(?: ?(?:\/|\bper |\ban? ) ?(request|second|sec|s|byte))?$/i;
+
+/** Reads a price. A number without a unit is in sat. Throws `InputError`. */
+export function readPrice(text: string): Price {
+  const words = pastedWord(text).replaceAll(/\s+/g, ' ');
+  if (/^free$/i.test(words)) return { msat: 0n };
+  const [, upTo, amount = '', unit = 'request'] = PRICE.exec(words) ?? [];
+  const per = unit.toLowerCase();
+  if (!/^[^a-z/]+[a-z]*$/i.test(amount) || (upTo !== undefined && per !== 'request')) {
+    throw new InputError('invalid_amount', FORMS);
+  }
+  const msat = readAmountMsat(amount, { unit: 'sat', isWholeSat: false });
+  if (per === 'request') return upTo === undefined ? { msat } : { maxMsat: msat };
+  return per === 'byte' ? { msatPerByte: msat } : { msatPerSecond: msat };
+}
+
+/** Writes a price in a form that `readPrice` reads. */
+export function priceText(price: Price): string {
+  const { unit, rateMsat } = tariffOf(price);
+  if (rateMsat === 0n) return 'free';
+  const amount = `${formatMsat(rateMsat)} sat`;
+  return unit === 'maximum' ? `up to ${amount} a request` : `${amount} a ${unit}`;
+}

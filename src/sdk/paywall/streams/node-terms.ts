@@ -1,0 +1,48 @@
+import type { Output } from '../../../api/contract.ts';
+import { ApiError } from '../../../api/errors.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Seller } from '../admission/seller.ts';
+
+/** The height of the chain is among the terms, and new blocks come every ten minutes. */
+const INTERVAL_MS = 60_000;
+
+export type StreamOffer = Output<'streamterms'>;
+
+/** Knows on which terms the node takes stream channels, without asking it at each request. */
+export class NodeTerms {
+  readonly #seller: Seller;
+  readonly #clock: Clock;
+  #latest: StreamOffer | undefined;
+  #stopTimer = (): void => {};
+  /** Resolves once the node has been asked for the first time. */
+  readonly ready: Promise<void>;
+
+  constructor(seller: Seller, clock: Clock) {
+    this.#seller = seller;
+    this.#clock = clock;
+    this.ready = this.#ask();
+  }
+
+  /** Undefined if the node takes none: it may be older, or the token may lack the right. */
+  get latest(): StreamOffer | undefined {
+    return this.#latest;
+  }
+
+  stop(): void {
+    this.#stopTimer();
+    this.#stopTimer = () => {};
+  }
+
+  async #ask(): Promise<void> {
+    let isStopped = false;
+    this.#stopTimer = () => void (isStopped = true);
+    try {
+      this.#latest = await this.#seller.call((client, signal) => client.streamterms({}, signal));
+    } catch (error) {
+      // A node that is away for a while takes the same channels later.
+      const isAway = !(error instanceof ApiError) || error.kind === 'unavailable' || error.kind === 'internal';
+      if (!isAway) this.#latest = undefined;
+    }
+    if (!isStopped) this.#stopTimer = this.#clock.setTimer(INTERVAL_MS, () => void this.#ask());
+  }
+}

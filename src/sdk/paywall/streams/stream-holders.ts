@@ -1,0 +1,94 @@
+import type { Voucher } from '../../../../machines/stream/terms.ts';
+import type { StreamPayload } from '../../../../protocols/http402/stream-method.ts';
+import type { HolderSearch } from '../admission/holder.ts';
+import type { StreamAccount } from '../credit/stream-account.ts';
+import type { NodeTerms } from './node-terms.ts';
+import { readStreamCredential, type StreamCredential } from './stream-credential.ts';
+import { StreamHolder, type StreamHolderOptions } from './stream-holder.ts';
+import type { StreamOpener } from './stream-opener.ts';
+import { closes, notThePayer, unconfirmed, unknownChannel, wrongSignature } from './stream-refusals.ts';
+import type { VoucherChecker } from './voucher-checker.ts';
+
+/** While the node is away, its last word on a channel is good for this long: it may close the channel meanwhile. */
+const LAST_WORD_MS = 3_600_000;
+
+export interface StreamHoldersOptions extends StreamHolderOptions {
+  readonly terms: NodeTerms;
+  readonly checker: VoucherChecker;
+  /** Undefined if the shop takes no new channels. Those that it has go on. */
+  readonly opener: StreamOpener | undefined;
+}
+
+/** Finds the stream channels that credentials pay from. */
+export class StreamHolders {
+  readonly #options: StreamHoldersOptions;
+
+  constructor(options: StreamHoldersOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns undefined if the `Authorization` header has no credential for a stream channel. Throws `Http402Error` for a
+   * malformed credential.
+   */
+  search(authorization: string): HolderSearch | undefined {
+    const credential = readStreamCredential(authorization);
+    if (credential === undefined) return undefined;
+    const { payload } = credential;
+    const { accounts, opener, checker } = this.#options;
+    const voucher = { totalMsat: BigInt(payload.totalMsat), signature: Buffer.from(payload.signature, 'hex') };
+    let isSigned: boolean | Promise<boolean> | undefined;
+    return () => {
+      const account = accounts.find(payload.channel);
+      if (account === undefined) {
+        if (payload.action !== 'open' || opener === undefined) throw unknownChannel();
+        return opener.open(payload, voucher);
+      }
+      isSigned ??= account.isSigned(voucher, checker);
+      if (typeof isSigned !== 'boolean') return isSigned.then((verdict) => void (isSigned = verdict));
+      if (!isSigned) throw wrongSignature();
+      return this.#take(account, voucher, credential);
+    };
+  }
+
+  #take(
+    account: StreamAccount,
+    voucher: Voucher,
+    { payload, challengeId }: StreamCredential,
+  ): StreamHolder | Promise<void> {
+    const { reporter } = this.#options;
+    this.#expectPayer(account, voucher, payload);
+    if (reporter.mustAsk(account)) return reporter.refresh(account);
+    if (payload.action !== 'close') {
+      this.#expectOpen(account);
+      account.accept(voucher);
+      reporter.note(account);
+    }
+    return new StreamHolder({ account, challengeId, payload, voucher }, this.#options);
+  }
+
+  /**
+   * Whoever has the proof of a channel has a signed total, and must neither spend nor close with it. Payers of the first
+   * release send no key proof, so they are served until one that does has used the channel.
+   */
+  #expectPayer(account: StreamAccount, { totalMsat }: Voucher, { action, keyProof }: StreamPayload): void {
+    if (keyProof !== undefined) {
+      if (!account.isKeyProof(Buffer.from(keyProof, 'hex'))) throw notThePayer();
+      return this.#options.accounts.demandKeyProof(account);
+    }
+    if (account.needsKeyProof) throw notThePayer();
+    if (action !== 'close') return;
+    // Such a payer begins each closing with a total of 0, to hear what was spent.
+    account.hasSignedNothing ||= totalMsat === 0n;
+    if (!account.hasSignedNothing) throw notThePayer();
+  }
+
+  #expectOpen(account: StreamAccount): void {
+    const { clock, terms } = this.#options;
+    const { blockHeight = 0, serviceEndsBlocks = 0 } = terms.latest ?? {};
+    const isOver = account.terms.expiryHeight - blockHeight <= serviceEndsBlocks;
+    if (isOver || account.state === 'closing' || account.state === 'asked') throw closes(account);
+    if (account.state === 'unconfirmed' || account.heardMs < clock.now() - LAST_WORD_MS)
+      throw unconfirmed(terms.latest);
+  }
+}

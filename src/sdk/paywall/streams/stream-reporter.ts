@@ -1,0 +1,188 @@
+import type { Voucher } from '../../../../machines/stream/terms.ts';
+import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
+import { ApiError } from '../../../api/errors.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Seller } from '../admission/seller.ts';
+import type { StreamAccount } from '../credit/stream-account.ts';
+import type { StreamAccounts } from '../credit/stream-accounts.ts';
+import { ENDED, offerStream, stateOf, UNFUNDED, type NodeStream } from './node-streams.ts';
+
+const INTERVAL_MS = 1_000;
+/** The node takes no more channels in one report. */
+const MAX_STREAMS = 1_000;
+/** A node with an old copy of its data has forgotten channels, whose payers may never come again. */
+const ALL_AGAIN_MS = 3_600_000;
+/** The node's word on a channel is good for this long. Then the node is asked before the channel pays again. */
+const FRESH_MS = 60_000;
+
+export interface StreamReporterOptions {
+  readonly seller: Seller;
+  readonly accounts: StreamAccounts;
+  readonly shop: string;
+  readonly clock: Clock;
+  /** Hears why the disk refuses. */
+  readonly onProblem: (error: unknown) => void;
+}
+
+/**
+ * Tells the node once a second what stream channels have paid, and hears which are closing. The node alone can take the
+ * money, so at the start and once an hour it hears of all channels.
+ */
+export class StreamReporter {
+  readonly #options: StreamReporterOptions;
+  readonly #due = new Set<StreamAccount>();
+  #stopTimer: (() => void) | undefined;
+  #stopRepeating = (): void => {};
+  #sending: Promise<boolean> | undefined;
+  /** True if the node did not answer the last report. */
+  #isAway = false;
+  #isStopping = false;
+  /** True once the node has shown that it keeps what was spent. An older one would refuse a report that says it. */
+  #keepsSpent = false;
+
+  constructor(options: StreamReporterOptions) {
+    this.#options = options;
+    this.#reportAll();
+  }
+
+  /** Takes the node's word on a channel that is new here. The node knows more of it if this folder is an old copy. */
+  opened(account: StreamAccount, stream: NodeStream): void {
+    this.#recall(account, stream);
+    account.heardMs = this.#options.clock.now();
+    this.note(account);
+  }
+
+  /** To be called when a channel pays for a request. */
+  note(account: StreamAccount): void {
+    this.#due.add(account);
+    this.#wait();
+  }
+
+  /** Tells whether the node must be asked before the channel pays for a request. */
+  mustAsk({ heardMs }: StreamAccount): boolean {
+    return !this.#isAway && heardMs < this.#options.clock.now() - FRESH_MS;
+  }
+
+  /** Resolves once the node has said how the channel is, or does not answer. */
+  async refresh(account: StreamAccount): Promise<void> {
+    while (this.mustAsk(account)) {
+      this.#due.add(account);
+      await this.#send();
+    }
+  }
+
+  /** Reports at once. */
+  async report(account: StreamAccount): Promise<void> {
+    // A report that is under way may have been written before.
+    await this.#sending;
+    this.#due.add(account);
+    await this.#send();
+  }
+
+  /** Reports the last totals, if the node can be reached. */
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    this.#stopRepeating();
+    this.#stopTimer?.();
+    await this.#sending;
+    while (this.#due.size > 0 && (await this.#send()));
+  }
+
+  #reportAll(): void {
+    const { accounts, clock, onProblem } = this.#options;
+    try {
+      for (const account of accounts.all()) this.#due.add(account);
+    } catch (error) {
+      onProblem(error);
+    }
+    if (this.#due.size > 0) void this.#send();
+    this.#stopRepeating = clock.setTimer(ALL_AGAIN_MS, () => this.#reportAll());
+  }
+
+  #wait(): void {
+    if (this.#isStopping) return;
+    this.#stopTimer ??= this.#options.clock.setTimer(INTERVAL_MS, () => {
+      this.#stopTimer = undefined;
+      void this.#send();
+    });
+  }
+
+  /** Resolves with false if the node does not answer. What it did not hear is sent again. */
+  #send(): Promise<boolean> {
+    this.#sending ??= this.#sendNext()
+      .catch((error: unknown) => {
+        this.#options.onProblem(error);
+        return false;
+      })
+      .then((isHeard) => {
+        this.#isAway = !isHeard;
+        this.#sending = undefined;
+        if (this.#due.size > 0) this.#wait();
+        return isHeard;
+      });
+    return this.#sending;
+  }
+
+  async #sendNext(): Promise<boolean> {
+    const { seller, shop } = this.#options;
+    const reports = [...this.#due].slice(0, MAX_STREAMS).map((account) => ({ account, voucher: account.due }));
+    const answer = await seller.ask('does not take what stream channels have paid', (client, signal) =>
+      client.reportstreams({ streams: reports.map((report) => reportOf(report, this.#keepsSpent)) }, signal),
+    );
+    if (answer === undefined) return false;
+    const streams = new Map(answer.streams.map((stream) => [stream.channel, stream]));
+    for (const { account, voucher } of reports) {
+      // A node with an old database may have forgotten a channel. It gets all that it needs to take the money.
+      const stream = streams.get(account.channel) ?? (await offerStream(seller, shop, account, voucher, true));
+      if (stream === undefined) return false;
+      this.#due.delete(account);
+      this.#hear(account, stream, voucher);
+      // A channel that pays for an answer that flows may close meanwhile. And a payer's wish to close is repeated until
+      // the node follows it.
+      const isDone =
+        !account.isInUse && account.due === voucher && account.state !== 'asked' && !lacksSpent(stream, account);
+      if (!isDone && !this.#isStopping) this.#due.add(account);
+    }
+    return true;
+  }
+
+  #hear(account: StreamAccount, stream: NodeStream | ApiError, { totalMsat }: Voucher): void {
+    const { accounts, clock, seller } = this.#options;
+    account.heardMs = clock.now();
+    if (stream instanceof ApiError) {
+      // The node forgets channels that have ended.
+      if (stream.code === UNFUNDED) return accounts.forget(account);
+      seller.report(`refuses the stream channel ${account.channel}`, stream);
+      return accounts.note(account, 'closing');
+    }
+    account.closingTxid = stream.closingTxid;
+    this.#recall(account, stream);
+    const state = stateOf(stream);
+    if (state === 'open' && stream.paidMsat < totalMsat) {
+      seller.report(`does not believe what ${account.channel} has paid`, 'it may be a bug: please report it');
+      accounts.note(account, 'closing');
+    } else if (state === ENDED) accounts.forget(account);
+    else if (account.state !== 'asked' || state === 'closing') accounts.note(account, state);
+  }
+
+  #recall(account: StreamAccount, { spentMsat, paidMsat, signature }: NodeStream): void {
+    if (spentMsat === undefined) return;
+    this.#keepsSpent = true;
+    const voucher = signature === undefined ? undefined : { totalMsat: paidMsat, signature: bytesOf(signature) };
+    this.#options.accounts.recall(account, spentMsat, voucher);
+  }
+}
+
+const lacksSpent = (stream: NodeStream | ApiError, { state, spentMsat }: StreamAccount): boolean =>
+  state === 'open' && !(stream instanceof ApiError) && (stream.spentMsat ?? spentMsat) < spentMsat;
+
+const reportOf = (
+  { account, voucher }: { readonly account: StreamAccount; readonly voucher: Voucher },
+  withSpent: boolean,
+) => ({
+  channel: account.channel,
+  totalMsat: voucher.totalMsat,
+  signature: hexOf(voucher.signature),
+  ...(withSpent && { spentMsat: account.spentMsat }),
+  ...(account.state === 'asked' && { close: true }),
+});

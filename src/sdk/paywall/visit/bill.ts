@@ -1,0 +1,117 @@
+import { maxOf, minOf, type Msat } from '../../../../protocols/units.ts';
+import type { Account } from '../credit/account.ts';
+import type { Ledger } from '../credit/ledger.ts';
+import type { PaidRequest } from '../http/paid-request.ts';
+
+/** The node takes no longer names of routes. */
+const MAX_ROUTE_LENGTH = 256;
+
+export interface BillOptions {
+  readonly ledger: Ledger;
+  readonly account: Account;
+  /** Sales are counted by its route, which a framework may know only once the answer begins. */
+  readonly request: Pick<PaidRequest, 'route'>;
+  /** What the account has already reserved for this request. */
+  readonly reservedMsat: Msat;
+  /** What an earlier answer to the same request has cost. It is not charged again. */
+  readonly coveredMsat?: Msat | undefined;
+  /** Writes what belongs to each debit, in its transaction. It hears what the request has cost until then. */
+  readonly onDebit?: ((chargedMsat: Msat) => void) | undefined;
+  /** Called once, when the request first takes something from the account. */
+  readonly onSpent?: (() => void) | undefined;
+}
+
+/** What one request takes from its account: first reserved, then charged for work that was done, then on disk. */
+export class Bill {
+  readonly account: Account;
+  readonly #ledger: Ledger;
+  readonly #request: BillOptions['request'];
+  readonly #onDebit: BillOptions['onDebit'];
+  readonly #onSpent: BillOptions['onSpent'];
+  /** What is left of the covered amount, and what was charged to it. */
+  #coveredMsat: Msat;
+  #coverUsedMsat: Msat = 0n;
+  #reservedMsat: Msat;
+  #dueMsat: Msat = 0n;
+  #debitedMsat: Msat = 0n;
+  #requests: 0 | 1 = 1;
+  #isOpen = true;
+
+  constructor({ ledger, account, request, reservedMsat, coveredMsat = 0n, onDebit, onSpent }: BillOptions) {
+    this.#ledger = ledger;
+    this.account = account;
+    this.#request = request;
+    this.#reservedMsat = reservedMsat;
+    this.#coveredMsat = coveredMsat;
+    this.#onDebit = onDebit;
+    this.#onSpent = onSpent;
+    account.enter();
+  }
+
+  /** All that was charged, whether it is on disk or not. */
+  get chargedMsat(): Msat {
+    return this.#coverUsedMsat + this.#dueMsat + this.#debitedMsat;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** True if something was charged that is not on its way to the disk. */
+  get isDue(): boolean {
+    return this.#dueMsat > 0n;
+  }
+
+  /** What may still be charged without another reservation. */
+  get chargeableMsat(): Msat {
+    return this.#coveredMsat + this.#reservedMsat - this.#dueMsat;
+  }
+
+  /** Reserves what is missing to charge this amount. Returns false if the credit has less than that. */
+  reserveFor(amountMsat: Msat): boolean {
+    if (!this.#isOpen) return false;
+    const missingMsat = maxOf(0n, amountMsat - this.chargeableMsat);
+    if (!this.account.reserve(missingMsat)) return false;
+    this.#reservedMsat += missingMsat;
+    return true;
+  }
+
+  /** Charges a part of what may be charged. */
+  charge(amountMsat: Msat): void {
+    const coveredMsat = minOf(amountMsat, this.#coveredMsat);
+    this.#coveredMsat -= coveredMsat;
+    this.#coverUsedMsat += coveredMsat;
+    this.#dueMsat += amountMsat - coveredMsat;
+  }
+
+  /** Resolves once all that was charged is on disk. What else is reserved stays so. */
+  debit(): Promise<void> {
+    const spentMsat = this.#dueMsat;
+    const requests = this.#requests;
+    if (spentMsat > 0n && this.#debitedMsat === 0n) this.#onSpent?.();
+    this.#dueMsat = 0n;
+    this.#debitedMsat += spentMsat;
+    this.#reservedMsat -= spentMsat;
+    this.#requests = 0;
+    const { account } = this;
+    const onDebit = this.#onDebit;
+    const chargedMsat = this.chargedMsat;
+    const also = onDebit && (() => onDebit(chargedMsat));
+    const route = this.#request.route.slice(0, MAX_ROUTE_LENGTH);
+    return this.#ledger.spend({ account, reservedMsat: spentMsat, spentMsat, route, requests, also });
+  }
+
+  /** Forgets what was charged since the last debit. */
+  forgive(): void {
+    this.#dueMsat = 0n;
+  }
+
+  /** Frees what is reserved and not charged. Nothing can be reserved or charged after this. */
+  close(): void {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    this.account.release(this.#reservedMsat - this.#dueMsat);
+    this.#reservedMsat = this.#dueMsat;
+    this.account.leave();
+  }
+}

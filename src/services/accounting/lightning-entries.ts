@@ -1,0 +1,197 @@
+/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
+import { hexOf } from '../../../protocols/hex.ts';
+import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
+import type { Database } from '../../common/storage/database.ts';
+import type { BookedChannel } from './booked-channel.ts';
+import { UNASSIGNED, type BookEntry } from './entry.ts';
+import type { ChannelAmount, JournalReceipts } from './journal-receipts.ts';
+
+export interface CircuitRow {
+  readonly payment_hash: Uint8Array;
+  readonly state: string;
+  readonly incoming_channel: number;
+  readonly incoming_htlc_u64: bigint;
+  readonly incoming_msat: Msat;
+  readonly outgoing_channel: number | null;
+  readonly outgoing_htlc_u64: bigint | null;
+  readonly outgoing_msat: Msat;
+  readonly finished_ms: number | null;
+  readonly has_preimage: number;
+}
+
+export const CIRCUIT_COLUMNS = `payment_hash, state, incoming_channel, incoming_htlc_u64, incoming_msat, outgoing_channel,
+  outgoing_htlc_u64, outgoing_msat, finished_ms, preimage IS NOT NULL AS has_preimage`;
+
+const routeMsat = (field: string): string => `CAST(route ->> '$.${field}."$n"' AS INTEGER)`;
+/** The amount of a part's HTLC, with the fees of its route. */
+export const PART_MSAT = routeMsat('totalAmountMsat');
+export const PAID_PART = "outcome ->> '$.kind' = 'succeeded'";
+
+const PAYMENTS = 'payments INDEXED BY payments_succeeded';
+const INVOICES = 'invoices INDEXED BY invoices_received';
+const FORWARDS = 'circuits INDEXED BY circuits_earned';
+
+/** The rows of each table with a time in some window, as its index finds them. */
+const PAID = "state = 'succeeded' AND finished_ms >= ? AND finished_ms < ?";
+const RECEIVED = 'paid_ms >= ? AND paid_ms < ?';
+const FORWARDED = "state = 'settled' AND finished_ms >= ? AND finished_ms < ?";
+
+const labelOf = (kind: string, table: string): string =>
+  `(SELECT label FROM labels l WHERE l.kind = '${kind}' AND l.payment_hash = ${table}.payment_hash) AS label`;
+
+interface Described {
+  readonly time_ms: number;
+  readonly payment_hash: Uint8Array;
+  readonly description: string | null;
+  readonly label: string | null;
+}
+
+interface PartRow extends Described {
+  readonly payee: NodeId;
+  readonly channel_index: number;
+  readonly total_msat: Msat;
+  readonly fee_msat: Msat;
+}
+
+interface InvoiceRow extends Described {
+  readonly received_msat: Msat;
+  readonly is_rebalance: number;
+  readonly created_ms: number;
+  readonly taken_parts: string | null;
+}
+
+export interface LightningSources {
+  readonly database: Database;
+  readonly nodeId: NodeId;
+  readonly channels: ReadonlyMap<number, BookedChannel>;
+  readonly journalReceipts: JournalReceipts;
+}
+
+export class LightningEntries {
+  readonly #sources: LightningSources;
+
+  constructor(sources: LightningSources) {
+    this.#sources = sources;
+  }
+
+  /** Returns where a window must end so that it has about `rows` rows of each table, and at least one millisecond. */
+  windowEnd(fromMs: number, endMs: number, rows: number): number {
+    const nth = (column: string, source: string): number => {
+      const sql = `SELECT ${column} AS time_ms FROM ${source} ORDER BY 1 LIMIT 1 OFFSET ?`;
+      const row = this.#sources.database.get<{ time_ms: number }>(sql, fromMs, endMs, rows - 1);
+      return row === undefined ? endMs : row.time_ms + 1;
+    };
+    return Math.min(
+      nth('finished_ms', `${PAYMENTS} WHERE ${PAID}`),
+      nth('paid_ms', `${INVOICES} WHERE ${RECEIVED}`),
+      nth('finished_ms', `${FORWARDS} WHERE ${FORWARDED}`),
+    );
+  }
+
+  /** Returns the entries from `fromMs` to before `endMs`, in no order. */
+  async within(fromMs: number, endMs: number): Promise<BookEntry[]> {
+    return [
+      ...this.#payments(fromMs, endMs),
+      ...(await this.#receipts(fromMs, endMs)),
+      ...this.#forwards(fromMs, endMs),
+    ];
+  }
+
+  #payments(fromMs: number, endMs: number): BookEntry[] {
+    const parts = this.#sources.database.all<PartRow>(
+      `SELECT finished_ms AS time_ms, payment_hash, payee, description, ${labelOf('payment', 'payments')},
+         channel_index, ${PART_MSAT} AS total_msat, ${routeMsat('totalFeeMsat')} AS fee_msat
+       FROM ${PAYMENTS} CROSS JOIN payment_parts USING (created_ms, payment_hash) WHERE ${PAID} AND ${PAID_PART}`,
+      fromMs,
+      endMs,
+    );
+    return parts.flatMap((row): BookEntry[] => {
+      const isRebalance = row.payee === this.#sources.nodeId;
+      const { account, counterparty: peer } = this.#channel(row.channel_index);
+      const common = { account, counterparty: isRebalance ? peer : row.payee, ...described(row) };
+      return [
+        { kind: isRebalance ? 'rebalance' : 'payment', amountMsat: row.fee_msat - row.total_msat, ...common },
+        { kind: isRebalance ? 'rebalanceFee' : 'paymentFee', amountMsat: -row.fee_msat, ...common },
+      ];
+    });
+  }
+
+  async #receipts(fromMs: number, endMs: number): Promise<BookEntry[]> {
+    const { database, nodeId } = this.#sources;
+    const invoices = database.all<InvoiceRow>(
+      `SELECT paid_ms AS time_ms, payment_hash, description, received_msat, ${labelOf('invoice', 'invoices')},
+         EXISTS (SELECT 1 FROM payments p WHERE p.payment_hash = invoices.payment_hash AND p.payee = ?
+           AND p.state <> 'failed') AS is_rebalance,
+         created_ms, taken_parts
+       FROM ${INVOICES} WHERE ${RECEIVED}`,
+      nodeId,
+      fromMs,
+      endMs,
+    );
+    const entries: BookEntry[] = [];
+    for (const row of invoices) {
+      const kind = row.is_rebalance === 1 ? 'rebalance' : 'receipt';
+      for (const { channelIndex, amountMsat } of await this.#partsOf(row))
+        entries.push({ kind, amountMsat, ...this.#channel(channelIndex), ...described(row) });
+    }
+    return entries;
+  }
+
+  /** The parts add up to more than the invoice has received if the chain gave one back. The ending books that loss. */
+  async #partsOf(row: InvoiceRow): Promise<ChannelAmount[]> {
+    const { database, channels, journalReceipts } = this.#sources;
+    const { payment_hash: paymentHash, received_msat: receivedMsat } = row;
+    const isWhole = (parts: readonly ChannelAmount[]): boolean =>
+      sumOf(parts.map(({ amountMsat }) => amountMsat)) >= receivedMsat;
+    const pairs = JSON.parse(row.taken_parts ?? '[]') as [number, string][];
+    const taken = pairs.map(([channelIndex, amount]) => ({ channelIndex, amountMsat: BigInt(amount) }));
+    if (isWhole(taken)) return taken;
+    // Earlier versions stored the channels of an invoice, but not their amounts.
+    const [only, other] = database.all<{ channel_index: number }>(
+      `SELECT channel_index FROM json_each(?) known CROSS JOIN invoice_channels
+       WHERE channel_index = known.value AND created_ms = ? AND payment_hash = ?`,
+      JSON.stringify([...channels.keys()]),
+      row.created_ms,
+      paymentHash,
+    );
+    if (only !== undefined && other === undefined && taken.length === 0)
+      return [{ channelIndex: only.channel_index, amountMsat: receivedMsat }];
+    const journaled = await journalReceipts.of(paymentHash);
+    return isWhole(journaled) ? journaled : [{ channelIndex: null, amountMsat: receivedMsat }];
+  }
+
+  #forwards(fromMs: number, endMs: number): BookEntry[] {
+    const circuits = this.#sources.database.all<CircuitRow & { readonly finished_ms: number }>(
+      `SELECT ${CIRCUIT_COLUMNS} FROM ${FORWARDS} WHERE ${FORWARDED} UNION ALL
+       SELECT ${CIRCUIT_COLUMNS} FROM circuits INDEXED BY circuits_lost
+         WHERE state = 'lost' AND finished_ms >= ? AND finished_ms < ?`,
+      fromMs,
+      endMs,
+      fromMs,
+      endMs,
+    );
+    return circuits.flatMap((row): BookEntry[] => {
+      const common = { timeMs: row.finished_ms, reference: hexOf(row.payment_hash) };
+      const outgoing = { amountMsat: -row.outgoing_msat, ...this.#channel(row.outgoing_channel), ...common };
+      if (row.state === 'lost') return [{ kind: 'forwardLoss', ...outgoing }];
+      const incoming = this.#channel(row.incoming_channel);
+      return [
+        { kind: 'forward', amountMsat: row.outgoing_msat, ...incoming, ...common },
+        { kind: 'forwardFee', amountMsat: row.incoming_msat - row.outgoing_msat, ...incoming, ...common },
+        { kind: 'forward', ...outgoing },
+      ];
+    });
+  }
+
+  #channel(channelIndex: number | null): Pick<BookEntry, 'account' | 'counterparty'> {
+    const channel = channelIndex === null ? undefined : this.#sources.channels.get(channelIndex);
+    return { account: channel?.account ?? UNASSIGNED, counterparty: channel?.peer };
+  }
+}
+
+const described = (row: Described) => ({
+  timeMs: row.time_ms,
+  reference: hexOf(row.payment_hash),
+  description: row.description ?? undefined,
+  label: row.label ?? undefined,
+});

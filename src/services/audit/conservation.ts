@@ -1,0 +1,91 @@
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
+import { ANCHOR_SAT, commitmentFee } from '../../../machines/commitment/fees.ts';
+import type { CommitmentSpec } from '../../../machines/commitment/spec.ts';
+import { toMsat, type Msat } from '../../../protocols/units.ts';
+import { AuditError } from './errors.ts';
+
+/** Checks that the balances of a channel add up to its capacity, as soon as it has balances. Throws `AuditError`. */
+export function expectWhole({
+  toLocalMsat,
+  toRemoteMsat,
+  fundingSatoshis,
+  localSignatures,
+  isRecovered,
+}: ChannelData): void {
+  if ((isRecovered || localSignatures === undefined) && toLocalMsat === 0n && toRemoteMsat === 0n) return;
+  if (isRecovered)
+    throw unbalanced(
+      `expected no balances of a channel that came back from a backup, got ${toLocalMsat} and ${toRemoteMsat}`,
+    );
+  const capacityMsat = toMsat(fundingSatoshis);
+  if (toLocalMsat >= 0n && toRemoteMsat >= 0n && toLocalMsat + toRemoteMsat === capacityMsat) return;
+  throw unbalanced(`expected balances that add up to ${capacityMsat} msat, got ${toLocalMsat} and ${toRemoteMsat}`);
+}
+
+/**
+ * Checks to the millisatoshi that a commitment loses nothing. Its balances and HTLCs must add up to the capacity. The
+ * amount that its outputs leave to the miners must be the fee, the anchors that it does not have, and the amounts that
+ * are too small for an output. All this is counted independently of the code that builds commitments. Throws
+ * `AuditError`.
+ */
+export function expectConserved(spec: CommitmentSpec, built: BuiltCommitment): void {
+  const { parameters, commitmentNumber, outputs, htlcs, trimmedHtlcs } = built;
+  const capacityMsat = toMsat(parameters.fundingSatoshis);
+  const name = `commitment ${commitmentNumber}`;
+  const heldMsat = spec.htlcs.reduce((sum, { amountMsat }) => sum + amountMsat, spec.toLocalMsat + spec.toRemoteMsat);
+  if (heldMsat !== capacityMsat)
+    throw unbalanced(`${name}: expected balances and HTLCs of ${capacityMsat} msat, got ${heldMsat}`);
+  if (htlcs.length + trimmedHtlcs.length !== spec.htlcs.length) {
+    throw unbalanced(
+      `${name}: expected ${spec.htlcs.length} HTLCs, got ${htlcs.length} with an output and ${trimmedHtlcs.length} without`,
+    );
+  }
+  const paidMsat = outputs.reduce((sum, { amountSat }) => sum + toMsat(amountSat), 0n);
+  const leftMsat = capacityMsat - paidMsat;
+  const owedMsat = feeMsat(spec, built) + tooSmallMsat(spec, built);
+  if (leftMsat !== owedMsat || toMsat(built.feeSatoshis) !== leftMsat) {
+    throw unbalanced(
+      `${name}: expected ${owedMsat} msat to be left to the miners (fee, trimmed dust, fractions), got ${leftMsat}`,
+    );
+  }
+}
+
+/**
+ * Returns what the opener pays for the fee and both anchors. Only the fee and missing anchors are left to the miners,
+ * since an existing anchor keeps its amount.
+ */
+const costMsat = ({ feeratePerKw }: CommitmentSpec, { parameters: { format }, htlcs }: BuiltCommitment): Msat =>
+  toMsat(commitmentFee(format, feeratePerKw, htlcs.length) + 2n * ANCHOR_SAT);
+
+function feeMsat(spec: CommitmentSpec, built: BuiltCommitment): Msat {
+  const anchors = built.outputs.filter(({ kind }) => kind === 'local_anchor' || kind === 'remote_anchor').length;
+  return costMsat(spec, built) - BigInt(anchors) * toMsat(ANCHOR_SAT);
+}
+
+/**
+ * Returns the amounts that are too small for an output: trimmed HTLCs, the fractions of other HTLCs, and balances
+ * without an output or their fractions.
+ */
+function tooSmallMsat(spec: CommitmentSpec, built: BuiltCommitment): Msat {
+  const {
+    parameters: { localIsOpener },
+    outputs,
+    htlcs,
+    trimmedHtlcs,
+  } = built;
+  const left = (ownMsat: Msat, paysCost: boolean, kind: 'to_local' | 'to_remote'): Msat => {
+    const output = outputs.find((candidate) => candidate.kind === kind);
+    return ownMsat - (paysCost ? costMsat(spec, built) : 0n) - toMsat(output?.amountSat ?? 0n);
+  };
+  const trimmed = trimmedHtlcs.reduce((sum, { amountMsat }) => sum + amountMsat, 0n);
+  const fractions = htlcs.reduce((sum, { htlc }) => sum + (htlc.amountMsat % 1000n), 0n);
+  return (
+    trimmed +
+    fractions +
+    left(spec.toLocalMsat, localIsOpener, 'to_local') +
+    left(spec.toRemoteMsat, !localIsOpener, 'to_remote')
+  );
+}
+
+const unbalanced = (message: string): AuditError => new AuditError('audit_balance', message);

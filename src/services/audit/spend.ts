@@ -1,0 +1,51 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { compare, equals } from 'uint8arrays';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { fundingOutput } from '../../../machines/commitment/funding.ts';
+import { verifyEcdsa } from '../../bitcoin/script/signature.ts';
+import { AuditError } from './errors.ts';
+
+/**
+ * Checks by Bitcoin's own rules that a transaction can spend the funding output. Both nodes must have signed it then,
+ * so neither could have invented it. Throws `AuditError`.
+ */
+export function expectSigned({ fundingSpend, funding, fundingSatoshis, local, remote }: ChannelData): void {
+  if (fundingSpend === undefined) return;
+  if (funding === undefined || remote === undefined) throw unsigned('there is no funding output yet');
+  const transaction = readSpend(fundingSpend.transaction);
+  const index = transaction.ins.findIndex(
+    (input) => input.index === funding.outputIndex && equals(input.hash, funding.txid),
+  );
+  const input = transaction.ins[index];
+  if (input === undefined) throw unsigned('it does not');
+  // BOLT 3, "Commitment Transaction": only this witness satisfies the script, with the signatures in the keys' order.
+  const { witnessScript } = fundingOutput(local.fundingPubkey, remote.fundingPubkey);
+  const [dummy, one, other, script, ...more] = input.witness;
+  if (
+    input.script.length > 0 ||
+    dummy?.length !== 0 ||
+    script === undefined ||
+    !equals(script, witnessScript) ||
+    more.length > 0
+  )
+    throw unsigned('its witness is not that of the funding output');
+  const keys = [local.fundingPubkey, remote.fundingPubkey].sort(compare);
+  const isSigned = keys.every((key, place) => {
+    const signature = (place === 0 ? one : other) ?? new Uint8Array();
+    const hash = transaction.hashForWitnessV0(index, witnessScript, fundingSatoshis, signature.at(-1) ?? 0);
+    return verifyEcdsa(signature.subarray(0, -1), key, hash);
+  });
+  if (!isSigned) throw unsigned('it lacks the signature of a funding key');
+}
+
+/** Reads a transaction. Throws `AuditError` if the bytes are not one. */
+export function readSpend(bytes: Uint8Array): Transaction {
+  try {
+    return Transaction.fromBuffer(bytes);
+  } catch (error) {
+    throw unsigned(`it is no transaction: ${(error as Error).message}`);
+  }
+}
+
+const unsigned = (reason: string): AuditError =>
+  new AuditError('audit_spend', `what is said to spend the funding output cannot: ${reason}`);

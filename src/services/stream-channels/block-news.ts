@@ -1,0 +1,71 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays/equals';
+import type { Outpoint } from '../../../machines/onchain/claim.ts';
+import { returnScript, scriptHashOutput } from '../../../machines/stream/script.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Sat, Txid } from '../../../protocols/units.ts';
+import type { Stream } from './stream.ts';
+
+/** A transaction that spends a stream channel. */
+export interface StreamSpend {
+  readonly txid: Txid;
+  /** Whether the payer took all of it back after the expiry. Otherwise the payee has closed. */
+  readonly isRefund: boolean;
+  /** The output that pays the rest back when the payee closes has the index of the channel's input. */
+  readonly outputIndex: number;
+  readonly returnedSat: Sat;
+}
+
+/** What one block holds for a stream channel. */
+export interface StreamNews {
+  isFunded?: boolean;
+  spend?: StreamSpend;
+  /** The transaction by which the payer has taken what the payee's closing transaction paid back. */
+  sweepTxid?: Txid;
+  /** The payer's refund or sweep takes this output, and has so many inputs in all. */
+  taken?: { readonly outpoint: Outpoint; readonly numInputs: number };
+}
+
+/** Finds what the transactions of a block, in their order, mean for these channels. */
+export function newsOf(streams: Iterable<Stream>, transactions: readonly Transaction[]): Map<Stream, StreamNews> {
+  const channels = new Map<string, Stream[]>();
+  const returns = new Map<string, Stream>();
+  for (const stream of streams) {
+    const key = keyOf(stream.terms.outpoint);
+    channels.set(key, [...(channels.get(key) ?? []), stream]);
+    const returned = stream.role === 'payer' ? stream.data.returned : undefined;
+    if (returned !== undefined) returns.set(keyOf(returned.outpoint), stream);
+  }
+  const news = new Map<Stream, StreamNews>();
+  if (channels.size === 0) return news;
+  const note = (stream: Stream, what: StreamNews): void => void news.set(stream, { ...news.get(stream), ...what });
+  for (const transaction of transactions) {
+    for (const [index, { hash, index: outputIndex }] of transaction.ins.entries()) {
+      const key = keyOf({ txid: hash, outputIndex });
+      const taken = { outpoint: { txid: hash, outputIndex }, numInputs: transaction.ins.length };
+      for (const stream of channels.get(key) ?? []) {
+        const spend = spendOf(stream, transaction, index);
+        note(stream, { spend, ...(spend.isRefund && { taken }) });
+      }
+      const payer = returns.get(key);
+      if (payer !== undefined) note(payer, { sweepTxid: transaction.getHash(), taken });
+    }
+    const txid = transaction.getHash();
+    for (const outputIndex of transaction.outs.keys()) {
+      for (const stream of channels.get(keyOf({ txid, outputIndex })) ?? []) note(stream, { isFunded: true });
+    }
+  }
+  return news;
+}
+
+function spendOf({ terms }: Stream, transaction: Transaction, index: number): StreamSpend {
+  // The element before the script chooses the branch of `OP_IF`.
+  const isRefund = transaction.ins[index]?.witness.at(-2)?.length === 0;
+  const paired = transaction.outs[index];
+  // Whoever has the payer's key can agree with the payee that nothing comes back.
+  const isPaired = paired !== undefined && equals(paired.script, scriptHashOutput(returnScript(terms.refundKey)));
+  const returnedSat = isRefund ? terms.capacitySat : isPaired ? paired.value : 0n;
+  return { txid: transaction.getHash(), isRefund, outputIndex: index, returnedSat };
+}
+
+const keyOf = ({ txid, outputIndex }: Outpoint): string => `${hexOf(txid)}:${outputIndex}`;

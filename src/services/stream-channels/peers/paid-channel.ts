@@ -1,0 +1,175 @@
+import type { StreamTerms, Voucher } from '../../../../machines/stream/terms.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import type { MessageOf } from '../../../../protocols/wire/messages.ts';
+import { STREAM_STATUS } from '../../../../protocols/wire/streams.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import { StreamError } from '../errors.ts';
+import { VoucherSigner } from '../voucher-signer.ts';
+import { Answers } from './answers.ts';
+import type { PeerLink } from './peer-link.ts';
+
+interface Unanswered {
+  readonly message: MessageOf<'stream_payment'>;
+  readonly taken: () => void;
+  readonly failed: (error: Error) => void;
+}
+
+export interface PaidChannelOptions {
+  readonly channelIndex: number;
+  readonly nodeId: NodeId;
+  readonly terms: StreamTerms;
+  readonly payeeSalt: Uint8Array;
+  readonly payerSecret: Uint8Array;
+  readonly link: PeerLink;
+  readonly clock: Clock;
+}
+
+const MAX_UNANSWERED = 1_000;
+const TIMEOUT_MS = 30_000;
+
+/** The talk with a peer about one stream channel over which this node pays it. All of it ends with the process. */
+export class PaidChannel {
+  readonly channelIndex: number;
+  readonly nodeId: NodeId;
+  readonly #options: PaidChannelOptions;
+  readonly #signer: VoucherSigner;
+  readonly #closings: Answers<void>;
+  /** Payments that the peer may not have on disk, oldest first. They are sent again after the next connection. */
+  #unanswered: Unanswered[] = [];
+  #status: 'silent' | 'waiting' | 'open' | 'closing' = 'silent';
+  #refusal: StreamError | undefined;
+
+  constructor(options: PaidChannelOptions) {
+    this.channelIndex = options.channelIndex;
+    this.nodeId = options.nodeId;
+    this.#options = options;
+    this.#signer = new VoucherSigner(options.terms, options.payerSecret);
+    this.#closings = new Answers(options.clock);
+  }
+
+  hasSigned(voucher: Voucher): boolean {
+    return this.#signer.hasSigned(voucher);
+  }
+
+  /**
+   * Offers the channel, unless the peer has said that it takes payments. Its answer says what it has on disk.
+   * `signedMsat` is what this node has signed.
+   */
+  offer(signedMsat: Msat): void {
+    if (this.#status === 'open' || this.#status === 'closing') return;
+    const { link, terms, payeeSalt } = this.#options;
+    const { outpoint, capacitySat: capacitySatoshis, expiryHeight, payerKey, refundKey } = terms;
+    const rest = { payerKey, refundKey, payeeSalt, ...this.#signer.sign(signedMsat) };
+    link.send(this.nodeId, { type: 'offer_stream', outpoint, capacitySatoshis, expiryHeight, ...rest });
+  }
+
+  /** Throws `StreamError` if the peer takes no payment now. */
+  requireOpen(): void {
+    if (this.#status === 'closing') throw closing(this.nodeId);
+    if (this.#refusal !== undefined) throw this.#refusal;
+    if (this.#status === 'waiting')
+      throw new StreamError(
+        'stream_waiting',
+        `${this.nodeId} wants more confirmations of the stream channel, or lacks the latest blocks`,
+      );
+    if (this.#status !== 'open')
+      throw new StreamError('stream_waiting', `${this.nodeId} has not taken the stream channel yet`);
+    if (this.#unanswered.length >= MAX_UNANSWERED)
+      throw new StreamError('stream_busy', `${MAX_UNANSWERED} payments wait for the answer of ${this.nodeId}`);
+  }
+
+  /** Sends a total that is on disk. Resolves when the peer has it on disk too. */
+  pay(totalMsat: Msat, text: Uint8Array | undefined): Promise<void> {
+    const { clock, link, terms } = this.#options;
+    if (this.#status === 'closing') return Promise.reject(closing(this.nodeId));
+    const voucher = this.#signer.sign(totalMsat);
+    const message = { type: 'stream_payment', outpoint: terms.outpoint, ...voucher, ...(text && { text }) } as const;
+    return new Promise((resolve, reject) => {
+      const cancel = clock.setTimer(TIMEOUT_MS, () => reject(unanswered(this.nodeId, totalMsat)));
+      this.#unanswered.push({
+        message,
+        taken: () => (cancel(), resolve()),
+        failed: (error) => (cancel(), reject(error)),
+      });
+      if (this.#status === 'open') link.send(this.nodeId, message);
+    });
+  }
+
+  /** Asks the peer to close. Resolves when it does. */
+  close(totalMsat: Msat): Promise<void> {
+    const { link, terms } = this.#options;
+    const { nodeId } = this;
+    if (this.#status === 'closing') return Promise.resolve();
+    link.send(nodeId, { type: 'close_stream', outpoint: terms.outpoint, ...this.#signer.sign(totalMsat) });
+    return this.#closings.next(
+      TIMEOUT_MS,
+      () => new StreamError('stream_no_answer', `${nodeId} did not answer that it closes the stream channel`),
+    );
+  }
+
+  /** Takes the peer's word for what it has on disk. `signedMsat` is what this node has signed. */
+  answered(status: number, totalMsat: Msat, signedMsat: Msat): void {
+    const isTaken = ({ message }: Unanswered): boolean => message.totalMsat <= totalMsat;
+    for (const payment of this.#unanswered) if (isTaken(payment)) payment.taken();
+    this.#unanswered = this.#unanswered.filter((payment) => !isTaken(payment));
+    if (this.#status === 'closing') return;
+    this.#refusal = undefined;
+    if (status === STREAM_STATUS.waiting) {
+      this.#status = 'waiting';
+    } else if (status === STREAM_STATUS.open) {
+      const isNew = this.#status !== 'open';
+      this.#status = 'open';
+      if (isNew && totalMsat < signedMsat) this.#sendAgain(signedMsat);
+    } else {
+      this.#status = 'closing';
+      this.#failAll(closing(this.nodeId));
+      this.#closings.answerAll();
+    }
+  }
+
+  /**
+   * Makes no more payments until the peer takes the channel again. Those that it has not answered are signed, so they
+   * wait: to call them failed would invite the caller to pay twice.
+   */
+  refused(reason: string): void {
+    this.#refusal = new StreamError('stream_refused', `${this.nodeId} refuses the stream channel: ${reason}`);
+    if (this.#status === 'open') this.#status = 'silent';
+    this.#closings.refuseAll(this.#refusal);
+  }
+
+  disconnected(): void {
+    if (this.#status !== 'closing') this.#status = 'silent';
+  }
+
+  /** Lets nobody wait any longer. */
+  stop(error: Error): void {
+    this.#failAll(error);
+    this.#closings.refuseAll(error);
+  }
+
+  /** Sends what the peer has missed. What was signed before a restart goes as one payment. */
+  #sendAgain(signedMsat: Msat): void {
+    const { link, terms } = this.#options;
+    for (const { message } of this.#unanswered) link.send(this.nodeId, message);
+    if ((this.#unanswered.at(-1)?.message.totalMsat ?? 0n) >= signedMsat) return;
+    link.send(this.nodeId, { type: 'stream_payment', outpoint: terms.outpoint, ...this.#signer.sign(signedMsat) });
+  }
+
+  #failAll(error: Error): void {
+    const failed = this.#unanswered;
+    this.#unanswered = [];
+    for (const payment of failed) payment.failed(error);
+  }
+}
+
+const closing = (nodeId: NodeId): StreamError =>
+  new StreamError('stream_closing', `${nodeId} closes the stream channel, and takes no more payments over it`);
+
+const unanswered = (nodeId: NodeId, totalMsat: Msat): StreamError =>
+  new StreamError(
+    'stream_unanswered',
+    `${nodeId} has not answered in time; the payment is signed, and the peer gets it when it is back: ` +
+      `it makes the total ${formatMsat(totalMsat)} sat`,
+    { totalMsat: String(totalMsat) },
+  );

@@ -1,0 +1,43 @@
+import { toSatFloor, type Sat } from '../../../protocols/units.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
+import { paidMsat } from './money.ts';
+import type { Streams } from './streams.ts';
+
+/** To take less than this would hardly be worth its fee. */
+const LEAST_ALARMING_SAT: Sat = 1_000n;
+
+/** Warns the owner when what stream channels have earned may be lost, or is. */
+export class StreamAlarms {
+  readonly #alarms: RoundAlarms;
+  readonly #streams: Pick<Streams, 'all' | 'steps'>;
+
+  constructor(alarms: Pick<Alarms, 'raise' | 'clear'>, streams: Pick<Streams, 'all' | 'steps'>) {
+    this.#alarms = new RoundAlarms(alarms);
+    this.#streams = streams;
+  }
+
+  /** Must be called when all blocks up to `height` are processed. */
+  update(height: number): void {
+    // The payee has used three quarters of its time by then.
+    const lateBlocks = this.#streams.steps.margins.closingBlocks / 4;
+    for (const stream of this.#streams.all()) {
+      if (stream.role !== 'payee' || paidMsat(stream) < LEAST_ALARMING_SAT * 1_000n) continue;
+      const { channelIndex, state, data, terms, shop } = stream;
+      const what = `${toSatFloor(paidMsat(stream))} sat of ${shop} in stream channel ${outpointKey(terms.outpoint)}`;
+      const leftBlocks = terms.expiryHeight - height;
+      if (state === 'lost')
+        this.#alarms.raise('stream_lost', channelIndex, `lost ${what}: the payer took all back after the expiry`);
+      else if (data.spentHeight === undefined && leftBlocks <= lateBlocks)
+        this.#alarms.raise(
+          'stream_late',
+          channelIndex,
+          leftBlocks > 0
+            ? `no block has the closing transaction for ${what}: in ${leftBlocks} blocks the payer can take all back`
+            : `no block has the closing transaction for ${what}: the payer can take all back by now`,
+        );
+    }
+    this.#alarms.settle();
+  }
+}

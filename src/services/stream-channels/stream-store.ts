@@ -1,0 +1,136 @@
+import type { Outpoint } from '../../../machines/onchain/claim.ts';
+import { hexOf, txidOf } from '../../../protocols/hex.ts';
+import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import { toMsat, type DisplayTxid, type Msat } from '../../../protocols/units.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { Database, Migration } from '../../common/storage/database.ts';
+import { costSat } from './money.ts';
+import { isEnded, type Stream } from './stream.ts';
+
+export const streamMigrations: readonly Migration[] = [
+  {
+    name: 'stream channels',
+    sql: `
+          CREATE TABLE streams (
+            channel_index INTEGER PRIMARY KEY,
+            role TEXT NOT NULL,
+            -- The outpoint, as people write it.
+            channel TEXT NOT NULL,
+            ended INTEGER NOT NULL,
+            row TEXT NOT NULL,
+            -- What counts against the budget of a token with limits, from the time on at which the coins were locked.
+            token INTEGER,
+            charge_msat INTEGER NOT NULL,
+            created_ms INTEGER NOT NULL,
+            UNIQUE (channel, role)
+          ) STRICT;
+          CREATE INDEX streams_live ON streams (channel_index) WHERE ended = 0;
+          CREATE INDEX streams_of_tokens ON streams (token, created_ms) WHERE token IS NOT NULL;
+        `,
+  },
+  {
+    name: 'when the costs of a stream channel count',
+    sql: `
+          -- Of a channel that has ended, charge_msat counts from spent_ms on, and the fee of its refund or sweep from
+          -- fee_ms on.
+          ALTER TABLE streams ADD COLUMN spent_ms INTEGER;
+          ALTER TABLE streams ADD COLUMN fee_msat INTEGER NOT NULL DEFAULT 0;
+          ALTER TABLE streams ADD COLUMN fee_ms INTEGER NOT NULL DEFAULT 0;
+        `,
+  },
+];
+
+type Role = Stream['role'];
+
+/**
+ * Keeps a row for each stream channel, which is overwritten: a payment adds nothing to the disk. A node that pays itself
+ * has two rows for one outpoint.
+ */
+export class StreamStore {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+    database.migrate('streams', streamMigrations);
+  }
+
+  /** Returns the channels that have not ended, oldest first. */
+  live(): Stream[] {
+    return this.#read('SELECT row FROM streams WHERE ended = 0 ORDER BY channel_index');
+  }
+
+  /** Returns the channels that have ended, latest first. */
+  ended(limit: number): Stream[] {
+    return this.#read('SELECT row FROM streams WHERE ended = 1 ORDER BY channel_index DESC LIMIT ?', limit);
+  }
+
+  /** Returns the channels that have ended, and whose funding, spend or sweep is among these transactions. */
+  endedWith(txids: readonly DisplayTxid[]): Stream[] {
+    return this.#read(
+      `WITH wanted AS (SELECT value FROM json_each(?))
+       SELECT row FROM streams WHERE ended = 1 AND (row ->> '$.terms.outpoint.txid."$x"' IN wanted
+         OR row ->> '$.spend.txid."$x"' IN wanted OR row ->> '$.sweepTxid."$x"' IN wanted)`,
+      JSON.stringify(txids.map((txid) => hexOf(txidOf(txid)))),
+    );
+  }
+
+  /** Returns the channels whose outpoint begins with these characters. Those that have ended come last. */
+  search(role: Role, beginning: string, limit: number): Stream[] {
+    return this.#read(
+      // All characters of an outpoint sort before a `g`.
+      `SELECT row FROM streams WHERE role = ? AND channel >= ? AND channel < ? ORDER BY ended, channel LIMIT ?`,
+      role,
+      beginning,
+      `${beginning}g`,
+      limit,
+    );
+  }
+
+  /** Returns the channels over which this node pays or has paid. */
+  known(): { readonly channelIndex: number; readonly funding: Outpoint }[] {
+    return this.#read("SELECT row FROM streams WHERE role = 'payer'").map(({ channelIndex, terms }) => ({
+      channelIndex,
+      funding: terms.outpoint,
+    }));
+  }
+
+  save(stream: Stream): void {
+    const payer = stream.role === 'payer' ? stream : undefined;
+    this.#database.run(
+      `INSERT OR REPLACE INTO streams
+         (channel_index, role, channel, ended, row, token, charge_msat, created_ms, spent_ms, fee_msat, fee_ms)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      stream.channelIndex,
+      stream.role,
+      outpointKey(stream.terms.outpoint),
+      isEnded(stream) ? 1 : 0,
+      encodeJson(stream),
+      payer?.tokenId,
+      payer === undefined ? 0n : toMsat(costSat(payer)),
+      stream.createdAtMs,
+      payer?.spentAtMs,
+      toMsat(payer?.returnFee?.feeSat ?? 0n),
+      payer?.returnFee?.atMs ?? 0,
+    );
+  }
+
+  remove({ channelIndex }: Stream): void {
+    this.#database.run('DELETE FROM streams WHERE channel_index = ?', channelIndex);
+  }
+
+  /** Adds up `chargeOf` for the channels of a token that have ended. */
+  chargedSince(tokenId: number, sinceMs: number): Msat {
+    const row = this.#database.get<{ sum_msat: Msat }>(
+      `SELECT COALESCE(SUM(charge_msat * (COALESCE(spent_ms, created_ms) >= ?) + fee_msat * (fee_ms >= ?)), 0)
+       AS sum_msat FROM streams WHERE token = ? AND ended = 1`,
+      sinceMs,
+      sinceMs,
+      tokenId,
+    );
+    return row?.sum_msat ?? 0n;
+  }
+
+  #read(sql: string, ...parameters: readonly (string | number)[]): Stream[] {
+    return this.#database.all<{ row: string }>(sql, ...parameters).map(({ row }) => decodeJson(row) as Stream);
+  }
+}

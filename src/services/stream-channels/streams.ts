@@ -1,0 +1,159 @@
+import type { Msat } from '../../../protocols/units.ts';
+import type { Block } from '../../bitcoin/chain/chain.ts';
+import { outpointKey, type ChannelClaim } from '../../bitcoin/sweep/sweep.ts';
+import { newsOf } from './block-news.ts';
+import { claimsOf } from './claims.ts';
+import { chargeOf } from './money.ts';
+import { payeeConnected, payeeReverted } from './payee-steps.ts';
+import { payerConnected, payerReverted, withCosts, type Costs } from './payer-steps.ts';
+import type { Steps } from './steps.ts';
+import type { StreamStore } from './stream-store.ts';
+import { isEnded, type PayeeStream, type Stream } from './stream.ts';
+
+/** Called once a turn that changed a stream channel is on disk. `before` is undefined for a new one. */
+export type StreamListener = (stream: Stream, before: Stream | undefined) => void;
+
+export interface StreamsOptions extends Steps {
+  readonly store: StreamStore;
+  readonly costs: Costs;
+}
+
+/**
+ * Holds the stream channels that have not ended, and takes them through turns. All methods that change one must be
+ * called within a turn.
+ */
+export class Streams {
+  readonly #options: StreamsOptions;
+  readonly #live = new Map<number, Stream>();
+  /** The indexes of the channels that pay this node, by their outpoints. */
+  readonly #payees = new Map<string, number>();
+  /** The channels that this turn has changed, as they were before. */
+  readonly #before = new Map<number, Stream | undefined>();
+  readonly #writes: (() => void)[] = [];
+  #listener: StreamListener = () => {};
+
+  constructor(options: StreamsOptions) {
+    this.#options = options;
+    this.#load();
+  }
+
+  /** Call this once, before the first turn. */
+  start(listener: StreamListener): void {
+    this.#listener = listener;
+  }
+
+  /** Returns the channels that have not ended, and those that end in this turn. */
+  all(): readonly Stream[] {
+    return [...this.#live.values()];
+  }
+
+  get(channelIndex: number): Stream | undefined {
+    return this.#live.get(channelIndex);
+  }
+
+  /** Finds the channel of this outpoint in which this node is paid. */
+  payeeOf(channel: string): PayeeStream | undefined {
+    const stream = this.#live.get(this.#payees.get(channel) ?? -1);
+    return stream?.role === 'payee' ? stream : undefined;
+  }
+
+  get steps(): Steps {
+    return this.#options;
+  }
+
+  /** Adds a channel, or writes what has become of it. `write` belongs to the same transaction of the database. */
+  put(stream: Stream, write?: () => void): void {
+    const { channelIndex } = stream;
+    const known = this.#live.get(channelIndex);
+    if (known === stream) return;
+    if (!this.#before.has(channelIndex)) this.#before.set(channelIndex, known);
+    this.#add(stream);
+    if (write !== undefined) this.#writes.push(write);
+  }
+
+  blockConnected({ height, transactions }: Pick<Block, 'height' | 'transactions'>, streams = this.all()): void {
+    const news = newsOf(streams, transactions);
+    for (const stream of streams) {
+      const its = news.get(stream) ?? {};
+      const { steps } = this;
+      this.put(
+        stream.role === 'payer'
+          ? withCosts(stream, payerConnected(stream, height, its, steps), its, this.#options.costs)
+          : payeeConnected(stream, height, its, steps),
+      );
+    }
+  }
+
+  /** Takes back all that the blocks above `height` have done, whether they have left the chain or come again. */
+  revertTo(height: number): void {
+    for (const stream of this.all()) {
+      const { steps } = this;
+      this.put(stream.role === 'payer' ? payerReverted(stream, height, steps) : payeeReverted(stream, height, steps));
+    }
+  }
+
+  /** Returns what this node may take on chain now. */
+  claims(): ChannelClaim[] {
+    return this.all().flatMap((stream) => {
+      const isApart = stream.role === 'payee' && stream.lateMsat !== undefined;
+      return claimsOf(stream).map((claim) => ({ channelIndex: stream.channelIndex, claim, isApart }));
+    });
+  }
+
+  /** Returns what the channels of a token take from its budget, in a period that began at `sinceMs`. */
+  lockedSince(tokenId: number, sinceMs: number): Msat {
+    let chargedMsat = this.#options.store.chargedSince(tokenId, sinceMs);
+    for (const stream of this.#live.values())
+      if (stream.role === 'payer' && stream.tokenId === tokenId) chargedMsat += chargeOf(stream, sinceMs);
+    return chargedMsat;
+  }
+
+  persist(): void {
+    const { store } = this.#options;
+    for (const write of this.#writes) write();
+    for (const channelIndex of this.#before.keys()) {
+      const stream = this.#live.get(channelIndex);
+      if (stream === undefined) continue;
+      if (isForgotten(stream)) store.remove(stream);
+      else store.save(stream);
+    }
+  }
+
+  committed(): void {
+    const before = [...this.#before];
+    this.#before.clear();
+    this.#writes.length = 0;
+    for (const [channelIndex, was] of before) {
+      const stream = this.#live.get(channelIndex);
+      if (stream === undefined) continue;
+      if (isEnded(stream)) this.#remove(stream);
+      this.#listener(stream, was);
+    }
+  }
+
+  reset(): void {
+    this.#before.clear();
+    this.#writes.length = 0;
+    this.#live.clear();
+    this.#payees.clear();
+    this.#load();
+  }
+
+  #load(): void {
+    for (const stream of this.#options.store.live()) this.#add(stream);
+  }
+
+  #add(stream: Stream): void {
+    this.#live.set(stream.channelIndex, stream);
+    if (stream.role === 'payee') this.#payees.set(outpointKey(stream.terms.outpoint), stream.channelIndex);
+  }
+
+  #remove({ channelIndex, role, terms }: Stream): void {
+    this.#live.delete(channelIndex);
+    const key = outpointKey(terms.outpoint);
+    if (role === 'payee' && this.#payees.get(key) === channelIndex) this.#payees.delete(key);
+  }
+}
+
+/** A channel that never paid leaves nothing on disk, so that strangers cannot fill it. */
+const isForgotten = (stream: Stream): boolean => stream.state === 'void' && !stream.wasOpen;

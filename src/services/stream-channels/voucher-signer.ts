@@ -1,0 +1,44 @@
+import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
+import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
+import { portable as secp256k1 } from '../../../protocols/crypto/portable.ts';
+import { toSatCeil, type Msat, type Sat } from '../../../protocols/units.ts';
+
+/** Signs the payments of one stream channel, and knows its own signatures again. */
+export class VoucherSigner {
+  readonly #hashes: VoucherHashes;
+  readonly payerKey: Uint8Array;
+  readonly #secret: Uint8Array;
+  /** Payments of less than a satoshi often need no new signature. */
+  #latest: { readonly totalSat: Sat; readonly signature: Uint8Array } | undefined;
+
+  /** `secret` is that of the payer's key. */
+  constructor(terms: StreamTerms, secret: Uint8Array) {
+    this.#hashes = new VoucherHashes(terms);
+    this.payerKey = terms.payerKey;
+    this.#secret = secret;
+  }
+
+  /** Allows the payee to take this much in all. Throws `RangeError` if the channel has less. */
+  sign(totalMsat: Msat): Voucher {
+    const totalSat = toSatCeil(totalMsat);
+    if (this.#latest?.totalSat !== totalSat) {
+      this.#latest = { totalSat, signature: secp256k1.sign(this.#hashes.of(totalMsat), this.#secret) };
+    }
+    return { totalMsat, signature: this.#latest.signature };
+  }
+
+  /** Tells whether the payer has signed this total, in this program or in another one with the same key. */
+  hasSigned({ totalMsat, signature }: Voucher): boolean {
+    return isSignedBy(this.payerKey, this.#hashes, { totalMsat, signature });
+  }
+}
+
+/** Tells whether a payment has the payer's signature. A total that the channel does not have was never signed. */
+export function isSignedBy(payerKey: Uint8Array, hashes: VoucherHashes, { totalMsat, signature }: Voucher): boolean {
+  try {
+    return secp256k1.verify(signature, hashes.of(totalMsat), payerKey);
+  } catch (error) {
+    if (error instanceof RangeError) return false;
+    throw error;
+  }
+}

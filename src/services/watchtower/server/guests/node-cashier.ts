@@ -1,0 +1,31 @@
+import { PaymentError } from '../../../../lightning/payments/errors.ts';
+import type { PaymentHub } from '../../../../lightning/payments/hub.ts';
+import type { BillStatus, Cashier } from './cashier.ts';
+
+/** A guest has a week to pay. */
+const EXPIRY_SECONDS = 7 * 86_400;
+
+/** Returns the cashier that takes payments by the invoices of a node. */
+export function nodeCashier(payments: Pick<PaymentHub, 'createInvoice' | 'getInvoice' | 'cancelInvoice'>): Cashier {
+  return {
+    async bill(priceMsat, description) {
+      const request = { amountMsat: priceMsat, description, expirySeconds: EXPIRY_SECONDS };
+      const { invoice = '', paymentHash } = await payments.createInvoice(request);
+      return { priceMsat, invoice, paymentHash };
+    },
+
+    statusOf(paymentHash): BillStatus {
+      try {
+        const { status, paidAtMs } = payments.getInvoice(paymentHash);
+        if (status === 'paid' && paidAtMs !== undefined) return { status, paidAtMs };
+        return { status: status === 'expired' || status === 'canceled' ? 'void' : 'open' };
+      } catch (error) {
+        // The node may have been restored from its seed since, or may be another one.
+        if (error instanceof PaymentError && error.code === 'invoice_unknown') return { status: 'void' };
+        throw error;
+      }
+    },
+
+    cancel: async (paymentHash) => void (await payments.cancelInvoice(paymentHash)),
+  };
+}

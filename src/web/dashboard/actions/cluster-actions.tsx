@@ -1,0 +1,154 @@
+import { grouped } from '../../../common/short-amounts.ts';
+/** Offers the actions that only the server of a cluster has: on its processes and chain. */
+import { MAX_BLOCKS } from '../../../devnet/cluster/choices.ts';
+import { ApiFailure } from '../api/failure.ts';
+import { send } from '../api/request.ts';
+import { clusterMesh } from '../api/server.ts';
+import type { ClusterDaemon, ClusterMesh } from '../api/types.ts';
+import { ActionButton, Field, FormAction } from '../ui/action.tsx';
+
+/** Calls the control server, which always answers with the mesh after the call. */
+export async function control(
+  path: string,
+  body: unknown = {},
+  method: 'POST' | 'DELETE' = 'POST',
+): Promise<ClusterMesh> {
+  const mesh = (await send(method, path, body)) as ClusterMesh;
+  clusterMesh.value = mesh;
+  return mesh;
+}
+
+/**
+ * Tells whether the cluster is making the payments that it checks to the msat. Its server allows no other change then.
+ */
+export const isPreparing = (): boolean => clusterMesh.value?.phase === 'preparing';
+
+export function NodeControls({ node: { name, state } }: { readonly node: ClusterDaemon }) {
+  if (isPreparing()) return null;
+  const path = (what: string): string => `/cluster/nodes/${encodeURIComponent(name)}/${what}`;
+  if (state !== 'up') {
+    return (
+      <ActionButton
+        class="primary"
+        busyText="Starting …"
+        act={async () => {
+          await control(path('restart'));
+          return `${name} is started`;
+        }}
+      >
+        Start
+      </ActionButton>
+    );
+  }
+  return (
+    <>
+      <ActionButton
+        class="danger"
+        act={async () => {
+          await control(path('kill'));
+          return `${name} is killed`;
+        }}
+      >
+        Kill
+      </ActionButton>
+      <ActionButton
+        busyText="Stopping …"
+        act={async () => {
+          await control(path('stop'));
+          return `${name} has stopped in order`;
+        }}
+      >
+        Stop
+      </ActionButton>
+      <ActionButton
+        busyText="Restarting …"
+        act={async () => {
+          await control(path('restart'));
+          return `${name} is started again`;
+        }}
+      >
+        Restart
+      </ActionButton>
+    </>
+  );
+}
+
+/** Lets one end of a channel cheat the other, for the cluster's tower to punish. */
+export function StartCheat({ channelId, ends }: { readonly channelId: string; readonly ends: readonly string[] }) {
+  const { tower, cheat } = clusterMesh.value ?? {};
+  if (isPreparing() || tower === undefined || cheat?.state === 'playing') return null;
+  return (
+    <FormAction
+      title="Cheat in this channel"
+      button="Cheat …"
+      submit="Cheat"
+      isDangerous
+      act={async ({ cheater = '' }) => {
+        await control('/cluster/cheat', { cheater, channel: channelId });
+        return `${cheater} begins to cheat`;
+      }}
+    >
+      <p>
+        The cheater pays the other node, and then broadcasts its commitment from before that payment. The other node is
+        dead meanwhile, so only {tower.name} can punish it. This ends the channel.
+      </p>
+      <div class="field">
+        <label for="field-cheater">Cheater</label>
+        <select id="field-cheater" name="cheater">
+          {ends.toSorted().map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      </div>
+    </FormAction>
+  );
+}
+
+export function MineBlocks() {
+  if (isPreparing()) return null;
+  return (
+    <FormAction
+      title="Mine blocks"
+      submit="Mine"
+      act={async ({ blocks = '' }) => {
+        const count = Number(blocks);
+        if (!/^[0-9]{1,4}$/.test(blocks) || count < 1 || count > MAX_BLOCKS)
+          throw new ApiFailure('invalid_input', `expected a number of blocks from 1 to ${MAX_BLOCKS}`);
+        const { blockHeight } = await control('/cluster/mine', { blocks: count });
+        return `The chain has ${grouped(BigInt(blockHeight))} blocks`;
+      }}
+    >
+      <Field name="blocks" label="Blocks" inputMode="numeric" value="1" required hint={`1 to ${MAX_BLOCKS}`} />
+    </FormAction>
+  );
+}
+
+/** Makes random payments, so that there is something to watch. */
+export function TrafficControl() {
+  const { perSecond = 0 } = clusterMesh.value?.traffic ?? {};
+  if (isPreparing())
+    return <p class="muted">The cluster is making its first payments. Actions are available once they are done.</p>;
+  return (
+    <FormAction
+      title="Random payments"
+      button={perSecond === 0 ? 'Random payments …' : `${perSecond} payments a second …`}
+      submit="Set"
+      act={async ({ rate = '' }) => {
+        const wanted = Number(rate);
+        if (!/^[0-9]{1,3}(\.[0-9]{1,2})?$/.test(rate) || wanted > 100)
+          throw new ApiFailure('invalid_input', 'expected a number from 0 to 100');
+        await control('/cluster/traffic', { perSecond: wanted });
+        return wanted === 0 ? 'No more random payments' : `${rate} random payments a second`;
+      }}
+    >
+      <Field
+        name="rate"
+        label="Payments a second"
+        inputMode="decimal"
+        value={perSecond.toString()}
+        required
+        hint="0 for none, 100 at most"
+      />
+    </FormAction>
+  );
+}

@@ -1,0 +1,35 @@
+/** Gives the page's address as a signal. */
+import { computed, signal } from '@preact/signals';
+import { formatRoute, parseRoute, type Route } from '../../../devnet/cluster/dashboard-route.ts';
+import { takeTokenFromAddress } from './session.ts';
+
+// The token must be gone before any other code reads the address.
+takeTokenFromAddress();
+const hash = signal(location.hash);
+window.addEventListener('hashchange', () => {
+  takeTokenFromAddress();
+  hash.value = location.hash;
+});
+
+/** The view that the address names, or undefined if there is no such view. */
+export const route = computed(() => parseRoute(hash.value));
+/** The node of a cluster that the address names. */
+export const routeNode = computed(() => route.value?.node);
+
+export function go(to: Route): void {
+  location.hash = formatRoute(to);
+}
+
+/**
+ * Changes the address without a new entry in the browser's history. This is for selections and moments, so that the
+ * back button does not go through each of them.
+ */
+export function replace(to: Route): void {
+  history.replaceState(null, '', formatRoute(to));
+  hash.value = location.hash;
+}
+
+/** Returns the address of a view of the node that the page shows. */
+export function hrefOf(to: Route): string {
+  return formatRoute(routeNode.value === undefined ? to : { node: routeNode.value, ...to });
+}

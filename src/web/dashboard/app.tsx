@@ -1,0 +1,131 @@
+import type { ComponentType } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import type { View } from '../../devnet/cluster/dashboard-route.ts';
+import { replace, route, routeNode } from './api/location.ts';
+import { clusterMesh, implementationOf, isCluster, isTowerOnly, served, viewedNode } from './api/server.ts';
+import { token } from './api/session.ts';
+import { Lazy } from './ui/lazy.tsx';
+import { Header, LostNotice, homeHref } from './ui/shell.tsx';
+import { Waiting } from './ui/states.tsx';
+import { Toasts } from './ui/toasts.tsx';
+import { TokenForm } from './ui/token-form.tsx';
+import { LessonBar } from './views/lessons/lesson-bar.tsx';
+
+const loads: Readonly<Record<View, () => Promise<ComponentType>>> = {
+  overview: async () => (await import('./views/overview/overview.tsx')).Overview,
+  mesh: async () => (await import('./views/mesh/mesh.tsx')).MeshPage,
+  lessons: async () => (await import('./views/lessons/lessons.tsx')).LessonsPage,
+  channels: async () => (await import('./views/channels.tsx')).Channels,
+  channel: async () => (await import('./views/channel/channel.tsx')).ChannelPage,
+  payments: async () => (await import('./views/payments/payments.tsx')).Payments,
+  payment: async () => (await import('./views/payments/payment.tsx')).PaymentPage,
+  sequence: async () => (await import('./views/sequence/sequence.tsx')).SequencePage,
+  search: async () => (await import('./views/search/search.tsx')).SearchPage,
+  invoices: async () => (await import('./views/payments/invoices.tsx')).Invoices,
+  trade: async () => (await import('./views/trade/trade.tsx')).Trade,
+  streams: async () => (await import('./views/streams/streams.tsx')).Streams,
+  charts: async () => (await import('./views/charts.tsx')).Charts,
+  chart: async () => (await import('./views/charts.tsx')).ChartPage,
+};
+
+const notOfForeign = async () => (await import('./views/foreign.tsx')).NotOfForeign;
+/** A node of another implementation has these pages in the place of the usual ones. */
+const foreignLoads: Partial<typeof loads> = {
+  channel: async () => (await import('./views/foreign.tsx')).ForeignChannel,
+  trade: notOfForeign,
+  streams: notOfForeign,
+};
+
+export function App() {
+  if (token.value === undefined) {
+    return (
+      <>
+        <TokenForm />
+        <Toasts />
+      </>
+    );
+  }
+  return (
+    <>
+      <a
+        class="skip"
+        href="#main"
+        onClick={(event) => {
+          event.preventDefault();
+          document.getElementById('main')?.focus();
+        }}
+      >
+        Skip to the content
+      </a>
+      <Header />
+      <LessonBar />
+      <main id="main" tabIndex={-1}>
+        <LostNotice />
+        <CurrentView />
+      </main>
+      <Toasts />
+    </>
+  );
+}
+
+const OF_A_NODE: ReadonlySet<View> = new Set([
+  'channels',
+  'channel',
+  'payments',
+  'payment',
+  'invoices',
+  'trade',
+  'streams',
+]);
+
+const OF_ALL_NODES: ReadonlySet<View> = new Set(['mesh', 'sequence', 'search']);
+
+const isWithoutNode = (view: View | undefined): boolean =>
+  view !== undefined && OF_A_NODE.has(view) && isCluster.value && routeNode.value === undefined;
+
+function CurrentView() {
+  const { view, id, node } = route.value ?? {};
+  const isFirst = useRef(true);
+  useEffect(() => {
+    if (!isFirst.current) {
+      window.scrollTo(0, 0);
+      document.getElementById('main')?.focus({ preventScroll: true });
+    }
+    isFirst.current = false;
+  }, [view, id, node]);
+  useEffect(() => {
+    document.title = [view, node, 'Runnel'].filter((part) => part !== undefined).join(' – ');
+  }, [view, node]);
+  // In a cluster, these views belong to one node, so the address must name it.
+  const owner = viewedNode.value;
+  useEffect(() => {
+    if (route.value !== undefined && isWithoutNode(view) && owner !== undefined)
+      replace({ ...route.value, node: owner });
+  }, [view, node, owner]);
+  if (served.value === undefined || isWithoutNode(view)) return <Waiting />;
+  if (view === undefined) {
+    return (
+      <>
+        <h1>There is no such page</h1>
+        <p>
+          The <a href={homeHref()}>overview</a> has links to all pages.
+        </p>
+      </>
+    );
+  }
+  if (isTowerOnly.value && (OF_ALL_NODES.has(view) || OF_A_NODE.has(view))) {
+    return (
+      <>
+        <h1>This daemon is only a tower</h1>
+        <p>
+          It has no channels and no wallet. The <a href={homeHref()}>overview</a> shows for whom it watches.
+        </p>
+      </>
+    );
+  }
+  // The mesh tells which nodes there are, and which implementation each is.
+  if ((node !== undefined || OF_ALL_NODES.has(view)) && isCluster.value && clusterMesh.value === undefined)
+    return <Waiting />;
+  const load = (implementationOf(node) && foreignLoads[view]) ?? loads[view];
+  return <Lazy key={`${view} ${id} ${node}`} load={load} />;
+}

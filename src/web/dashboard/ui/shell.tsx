@@ -1,0 +1,149 @@
+import { useEffect, useRef } from 'preact/hooks';
+/** Shows the frame around every view: the links, the state of the node, and the node's name. */
+import { labelOf } from '../../../devnet/cluster/choices.ts';
+import { formatRoute, type View } from '../../../devnet/cluster/dashboard-route.ts';
+import { connection } from '../api/events.ts';
+import { go, hrefOf, route } from '../api/location.ts';
+import { clusterMesh, isCluster, isTowerOnly, viewedNode } from '../api/server.ts';
+import { signOut } from '../api/session.ts';
+import { harmless } from '../lib/text.ts';
+import { nodeInfo } from '../state/node-info.ts';
+import { Badge, type Tone } from './badge.tsx';
+import { SearchForm } from './search-form.tsx';
+import { ThemeChooser } from './theme.tsx';
+import { clearToasts } from './toasts.tsx';
+
+const pages: readonly { readonly view: View; readonly title: string; readonly below: readonly View[] }[] = [
+  { view: 'overview', title: 'Overview', below: [] },
+  { view: 'channels', title: 'Channels', below: ['channel'] },
+  { view: 'payments', title: 'Payments', below: ['payment'] },
+  { view: 'invoices', title: 'Invoices', below: [] },
+  { view: 'trade', title: 'Trade', below: ['streams'] },
+];
+
+export function Header() {
+  return (
+    <header class="top screen-only">
+      <a class="brand" href={formatRoute({ view: isCluster.value ? 'mesh' : 'overview' })}>
+        <svg viewBox="0 0 32 32" width="22" height="22" aria-hidden="true">
+          <path d="M3 12c6-6 9 6 15 0 4-4 7-3 11 0M3 21c6-6 9 6 15 0 4-4 7-3 11 0" />
+        </svg>
+        Runnel
+      </a>
+      <nav aria-label="Views">
+        {isCluster.value && (
+          <PageLink
+            view="overview"
+            title="Cluster"
+            isHere={route.value?.view === 'overview' && route.value.node === undefined}
+          />
+        )}
+        {!isTowerOnly.value && <PageLink view="mesh" title="Mesh" isHere={route.value?.view === 'mesh'} />}
+        {isCluster.value && <PageLink view="lessons" title="Lessons" isHere={route.value?.view === 'lessons'} />}
+        {isCluster.value && <NodeChooser />}
+        {pages
+          .filter(({ view }) => view === 'overview' || !isTowerOnly.value)
+          .map(({ view, title, below }) => {
+            const here = route.value?.view;
+            const isHere =
+              (here === view || (here !== undefined && below.includes(here))) &&
+              (!isCluster.value || route.value?.node !== undefined);
+            return <PageLink key={view} view={view} title={title} isHere={isHere} node={viewedNode.value} />;
+          })}
+        <PageLink
+          view="charts"
+          title="Statecharts"
+          isHere={route.value?.view === 'charts' || route.value?.view === 'chart'}
+        />
+      </nav>
+      {!isTowerOnly.value && <SearchForm />}
+      <div class="top-end">
+        <NodeState />
+        <ThemeChooser />
+        <button
+          type="button"
+          class="quiet"
+          onClick={() => {
+            clearToasts();
+            signOut();
+          }}
+        >
+          Sign out
+        </button>
+      </div>
+    </header>
+  );
+}
+
+function PageLink(props: {
+  readonly view: View;
+  readonly title: string;
+  readonly isHere: boolean;
+  readonly node?: string | undefined;
+}) {
+  const href = formatRoute({ view: props.view, ...(props.node !== undefined && { node: props.node }) });
+  const link = useRef<HTMLAnchorElement>(null);
+  // If the bar is narrower than its links, it scrolls to the current one.
+  useEffect(() => {
+    if (props.isHere) link.current?.scrollIntoView({ block: 'nearest', inline: 'nearest' });
+  }, [props.isHere]);
+  return (
+    <a ref={link} href={href} aria-current={props.isHere ? 'page' : undefined}>
+      {props.title}
+    </a>
+  );
+}
+
+/** Chooses the node whose pages the links after it open. */
+function NodeChooser() {
+  const nodes = clusterMesh.value?.nodes ?? [];
+  return (
+    <select
+      aria-label="Node"
+      value={viewedNode.value}
+      onChange={({ currentTarget }) => {
+        const isOfNode = pages.find(
+          ({ view, below }) => view === route.value?.view || below.includes(route.value?.view ?? 'mesh'),
+        );
+        go({ view: isOfNode?.view ?? 'overview', node: currentTarget.value });
+      }}
+    >
+      {nodes.map((node) => (
+        <option key={node.name} value={node.name}>
+          {labelOf(node)}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+const connections: Readonly<Record<typeof connection.value, { readonly tone: Tone; readonly text: string }>> = {
+  connecting: { tone: 'busy', text: 'connecting' },
+  live: { tone: 'good', text: 'live' },
+  lost: { tone: 'bad', text: 'connection lost' },
+};
+
+function NodeState() {
+  const { tone, text } = connections[connection.value];
+  const info = nodeInfo.value;
+  const height = isCluster.value ? clusterMesh.value?.blockHeight : info?.blockHeight;
+  return (
+    <p class="node-state" role="status">
+      {!isCluster.value && info !== undefined && <strong>{harmless(info.alias, 32)}</strong>}
+      {height !== undefined && <span class="muted">block {height}</span>}
+      <Badge tone={tone}>{text}</Badge>
+    </p>
+  );
+}
+
+/** Warns that the page may be out of date, because the connection to the server is lost. */
+export function LostNotice() {
+  if (connection.value !== 'lost') return null;
+  return (
+    <p class="notice" role="alert">
+      The connection is lost: what is shown is how it was. The page tries again by itself.
+    </p>
+  );
+}
+
+export const homeHref = (): string => hrefOf({ view: 'overview' });

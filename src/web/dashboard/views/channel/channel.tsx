@@ -1,0 +1,108 @@
+import { useEffect, useMemo } from 'preact/hooks';
+import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-route.ts';
+import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
+import { replace, route, routeNode } from '../../api/location.ts';
+import { currentClient, isViewed } from '../../api/server.ts';
+import type { NodeClient } from '../../api/types.ts';
+import { nameOr } from '../../lib/text.ts';
+import { ChannelState } from '../../ui/badge.tsx';
+import { Id } from '../../ui/id.tsx';
+import { Loaded } from '../../ui/states.tsx';
+import { useLoader } from '../../ui/use-loader.ts';
+import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
+import { History } from './history.tsx';
+import { Moments } from './moments.ts';
+import { shownNow, shownThen, type Detail, type Shown } from './shown.ts';
+import { Terms } from './terms.tsx';
+
+/** Shows one channel, either live or as it was after any entry of its journal. */
+export function ChannelPage() {
+  const client = currentClient();
+  const id = route.value?.id ?? '';
+  const loader = useLoader(
+    `channel ${id}`,
+    (abort) => client.call('channel', { channel: id }, abort),
+    (event, node) =>
+      isViewed(node) && (event.type === 'block' || ('channelId' in event && event.channelId?.startsWith(id) !== false)),
+    COVER_REFRESH_MS,
+  );
+  return <Loaded from={loader}>{(detail) => <Channel client={client} detail={detail} />}</Loaded>;
+}
+
+function Channel({ client, detail }: { readonly client: NodeClient; readonly detail: Detail }) {
+  const { channelId } = detail;
+  const moments = useMemo(
+    () =>
+      new Moments({
+        journal: (from, limit, abort) => client.call('journal', { channel: channelId, from, limit }, abort),
+        moment: (sequence, abort) => client.call('moment', { channel: channelId, sequence }, abort),
+      }),
+    [client, channelId],
+  );
+  const moment = moments.shown.value;
+  const last = Math.max(detail.journalTail.at(-1)?.sequence ?? 0, (moment?.total ?? 1) - 1);
+  const at = route.value?.at === undefined ? undefined : Math.min(route.value.at, last);
+  // The present is told by the latest entry.
+  const told = at ?? detail.journalTail.at(-1)?.sequence;
+  useEffect(() => (told === undefined ? moments.leave() : moments.show(told)), [moments, told]);
+  const goTo = (sequence: number | undefined): void => {
+    const node = routeNode.value;
+    const id = route.value?.id ?? channelId;
+    replace({
+      view: 'channel',
+      id,
+      ...(node !== undefined && { node }),
+      ...(sequence !== undefined && { at: sequence }),
+    });
+  };
+  const isPast = at !== undefined && moment !== undefined;
+  const part = moment?.sequence === told ? (route.value?.query?.part as ChannelPart | undefined) : undefined;
+  useEffect(() => {
+    if (part !== undefined) document.getElementById(partId(part))?.scrollIntoView();
+  }, [part, at]);
+  const shown = isPast ? shownThen(moment) : shownNow(detail);
+  return (
+    <div class={`stack ${isPast ? 'past' : ''}`}>
+      <Head client={client} detail={detail} shown={shown} isPast={isPast} />
+      {!isPast && detail.cover !== undefined && <CoverLine cover={detail.cover} />}
+      <History
+        moments={moments}
+        shown={shown}
+        first={moment?.first ?? 0}
+        last={last}
+        at={at}
+        endName="Now"
+        onMove={goTo}
+      />
+      <Terms detail={detail} shown={shown} />
+    </div>
+  );
+}
+
+function Head(props: {
+  readonly client: NodeClient;
+  readonly detail: Detail;
+  readonly shown: Shown;
+  readonly isPast: boolean;
+}) {
+  const { client, detail, shown, isPast } = props;
+  const { channelId, alias, nodeId } = detail;
+  const { shortChannelId, state, connection } = shown;
+  const peerName = nameOr(alias, nodeId);
+  const isPaused = typeof shown.stateValue === 'object' && typeof shown.stateValue['quiescence'] === 'object';
+  const isOver = state === 'closing' || state === 'closed' || state === 'abandoned';
+  return (
+    <div class="page-head">
+      <h1>Channel with {peerName}</h1>
+      <ChannelState state={state} connection={connection} paused={isPaused} />
+      {shortChannelId !== undefined && <span class="mono muted">{shortChannelId}</span>}
+      <Id of={channelId} what="channel id" />
+      {!isPast && !isOver && (
+        <div class="end buttons">
+          {state === 'normal' && <CloseChannel client={client} channelId={channelId} peerName={peerName} />}
+          <ForceClose client={client} channelId={channelId} peerName={peerName} />
+        </div>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,130 @@
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useLayoutEffect } from 'preact/hooks';
+import { localTime } from '../../../../common/local-time.ts';
+import { Panel } from '../../ui/panel.tsx';
+import { Around } from './around.tsx';
+import type { Moments } from './moments.ts';
+
+/** A playing journal shows each entry for this long, which is enough to skim its sentence. */
+const PLAY_MS = 2_500;
+/** These parts of a page use the arrow keys themselves. */
+const USES_ARROWS = 'input, select, textarea, dialog, svg, .table, .chart-scroll';
+
+export interface TimelineProps {
+  readonly moments: Moments;
+  /** The numbers of the first and the last entry. */
+  readonly first: number;
+  readonly last: number;
+  /** The entry that was asked for. Undefined for the present. */
+  readonly at: number | undefined;
+  /** The text of the button that leaves the past. */
+  readonly endName: string;
+  readonly onMove: (sequence: number | undefined) => void;
+}
+
+/**
+ * Shows the journal as a line. Its slider and the arrow keys go back to any entry, and a button returns to the end. The
+ * children stand between the slider and the list of entries.
+ */
+export function Timeline(props: TimelineProps & { readonly children: ComponentChildren }) {
+  const { moments, first, last, at, endName, onMove, children } = props;
+  const { sequence: shownAt, timeMs } = moments.shown.value ?? {};
+  const isPlaying = useSignal(false);
+  const place = Math.min(at ?? last, last);
+  // The next step must wait until the last one is shown.
+  const isReady = at === undefined || shownAt === at;
+  useEffect(() => {
+    if (!isPlaying.value || !isReady) return undefined;
+    const timer = setTimeout(() => {
+      if (place >= last) isPlaying.value = false;
+      else onMove(place + 1);
+    }, PLAY_MS);
+    return () => clearTimeout(timer);
+  }, [isPlaying.value, place, last, isReady]);
+  const play = (): void => {
+    if (!isPlaying.value && (at === undefined || place >= last)) onMove(first);
+    isPlaying.value = !isPlaying.value;
+  };
+  const stepTo = (sequence: number): void => {
+    isPlaying.value = false;
+    onMove(Math.max(first, Math.min(last, sequence)));
+  };
+  const back = (): void => stepTo(at === undefined ? last : place - 1);
+  useLayoutEffect(() => {
+    const onKey = (event: KeyboardEvent): void => {
+      const { key, altKey, ctrlKey, metaKey, shiftKey, target } = event;
+      if (altKey || ctrlKey || metaKey || shiftKey || (target instanceof Element && target.closest(USES_ARROWS)))
+        return;
+      if (key === 'ArrowLeft') back();
+      if (key === 'ArrowRight' && at !== undefined) stepTo(place + 1);
+    };
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  });
+  const told = at === undefined ? 'now' : `entry ${place} of ${last}`;
+  return (
+    <>
+      <Panel
+        title="Timeline"
+        class="timeline"
+        aside={
+          <span class="muted">
+            {at === undefined
+              ? `${last + 1} entries in the journal`
+              : `${told}${timeMs === undefined ? '' : `, ${localTime(timeMs)}`}`}
+          </span>
+        }
+      >
+        <div class="slider">
+          <button type="button" onClick={play} aria-label={isPlaying.value ? 'Pause' : 'Play the journal'}>
+            {isPlaying.value ? '❚❚' : '▶'}
+          </button>
+          <button
+            type="button"
+            aria-label="One entry back"
+            disabled={place === first}
+            title="One entry back (←)"
+            onClick={back}
+          >
+            ‹
+          </button>
+          <input
+            type="range"
+            min={first}
+            max={last}
+            step={1}
+            value={place}
+            aria-label="Entry of the journal"
+            aria-valuetext={told}
+            onInput={({ currentTarget }) => stepTo(Number(currentTarget.value))}
+          />
+          <button
+            type="button"
+            aria-label="One entry on"
+            title="One entry on (→)"
+            disabled={at === undefined || place >= last}
+            onClick={() => stepTo(place + 1)}
+          >
+            ›
+          </button>
+          <button
+            type="button"
+            class={at === undefined ? 'primary' : undefined}
+            aria-pressed={at === undefined}
+            onClick={() => {
+              isPlaying.value = false;
+              onMove(undefined);
+            }}
+          >
+            {endName}
+          </button>
+        </div>
+      </Panel>
+      {children}
+      <Panel title="Journal" class="entries">
+        <Around reader={moments.reader} first={first} last={last} at={at} onMove={stepTo} />
+      </Panel>
+    </>
+  );
+}

@@ -1,0 +1,202 @@
+/**
+ * Describes the mesh for drawing: nodes, the channels between them, and each side's balance. It is made from the
+ * answers of the APIs.
+ */
+import type { Msat } from '../../../../../protocols/units.ts';
+import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
+import type { Implementation } from '../../../../devnet/cluster/choices.ts';
+import type { LinkView } from '../../../../devnet/link-shaping/inputs.ts';
+import type { ClusterMesh, ClusterTower, Output } from '../../api/types.ts';
+import { nameOr } from '../../lib/text.ts';
+
+export type NodeState = 'up' | 'starting' | 'down' | 'unknown';
+export type ChannelLook = 'open' | 'opening' | 'offline' | 'closing' | 'cut';
+
+export interface MeshNode {
+  readonly id: string;
+  readonly name: string;
+  readonly state: NodeState;
+  /** Only a cluster's node of another implementation has this. */
+  readonly implementation?: Implementation | undefined;
+  /** True for the node that serves the page. */
+  readonly isOwn: boolean;
+  /** Only a cluster's tower has this. It has no node id, so its `id` is its name. */
+  readonly watches?: readonly Watch[];
+}
+
+/** A tower watches for this node. */
+export interface Watch {
+  readonly nodeId: string;
+  /** The last cheat on the node, if the tower follows one. */
+  readonly breach?: { readonly isPunished: boolean; readonly text: string };
+}
+
+export interface MeshChannel {
+  /** The short channel id, or the channel id as long as there is no short one. */
+  readonly key: string;
+  /** Only our own channels have this. */
+  readonly channelId?: string;
+  readonly a: string;
+  readonly b: string;
+  readonly capacityMsat: Msat;
+  /** The balance of each side without HTLCs in flight. It is known only for our own channels. */
+  readonly balance?: { readonly aMsat: Msat; readonly bMsat: Msat };
+  readonly look: ChannelLook;
+  /** Only a channel of a cluster has this, while its link is slow or cut one way. */
+  readonly link?: LinkView;
+  readonly state: string;
+}
+
+export interface Mesh {
+  readonly nodes: ReadonlyMap<string, MeshNode>;
+  readonly channels: ReadonlyMap<string, MeshChannel>;
+}
+
+export const emptyMesh: Mesh = { nodes: new Map(), channels: new Map() };
+
+/** Returns the nodes without a tower that is drawn among them. */
+export const realNodes = ({ nodes }: Mesh): MeshNode[] =>
+  [...nodes.values()].filter(({ watches }) => watches === undefined);
+
+type Summary = Output<'channels'>['channels'][number];
+
+/** Returns the mesh that a single node knows: the network from gossip, with the node's own channels and peers. */
+export function meshOfNode(known: {
+  readonly info: Output<'getinfo'>;
+  readonly graph: Output<'graph'>;
+  readonly channels: readonly Summary[];
+  readonly peers: Output<'peers'>['peers'];
+}): Mesh {
+  const { info, graph, channels, peers } = known;
+  const nodes = new Map<string, MeshNode>();
+  const add = (id: string, alias: string | undefined, state: NodeState = 'unknown', isOwn = false): void => {
+    const earlier = nodes.get(id);
+    nodes.set(id, {
+      id,
+      name: nameOr(alias, id),
+      isOwn,
+      state: earlier === undefined || state !== 'unknown' ? state : earlier.state,
+    });
+  };
+  for (const { nodeId, alias } of graph.nodes) add(nodeId, alias);
+  for (const { nodeId, alias, connected } of peers)
+    add(nodeId, alias ?? nodes.get(nodeId)?.name, connected ? 'up' : 'down');
+  for (const { nodeId, alias } of channels) if (!nodes.has(nodeId)) add(nodeId, alias, 'down');
+  add(info.nodeId, info.alias, 'up', true);
+
+  const drawn = new Map<string, MeshChannel>();
+  for (const { shortChannelId, node1, node2, capacitySat } of graph.channels) {
+    for (const id of [node1, node2]) if (!nodes.has(id)) add(id, undefined);
+    drawn.set(shortChannelId, {
+      key: shortChannelId,
+      a: node1,
+      b: node2,
+      capacityMsat: satToMsat(capacitySat),
+      look: 'open',
+      state: 'announced',
+    });
+  }
+  for (const channel of channels) {
+    const own = channelOf(channel, info.nodeId);
+    drawn.set(own.key, own);
+  }
+  return { nodes, channels: drawn };
+}
+
+/** Returns the mesh of a whole cluster. Each channel is described by one of its two nodes. */
+export function meshOfCluster(cluster: ClusterMesh, channels: ReadonlyMap<string, readonly Summary[]>): Mesh {
+  const nodes = new Map<string, MeshNode>(
+    cluster.nodes.map(({ name, nodeId, state, implementation }) => [
+      nodeId,
+      { id: nodeId, name, state, implementation, isOwn: false },
+    ]),
+  );
+  if (cluster.tower !== undefined) nodes.set(cluster.tower.name, towerNode(cluster.tower, nodes));
+  const idOf = new Map(cluster.nodes.map(({ name, nodeId }) => [name, nodeId]));
+  const links = new Map(
+    cluster.links.map((link) => [pairKey(idOf.get(link.a) ?? link.a, idOf.get(link.b) ?? link.b), link]),
+  );
+  const drawn = new Map<string, MeshChannel>();
+  for (const [name, summaries] of channels) {
+    const id = idOf.get(name);
+    if (id === undefined) continue;
+    for (const summary of summaries) {
+      const channel = channelOf(summary, id);
+      const isKnown = nodes.has(channel.a) && nodes.has(channel.b);
+      if (!isKnown || (drawn.has(channel.key) && nodes.get(id)?.state !== 'up')) continue;
+      const isDown = [channel.a, channel.b].some((end) => nodes.get(end)?.state !== 'up');
+      const link = links.get(pairKey(channel.a, channel.b));
+      const isCut = link?.isCut === true || link?.muted !== undefined;
+      const look = isCut ? 'cut' : channel.look === 'open' && isDown ? 'offline' : channel.look;
+      drawn.set(channel.key, { ...channel, look, ...((link?.shape ?? link?.muted) && link && { link }) });
+    }
+  }
+  return { nodes, channels: drawn };
+}
+
+function towerNode({ name, state, watches, breaches }: ClusterTower, nodes: Mesh['nodes']): MeshNode {
+  const watchOf = ({ nodeId }: ClusterTower['watches'][number]): Watch => {
+    const own = breaches.filter(({ victim }) => victim === nodes.get(nodeId)?.name);
+    const last = own.toSorted((a, b) => a.blockHeight - b.blockHeight).at(-1);
+    if (last === undefined) return { nodeId };
+    const text = `${last.state}: ${formatWholeSat(satToMsat(last.amountSat))} sat`;
+    return { nodeId, breach: { isPunished: last.state === 'punished', text } };
+  };
+  return { id: name, name, state, isOwn: false, watches: watches.map(watchOf) };
+}
+
+/** Describes a channel as an event of a cluster's node reports it. */
+export interface ToldChannel extends Pick<Summary, 'channelId' | 'state' | 'connection' | 'localMsat' | 'remoteMsat'> {
+  readonly node: string;
+}
+
+/**
+ * Updates the nodes' channels with the reports of events. `unknown` has the nodes whose list of channels has changed,
+ * so that they must be asked for it.
+ */
+export function withTold(
+  channels: ReadonlyMap<string, readonly Summary[]>,
+  told: readonly ToldChannel[],
+): { readonly channels: ReadonlyMap<string, readonly Summary[]>; readonly unknown: ReadonlySet<string> } {
+  const next = new Map(channels);
+  const unknown = new Set<string>();
+  const byNode = new Map(told.map(({ node }) => [node, new Map<string, ToldChannel>()]));
+  for (const one of told) byNode.get(one.node)?.set(one.channelId, one);
+  for (const [node, last] of byNode) {
+    const summaries = (channels.get(node) ?? []).map((summary) => {
+      const one = last.get(summary.channelId);
+      if (one === undefined || one.state !== summary.state) return summary;
+      last.delete(summary.channelId);
+      const { connection, localMsat, remoteMsat } = one;
+      return { ...summary, connection, localMsat, remoteMsat };
+    });
+    next.set(node, summaries);
+    if (last.size > 0) unknown.add(node);
+  }
+  return { channels: next, unknown };
+}
+
+function channelOf(channel: Summary, ownId: string): MeshChannel {
+  const { channelId, shortChannelId, nodeId, state, connection, capacitySat, localMsat, remoteMsat } = channel;
+  // Both ends report the channel. It must look the same whichever report came last.
+  const isA = ownId < nodeId;
+  const [aMsat, bMsat] = isA ? [localMsat, remoteMsat] : [remoteMsat, localMsat];
+  return {
+    key: shortChannelId ?? channelId,
+    channelId,
+    a: isA ? ownId : nodeId,
+    b: isA ? nodeId : ownId,
+    capacityMsat: satToMsat(capacitySat),
+    balance: { aMsat: msatOf(aMsat), bMsat: msatOf(bMsat) },
+    look: lookOf(state, connection),
+    state,
+  };
+}
+
+function lookOf(state: string, connection: string): ChannelLook {
+  if (state === 'opening' || state === 'confirming') return 'opening';
+  if (state !== 'normal') return 'closing';
+  return connection === 'online' ? 'open' : 'offline';
+}
+
+const pairKey = (a: string, b: string): string => (a < b ? `${a} ${b}` : `${b} ${a}`);

@@ -1,0 +1,62 @@
+import { msatOf } from '../../../../common/short-amounts.ts';
+import { HeldPayment } from '../../actions/invoice-actions.tsx';
+import { MakeInvoice } from '../../actions/payment-actions.tsx';
+import { currentClient } from '../../api/server.ts';
+import type { NodeClient, Output } from '../../api/types.ts';
+import { Sat } from '../../ui/amount.tsx';
+import { Status } from '../../ui/badge.tsx';
+import { Id } from '../../ui/id.tsx';
+import { SequenceLink } from '../../ui/sequence-link.tsx';
+import { Ago } from '../../ui/time.tsx';
+import { Listing } from './listing.tsx';
+import { WhatFor } from './what-for.tsx';
+
+export function Invoices() {
+  const client = currentClient();
+  return (
+    <Listing
+      title="Invoices"
+      type="invoice"
+      action={<MakeInvoice client={client} />}
+      head={[
+        'When',
+        'Payment hash',
+        'What for',
+        { number: 'Asked, sat' },
+        { number: 'Received, sat' },
+        'Status',
+        'Invoice',
+        'Messages',
+      ]}
+      load={async (page, abort) => {
+        const { total, invoices } = await client.call('invoices', page, abort);
+        return { total, items: invoices };
+      }}
+      row={(invoice) => <Row key={invoice.paymentHash} client={client} of={invoice} />}
+    />
+  );
+}
+
+function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices'>['invoices'][number] }) {
+  const { client, of } = props;
+  const { paymentHash, createdAt, description, label, invoice, amountMsat, receivedMsat, status } = of;
+  return (
+    <tr>
+      <td>
+        <Ago timeMs={createdAt * 1_000} />
+      </td>
+      <th scope="row">
+        <Id of={paymentHash} what="payment hash" />
+      </th>
+      <WhatFor isKeysend={invoice === undefined} description={description} label={label} payerNote={of.payerNote} />
+      <td class="number">{amountMsat === undefined ? 'any' : <Sat msat={msatOf(amountMsat)} unit={false} />}</td>
+      <td class="number">{receivedMsat !== undefined && <Sat msat={msatOf(receivedMsat)} unit={false} />}</td>
+      <td>
+        <Status status={status} />
+        <HeldPayment client={client} invoice={of} />
+      </td>
+      <td>{invoice !== undefined && <Id of={invoice} what="invoice" />}</td>
+      <td>{status !== 'open' && <SequenceLink paymentHash={paymentHash} />}</td>
+    </tr>
+  );
+}

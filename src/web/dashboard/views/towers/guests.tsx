@@ -1,0 +1,85 @@
+import { localTime } from '../../../../common/local-time.ts';
+import { grouped } from '../../../../common/short-amounts.ts';
+import type { Output } from '../../api/types.ts';
+import { harmless, nameOr } from '../../lib/text.ts';
+import { Badge, type Tone } from '../../ui/badge.tsx';
+import { Panel, Table } from '../../ui/panel.tsx';
+import { Ago } from '../../ui/time.tsx';
+import { Breaches } from './breaches.tsx';
+
+type Tower = Output<'towerguests'>;
+type Account = NonNullable<Tower['invitations'][number]['account']>;
+
+/** Shows for whom this daemon's tower watches, and the cheaters that it punishes. */
+export function Guests({ tower }: { readonly tower: Tower }) {
+  const { listen, ownNodes, invitations, breaches } = tower;
+  const guests = invitations.flatMap(({ name, account }) => (account === undefined ? [] : [{ name, ...account }]));
+  return (
+    <>
+      <Panel title="Guests of this tower" aside={<span class="muted">listens at {listen}</span>}>
+        <div class="stack">
+          {ownNodes.length + guests.length === 0 && (
+            <p class="muted">
+              Nobody uses this tower yet: <code>runnel tower invite</code> makes an address for a node.
+            </p>
+          )}
+          {ownNodes.length > 0 && <OwnNodes nodes={ownNodes} />}
+          {guests.length > 0 && <Accounts guests={guests} />}
+        </div>
+      </Panel>
+      <Panel title="Breaches">
+        <Breaches breaches={breaches} />
+      </Panel>
+    </>
+  );
+}
+
+function OwnNodes({ nodes }: { readonly nodes: Tower['ownNodes'] }) {
+  return (
+    <Table label="Own nodes" head={['Own node', 'Invitation', 'State', { number: 'Channels' }, 'Last heard']}>
+      {nodes.map(({ nodeId, alias, invitation, connected, numChannels, heardAtMs }) => (
+        <tr key={`${invitation} ${nodeId}`}>
+          <th scope="row">{nameOr(alias, nodeId)}</th>
+          <td>{harmless(invitation, 64)}</td>
+          <td>
+            <Badge tone={connected ? 'good' : 'idle'}>{connected ? 'connected' : 'away'}</Badge>
+          </td>
+          <td class="number">{numChannels}</td>
+          <td>
+            <Ago timeMs={heardAtMs} />
+          </td>
+        </tr>
+      ))}
+    </Table>
+  );
+}
+
+const tones: Readonly<Record<Account['standing'], Tone>> = {
+  unpaid: 'busy',
+  active: 'good',
+  grace: 'warn',
+  lapsed: 'idle',
+};
+
+function Accounts({ guests }: { readonly guests: readonly (Account & { readonly name: string })[] }) {
+  const counts = [{ number: 'States held' }, { number: 'Room granted' }, { number: 'Quota' }];
+  return (
+    <Table label="Guests" head={['Guest', 'Standing', ...counts, 'Served until', 'Last heard']}>
+      {guests.map(({ name, standing, storedUpdates, grantedUpdates, quotaUpdates, untilMs, heardAtMs }) => (
+        <tr key={name}>
+          <th scope="row">{harmless(name, 64)}</th>
+          <td>
+            <Badge tone={tones[standing]}>{standing}</Badge>
+          </td>
+          {[storedUpdates, grantedUpdates, quotaUpdates].map((count, index) => (
+            <td key={index} class="number">
+              {grouped(BigInt(count))}
+            </td>
+          ))}
+          <td>{untilMs !== undefined && localTime(untilMs).slice(0, 10)}</td>
+          <td>{heardAtMs === undefined ? 'never' : <Ago timeMs={heardAtMs} />}</td>
+        </tr>
+      ))}
+    </Table>
+  );
+}

@@ -1,0 +1,73 @@
+import { useMemo, useState } from 'preact/hooks';
+import { formatMsat } from '../../../common/amounts.ts';
+import { payer } from '../../../sdk/pay/payer.ts';
+import type { Address } from './address.ts';
+import { Live } from './live.tsx';
+import { Ware } from './ware.tsx';
+
+/** A page of a shop. All that it needs to pay is the line with `payer`. */
+export function Shop({ node, token, names, dashboard }: Address) {
+  const purse = useMemo(() => (token === '' ? undefined : payer({ node, token, budget: { perRequestSat: 100n } })), []);
+  const [leftMsat, setLeftMsat] = useState(0n);
+  const [refund, setRefund] = useState<string>();
+  if (purse === undefined) {
+    return (
+      <main class="shop">
+        <h1>Weather for millisatoshis</h1>
+        <p>Open the link that the shop printed: it has the token that pays.</p>
+      </main>
+    );
+  }
+  const showCredit = async (): Promise<void> => {
+    const here = (await purse.credits()).find(({ host }) => host === location.host);
+    setLeftMsat(here?.leftMsat ?? 0n);
+  };
+  const takeBack = async (): Promise<void> => {
+    try {
+      const { refundedMsat } = await purse.refund(location.host);
+      setRefund(`${formatMsat(refundedMsat)} sat came back.`);
+    } catch (error) {
+      setRefund((error as Error).message);
+    }
+    await showCredit();
+  };
+  return (
+    <main class="shop">
+      <h1>Weather for millisatoshis</h1>
+      <p>
+        Each button buys with play money from a Lightning node on this machine. The first one pays 10 sat ahead, and
+        what you buy is taken from that.
+      </p>
+      <div class="grid">
+        <Ware title="The weather now" price="0.25 sat" path="/now" fetch={purse.fetch} onEnd={showCredit} />
+        <Ware
+          title="The last 12 hours"
+          price="0.1 sat an hour"
+          path="/past?hours=12"
+          fetch={purse.fetch}
+          onEnd={showCredit}
+        />
+        <Live title="Live weather" price="0.5 sat a second" path="/live" fetch={purse.fetch} onEnd={showCredit} />
+      </div>
+      <p>
+        You have <strong>{formatMsat(leftMsat)} sat</strong> left at the shop.{' '}
+        {leftMsat > 0n && (
+          <button type="button" onClick={() => void takeBack()}>
+            Take it back
+          </button>
+        )}{' '}
+        <span role="status">{refund}</span>
+      </p>
+      {dashboard !== undefined && (
+        <p>
+          See the money:{' '}
+          {names.map((name) => (
+            <a key={name} href={`${dashboard}&to=/@${name}/trade`} target="_blank">
+              {name}
+            </a>
+          ))}
+        </p>
+      )}
+    </main>
+  );
+}

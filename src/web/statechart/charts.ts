@@ -1,0 +1,47 @@
+/** Lists every chart of this node. */
+import type { AnyStateMachine } from 'xstate';
+import { walk, type Chart } from './model.ts';
+import { chartTitles, type ChartName } from './names.ts';
+
+const outputCharts = () => import('../../../machines/onchain/output-charts.ts');
+
+/** A machine is imported only when it is needed, since that of the channel loads all of the cryptography. */
+const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
+  channel: async () => (await import('../../../machines/channel/channel.machine.ts')).channelMachine,
+  batch: async () => (await import('../../../machines/batch/batch.machine.ts')).batchMachine,
+  htlc: async () => (await import('../../../machines/htlc/htlc.machine.ts')).htlcMachine,
+  payment: async () => (await import('../../../machines/payment/payment.machine.ts')).paymentMachine,
+  forwarding: async () => (await import('../../../machines/forwarding/forwarding.machine.ts')).forwardingMachine,
+  invoice: async () => (await import('../../../machines/invoice/invoice.machine.ts')).invoiceMachine,
+  offer: async () => (await import('../../../machines/offer/offer.machine.ts')).offerMachine,
+  request: async () => (await import('../../../machines/offer/request.machine.ts')).requestMachine,
+  payout: async () => (await import('../../../machines/offer/payout.machine.ts')).payoutMachine,
+  peer: async () => (await import('../../../machines/peer/peer.machine.ts')).peerMachine,
+  'peer-copy': async () => (await import('../../../machines/backup/peer-copy.machine.ts')).peerCopyMachine,
+  credit: async () => (await import('../../../machines/credit/credit.machine.ts')).creditMachine,
+  tip: async () => (await import('../../../machines/tip/tip.machine.ts')).tipMachine,
+  'stream-payer': async () => (await import('../../../machines/stream/stream-payer.machine.ts')).streamPayerMachine,
+  'stream-payee': async () => (await import('../../../machines/stream/stream-payee.machine.ts')).streamPayeeMachine,
+  'tower-link': async () => (await import('../../../machines/tower/tower-link.machine.ts')).towerLinkMachine,
+  'client-session': async () =>
+    (await import('../../../machines/tower/client-session.machine.ts')).clientSessionMachine,
+  'watched-channel': async () =>
+    (await import('../../../machines/tower/watched-channel.machine.ts')).watchedChannelMachine,
+  'guest-session': async () => (await import('../../../machines/tower/guest-session.machine.ts')).guestSessionMachine,
+  'guest-match': async () => (await import('../../../machines/tower/guest-match.machine.ts')).guestMatchMachine,
+  'balance-output': async () => (await outputCharts()).balanceChart,
+  'htlc-output': async () => (await outputCharts()).htlcChart,
+  'revoked-output': async () => (await outputCharts()).penaltyChart,
+  'anchor-output': async () => (await outputCharts()).anchorChart,
+  'no-output': async () => (await outputCharts()).noOutputChart,
+};
+
+/** Returns the machine that the node runs. */
+export function machineOf(name: ChartName): Promise<AnyStateMachine> {
+  return machines[name]();
+}
+
+/** Returns the chart of this name, read off its machine. */
+export async function chartOf(name: ChartName): Promise<Chart> {
+  return walk(name, chartTitles[name], await machineOf(name));
+}

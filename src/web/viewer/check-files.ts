@@ -1,0 +1,42 @@
+/** Checks the files that are given to the viewer, with the code of `runnel audit verify` and `compare`. */
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { DisplayTxid } from '../../../protocols/units.ts';
+import { txidsOf } from '../../api/search/channel-txids.ts';
+import type { Verify } from '../../services/audit/compare.ts';
+import { judgeFiles, type Judgement } from '../../services/audit/judge-files.ts';
+import { linesOf } from '../../services/audit/lines.ts';
+import type { AuditReport } from '../../services/audit/report.ts';
+import { verifyLines } from '../../services/audit/verify.ts';
+import { PaymentList, type ListedPayment } from './payment-list.ts';
+
+export interface CheckedFile {
+  readonly report: AuditReport;
+  readonly payments: readonly ListedPayment[];
+  /** The channel's transactions on chain, each with what it does to the channel. */
+  readonly txids: ReadonlyMap<DisplayTxid, string>;
+}
+
+export interface Verdict extends Judgement {
+  readonly files: readonly CheckedFile[];
+}
+
+/** `onProgress` gets a number from 0 to 1. Throws `AuditError`. */
+export function checkFiles(files: readonly Uint8Array[], onProgress: (done: number) => void): Verdict {
+  const checked: CheckedFile[] = [];
+  const given = files.map((bytes, index): Verify => (options) => {
+    const list = new PaymentList();
+    const numOthersDone = checked.filter((_, place) => place !== index).length;
+    let data: ChannelData | undefined;
+    const report = verifyLines(linesOf([bytes]), bytes.length, {
+      ...options,
+      onEntry(entry, channel) {
+        list.take(entry, channel);
+        data = channel.data;
+      },
+      onProgress: ({ bytesRead }) => onProgress((numOthersDone + bytesRead / bytes.length) / files.length),
+    });
+    checked[index] = { report, payments: list.payments, txids: data === undefined ? new Map() : txidsOf(data) };
+    return report;
+  });
+  return { ...judgeFiles(given), files: checked };
+}

@@ -1,0 +1,79 @@
+import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { bytesOf, hexOf } from '../../../protocols/hex.ts';
+import type { Output } from '../../api/contract.ts';
+import { traceJournal } from '../../api/sequence/trace-journal.ts';
+import type { Trace } from '../../api/sequence/trace.ts';
+import { replayTo } from '../../lightning/channels/moment.ts';
+import { Waypoints } from '../../lightning/channels/waypoints.ts';
+import { momentView } from '../../node/api/channels/moment-view.ts';
+import { entryView } from '../../node/api/channels/part-views.ts';
+import { EndingSearch } from '../../node/api/closing/ending-entries.ts';
+import { isEnding } from '../../node/api/closing/why.ts';
+import { AuditError } from '../../services/audit/errors.ts';
+import type { FileJournal } from './file-journal.ts';
+
+/** A file has one channel, so any index serves. */
+const INDEX = 0;
+
+/** A file knows nothing of its node's wallet. */
+const NO_WALLET = {
+  punisherOf: () => undefined,
+  gainOf: () => undefined,
+  feeOf: () => undefined,
+  childOf: () => undefined,
+  isWalletScript: () => true,
+};
+
+/** Answers from an audit file what the pages of a channel and of a sequence ask a node. */
+export class FileApi {
+  readonly #file: FileJournal;
+  readonly #endings = new EndingSearch();
+  readonly #waypoints = new Waypoints();
+
+  constructor(file: FileJournal) {
+    this.#file = file;
+  }
+
+  journal(from: number, limit: number): Output<'journal'> {
+    return { ...this.#extent, entries: this.#file.journal(INDEX, from, limit).map((entry) => entryView(entry)) };
+  }
+
+  /** Rejects if the file's entries do not lead to that moment. */
+  async moment(sequence: number): Promise<Output<'moment'>> {
+    const moment = await replayTo(this.#file, INDEX, sequence, this.#waypoints);
+    if (moment === undefined) throw new AuditError('audit_chain', `the file has no entry ${sequence} in its place`);
+    const { channel } = moment;
+    const localPoint = (number: number): Uint8Array => {
+      const point = channel.localPoint(number);
+      if (point === undefined) throw new AuditError('audit_replay', `the point of commitment ${number} is not known`);
+      return point;
+    };
+    const ended = isEnding(channel.snapshot.value.lifecycle) ? await this.#endings.of(this.#file, INDEX) : undefined;
+    const wallet = { ...NO_WALLET, depths: channel.policy };
+    const view = momentView(moment, { localPoint, wallet, alias: undefined, ended });
+    return { ...this.#extent, ...view };
+  }
+
+  /** Follows a payment hash up to the entry `last`. The trace is cut if the journal goes on with the payment in flight. */
+  async trace(hash: string, last: number): Promise<Trace> {
+    const journals = this.#file;
+    const { channelId, shortChannelId, localNodeId, remoteNodeId, withheld } = journals.header;
+    const { firstSequence, numEntries } = journals.header;
+    const mentions = journals.mentions(hash).filter((sequence) => sequence <= last);
+    const traced = await traceJournal({ journals, channelIndex: INDEX, paymentHash: bytesOf(hash), mentions, last });
+    const hasMoreEntries = withheld !== undefined || last < firstSequence + numEntries - 1;
+    return {
+      channelId: hexOf(channelId),
+      ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
+      nodeId: hexOf(localNodeId),
+      peerId: hexOf(remoteNodeId),
+      ...traced,
+      isCut: traced.isCut || (hasMoreEntries && traced.htlcs.some(({ outcome }) => outcome === 'inFlight')),
+    };
+  }
+
+  get #extent(): Pick<Output<'moment'>, 'channelId' | 'first' | 'total'> {
+    const file = this.#file;
+    return { channelId: hexOf(file.header.channelId), first: file.journalStart(), total: file.journalHead().length };
+  }
+}

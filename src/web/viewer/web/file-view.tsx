@@ -1,0 +1,87 @@
+import { useSignal } from '@preact/signals';
+import { useEffect, useMemo } from 'preact/hooks';
+import { localTime } from '../../../common/local-time.ts';
+import { harmless } from '../../dashboard/lib/text.ts';
+import { Sat } from '../../dashboard/ui/amount.tsx';
+import { ChannelState } from '../../dashboard/ui/badge.tsx';
+import { Facts, Panel } from '../../dashboard/ui/panel.tsx';
+import { History } from '../../dashboard/views/channel/history.tsx';
+import { Moments } from '../../dashboard/views/channel/moments.ts';
+import { shownThen } from '../../dashboard/views/channel/shown.ts';
+import type { Inspection, OpenFile } from './inspection.ts';
+import { Payments } from './payments.tsx';
+
+const focusSlider = (): void => document.querySelector<HTMLElement>('.slider input')?.focus();
+
+/** Shows the channel as one file tells of it, at first after the entry `start`, or else at its end. */
+export function FileView(props: {
+  readonly inspection: Inspection;
+  readonly file: OpenFile;
+  readonly start: number | undefined;
+}) {
+  const { inspection, file, start } = props;
+  const checked = inspection.verdict.value?.files[file.place];
+  const { name, reader, first } = file;
+  const moments = useMemo(() => new Moments(reader), [reader]);
+  const chosen = useSignal(start);
+  useEffect(() => (start === undefined ? undefined : focusSlider()), []);
+  const last = inspection.lastOf(file);
+  const at = Math.min(chosen.value ?? last, last);
+  useEffect(() => (at < first ? moments.leave() : moments.show(at)), [moments, at]);
+  const moment = moments.shown.value;
+  const shown = moment && shownThen(moment);
+  const channel = checked?.report.channel;
+  const notChecked = checked?.report.notChecked ?? [];
+  return (
+    <>
+      <Panel
+        title={`The channel, as ${harmless(name, 60)} tells of it`}
+        class="parties"
+        aside={shown && <ChannelState state={shown.state} />}
+      >
+        <Facts
+          pairs={{
+            'The node that made the file (“we”)': <span class="mono">{file.nodeId}</span>,
+            'Its peer': <span class="mono">{file.peerId}</span>,
+            Channel: <span class="mono">{file.channelId}</span>,
+            'Funding output': channel && <span class="mono">{channel.fundingOutpoint}</span>,
+            Capacity: channel && <Sat msat={BigInt(channel.capacitySat) * 1_000n} />,
+            'Short channel id': channel?.shortChannelId,
+            'Opened by': channel && (channel.opener === 'local' ? 'us' : 'the peer'),
+            Network: channel?.network,
+            'File made': channel && localTime(channel.madeAtMs),
+          }}
+        />
+      </Panel>
+      {at >= first && (
+        <History
+          moments={moments}
+          shown={shown}
+          first={first}
+          last={last}
+          at={at}
+          endName="End"
+          onMove={(sequence) => (chosen.value = sequence)}
+        />
+      )}
+      {checked !== undefined && (
+        <Payments
+          payments={checked.payments}
+          onEntry={(sequence) => {
+            chosen.value = sequence;
+            focusSlider();
+          }}
+        />
+      )}
+      {notChecked.length > 0 && (
+        <Panel title="What the file does not prove">
+          <ul class="evidence wrap">
+            {notChecked.map((text) => (
+              <li key={text}>{text}</li>
+            ))}
+          </ul>
+        </Panel>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,104 @@
+/** Says whether the files are correct, what is wrong if they are not, and what they cannot prove. */
+import { Fragment, type ComponentChildren } from 'preact';
+import { localTime } from '../../../common/local-time.ts';
+import type { CompareReport, Version } from '../../../services/audit/compare.ts';
+import { headlineOf, headlineOfAll, isFaultless } from '../../../services/audit/report-words.ts';
+import type { AuditReport } from '../../../services/audit/report.ts';
+import { counted, harmless } from '../../dashboard/lib/text.ts';
+import { Sat } from '../../dashboard/ui/amount.tsx';
+import { Id } from '../../dashboard/ui/id.tsx';
+import { Facts } from '../../dashboard/ui/panel.tsx';
+import type { Inspection } from './inspection.ts';
+
+export function VerdictView({ inspection }: { readonly inspection: Inspection }) {
+  const verdict = inspection.verdict.value;
+  if (verdict === undefined) {
+    return (
+      <Frame tone="busy" headline="Checking. Nothing below is proven yet.">
+        <progress aria-label="Part that is checked" value={inspection.done.value} />
+      </Frame>
+    );
+  }
+  const { reports, comparisons } = verdict;
+  const isMixUp = comparisons.some(({ report }) => report.failure?.isMixUp);
+  const nameAt = (place: number): string => harmless(inspection.given[place]?.name ?? '', 100);
+  return (
+    <Frame tone={isFaultless(verdict) ? 'good' : isMixUp ? 'warn' : 'bad'} headline={headlineOfAll(verdict)}>
+      {comparisons.map(({ places: [one, other], report }) => (
+        <Fragment key={one}>
+          {reports.length > 2 && (
+            <p class="wrap">
+              <strong>{nameAt(one)}</strong> and <strong>{nameAt(other)}</strong>: {headlineOf(report)}
+            </p>
+          )}
+          <Difference comparison={report} />
+        </Fragment>
+      ))}
+      {reports.map((report, place) => (
+        <Findings key={place} name={nameAt(place)} report={report} />
+      ))}
+    </Frame>
+  );
+}
+
+function Frame(props: { readonly tone: string; readonly headline: string; readonly children: ComponentChildren }) {
+  return (
+    <section class={`panel stack verdict verdict-${props.tone}`} aria-label="Verdict">
+      <h2 aria-live="polite">{props.headline}</h2>
+      {props.children}
+    </section>
+  );
+}
+
+function Findings({ name, report: { failure, checked } }: { readonly name: string; readonly report: AuditReport }) {
+  const commitments = checked.commitmentsSignedByPeer + checked.commitmentsSignedByUs;
+  const secrets = checked.revocationSecretsOfPeers + checked.revocationSecretsOfOurs;
+  const correct = `${checked.entries} entries, ${counted(commitments, 'signed commitment')} and ${counted(secrets, 'revocation')} are correct`;
+  const place = failure?.sequence === undefined ? `Line ${failure?.line}` : `Entry ${failure.sequence}`;
+  return (
+    <div class="wrap">
+      <p>
+        <strong>{name}</strong>: {correct}
+        {failure === undefined ? '.' : ', and then comes a fault.'}
+      </p>
+      {failure !== undefined && (
+        <p class="problem">
+          {place}
+          {failure.entry &&
+            `, of ${localTime(failure.entry.timeMs)}, says “${harmless(failure.entry.text, 400)}”`}:{' '}
+          {harmless(failure.reason, 600)}.
+        </p>
+      )}
+    </div>
+  );
+}
+
+function Difference({ comparison: { failure, divergence } }: { readonly comparison: CompareReport }) {
+  if (failure !== undefined) return <p class="wrap">Why: {harmless(failure.reason, 600)}.</p>;
+  if (divergence === undefined) return null;
+  return (
+    <>
+      <p class="wrap">
+        Commitment {divergence.commitmentNumber} differs: {divergence.explanation}.
+      </p>
+      {divergence.versions.map((version, index) => (
+        <VersionFacts key={index} version={version} />
+      ))}
+    </>
+  );
+}
+
+function VersionFacts({ version }: { readonly version: Version }) {
+  return (
+    <Facts
+      pairs={{
+        'In the file of': <Id of={version.inFileOf} what="node id" />,
+        Entry: version.sequence,
+        Transaction: <Id of={version.txid} what="txid" />,
+        'To its owner': <Sat msat={BigInt(version.toOwnerMsat)} />,
+        'To the other': <Sat msat={BigInt(version.toPeerMsat)} />,
+        HTLCs: version.htlcs.length,
+      }}
+    />
+  );
+}

@@ -1,0 +1,65 @@
+/** Does the viewer's heavy work beside the page: one worker checks the files, and another replays moments. */
+import { hexOf } from '../../../../protocols/hex.ts';
+import { readQuery } from '../../../api/search/query.ts';
+import { checkFiles } from '../check-files.ts';
+import { FileApi } from '../file-api.ts';
+import { FileJournal } from '../file-journal.ts';
+
+const apis: FileApi[] = [];
+
+function apiOf(file: number): FileApi {
+  const api = apis[file];
+  if (api === undefined) throw new RangeError(`there is no file ${file}`);
+  return api;
+}
+
+/** Writes amounts as decimal strings, as the API's JSON has them. */
+const asJson = (view: object): unknown =>
+  JSON.parse(JSON.stringify(view, (_key, value: unknown) => (typeof value === 'bigint' ? String(value) : value)));
+
+const jobs = {
+  check: (files: readonly Uint8Array[]) => checkFiles(files, (done) => say({ done })),
+  open(bytes: Uint8Array) {
+    const journal = new FileJournal(bytes);
+    const { channelId, localNodeId, remoteNodeId, withheld } = journal.header;
+    return {
+      index: apis.push(new FileApi(journal)) - 1,
+      channelId: hexOf(channelId),
+      nodeId: hexOf(localNodeId),
+      peerId: hexOf(remoteNodeId),
+      first: journal.journalStart(),
+      last: journal.journalHead().length - 1,
+      numWithheld: withheld?.numEntries ?? 0,
+    };
+  },
+  journal: (file: number, from: number, limit: number) => asJson(apiOf(file).journal(from, limit)),
+  moment: async (file: number, sequence: number) => asJson(await apiOf(file).moment(sequence)),
+  trace: (file: number, paymentHash: string, last: number) => apiOf(file).trace(paymentHash, last),
+  readQuery,
+};
+
+export type Jobs = typeof jobs;
+
+export interface Request {
+  readonly id: number;
+  readonly job: keyof Jobs;
+  readonly parameters: readonly unknown[];
+}
+
+export type Answer =
+  | { readonly id: number; readonly result: unknown }
+  | { readonly id: number; readonly error: string }
+  | { readonly done: number };
+
+// oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker's messages have no origin
+const say = (answer: Answer): void => postMessage(answer);
+
+async function answer({ id, job, parameters }: Request): Promise<void> {
+  try {
+    say({ id, result: await (jobs[job] as (...given: readonly unknown[]) => unknown)(...parameters) });
+  } catch (error) {
+    say({ id, error: error instanceof Error ? error.message : String(error) });
+  }
+}
+
+addEventListener('message', ({ data }: MessageEvent<Request>) => void answer(data));

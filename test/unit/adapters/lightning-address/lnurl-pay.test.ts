@@ -1,0 +1,222 @@
+/** Gets invoices from a web server on loopback. Every URL here leads to that server, also those that are refused. */
+import type { ServerResponse } from 'node:http';
+import { bech32 } from '@scure/base';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
+import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
+import { encodeInvoice } from '../../../../protocols/invoice/encode.ts';
+import {
+  AddressResolver,
+  type AddressResolverOptions,
+} from '../../../../src/adapters/lightning-address/address-resolver.ts';
+import { isPublicAddress } from '../../../../src/adapters/lightning-address/public-address.ts';
+import { systemClock } from '../../../../src/common/runtime/clock.ts';
+import type { Wish } from '../../../../src/lightning/payments/addresses/addresses.ts';
+import type { AddressError } from '../../../../src/lightning/payments/addresses/errors.ts';
+import { answerTo, startResolver, startWeb } from '../../../harness/addresses/servers.ts';
+import { txt, unsigned, wireName, recordName } from '../../../harness/addresses/signed-zones.ts';
+
+const METADATA = '[["text/plain","Tips for Bob ☕"],["text/identifier","bob@shop.test"]]';
+const KEY = new Uint8Array(32).fill(1);
+const invoiceOf = (
+  amountMsat: bigint,
+  described: object = { descriptionHash: sha256(Buffer.from(METADATA)) },
+): string =>
+  encodeInvoice(
+    {
+      currency: 'bcrt',
+      amountMsat,
+      timestamp: 1,
+      paymentHash: KEY,
+      paymentSecret: KEY,
+      ...described,
+    },
+    (hash) => secp256k1.signRecoverable(hash, KEY),
+  );
+const TERMS = {
+  tag: 'payRequest',
+  callback: 'https://pay.shop.test/invoice?user=bob',
+  minSendable: 1_000,
+  maxSendable: 9_000,
+  metadata: METADATA,
+  commentAllowed: 8,
+};
+
+type Answer = (url: URL, response: ServerResponse) => unknown;
+let first: Answer;
+let second: Answer;
+const web = await startWeb(['shop.test', 'pay.shop.test', 'inside.test'], (url, response) =>
+  (url.pathname === '/invoice' ? second : first)(url, response),
+);
+const records = [
+  ...['shop.test', 'inside.test', 'nameless.test'].map((name) => unsigned(name, 'A', Buffer.of(127, 0, 0, 1))),
+  unsigned('pay.shop.test', 'CNAME', wireName('shop.test')),
+  unsigned(recordName('bob'), 'TXT', txt('v=spf1 -all')),
+];
+const dns = await startResolver((question) => answerTo(question, records));
+afterAll(() => [web, dns].forEach((server) => server.close()));
+beforeEach(() => {
+  web.requests.length = 0;
+  first = () => TERMS;
+  second = (url) => ({ pr: invoiceOf(BigInt(url.searchParams.get('amount')!)).toUpperCase(), routes: [] });
+});
+
+const resolverWith = (options: Partial<AddressResolverOptions> = {}): AddressResolver =>
+  new AddressResolver({
+    resolver: { type: 'ipv4', host: '127.0.0.1', port: dns.port },
+    trustAnchors: [],
+    privateHosts: ['shop.test', 'pay.shop.test', 'nameless.test'],
+    authorities: web.cert,
+    httpsPort: web.port,
+    clock: systemClock,
+    ...options,
+  });
+
+/** Returns the amount of the invoice, or the error as text. */
+function outcome(
+  code = 'bob@shop.test',
+  wish: Wish = { amountMsat: 2_000n },
+  options: Partial<AddressResolverOptions> = {},
+) {
+  return resolverWith(options)
+    .resolve(code, wish)
+    .then(
+      (found) => 'invoice' in found && decodeInvoice(found.invoice).amountMsat,
+      (error: AddressError) => `${error.code}: ${error.message}`,
+    );
+}
+const asked = (): string[] => web.requests.map(({ hostname, pathname, search }) => hostname + pathname + search);
+const lnurl = (url: string): string => bech32.encode('lnurl', bech32.toWords(Buffer.from(url)), false);
+const redirect =
+  (location: string): Answer =>
+  (_, response) =>
+    void response.writeHead(302, { location }).end();
+
+describe('an invoice comes', () => {
+  it('for an address without a record of BIP 353, with the note', async () => {
+    expect(await outcome('bob@shop.test', { amountMsat: 9_000n, payerNote: 'a&b=c ☕#' })).toBe(9_000n);
+    expect(asked()).toEqual([
+      'shop.test/.well-known/lnurlp/bob',
+      'pay.shop.test/invoice?user=bob&amount=9000&comment=a%26b%3Dc%20%E2%98%95%23',
+    ]);
+  });
+
+  it.each([lnurl('https://shop.test/Pay?id=A'), 'lnurlp://shop.test/Pay?id=A'])('for %s', async (code) => {
+    expect(await outcome(code, { amountMsat: 1_000n })).toBe(1_000n);
+    expect(asked()[0]).toBe('shop.test/Pay?id=A');
+  });
+
+  it('for a name with a tag, after a redirect, within limits that are written as text', async () => {
+    first = (url, response) =>
+      url.pathname === '/moved' ? { ...TERMS, minSendable: '9000' } : redirect('/moved')(url, response);
+    expect(await outcome('bob+tips@shop.test', { amountMsat: 9_000n })).toBe(9_000n);
+  });
+});
+
+it.each<[Wish, string]>([
+  [{}, 'takes 1 to 9 sat: name such an amount'],
+  [{ amountMsat: 999n }, 'takes 1 to 9 sat'],
+  [{ amountMsat: 9_001n }, 'takes 1 to 9 sat'],
+  [{ amountMsat: 1_000n, payerNote: '123456789' }, 'takes a note of at most 8 characters'],
+])('no invoice is asked for with %o', async (wish, message) => {
+  expect(await outcome(undefined, wish)).toContain(`address_refused: shop.test ${message}`);
+  expect(asked()).toHaveLength(1);
+});
+
+it.each([
+  ['a plain description', { description: 'Tips' }],
+  ['the hash of another description', { descriptionHash: sha256(Buffer.from('[]')) }],
+])('takes an invoice with %s', async (_, described) => {
+  const pr = invoiceOf(2_000n, described);
+  second = () => ({ pr, routes: [] });
+  expect(await resolverWith().resolve('bob@shop.test', { amountMsat: 2_000n })).toEqual({ invoice: pr });
+});
+
+it.each<[string, unknown, string]>([
+  ['another amount', { pr: invoiceOf(2_001n) }, 'is an invoice for another amount'],
+  ['a damaged invoice', { pr: invoiceOf(2_000n).slice(0, -1) }, 'has a broken invoice'],
+  ['an offer', { pr: 'lno1qqqq' }, 'has no invoice'],
+  ['a refusal', { status: 'ERROR', reason: 'No\u001b[2J' }, 'refuses, and says: "No\ufffd[2J"'],
+])('nothing is paid if the server answers with %s', async (_, answer, message) => {
+  second = () => answer;
+  expect(await outcome()).toContain(message);
+});
+
+it.each<[string, Answer, string]>([
+  ['a withdrawal', () => ({ ...TERMS, tag: 'withdrawRequest' }), 'not for paying'],
+  ['no limits', () => ({ ...TERMS, maxSendable: null }), 'not one of LNURL-pay'],
+  ['a list', () => [], 'not one of LNURL-pay'],
+  [
+    'a page that is not found',
+    (_, response) => void response.writeHead(404).end('<html>'),
+    'does not know this address',
+  ],
+  [
+    'a callback without TLS',
+    () => ({ ...TERMS, callback: `http://shop.test:${web.port}/invoice` }),
+    'not a plain https URL',
+  ],
+  ['a redirect without TLS', redirect(`http://shop.test:${web.port}/`), 'not a plain https URL'],
+  ['redirects without end', redirect('/again'), 'redirects more than 3 times'],
+  [
+    'a change of the protocol',
+    (_, response) => void response.writeHead(101, { connection: 'upgrade', upgrade: 'chat' }).end(),
+    'does not answer: it closed the connection',
+  ],
+  ['too many bytes', (_, response) => void response.write(Buffer.alloc(300_000)), 'more than 262144 bytes'],
+])('the look-up ends at %s', async (_, answer, message) => {
+  first = answer;
+  expect(await outcome()).toContain(message);
+});
+
+it('the look-up ends when an answer stalls', async () => {
+  let timeUp = (): void => {};
+  first = (_, response) => void response.write('{', () => timeUp());
+  const clock = { now: Date.now, setTimer: (_: number, callback: () => void) => ((timeUp = callback), () => {}) };
+  expect(await outcome(undefined, undefined, { clock })).toContain('shop.test does not answer: the time is over');
+});
+
+describe('no request is made', () => {
+  it.each([
+    ['bob@inside.test', 'address_forbidden'],
+    ['lnurlp://127.0.0.1/', 'address_forbidden'],
+    ['lnurlp://2130706433/', 'address_forbidden'],
+    ['lnurlp://[::ffff:127.0.0.1]/', 'address_forbidden'],
+    ['₿bob@shop.test', 'has no record of BIP 353'],
+    ['bob@nowhere.test', 'the DNS knows no host nowhere.test'],
+    ['bob@shop.onion', 'through Tor'],
+    ['bob@nameless.test', "does not match certificate's altnames"],
+    [lnurl('https://shop.test/?tag=login&k1=00'), 'not for paying'],
+    [lnurl('https://shop.test/').slice(0, -1), 'its checksum is wrong'],
+  ])('for %s', async (code, message) => {
+    expect(await outcome(code)).toContain(message);
+    expect(asked()).toEqual([]);
+  });
+
+  it('to a server whose certificate no authority has signed', async () => {
+    expect(await outcome(undefined, undefined, { authorities: undefined })).toContain('address_unreachable');
+    expect(asked()).toEqual([]);
+  });
+
+  it.each<[string, Answer]>([
+    ['redirect', redirect('https://inside.test/')],
+    ['callback', () => ({ ...TERMS, callback: 'https://inside.test/invoice' })],
+  ])('to a private host that a %s names', async (_, answer) => {
+    first = answer;
+    expect(await outcome()).toContain('address_forbidden: inside.test');
+    expect(asked()).toHaveLength(1);
+  });
+});
+
+it('tells public IP addresses from others, without touching any', () => {
+  const own = ['9.9.9.1/24', '2a00:1::5/64'];
+  const others = [
+    ...'0.0.0.0 10.1.2.3 100.64.0.1 127.0.0.2 169.254.0.1 172.31.0.1 192.168.1.1 224.0.0.1 255.255.255.255'.split(' '),
+    ...':: ::1 fe80::1 fd00::1 ff02::1 ::ffff:a00:1 64:ff9b::a00:1 2002:a00:1:: 2001:0:1::'.split(' '),
+    '9.9.9.200',
+    '2a00:0001:0000:0000:0000:0000:0000:0009',
+  ];
+  const open = ['9.9.10.1', '172.32.0.1', '2a00:2::1'];
+  expect([...others, ...open].filter((address) => isPublicAddress(address, own))).toEqual(open);
+});

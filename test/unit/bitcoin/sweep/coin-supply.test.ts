@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { bumpOf, htlcOf, htlcTransaction, SweepRig } from '../../../harness/sweep/fixtures.ts';
+
+/** Returns the claim of a received HTLC on a confirmed commitment of ours. */
+function received(rig: SweepRig, channelIndex: number, amountSat: bigint) {
+  const htlcs = [htlcOf(0n, 'received', amountSat, 5_000)];
+  const closing = rig.close({ owner: 'us', channelIndex, toLocalSat: 300_000n, htlcs });
+  rig.confirm(closing);
+  return (blocksLeft: number) => htlcTransaction(closing, 0n, { deadline: rig.height + 1 + blocksLeft });
+}
+
+const mine = (rig: SweepRig, txids: readonly string[]) =>
+  rig.chain.call('generateblock', rig.chain.miner.address, txids).hash;
+
+describe('a split of a coin', () => {
+  it('gives two urgent claims a coin each', async () => {
+    const rig = new SweepRig();
+    const claims = [received(rig, 1, 200_000n), received(rig, 2, 201_000n)].map((claim) => claim(15));
+    await rig.update(claims);
+    expect(rig.only().outs).toHaveLength(3);
+    rig.chain.mine();
+    await rig.update(claims);
+    expect(rig.mempool().map(({ ins }) => ins.length)).toEqual([2, 2]);
+    expect(rig.alarmCodes()).toEqual([]);
+  });
+
+  it('leaves a claim alone that has one block left', async () => {
+    const rig = new SweepRig();
+    const [small, large] = [received(rig, 1, 200_000n), received(rig, 2, 201_000n)];
+    await rig.update([small(1)]);
+    const txid = rig.only().getId();
+    await rig.update([small(1), large(18)]);
+    expect(rig.only().getId()).toBe(txid);
+  });
+
+  it('takes no coin from a claim for a commitment that the coin cannot pay for', async () => {
+    const rig = new SweepRig({ coinsSat: [30_000n] });
+    rig.feeratePerKw = 2_500;
+    const claim = received(rig, 1, 200_000n);
+    const htlcs = Array.from({ length: 120 }, (_, id) => htlcOf(BigInt(id), 'received', 1_000n, 5_000));
+    const full = rig.close({ owner: 'us', channelIndex: 2, toLocalSat: 300_000n, htlcs });
+    await rig.update([claim(15)], [bumpOf(full, { deadline: rig.height + 15, valueAtStakeSat: 201_000n })]);
+    expect(rig.chain.mempool).toContain(rig.sweeper.status(claim(15).claim.outpoint)?.txid);
+  });
+
+  it('is not replaced once a withdrawal builds on it', async () => {
+    const rig = new SweepRig();
+    const claims = [received(rig, 1, 200_000n), received(rig, 2, 201_000n)].map((claim) => claim(15));
+    await rig.update(claims);
+    const { address } = rig.chain.miner;
+    const sent = rig.wallet.buildSend({ address, amountSat: 100_000n, feeratePerKw: 1_000, reference: 'rent' });
+    rig.wallet.recordWithdrawal(sent, false);
+    rig.chain.send(sent.transaction);
+    for (const _ of [1, 2]) {
+      mine(rig, []);
+      await rig.update(claims);
+    }
+    expect(rig.wallet.expects(sent.txid)).toBe(true);
+    expect(rig.chain.mempool).toContain(sent.txid);
+  });
+
+  it('goes on after a reorg has removed the coin of another claim', async () => {
+    const rig = new SweepRig({ coinsSat: [30_000n] });
+    const [first, second] = [received(rig, 1, 400_000n), received(rig, 2, 50_000n)];
+    const [large, small] = [first(7), second(99)];
+    await rig.update([large]);
+    const block = mine(rig, rig.chain.mempool);
+    await rig.update([small]);
+    rig.chain.call('invalidateblock', block);
+    for (let blocks = 0; blocks < 7; blocks++) {
+      mine(rig, []);
+      let offers = 0;
+      rig.onOffer = () => void offers++;
+      await rig.update([large, small]);
+      expect(offers).toBeGreaterThan(0);
+    }
+  });
+});

@@ -1,0 +1,56 @@
+import { describe, expect, it } from 'vitest';
+import { selectFunds } from '../../../../src/bitcoin/wallet/funds.ts';
+import type { Coin } from '../../../../src/bitcoin/wallet/records.ts';
+import { Key } from '../../../harness/chain/fixtures.ts';
+import { equalAmounts, walletWith } from '../../../harness/wallet/many-coins.ts';
+
+/** Counts how often the work reads a field of the items. Unlike its time, that is the same on every machine. */
+function readsOf<Item extends object>(items: readonly Item[], field: keyof Item, work: () => void): number {
+  let reads = 0;
+  for (const item of items) {
+    const value = item[field];
+    const get = (): unknown => {
+      reads++;
+      return value;
+    };
+    Object.defineProperty(item, field, { get });
+  }
+  work();
+  return reads;
+}
+
+function withdrawal(inputCount: number) {
+  const { wallet, chain } = walletWith(equalAmounts(inputCount));
+  const { address } = new Key(50);
+  return { wallet, chain, ...wallet.buildSend({ address, amountSat: 'all', feeratePerKw: 253, reference: 'all' }) };
+}
+
+const growth = (cost: (count: number) => number): number => cost(200) / cost(20);
+
+describe('ten times as many inputs take about ten times the work', () => {
+  it('to sign', () => {
+    const cost = (count: number): number => {
+      const { wallet, transaction } = withdrawal(count);
+      return readsOf(transaction.ins, 'hash', () => wallet.signInputs(transaction));
+    };
+    expect(growth(cost)).toBeLessThan(12);
+  });
+
+  it('to find in a block', () => {
+    const cost = (count: number): number => {
+      const { wallet, chain, transaction } = withdrawal(count);
+      wallet.recordTransaction(transaction);
+      return readsOf(transaction.ins, 'hash', () => wallet.handleChainEvent(chain.mine([transaction])));
+    };
+    expect(growth(cost)).toBeLessThan(12);
+  });
+
+  it('to choose for a fee', () => {
+    const cost = (count: number): number => {
+      const coins = equalAmounts(count).map((amountSat) => ({ amountSat }) as Coin);
+      const shortage = { inputs: [], outputs: [], feeratePerKw: 253, extraFeeSat: BigInt(count) * 9_000n };
+      return readsOf(coins, 'amountSat', () => selectFunds(shortage, [], coins));
+    };
+    expect(growth(cost)).toBeLessThan(12);
+  });
+});

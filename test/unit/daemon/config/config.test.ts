@@ -1,0 +1,263 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { SAFE_CLTV_EXPIRY_DELTA } from '../../../../machines/forwarding/rules.ts';
+import { parseFlags } from '../../../../src/cli/runneld-flags.ts';
+import { CONFIG_FILE, ConfigError, loadConfig } from '../../../../src/daemon/config/config.ts';
+import { dataDirectory } from '../../../../src/daemon/config/data-directory.ts';
+import { configKeys } from '../../../../src/daemon/config/keys.ts';
+import { saved } from '../../../harness/input/saved.ts';
+
+const PEER = `02${'11'.repeat(32)}`;
+let dataDir: string;
+
+beforeEach(() => {
+  dataDir = mkdtempSync(join(tmpdir(), 'runnel-config-'));
+});
+afterEach(() => rmSync(dataDir, { recursive: true }));
+
+const toml = (text: string): void => writeFileSync(join(dataDir, CONFIG_FILE), text);
+
+function problems(sources: Omit<Parameters<typeof loadConfig>[0], 'dataDir'> = {}): readonly string[] {
+  try {
+    loadConfig({ dataDir, ...sources });
+  } catch (error) {
+    expect(error).toBeInstanceOf(ConfigError);
+    return (error as ConfigError).details.problems as string[];
+  }
+  throw new Error('the configuration was accepted');
+}
+
+describe('the configuration', () => {
+  it('switches the tower on by flag, variable or file, and names a word that is no yes or no', () => {
+    const isOn = (sources = {}): boolean => loadConfig({ dataDir, ...sources }).config.tower.enabled;
+    expect(isOn()).toBe(false);
+    expect(isOn(parseFlags(['--datadir', dataDir, '--tower']))).toBe(true);
+    expect(isOn({ environment: { RUNNEL_TOWER: ' Yes' } })).toBe(true);
+    toml('[tower]\nenabled = true');
+    expect([isOn(), isOn({ environment: { RUNNEL_TOWER: '0' } })]).toEqual([true, false]);
+    expect(problems({ environment: { RUNNEL_TOWER_ONLY: 'maybe' } })).toEqual([
+      'tower.only (from RUNNEL_TOWER_ONLY): expected true or false, got "maybe"',
+    ]);
+  });
+
+  it('refuses a file of more than 1 MiB', () => {
+    toml('#'.repeat(1_048_577));
+    expect(problems()).toEqual([expect.stringContaining('expected at most 1048576 bytes')]);
+  });
+
+  it('quotes only the ends of a long value, and names only the first of many problems', () => {
+    toml(`alias = "${'a'.repeat(500_000)}"`);
+    expect(problems().join().length).toBeLessThan(600);
+    toml(Array.from({ length: 5_000 }, (_, index) => `key${index} = 1`).join('\n'));
+    expect(problems()).toHaveLength(21);
+    expect(problems().at(-1)).toBe('and 4980 more');
+  });
+
+  it('has defaults for everything', () => {
+    const { config, warnings } = loadConfig({ dataDir });
+    expect(config).toMatchObject({
+      dataDir,
+      network: 'regtest',
+      apiPort: 9737,
+      listen: ['/ip4/0.0.0.0/tcp/9736'],
+      chain: { rpcUrl: 'http://127.0.0.1:18443' },
+      policy: { feeBaseMsat: 1000n, feePpm: 100, cltvExpiryDelta: 80, followIntervalSeconds: 86_400, followBurst: 2 },
+      passphrase: undefined,
+    });
+    expect(warnings).toEqual([]);
+    // BOLT 2, "`cltv_expiry_delta` Selection": by default nothing that is forwarded can be lost.
+    expect(config.policy.cltvExpiryDelta).toBeGreaterThanOrEqual(SAFE_CLTV_EXPIRY_DELTA);
+  });
+
+  it('takes flags before environment before file before defaults, key by key', () => {
+    toml('alias = "file"\ncolor = "#111111"\napi_port = 1\n[policy]\nfee_base_msat = 1\nfee_ppm = 1\n');
+    const { config } = loadConfig({
+      dataDir,
+      environment: { RUNNEL_ALIAS: 'environment', RUNNEL_API_PORT: '2', RUNNEL_POLICY_FEE_PPM: '2' },
+      flags: { alias: 'flag', 'policy.fee_base_msat': '3' },
+    });
+    expect(config).toMatchObject({
+      alias: 'flag',
+      apiPort: 2,
+      color: '#111111',
+      policy: { feePpm: 2, feeBaseMsat: 3n, cltvExpiryDelta: 80 },
+    });
+  });
+
+  it('gives every key a variable of its own, and a flag unless it is a secret', () => {
+    expect(new Set(configKeys.map((key) => key.environment)).size).toBe(configKeys.length);
+    expect(configKeys.filter((key) => key.flag === undefined).map((key) => key.name)).toEqual(['chain.rpc_password']);
+    expect(configKeys.every((key) => key.help.length > 0)).toBe(true);
+    expect(configKeys.find((key) => key.name === 'chain.rpc_url')).toMatchObject({
+      environment: 'RUNNEL_CHAIN_RPC_URL',
+      flag: '--chain-rpc-url',
+    });
+  });
+
+  it('takes the origins of pages as browsers copy them, and no more than an origin', () => {
+    const flags = (origins: string) => ({ flags: { api_origins: origins } });
+    const { config } = loadConfig({ dataDir, ...flags('https://Shop.example/, http://localhost:8080') });
+    expect(config.apiOrigins).toEqual(['https://shop.example', 'http://localhost:8080']);
+    expect(loadConfig({ dataDir }).config.apiOrigins).toEqual([]);
+    for (const wrong of [
+      '*',
+      'null',
+      'shop.example',
+      'https://shop.example/pay',
+      'https://me@shop.example',
+      'file:///',
+    ])
+      expect(problems(flags(wrong))).toEqual([expect.stringContaining('expected the beginning of a page')]);
+  });
+
+  it('reads lists from the file and, with commas, from text', () => {
+    toml(`bootstrap = ["${PEER}@/ip4/10.0.0.1/tcp/9736"]\n[lightning]\nlisten = ["[::]:9735"]`);
+    const environment = {
+      RUNNEL_LISTEN: '/ip4/127.0.0.1/tcp/1, /ip4/127.0.0.1/tcp/2',
+      RUNNEL_LIGHTNING_ANNOUNCE: 'ln.example:9735',
+    };
+    const { config } = loadConfig({ dataDir, environment });
+    expect(config.listen).toEqual(['/ip4/127.0.0.1/tcp/1', '/ip4/127.0.0.1/tcp/2']);
+    expect(config.bootstrap).toEqual([{ nodeId: PEER, address: '/ip4/10.0.0.1/tcp/9736' }]);
+    expect(config.lightning).toMatchObject({ listen: ['[::]:9735'], announce: ['ln.example:9735'] });
+  });
+
+  it("follows the network to its bitcoind's port", () => {
+    expect(loadConfig({ dataDir, flags: { network: 'signet' } }).config.chain.rpcUrl).toBe('http://127.0.0.1:38332');
+  });
+
+  it('names key, source, expectation and value of everything that is wrong, at once', () => {
+    toml('alias = 7\ncolour = "#fff"\n[channel]\ndust_limit_sat = 1\n[chain]\nrpc_port = 1\n');
+    const found = problems({
+      environment: { RUNNEL_API_PORT: '70000' },
+      flags: { 'log.level': 'loud', listen: 'nowhere' },
+    });
+    expect(found).toHaveLength(7);
+    const line = (start: string): string | undefined => found.find((problem) => problem.startsWith(start));
+    expect(line('alias')).toMatch(/runneld\.toml\): expected text in quotes, got 7/);
+    expect(line('colour')).toMatch(/there is no such key; expected one of alias, color/);
+    expect(line('chain.rpc_port')).toMatch(/there is no such key; expected one of chain\.rpc_url/);
+    expect(line('api_port')).toBe('api_port (from RUNNEL_API_PORT): expected at most 65535, got 70000');
+    expect(line('log.level')).toMatch(/\(from --log-level\).*got "loud"/);
+    expect(line('listen')).toMatch(/\(from --listen\): expected a multiaddr .*, got "nowhere"/);
+    expect(line('channel.dust_limit_sat')).toMatch(/expected at least 354, got 1/);
+  });
+
+  it.each([
+    ['alias = ', /is not valid TOML/],
+    ['chain = 1', /expected a table, \[chain\], got 1/],
+    ['[alias]\nx = 1', /alias .*got a table/],
+    ['listen = "/ip4/0.0.0.0/tcp/9736"', /^listen [^\n]*a list in brackets, such as \["\/ip4[^\n]*$/],
+    [
+      '[policy]\nfee_base_msat = "1000msat"',
+      /expected an amount from 0 to 4294967295, in digits alone, got "1000msat"/,
+    ],
+    ['api_port = 1.5', /api_port .*got 1.5/],
+    ['alias = "ß234567890123456789012345678901234"', /32 bytes/],
+    ['[chain]\nrpc_user = "a"', /expected both or neither/],
+    ['[chain]\nrpc_user = "a"\nrpc_password = "b"\nrpc_cookie_file = "c"', /either a cookie file/],
+    ['[chain]\nrpc_url = "ftp://x"', /expected an http URL/],
+    ['[chain]\nrpc_url = "https://x"', /expected an http URL/],
+    [
+      '[channel]\nmin_funding_sat = 50000\nmax_funding_sat = 40000',
+      /expected at most 40000 \(max_funding_sat\), got 50000/,
+    ],
+    ['[policy]\nfollow_min_ppm = 10', /follow_min_ppm and policy.follow_max_ppm: expected both or neither/],
+    ['[policy]\nfollow_min_ppm = 10\nfollow_max_ppm = 9', /expected at most 9 \(follow_max_ppm\), got 10/],
+    ['[lightning]\nunlisted = true\nannounce = ["example.com:9735"]', /unlisted: expected at most one of them/],
+    ['__proto__ = 1', /no such key/],
+    ['bootstrap = ["x@1.2.3.4:1"]', /expected <node id>@/],
+  ])('refuses %j', (text, expected) => {
+    toml(text);
+    expect(problems().join('\n')).toMatch(expected);
+  });
+
+  it('never shows a secret in an error', () => {
+    toml('[chain]\nrpc_user = "a"\nrpc_password = 123456789\n');
+    expect(problems().join('\n')).not.toContain('123456789');
+  });
+
+  it.each([
+    [
+      'beside it',
+      '[chain]\nrpc_password = "hunter2"\npoll_interval_ms = 1s\n',
+      /toml is not valid TOML: line 3, column/,
+    ],
+    ['in its own line', '[chain]\nrpc_password = hunter2\n', /line 2, column 16: invalid value/],
+    ['with old line ends', '[chain]\rrpc_password = "hunter2"\r', /line 1, column/],
+    ['without quotes', '[chain]\nrpc_password = 1999-99-99', /line 2, column 16: invalid date/],
+    ['in the brackets', '[[chain]]\nrpc_password = "hunter2"', /expected a table, \[chain\], got \[a table\]/],
+    ['in a URL', '[chain]\nrpc_url = "https://alice:hunter2@127.0.0.1"', /got "https:\/\/…@127\.0\.0\.1"/],
+  ])('names the place of a slip, and never the password: %s', (_, text, expected) => {
+    toml(text);
+    const found = problems().join('\n');
+    expect(found).toMatch(expected);
+    expect(found).not.toMatch(/hunter2|1999/);
+  });
+
+  it('is the same however its file was saved, or is refused with the encoding', () => {
+    const path = join(dataDir, CONFIG_FILE);
+    for (const bytes of Object.values(saved('alias = "Zoë"\r\n'))) {
+      writeFileSync(path, bytes);
+      expect(loadConfig({ dataDir }).config.alias).toBe('Zoë');
+    }
+    writeFileSync(path, Buffer.from('network = "main"\nalias = "Zoë"', 'latin1'));
+    expect(problems()).toEqual([`${path} is not UTF-8 (line 2 has letters in another encoding): save it as UTF-8`]);
+  });
+
+  it('refuses a variable that has lost letters', () => {
+    const environment = { RUNNEL_ALIAS: Buffer.from('Zoë', 'latin1').toString() };
+    expect(problems({ environment })).toEqual([expect.stringMatching(/^alias \(from RUNNEL_ALIAS\): expected UTF-8/)]);
+  });
+
+  it('counts paths from the folder of its file, or from the working directory if they are only there', () => {
+    toml('passphrase_file = "pass.txt"\n[chain]\nrpc_cookie_file = "~/.bitcoin/runnel-none"');
+    writeFileSync(join(dataDir, 'pass.txt'), 'correct horse\n');
+    const { config } = loadConfig({ dataDir });
+    expect(config.passphrase).toBe('correct horse');
+    expect(config.chain.rpcCookieFile).toBe(join(homedir(), '.bitcoin', 'runnel-none'));
+    toml('[chain]\nrpc_cookie_file = "package.json"');
+    expect(loadConfig({ dataDir }).config.chain.rpcCookieFile).toBe(resolve('package.json'));
+  });
+
+  it('does not take a secret from a flag', () => {
+    const flags = { 'chain.rpc_password': 'x', 'chain.rpc_user': 'y' };
+    expect(problems({ flags }).join('\n')).toMatch(/expected both or neither/);
+  });
+
+  it('takes the passphrase from a file or the environment, not from both', () => {
+    const file = join(dataDir, 'passphrase');
+    writeFileSync(file, 'correct horse\n');
+    toml(`passphrase_file = ${JSON.stringify(file)}`);
+    expect(loadConfig({ dataDir }).config.passphrase).toBe('correct horse');
+    expect(problems({ environment: { RUNNEL_PASSPHRASE: 'x' } }).join('')).toMatch(/got both/);
+    writeFileSync(file, '\n');
+    expect(problems().join('')).toMatch(/empty line/);
+    rmSync(file);
+    expect(problems().join('')).toMatch(/cannot be read/);
+    toml('');
+    expect(loadConfig({ dataDir, environment: { RUNNEL_PASSPHRASE: 'x' } }).config.passphrase).toBe('x');
+  });
+
+  it('warns of variables that set nothing', () => {
+    expect(loadConfig({ dataDir, environment: { RUNNEL_ALAIS: 'x', RUNNEL_DIR: 'y', HOME: 'z' } }).warnings).toEqual([
+      'the environment variable RUNNEL_ALAIS is unknown and has no effect (runneld --help lists all variables)',
+    ]);
+  });
+
+  it('tells a file that cannot be read', () => {
+    rmSync(dataDir, { recursive: true });
+    writeFileSync(dataDir, '');
+    expect(problems().join('')).toMatch(/cannot be read/);
+  });
+});
+
+describe('the data folder', () => {
+  it('is the flag, or RUNNEL_DIR, or ~/.runnel', () => {
+    expect(dataDirectory('/a', { RUNNEL_DIR: '/b' })).toBe('/a');
+    expect(dataDirectory(undefined, { RUNNEL_DIR: '/b' })).toBe('/b');
+    expect(dataDirectory(undefined, {})).toMatch(/\.runnel$/);
+  });
+});

@@ -1,0 +1,148 @@
+/** Plays the lessons on meshes in this process. Each step checks its own result, so a run that is done has passed them. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parseRoute } from '../../../../src/devnet/cluster/dashboard-route.ts';
+import { catalog, lessonNamed } from '../../../../src/devnet/cluster/lessons/catalog.ts';
+import { clientOf, endsIn, type Classroom, type Script } from '../../../../src/devnet/cluster/lessons/classroom.ts';
+import { Lessons } from '../../../../src/devnet/cluster/lessons/lessons.ts';
+import { topologyOf } from '../../../../src/devnet/topology/topology.ts';
+import { DEFAULT_LAYOUT, runWhen, startClassroom, type TestClassroom } from '../../../harness/cluster/classroom.ts';
+import { isThorough } from '../../../harness/effort.ts';
+
+const SLOW = { timeout: 240_000 };
+const NEVER_MS = 600_000;
+
+const amountsIn = (text: string): bigint[] =>
+  [...text.matchAll(/([\d\u202f]+)(?:\.(\d{3}))? sat/g)].map(([, whole, msat = '000']) =>
+    BigInt(whole!.replaceAll('\u202f', '') + msat),
+  );
+
+async function expectInOrder({ mesh, hushes }: TestClassroom, numChannels: number): Promise<void> {
+  expect(hushes()).toBe(0);
+  expect((await mesh.topology()).channels).toHaveLength(numChannels);
+  expect(Object.values((await mesh.chain()).fees).filter(Boolean)).toEqual([]);
+  const paid = await mesh.nodes[0]!.keysend({ nodeId: mesh.nodes.at(-1)!.nodeId, amountMsat: 1_000_000n });
+  expect(paid.status).toBe('succeeded');
+}
+
+describe('on the default cluster', () => {
+  let classroom: TestClassroom;
+  const lessons = new Lessons();
+  beforeAll(async () => void (classroom = await startClassroom(DEFAULT_LAYOUT)), SLOW.timeout);
+  afterAll(() => classroom.mesh.stop());
+
+  const order = isThorough ? [...catalog, ...catalog.toReversed()] : catalog;
+  it.each(order)('$name plays to its end, accounts for all money, and leaves the mesh usable', SLOW, async (lesson) => {
+    await lessons.play(classroom.room, lesson, 0);
+    const { state, failure, steps } = await runWhen(lessons, (run) => run.state === 'done');
+    expect({ state, failure }).toEqual({ state: 'done', failure: undefined });
+    expect(steps).toHaveLength(lesson.numSteps);
+    for (const { text, look } of steps) {
+      expect(text).not.toMatch(/undefined|NaN/);
+      expect(parseRoute(look.href)).toBeDefined();
+    }
+    if (lesson.name === 'payment') expect(steps.map(({ look }) => parseRoute(look.href)?.view)).toContain('sequence');
+    const [wholeMsat, ...partsMsat] = amountsIn(steps.at(-1)!.text);
+    expect(wholeMsat).toBeGreaterThan(0n);
+    expect(partsMsat.reduce((sum, part) => sum + part)).toBe(wholeMsat);
+    await expectInOrder(classroom, DEFAULT_LAYOUT.channels.length);
+  });
+});
+
+describe('on two nodes', () => {
+  let classroom: TestClassroom;
+  const lessons = new Lessons();
+  const layout = topologyOf({
+    channels: [{ from: 'alice', to: 'bob', capacitySat: 1_000_000n, pushMsat: 400_000_000n }],
+  });
+  beforeAll(async () => void (classroom = await startClassroom(layout)), SLOW.timeout);
+  afterAll(() => classroom.mesh.stop());
+
+  const everyStop = catalog
+    .slice(1)
+    .flatMap(({ name, numSteps }) => Array.from({ length: numSteps - 1 }, (_, index) => [name, index + 1] as const));
+  const someStops = [['vanish', 2] as const, ['fees', 2] as const, ['database', 2] as const];
+  it.each(isThorough ? everyStop : someStops)('%s can be stopped after step %i', SLOW, async (name, last) => {
+    await lessons.play(classroom.room, lessonNamed(name), NEVER_MS);
+    for (let step = 1; step <= last; step++) {
+      await runWhen(lessons, ({ steps }) => steps.length === step);
+      lessons.command(step === last ? 'stop' : 'next');
+    }
+    const { state, failure, steps } = await runWhen(lessons, (run) => run.state === 'stopped');
+    expect({ state, failure, numSteps: steps.length }).toEqual({
+      state: 'stopped',
+      failure: undefined,
+      numSteps: last,
+    });
+    await expectInOrder(classroom, 1);
+  });
+
+  it('waits for the money of a peer that learns late that it must close', SLOW, async () => {
+    const { mesh, room } = classroom;
+    // The restored node reaches its peer only when the run already waits for the money.
+    const until: Classroom['until'] = async (what, missing) => {
+      if (what.includes('in the wallets')) await mesh.mend('alice', 'bob');
+      await room.until(what, missing);
+    };
+    await lessons.play({ ...room, until }, lessonNamed('database'), NEVER_MS);
+    await runWhen(lessons, ({ steps }) => steps.length === 1);
+    lessons.command('next');
+    await runWhen(lessons, ({ steps }) => steps.length === 2);
+    await mesh.cut('alice', 'bob');
+    lessons.command('stop');
+    expect(await runWhen(lessons, (run) => run.state === 'stopped')).not.toHaveProperty('failure');
+    expect((await endsIn(room)).filter(({ limboSat = 0n }) => limboSat > 0n)).toEqual([]);
+  });
+
+  it('starts the nodes again although a script fails to clean up', SLOW, async () => {
+    const { room } = classroom;
+    async function* play(): Script {
+      try {
+        await room.kill('bob');
+        yield { title: '', text: '', look: { text: '', href: '' } };
+      } finally {
+        await clientOf(room, 'bob').getinfo();
+      }
+      return undefined;
+    }
+    await lessons.play(room, { ...lessonNamed('vanish'), cast: async () => play() }, NEVER_MS);
+    lessons.command('stop');
+    await runWhen(lessons, (run) => run.state === 'failed');
+    await expectInOrder(classroom, 1);
+  });
+
+  const expectRefusal = async (name: string, message: RegExp, changes: Partial<Classroom> = {}): Promise<void> => {
+    const playing = lessons.play({ ...classroom.room, ...changes }, lessonNamed(name), 0);
+    await expect(playing).rejects.toMatchObject({ message: expect.stringMatching(message), hint: expect.any(String) });
+    expect(classroom.hushes()).toBe(0);
+    lessons.assertNone();
+  };
+
+  it('refuses a lesson that the mesh does not suit, and says why', SLOW, async () => {
+    const { room } = classroom;
+    await expectRefusal('payment', /best route has three hops/);
+    await expectRefusal('fees', /bitcoind/, { chain: async () => ({ ...(await room.chain()), kind: 'bitcoind' }) });
+    const members = room
+      .members()
+      .map((member) => ({ ...member, settings: { name: '', implementation: 'lnd' as const } }));
+    await expectRefusal('cheat', /alice is lnd/, { members: () => members });
+  });
+
+  it('refuses a mesh that is not at rest', SLOW, async () => {
+    const { mesh } = classroom;
+    await mesh.fees({ miners: '50sat/vB' });
+    await expectRefusal('cheat', /fee spike/);
+    await mesh.fees({});
+    await mesh.hold('bob');
+    const held = mesh.node('alice').keysend({ nodeId: mesh.node('bob').nodeId, amountMsat: 1_000_000n });
+    await expectRefusal('cheat', /alice's channel with bob has an HTLC under way/);
+    await mesh.release('bob');
+    await held;
+    await mesh.kill('bob');
+    await expectRefusal('cheat', /bob does not run/);
+  });
+});
+
+it('finds a lesson as people name it', () => {
+  for (const typed of [' Fees ', '5', 'fees rise tenfold']) expect(lessonNamed(typed).name).toBe('fees');
+  expect(() => lessonNamed('6')).toThrow('there is no lesson named "6"');
+});

@@ -1,0 +1,110 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
+import { encodeJson } from '../../../../protocols/json.ts';
+import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
+import { StorageError } from '../../../../src/common/storage/database.ts';
+import { ChannelStore } from '../../../../src/lightning/channels/channel-store.ts';
+import { packEntries, unpackEntries } from '../../../../src/lightning/channels/journal-packing.ts';
+import type { NewEntry } from '../../../../src/lightning/channels/journal.ts';
+import { channelMigrations } from '../../../../src/lightning/channels/schema.ts';
+
+const hash = fc.uint8Array({ minLength: 32, maxLength: 32 });
+const words = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('{"$x":"00"}', '{', 'a\nb', '\\', '\ud800'));
+const text = fc.record({ reason: words, signed: fc.array(fc.uint8Array()), wire: fc.uint8Array() }).map(encodeJson);
+const entries = fc.array(fc.record({ text, hash }), { minLength: 1 });
+const unpack = (entry: Uint8Array) => unpackEntries({ entry, hash: new Uint8Array(), wire: null });
+
+describe('a row of the journal', () => {
+  it("gives back the texts that were hashed, whatever a peer's words are", () => {
+    fc.assert(
+      fc.property(entries, (written) => {
+        const read = unpack(packEntries(written)).map(({ entry, hash }) => ({ text: encodeJson(entry), hash }));
+        expect(read).toEqual(written);
+      }),
+    );
+  });
+
+  it('is refused if it is cut off or too long', () => {
+    fc.assert(
+      fc.property(entries, fc.nat(), (written, at) => {
+        const packed = packEntries(written);
+        expect(() => unpack(packed.subarray(0, at % packed.length))).toThrow(StorageError);
+        expect(() => unpack(Uint8Array.of(...packed, 0))).toThrow(StorageError);
+      }),
+    );
+  });
+
+  it('is read from any entry to any other', () => {
+    const database = openDatabase({ path: ':memory:' });
+    const store = new ChannelStore(database);
+    database.run("INSERT INTO channels (channel_index, peer, row, ended) VALUES (0, x'', '', 0)");
+    const turns = [[2, 3, 4], [5], [6, 7]];
+    const entryAt = (sequence: number): NewEntry => {
+      const entry = { sequence, event: { type: 'connected' } } as NewEntry['entry'];
+      return { entry, hash: new Uint8Array(32), text: encodeJson(entry) };
+    };
+    for (const turn of turns) store.append(0, turn.map(entryAt));
+    expect([store.journalStart(0), store.journalHead(0)?.length]).toEqual([2, 8]);
+    for (let from = 0; from < 10; from++) {
+      for (let limit = 0; limit < 8; limit++) {
+        const expected = turns
+          .flat()
+          .filter((sequence) => sequence >= from)
+          .slice(0, limit);
+        expect(store.journal(0, from, limit).map(({ entry }) => entry.sequence)).toEqual(expected);
+      }
+    }
+    database.close();
+  });
+});
+
+it('keeps the HTLCs that an earlier version had in flight', () => {
+  const database = openDatabase({ path: ':memory:' });
+  database.migrate('channels', channelMigrations.slice(0, 3));
+  database.run("INSERT INTO channels (channel_index, peer, row, ended) VALUES (0, x'', '', 0)");
+  const removal = { kind: 'fulfilled', paymentPreimage: Uint8Array.of(3) };
+  database.run(
+    "INSERT INTO htlcs VALUES (0, 'offered:5', 5, 'offered', 900, x'01', 700, x'02', 'RCVD_REMOVE_HTLC', ?, 4)",
+    encodeJson(removal),
+  );
+  const { htlcs } = new ChannelStore(database);
+  const output = { direction: 'offered', id: 5n, amountMsat: 900n, paymentHash: Uint8Array.of(1), cltvExpiry: 700 };
+  expect(htlcs.load(0)).toEqual([
+    { details: { ...output, onionRoutingPacket: Uint8Array.of(2) }, state: 'RCVD_REMOVE_HTLC', removal },
+  ]);
+  expect([htlcs.past(0, 3), htlcs.past(0, 4)]).toEqual([[], [output]]);
+  database.close();
+});
+
+it('moves and ends only the HTLCs that changed, in any order and with gaps between their ids', () => {
+  const channel = { channelIndex: 0, remoteCommitmentNumber: 0 } as ChannelData;
+  const rows = Array.from({ length: 12 }, (_, id): HtlcRow => {
+    const [paymentHash, onionRoutingPacket] = [Uint8Array.of(1), Uint8Array.of(2)];
+    const details = { id: BigInt(id), amountMsat: 900n, cltvExpiry: 700, paymentHash, onionRoutingPacket };
+    return { details: { direction: 'offered', ...details }, state: 'SENT_ADD_COMMIT', removal: undefined };
+  });
+  const outcomes = fc.array(fc.boolean(), { minLength: rows.length, maxLength: rows.length });
+  fc.assert(
+    fc.property(fc.shuffledSubarray(rows), outcomes, (changed, isEnded) => {
+      const database = openDatabase({ path: ':memory:' });
+      const { htlcs } = new ChannelStore(database);
+      database.run("INSERT INTO channels (channel_index, peer, row, ended) VALUES (0, x'', '', 0)");
+      const moved = (row: HtlcRow): HtlcRow | undefined =>
+        isEnded[Number(row.details.id)] ? undefined : { ...row, state: 'RCVD_ADD_REVOCATION' };
+      htlcs.save(
+        channel,
+        rows.map((after) => ({ key: '', before: undefined, after })),
+      );
+      htlcs.save(
+        channel,
+        changed.map((before) => ({ key: '', before, after: moved(before) })),
+      );
+      expect(htlcs.load(0)).toEqual(rows.flatMap((row) => (changed.includes(row) ? (moved(row) ?? []) : row)));
+      expect(htlcs.past(0, 0)).toHaveLength(rows.length);
+      database.close();
+    }),
+    { numRuns: 40 },
+  );
+});

@@ -1,0 +1,77 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { Liars } from '../../../../src/lightning/network/liars.ts';
+import { SettableClock } from '../../../harness/settable-clock.ts';
+
+const SECOND = 1_000;
+const MINUTE = 60 * SECOND;
+
+let clock: SettableClock;
+let liars: Liars;
+let told: string[];
+
+beforeEach(() => {
+  clock = new SettableClock(1e12);
+  told = [];
+  liars = new Liars({ clock, onDistrusted: (nodeId) => told.push(nodeId) });
+});
+
+function lie(times: number, nodeId = 'mallory'): void {
+  for (let i = 0; i < times; i++) liars.lied(nodeId);
+}
+
+describe('who lies', () => {
+  it('is not heard for ten minutes after the third lie, which is told once', () => {
+    lie(2);
+    expect(liars.isDistrusted('mallory')).toBe(false);
+    lie(3);
+    expect(told).toEqual(['mallory']);
+    clock.advance(10 * MINUTE - 1);
+    expect(liars.isDistrusted('mallory')).toBe(true);
+    expect(liars.isDistrusted('alice')).toBe(false);
+    clock.advance(1);
+    expect(liars.isDistrusted('mallory')).toBe(false);
+  });
+
+  it('is not heard for longer when it goes on', () => {
+    lie(3);
+    clock.advance(9 * MINUTE);
+    lie(1);
+    clock.advance(9 * MINUTE);
+    expect(liars.isDistrusted('mallory')).toBe(true);
+    expect(told).toEqual(['mallory']);
+  });
+
+  it('is forgiven a lie now and then', () => {
+    for (let i = 0; i < 100; i++) {
+      lie(1);
+      clock.advance(45 * SECOND);
+    }
+    expect(told).toEqual([]);
+  });
+
+  it('is heard again, and its lies are forgotten, though they were told while the clock was two days ahead', () => {
+    clock.aheadMs = 2 * 24 * 60 * MINUTE;
+    lie(3);
+    lie(1, 'alice');
+    clock.aheadMs = 0;
+    expect(liars.isDistrusted('mallory')).toBe(false);
+    lie(1, 'alice');
+    expect(liars.isDistrusted('alice')).toBe(false);
+  });
+
+  it('is refused only where that is asked for, and no longer than it is distrusted', () => {
+    lie(3);
+    expect(liars.isRefused('mallory')).toBe(false);
+    liars.refuse('mallory', true);
+    lie(1);
+    expect(liars.isRefused('mallory')).toBe(true);
+    clock.advance(10 * MINUTE);
+    expect(liars.isRefused('mallory')).toBe(false);
+    // Distrusted anew, it is for whoever asked to say it again.
+    lie(3);
+    expect(told).toEqual(['mallory', 'mallory']);
+    expect(liars.isRefused('mallory')).toBe(false);
+    liars.refuse('alice', true);
+    expect(liars.isRefused('alice')).toBe(false);
+  });
+});
