@@ -1,5 +1,5 @@
 /**
- * The app that `scripts/bench-paywall` and `scripts/bench-streams` measure: each handler for free, and for money that
+ * The app that `scripts/benchmark paywall` and `scripts/benchmark streams` measure: each handler for free, and for money that
  * is on disk.
  */
 import Fastify from 'fastify';

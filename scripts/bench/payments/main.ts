@@ -1,4 +1,4 @@
-/** Reads the arguments of `scripts/bench-payments`, whose help explains them. */
+/** Reads the arguments of `scripts/benchmark payments`, whose help explains them. */
 import { countArgument, refuseArgument } from '../arguments.ts';
 import { history, soak } from './long-runs.ts';
 import { measureRows, rows } from './rows.ts';
