@@ -1,7 +1,7 @@
 import type { Connection } from '@libp2p/interface';
 import { afterEach, describe, expect, it } from 'vitest';
 import { encodeMessage } from '../../protocols/wire/messages.ts';
-import { MAX_CONNECTION_BYTES } from '../../src/adapters/libp2p/connection-guard.ts';
+import { MAX_CONNECTION_BYTES } from '../../src/adapters/libp2p/patches/connection-guard.ts';
 import type { NetworkLimits } from '../../src/lightning/network/limits.ts';
 import { endFlooders, flooder, meshConnection, times, type Flooder } from './flooding.ts';
 import {

@@ -1,5 +1,4 @@
 import './polyfill.ts';
-import './key-signatures.ts';
 import { noise } from '@chainsafe/libp2p-noise';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { GossipSub } from '@libp2p/gossipsub';
@@ -19,15 +18,16 @@ import { Budget } from '../tcp/budget.ts';
 import type { Detours } from '../tcp/detours.ts';
 import { InboundRate } from '../tcp/inbound-rate.ts';
 import { makeRoom, type Guest } from '../tcp/places.ts';
-import { guardConnection } from './connection-guard.ts';
-import { detouredTcp } from './detoured-tcp.ts';
 import { dhtService } from './dht.ts';
-import { wholeFrames } from './fewer-writes.ts';
 import { gossipService } from './gossip-topic.ts';
 import { abortConnection } from './hang-up.ts';
-import { muxer } from './muxer.ts';
 import { nodeIdOf } from './node-ids.ts';
 import { noiseCrypto } from './noise-crypto.ts';
+import { guardConnection } from './patches/connection-guard.ts';
+import { detouredTcp } from './patches/detoured-tcp.ts';
+import { wholeFrames } from './patches/fewer-writes.ts';
+import { patchKeySignatures } from './patches/key-signatures.ts';
+import { muxer } from './patches/muxer.ts';
 
 export type NodeServices = {
   identify: Identify;
@@ -66,6 +66,7 @@ const MAX_PENDING_INBOUND = 64;
  */
 export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<NodeServices>> {
   const { limits, privateKey, liars, clock = systemClock } = options;
+  patchKeySignatures();
   const isRefused = (peer: PeerId): boolean => {
     const nodeId = nodeIdOf(peer.toString());
     return nodeId === undefined || liars.isRefused(nodeId);

@@ -1,6 +1,6 @@
 import type { Stream } from '@libp2p/interface';
 import type { BytePipe, PipeEvents } from '../tcp/byte-pipe.ts';
-import { updateWindowWhenHalfUsed } from './fewer-writes.ts';
+import { updateWindowWhenHalfUsed } from './patches/fewer-writes.ts';
 
 /** A stream of libp2p as a pipe. */
 export class StreamPipe implements BytePipe {

@@ -5,7 +5,9 @@ import { secp256k1 } from '@noble/curves/secp256k1.js';
 import { Uint8ArrayList } from 'uint8arraylist';
 import { describe, expect, it } from 'vitest';
 import { CryptoError } from '../../../../protocols/crypto/secp256k1.ts';
-import '../../../../src/adapters/libp2p/key-signatures.ts';
+import { patchKeySignatures } from '../../../../src/adapters/libp2p/patches/key-signatures.ts';
+
+patchKeySignatures();
 
 const bytes = (size: number, seed: string): Uint8Array =>
   new Uint8Array(createHash('shake256', { outputLength: size }).update(seed).digest());

@@ -1,7 +1,7 @@
 import { multiaddrConnectionPair } from '@libp2p/utils';
 import { expect, it } from 'vitest';
 import '../../../../src/adapters/libp2p/polyfill.ts';
-import { muxer } from '../../../../src/adapters/libp2p/muxer.ts';
+import { muxer } from '../../../../src/adapters/libp2p/patches/muxer.ts';
 
 // Without the mend, yamux throws in a microtask, which fails the run as an uncaught exception.
 it('outlives a new stream on a connection whose end it has not heard of', async () => {

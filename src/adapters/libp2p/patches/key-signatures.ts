@@ -1,13 +1,12 @@
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { PrivateKey, PublicKey } from '@libp2p/interface';
 import { secp256k1 as noble } from '@noble/curves/secp256k1.js';
-import { sha256 } from '../../../protocols/crypto/hash.ts';
-import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 
 // libp2p's secp256k1 keys sign and verify with noble. That is half of what a refused connection costs the main thread,
 // and libp2p has no setting for it. So this file replaces the two methods of its key classes by ones that use the
 // node's own library. The signatures, and which are accepted, stay the same to the byte: RFC 6979 nonces, DER, low S.
-// Import this file wherever libp2p's keys are used.
 
 type Sign = PrivateKey['sign'];
 type Verify = PublicKey['verify'];
@@ -33,6 +32,9 @@ function fromDer(signature: Uint8Array): Uint8Array | undefined {
   }
 }
 
-const anyKey = privateKeyFromRaw(new Uint8Array(32).fill(1));
-Object.assign(Object.getPrototypeOf(anyKey) as object, { sign });
-Object.assign(Object.getPrototypeOf(anyKey.publicKey) as object, { verify });
+/** Changes libp2p's keys for the whole process, so it is called only when a mesh network starts. */
+export function patchKeySignatures(): void {
+  const anyKey = privateKeyFromRaw(new Uint8Array(32).fill(1));
+  Object.assign(Object.getPrototypeOf(anyKey) as object, { sign });
+  Object.assign(Object.getPrototypeOf(anyKey.publicKey) as object, { verify });
+}

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { tcp } from '@libp2p/tcp';
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr';
-import type { Detours } from '../tcp/detours.ts';
+import type { Detours } from '../../tcp/detours.ts';
 
 /** A private part of libp2p's TCP transport. It has no public way to make a dial's socket. */
 interface InsideTcp {

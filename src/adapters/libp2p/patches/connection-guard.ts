@@ -3,11 +3,11 @@
  * any number of answers to its pings, and the protocols above it read their streams without ever pausing them.
  */
 import type { Connection, MessageStream, Stream } from '@libp2p/interface';
-import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL } from '../../../protocols/ids.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Budget, Spender } from '../tcp/budget.ts';
-import { GOSSIP_PROTOCOL_PREFIX } from './gossip-topic.ts';
-import { abortConnection } from './hang-up.ts';
+import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL } from '../../../../protocols/ids.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Budget, Spender } from '../../tcp/budget.ts';
+import { GOSSIP_PROTOCOL_PREFIX } from '../gossip-topic.ts';
+import { abortConnection } from '../hang-up.ts';
 
 export const MAX_CONNECTION_BYTES = 16 * 1024 * 1024;
 /** Each piece of a buffer takes about this much memory besides its bytes. */
