@@ -3,6 +3,9 @@ import { checked } from './checked.ts';
 import { noble } from './noble.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
 
+/** Bundlers do not follow a name in a variable. Few of them could put the package's WebAssembly into a page. */
+const PACKAGE: string = 'tiny-secp256k1';
+
 type Library = typeof import('tiny-secp256k1');
 
 /**
@@ -11,7 +14,7 @@ type Library = typeof import('tiny-secp256k1');
  */
 export async function loadWasm(): Promise<Secp256k1 | undefined> {
   try {
-    return fromLibrary(await import('tiny-secp256k1'));
+    return fromLibrary((await import(/* @vite-ignore */ PACKAGE)) as Library);
   } catch {
     return undefined;
   }
