@@ -1,0 +1,204 @@
+/** Writes docs/alarms.md. The advice is the node's own, so the page says what `runnel overview` says. */
+import { alarmAdvice } from '../../../src/common/alarms/alarm-advice.ts';
+import type { AlarmCode } from '../../../src/common/alarms/alarms.ts';
+
+const topics = [
+  'Fees and transactions',
+  'Channels',
+  'Backups',
+  'Stream channels',
+  'Watchtowers',
+  'The chain backend',
+] as const;
+
+interface Entry {
+  readonly topic: (typeof topics)[number];
+  /** Says in whole sentences what has happened. */
+  readonly meaning: string;
+  /** A Markdown link to the page that has the background. */
+  readonly see?: string;
+}
+
+const feeReserve = '[the fee reserve](security.md#the-fee-reserve)';
+const budgets = '[deadlines and budgets](security.md#deadlines-and-budgets)';
+const closingFees = '[the fees of a close](endings.md#fees)';
+const streams = '[stream channels](streams.md)';
+const towers = '[watchtowers](towers.md#alarms)';
+const bitcoind = '[bitcoind](running-a-node.md#bitcoind)';
+
+/** The type makes the compiler ask for an entry for each new code. */
+const entries: Readonly<Record<AlarmCode, Entry>> = {
+  fee_reserve_low: {
+    topic: 'Fees and transactions',
+    meaning:
+      'The wallet has fewer confirmed coins than it needs for the fees of force closes. The node refuses HTLCs that its coins could not claim on chain.',
+    see: feeReserve,
+  },
+  no_fee_coins: {
+    topic: 'Fees and transactions',
+    meaning:
+      "The wallet's coins cannot pay the fee of a transaction that a closed channel needs, such as the CPFP child of a commitment or the claim of an HTLC. Money may be lost if a deadline passes meanwhile.",
+    see: feeReserve,
+  },
+  fee_budget_exceeded: {
+    topic: 'Fees and transactions',
+    meaning: 'Getting a transaction into a block in time would cost more than the transaction is worth.',
+    see: budgets,
+  },
+  broadcast_rejected: {
+    topic: 'Fees and transactions',
+    meaning: 'The chain backend has refused a transaction of this node for several blocks.',
+    see: bitcoind,
+  },
+  unconfirmed: {
+    topic: 'Fees and transactions',
+    meaning: 'A transaction has waited 36 blocks for its first confirmation.',
+    see: closingFees,
+  },
+  deadline_missed: {
+    topic: 'Fees and transactions',
+    meaning: 'This node has not yet claimed an output of a closed channel, and the peer can now take it too.',
+    see: budgets,
+  },
+  money_lost: {
+    topic: 'Fees and transactions',
+    meaning: 'A payment was paid twice, or was forwarded without being paid for, or is at risk of either.',
+    see: '[fees and the mempool](security.md#fees-and-the-mempool)',
+  },
+  feerate_refused: {
+    topic: 'Channels',
+    meaning: 'A peer refuses the feerate that the commitments of a channel need.',
+    see: '[the feerates that other nodes accept](interop.md#fees-of-commitments)',
+  },
+  closing_fee_refused: {
+    topic: 'Channels',
+    meaning: 'A peer refuses the fee of a cooperative close.',
+    see: closingFees,
+  },
+  close_stuck: {
+    topic: 'Channels',
+    meaning:
+      'A peer has signed only cooperative closes that no block can hold, because they are time-locked or pay too little to be relayed.',
+    see: '[how a channel closes](endings.md)',
+  },
+  peer_cheated: {
+    topic: 'Channels',
+    meaning: 'A peer has broadcast a commitment that it had revoked. The node claims its outputs as the penalty.',
+    see: '[a revoked commitment](endings.md#a-revoked-commitment)',
+  },
+  funding_missing: {
+    topic: 'Channels',
+    meaning:
+      'The funding transaction of a zero-conf channel is neither in a block nor in the mempool. The channel takes no new HTLCs.',
+    see: '[zero-conf channels](channels.md#zero-conf-channels)',
+  },
+  funding_lost: {
+    topic: 'Channels',
+    meaning:
+      "A transaction that this node cannot explain has spent a channel's funding output, or the funding transaction is gone for good.",
+    see: '[a funding that never confirms](channels.md#if-the-funding-never-confirms)',
+  },
+  channel_frozen: {
+    topic: 'Channels',
+    meaning: 'A fault in this node has stopped a channel until the next start.',
+  },
+  channel_jammed: {
+    topic: 'Channels',
+    meaning: "Forwards from one peer stay unresolved in a channel, and take up that peer's share of it.",
+    see: '[held HTLCs and jamming](jamming.md)',
+  },
+  state_lost: {
+    topic: 'Backups',
+    meaning:
+      'This node has lost the latest state of a channel, so only the peer can close it safely. The alarm is expected after a restore from a static channel backup. At any other time, it means that the database is an old one.',
+    see: '[an old database](backup.md#an-old-database)',
+  },
+  backup_outdated: {
+    topic: 'Backups',
+    meaning: 'The node could not write the static channel backup, so the file lacks the latest changes of channels.',
+    see: '[backups](backup.md#before-a-loss)',
+  },
+  restore_failed: {
+    topic: 'Backups',
+    meaning: 'A peer has returned a backup with channels that this node has lost, and the node could not restore them.',
+    see: '[a restore with the seed alone](backup.md#with-the-seed-alone)',
+  },
+  stream_late: {
+    topic: 'Stream channels',
+    meaning: 'A stream channel that pays this node expires soon, and its closing transaction is not in a block yet.',
+    see: streams,
+  },
+  stream_lost: {
+    topic: 'Stream channels',
+    meaning: 'A stream channel has expired, and its payer has taken back what this node had earned.',
+    see: streams,
+  },
+  tower_away: {
+    topic: 'Watchtowers',
+    meaning: 'The node has not reached one of its watchtowers for 5 minutes.',
+    see: towers,
+  },
+  tower_behind: {
+    topic: 'Watchtowers',
+    meaning: 'A watchtower answers, but has lacked channel states or blocks for 5 minutes.',
+    see: towers,
+  },
+  tower_refused: { topic: 'Watchtowers', meaning: 'A watchtower refuses this node.', see: towers },
+  tower_check_failed: {
+    topic: 'Watchtowers',
+    meaning: 'A watchtower has failed to show that it would punish a cheater.',
+    see: towers,
+  },
+  breach_found: {
+    topic: 'Watchtowers',
+    meaning: 'This watchtower has seen a revoked commitment in a channel of one of its clients.',
+    see: '[when a peer cheats](towers.md#when-a-peer-cheats)',
+  },
+  chain_away: {
+    topic: 'The chain backend',
+    meaning:
+      'The chain backend does not answer, or cannot be used yet. The node sees neither new blocks nor the deadlines of HTLCs.',
+    see: bitcoind,
+  },
+  chain_old: {
+    topic: 'The chain backend',
+    meaning:
+      'The chain backend answers, but its last block is older than two hours, or than one hour if it has no connections. The node accepts and forwards no HTLCs.',
+    see: bitcoind,
+  },
+};
+
+/** Returns the whole page. */
+export function alarmsDocument(): string {
+  const codes = Object.keys(entries) as AlarmCode[];
+  const groups = topics.map((topic) => [topic, codes.filter((code) => entries[code].topic === topic)] as const);
+  return [
+    '# Alarms',
+    '',
+    'An alarm is a problem that the node cannot solve by itself. `runnel overview` lists the present ones. Each has a message',
+    'that names the channel or transaction, and advice. Where that advice differs from this page, follow it: it fits the cause.',
+    '[Monitoring](monitoring.md) says how to be told of alarms.',
+    '',
+    'This page is generated by `test/harness/docs/alarms.ts`. Do not edit it: `RUNNEL_WRITE_DOCS=1 npx vitest run test/docs`',
+    'writes it again.',
+    '',
+    '| topic | alarms |',
+    '|---|---|',
+    ...groups.map(([topic, own]) => `| ${topic} | ${own.map((code) => `[\`${code}\`](#${code})`).join(', ')} |`),
+    '',
+    ...groups.flatMap(([topic, own]) => [`## ${topic}`, '', ...own.flatMap(section)]),
+  ].join('\n');
+}
+
+function section(code: AlarmCode): string[] {
+  const { meaning, see } = entries[code];
+  const advice = alarmAdvice[code];
+  return [
+    `### \`${code}\``,
+    '',
+    see === undefined ? meaning : `${meaning} See ${see}.`,
+    '',
+    `**What to do:** ${advice.charAt(0).toUpperCase()}${advice.slice(1)}.`,
+    '',
+  ];
+}
