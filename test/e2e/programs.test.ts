@@ -23,7 +23,7 @@ beforeAll(() => {
      import { contract } from '../api/contract.js';
      import { EventHub } from '../api/events.js';
      import { RunnelError } from '../../protocols/errors.js';
-     import { KeysError } from '../keys/errors.js';
+     import { KeysError } from '../bitcoin/keys/errors.js';
      export async function startNode(config) {
        if (config.alias === 'locked') throw new RunnelError('storage_locked', 'another process works on this folder');
        if (config.alias === 'encrypted') throw new KeysError('seed_encrypted', 'the seed is encrypted');
