@@ -239,6 +239,7 @@ function unknownVariables(environment: Environment): string[] {
     'RUNNEL_DIR',
     'RUNNEL_PASSPHRASE',
     'RUNNEL_BITCOIND',
+    'RUNNEL_CLUSTER',
     'RUNNEL_HOST',
     'RUNNEL_TOKEN',
     'RUNNEL_TOKEN_FILE',
