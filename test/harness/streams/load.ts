@@ -1,12 +1,14 @@
 /** These payers put a paywall under load, each through a stream channel of its own. */
 import { get, type Agent, type IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import {
   formatPaymentCredential,
   parseReceipt,
   type PaymentChallenge,
 } from '../../../protocols/http402/payment-scheme.ts';
+import { keyProofHash } from '../../../protocols/http402/stream-method.ts';
 import { parsePurse } from '../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { payer } from '../../../src/sdk/pay/payer.ts';
@@ -46,12 +48,13 @@ export function leanBuyer(customer: Customer): Buy {
   const { url, challenge, priceMsat, agent } = customer;
   const purse = parsePurse(customer.purse);
   const signer = new VoucherSigner(termsOfPurse(purse), purse.payerSecret);
+  const keyProof = hexOf(secp256k1.sign(keyProofHash(purse.channel), purse.payerSecret));
   let totalMsat = 0n;
   return async () => {
     totalMsat += priceMsat;
     if (totalMsat === priceMsat) return fetchingBuyer(customer)();
     const signature = hexOf(signer.sign(totalMsat).signature);
-    const payload = { action: 'voucher', channel: purse.channel, totalMsat: String(totalMsat), signature };
+    const payload = { action: 'voucher', channel: purse.channel, totalMsat: String(totalMsat), signature, keyProof };
     const headers = { authorization: formatPaymentCredential({ challenge, payload }) };
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {
       get(url, { agent, headers }, resolve).on('error', reject);
