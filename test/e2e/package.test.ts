@@ -68,7 +68,11 @@ describe('the package', () => {
     ];
     expect(filesOf(fromGit)).toEqual(filesOf(fromFile));
     expect(filesOf(fromFile)).toEqual(
-      expect.arrayContaining(['dist/dashboard/index.html', 'dist/programs/LICENSES.txt', 'dist/src/sdk/client/client.d.ts']),
+      expect.arrayContaining([
+        'dist/dashboard/index.html',
+        'dist/programs/LICENSES.txt',
+        'dist/src/sdk/client/client.d.ts',
+      ]),
     );
     expect(filesOf(fromFile).filter((path) => /^(src|test|docs|scripts)\b|\.map$|(?<!\.d)\.ts$/.test(path))).toEqual(
       [],
