@@ -9,6 +9,16 @@ import { payer } from '../../src/sdk/pay/payer.ts';
 
 const PRICE_MSAT = 250n;
 
+/**
+ * The primary of node:cluster keeps a connection open and unread if the worker to which it hands it is killed just then.
+ * So the buyer gives up on a silent one, and its payer repeats the request.
+ */
+const impatient: typeof fetch = (address, init) =>
+  fetch(
+    address,
+    new Headers(init?.headers).has('authorization') ? { ...init, signal: AbortSignal.timeout(8_000) } : init,
+  );
+
 it('serves a buyer from all workers of node:cluster, and charges each request once though leaders are killed', async () => {
   const mesh = await startMesh({ channels: [['buyer', 'shop']] });
   const folder = mkdtempSync(join(tmpdir(), 'runnel-processes-'));
@@ -25,7 +35,7 @@ it('serves a buyer from all workers of node:cluster, and charges each request on
     rmSync(folder, { recursive: true, force: true });
   });
   const url = String(await once(app.stdout, 'data')).trim();
-  const buyer = payer({ node: node.url, token: node.token, creditSat: 200n });
+  const buyer = payer({ node: node.url, token: node.token, creditSat: 200n, fetch: impatient });
   const ask = async (): Promise<string> => (await buyer.fetch(url)).text();
   const leader = (): number => Number(readFileSync(join(folder, 'runnel.pid'), 'utf8'));
 
