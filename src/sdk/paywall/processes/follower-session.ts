@@ -1,8 +1,10 @@
 import type { Socket } from 'node:net';
 import type { Cashier } from '../admission/cashier.ts';
+import { PaywallError } from '../errors.ts';
+import type { CheckedOptions } from '../options.ts';
 import type { Tariff } from '../prices.ts';
 import { Served } from '../visit/served.ts';
-import type { Call, Reply, Results, ToFollower, ToLeader } from './messages.ts';
+import { shopOf, type Call, type Reply, type Results, type ToFollower, type ToLeader } from './messages.ts';
 import { MessageSocket } from './socket.ts';
 
 /** A request that a follower serves. */
@@ -16,14 +18,16 @@ interface FollowerVisit {
 /** The leader's side of the connection with one follower: it keeps the accounts of that process's requests. */
 export class FollowerSession {
   readonly #cashier: Cashier;
+  readonly #onProblem: CheckedOptions['onProblem'];
   readonly #socket: MessageSocket<ToLeader, ToFollower>;
   readonly #visits = new Map<number, FollowerVisit>();
   #state: 'serving' | 'handingOver' | 'ended' = 'serving';
 
-  constructor(socket: Socket, cashier: Cashier, shop: string) {
+  constructor(socket: Socket, cashier: Cashier, options: CheckedOptions) {
     this.#cashier = cashier;
+    this.#onProblem = options.onProblem;
     this.#socket = new MessageSocket(socket, (message) => void this.#hear(message));
-    this.#socket.send({ type: 'hello', shop });
+    this.#socket.send({ type: 'hello', shop: shopOf(options) });
     socket.on('close', () => this.#end(this.#state === 'serving' ? 'followerGone' : 'leaderGone'));
   }
 
@@ -51,11 +55,16 @@ export class FollowerSession {
 
   async #hear({ number, visit, call }: ToLeader): Promise<void> {
     if (this.#state !== 'serving') return;
+    // A part of an answer may be on its way while its client leaves.
+    if (call.type !== 'admit' && !this.#visits.has(visit))
+      return this.#socket.send({ type: 'failed', number, reason: 'the request has ended' });
     try {
       const reply = await (call.type === 'admit' ? this.#admit(visit, call) : this.#serve(number, visit, call));
       this.#socket.send({ type: 'reply', number, reply });
     } catch (error) {
-      this.#socket.send({ type: 'failed', number, reason: error instanceof Error ? error.message : String(error) });
+      const reason = error instanceof Error ? error.message : String(error);
+      this.#socket.send({ type: 'failed', number, reason });
+      if (this.#state === 'serving') this.#onProblem(new PaywallError('paywall_disk', reason, { cause: error }));
     }
   }
 
@@ -71,8 +80,7 @@ export class FollowerSession {
   }
 
   async #serve(number: number, id: number, call: Exclude<Call, { type: 'admit' }>): Promise<Reply<unknown>> {
-    const visit = this.#visits.get(id);
-    if (visit === undefined) throw new Error('the request has ended');
+    const visit = this.#visits.get(id) as FollowerVisit;
     const { served, tariff, request } = visit;
     if (call.type === 'cancel' || call.type === 'finish') this.#visits.delete(id);
     if (call.type === 'cancel') return replyOf(served, served.cancel());

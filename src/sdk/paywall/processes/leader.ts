@@ -4,7 +4,6 @@ import type { Cashier } from '../admission/cashier.ts';
 import { openLedger } from '../open-ledger.ts';
 import type { CheckedOptions } from '../options.ts';
 import { FollowerSession } from './follower-session.ts';
-import { shopOf } from './messages.ts';
 import { socketIn, type SocketAddress } from './socket.ts';
 
 /** The process that keeps the folder of a paywall, for itself and for the followers. */
@@ -20,7 +19,7 @@ export function tryToLead(options: CheckedOptions): Leader | undefined {
   const { cashier } = ledger;
   const sessions = new Set<FollowerSession>();
   const server = createServer((socket) => {
-    const session = new FollowerSession(socket.unref(), cashier, shopOf(options));
+    const session = new FollowerSession(socket.unref(), cashier, options);
     sessions.add(session);
     socket.on('close', () => sessions.delete(session));
   }).unref();

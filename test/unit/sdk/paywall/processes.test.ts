@@ -1,8 +1,9 @@
 /** Paywalls that share a folder. They talk over its socket, whether they are in one process or in several. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { FetchHandler, Paywall, PaywallOptions, Price } from '../../../../src/sdk/paywall/paywall.ts';
+import { LocalServed } from '../../../../src/sdk/paywall/visit/local-served.ts';
 import { payFor, receiptOf, sell, Shop, type Ask } from '../../../harness/paywall/shop.ts';
 import { openStream } from '../../../harness/paywall/stream-payer.ts';
 
@@ -110,6 +111,14 @@ describe('paywalls on one folder', () => {
     expect((await atLeader(authorization)).status).toBe(402);
     await shop.close();
     await expect.poll(async () => (await atLeader(authorization)).status).toBe(200);
+  });
+
+  it("tell the developer why a follower's answer could not be charged", async () => {
+    const ask = follow({ msat: 250n });
+    const authorization = await buy(ask);
+    const begin = vi.spyOn(LocalServed.prototype, 'begin').mockRejectedValueOnce(new Error('the ledger broke'));
+    const { status } = await ask(authorization).finally(() => begin.mockRestore());
+    expect([status, shop.problems.map(({ message }) => message)]).toEqual([503, ['the ledger broke']]);
   });
 
   it('sell nothing for another shop, and say why', async () => {
