@@ -1,6 +1,6 @@
 /**
  * These rules limit how much of an outgoing channel the forwards of one incoming peer may take, so that HTLCs which
- * somebody holds leave room for other peers (docs/jamming.md).
+ * somebody holds leave room for other peers (docs/operating/jamming.md).
  *
  * Nobody knows in advance whether an HTLC will stay. So a forward beyond the peer's share first waits: quick payments
  * before it make room within moments, and held ones do not. A share is a part of what the other peers leave, so a

@@ -1,6 +1,6 @@
 import type { Answer } from './pair.ts';
 
-/** The fields of answers that are not compared, by method: docs/embedded-chain.md, "Known differences". */
+/** The fields of answers that are not compared, by method: docs/internals/embedded-chain.md, "Known differences". */
 const EXTRA_FIELDS: Readonly<Record<string, readonly string[]>> = {
   testmempoolaccept: ['usage'],
   getrawmempool: ['startingpriority', 'currentpriority', 'hash', 'unbroadcast'],
@@ -35,7 +35,7 @@ export function withoutExtraFields(method: string, answer: unknown): unknown {
   );
 }
 
-/** A difference that is meant, or Knots': its heading in docs/embedded-chain.md, and how the two answers show it. */
+/** A difference that is meant, or Knots': its heading in docs/internals/embedded-chain.md, and how the two answers show it. */
 interface Known {
   readonly name: string;
   readonly embedded: RegExp;

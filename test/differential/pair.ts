@@ -11,7 +11,7 @@ const BLOCK_INTERVAL_S = 600;
 /** How many calls bitcoind is asked at once. */
 const AT_ONCE = 8;
 
-/** bitcoind's defaults up to 29.0, which Knots raises and 29.1 lowers: docs/embedded-chain.md, "Policy". */
+/** bitcoind's defaults up to 29.0, which Knots raises and 29.1 lowers: docs/internals/embedded-chain.md, "Policy". */
 const POLICY = ['-corepolicy', '-mempooltruc=reject', '-minrelaytxfee=0.00001', '-incrementalrelayfee=0.00001'];
 
 /** What one side answered to a call. */

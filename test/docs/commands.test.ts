@@ -2,9 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { commandsDocument } from '../harness/docs/commands.ts';
 
-const path = new URL('../../docs/commands.md', import.meta.url);
+const path = new URL('../../docs/reference/commands.md', import.meta.url);
 
-it('docs/commands.md says what the programs say', () => {
+it('docs/reference/commands.md says what the programs say', () => {
   const document = commandsDocument();
   if (process.env['RUNNEL_WRITE_DOCS'] !== undefined) writeFileSync(path, document);
   expect(readFileSync(path, 'utf8')).toBe(document);

@@ -7,13 +7,13 @@ const root = resolve(import.meta.dirname, '../..');
 /** How tests read a variable: from the environment, or through the helpers that have a default for it. */
 const READING = /(?:env\.|env\['|effort\('|findProgram\(')((?:RUNNEL|KILL)\w*)/g;
 
-it('docs/testing.md names every variable that the tests read', () => {
+it('docs/internals/testing.md names every variable that the tests read', () => {
   const files = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' });
   const variables = files
     .filter((file) => file.endsWith('.ts'))
     .flatMap((file) => [...readFileSync(join(root, 'test', file), 'utf8').matchAll(READING)])
     .map(([, name = '']) => name);
-  const page = readFileSync(join(root, 'docs/testing.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/internals/testing.md'), 'utf8');
   expect(variables).toContain('RUNNEL_CHAIN');
   expect([...new Set(variables)].filter((name) => !page.includes(`\`${name}`))).toEqual([]);
 });

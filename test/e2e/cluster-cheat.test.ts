@@ -28,7 +28,7 @@ function start(...args: readonly string[]): ClusterRun {
   return run;
 }
 
-/** Calls the control server of a run, as the lines in docs/cluster.md do. */
+/** Calls the control server of a run, as the lines in docs/devnet/cluster.md do. */
 async function ask(run: ClusterRun, path: string, body?: object): Promise<unknown> {
   const { origin, hash } = new URL(run.report().dashboard ?? '');
   const headers = { authorization: `Bearer ${hash.slice('#token='.length)}` };

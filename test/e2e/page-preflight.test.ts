@@ -70,7 +70,7 @@ const forExpress = () => pay.express(price, (_, response) => response.json({ pri
 
 it('a page buys from wrapped handlers under `app.get`, or the docs say what else to write', async () => {
   const failures = await failuresAt(Fastify().get('/quote', forFastify()), express().get('/quote', forExpress()));
-  const docs = readFileSync(new URL('../../docs/paid-http.md', import.meta.url), 'utf8');
+  const docs = readFileSync(new URL('../../docs/building/paid-http.md', import.meta.url), 'utf8');
   expect(failures.length === 0 || /\bOPTIONS\b|preflight/.test(docs)).toBe(true);
 });
 

@@ -1,4 +1,4 @@
-/** The pictures of docs/statecharts in Chromium at 1440 × 900: their text sizes, and what hover and the Tab key show. */
+/** The pictures of docs/reference/statecharts in Chromium at 1440 × 900: their text sizes, and what hover and the Tab key show. */
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -6,7 +6,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInBrowser, startBrowser } from '../harness/browser.ts';
 
-const folder = resolve(import.meta.dirname, '../../docs/statecharts');
+const folder = resolve(import.meta.dirname, '../../docs/reference/statecharts');
 
 describeInBrowser('the pictures of the charts', () => {
   let browser: Browser;

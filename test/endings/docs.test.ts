@@ -4,8 +4,8 @@ import { endingsDocument } from '../harness/endings/docs.ts';
 import { streamEndingsDocument } from '../harness/streams/endings/docs.ts';
 
 it.each([
-  ['endings.md', endingsDocument],
-  ['stream-endings.md', streamEndingsDocument],
+  ['operating/closing.md', endingsDocument],
+  ['reference/stream-endings.md', streamEndingsDocument],
 ])('docs/%s says what the tests hold', (name, write) => {
   const path = new URL(`../../docs/${name}`, import.meta.url);
   const document = write();

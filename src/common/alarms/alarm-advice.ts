@@ -8,7 +8,7 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   fee_budget_exceeded:
     'you need not do anything: the node waits for lower feerates; `runnel pending` shows the amounts and the deadlines',
   broadcast_rejected:
-    'read in the log what bitcoind says, and check its version and mempool against docs/running-a-node.md; report it if they match',
+    'read in the log what bitcoind says, and check its version and mempool against docs/operating/running-a-node.md; report it if they match',
   unconfirmed:
     'raise its fee with `runnel bumpfee <txid>`, or wait until feerates fall: it is offered to the chain with each block',
   feerate_refused:
@@ -32,7 +32,7 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   restore_failed:
     'use a bitcoind that has all blocks since the channels opened, and restart the node: it has kept the copy, and tries again',
   money_lost:
-    'a claim came too late: see in the log whether it lacked coins (no_fee_coins: deposit some), cost more than it was worth (fee_budget_exceeded), or the node was down; docs/security.md lists what can be lost, and any other cause should be reported',
+    'a claim came too late: see in the log whether it lacked coins (no_fee_coins: deposit some), cost more than it was worth (fee_budget_exceeded), or the node was down; docs/operating/security.md lists what can be lost, and any other cause should be reported',
   stream_late:
     'keep the node and bitcoind running: the node raises the fee; `runnel streams` shows the channel, and `runnel bumpfee <txid>` pays more at once',
   stream_lost:

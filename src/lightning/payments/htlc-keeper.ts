@@ -41,7 +41,7 @@ export interface HtlcKeeperOptions {
 const MARGIN_BLOCKS = 6;
 
 /**
- * Makes a node of a test mesh keep the HTLCs that it receives, and fail them late (docs/jamming.md). Nothing of this is
+ * Makes a node of a test mesh keep the HTLCs that it receives, and fail them late (docs/operating/jamming.md). Nothing of this is
  * stored: after a restart the channels report the HTLCs again, and the node treats them as any others.
  */
 export class HtlcKeeper {

@@ -1,7 +1,7 @@
 /** Defines the lines of a node's books, and the accounts in which they stand. */
 import type { DisplayTxid, Msat } from '../../../protocols/units.ts';
 
-/** The kinds of entries, in the order in which a report lists them. docs/books.md explains each. */
+/** The kinds of entries, in the order in which a report lists them. docs/operating/accounting.md explains each. */
 export const entryKinds = [
   'receipt',
   'payment',

@@ -20,7 +20,7 @@ export async function drawAll(): Promise<Drawn[]> {
   return all;
 }
 
-/** Returns the files of `docs/statecharts`: the pictures and pages of each chart, and a page with all of them. */
+/** Returns the files of `docs/reference/statecharts`: the pictures and pages of each chart, and a page with all of them. */
 export function documents(all: readonly Drawn[]): Files {
   return new Map([...all.flatMap(filesOf), ['README.md', indexPage(all)]]);
 }

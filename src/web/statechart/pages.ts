@@ -1,5 +1,5 @@
 /**
- * Writes the Markdown pages of `docs/statecharts`. GitHub shows a picture in a page without its links and tips, so the
+ * Writes the Markdown pages of `docs/reference/statecharts`. GitHub shows a picture in a page without its links and tips, so the
  * pages repeat those in tables.
  */
 import { BOLTS_COMMIT, headingAnchor, splitCitation } from './bolt-links.ts';

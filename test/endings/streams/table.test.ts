@@ -1,4 +1,4 @@
-/** Two whole nodes play each row of docs/stream-endings.md, from the funding to the last confirmation. */
+/** Two whole nodes play each row of docs/reference/stream-endings.md, from the funding to the last confirmation. */
 import { describe, expect, it } from 'vitest';
 import { expectEnding } from '../../harness/streams/endings/books.ts';
 import { ENDINGS } from '../../harness/streams/endings/table.ts';

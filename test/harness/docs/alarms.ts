@@ -1,4 +1,4 @@
-/** Writes docs/alarms.md. The advice is the node's own, so the page says what `runnel overview` says. */
+/** Writes docs/reference/alarms.md. The advice is the node's own, so the page says what `runnel overview` says. */
 import { alarmAdvice } from '../../../src/common/alarms/alarm-advice.ts';
 import type { AlarmCode } from '../../../src/common/alarms/alarms.ts';
 
@@ -19,12 +19,12 @@ interface Entry {
   readonly see?: string;
 }
 
-const feeReserve = '[the fee reserve](security.md#the-fee-reserve)';
-const budgets = '[deadlines and budgets](security.md#deadlines-and-budgets)';
-const closingFees = '[the fees of a close](endings.md#fees)';
-const streams = '[stream channels](streams.md)';
-const towers = '[watchtowers](towers.md#alarms)';
-const bitcoind = '[bitcoind](running-a-node.md#bitcoind)';
+const feeReserve = '[the fee reserve](../operating/security.md#the-fee-reserve)';
+const budgets = '[deadlines and budgets](../operating/security.md#deadlines-and-budgets)';
+const closingFees = '[the fees of a close](../operating/closing.md#fees)';
+const streams = '[stream channels](../building/streams.md)';
+const towers = '[watchtowers](../operating/towers.md#alarms)';
+const bitcoind = '[bitcoind](../operating/running-a-node.md#bitcoind)';
 
 /** The type makes the compiler ask for an entry for each new code. */
 const entries: Readonly<Record<AlarmCode, Entry>> = {
@@ -63,12 +63,12 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   money_lost: {
     topic: 'Fees and transactions',
     meaning: 'A payment was paid twice, or was forwarded without being paid for, or is at risk of either.',
-    see: '[fees and the mempool](security.md#fees-and-the-mempool)',
+    see: '[fees and the mempool](../operating/security.md#fees-and-the-mempool)',
   },
   feerate_refused: {
     topic: 'Channels',
     meaning: 'A peer refuses the feerate that the commitments of a channel need.',
-    see: '[the feerates that other nodes accept](interop.md#fees-of-commitments)',
+    see: '[the feerates that other nodes accept](../operating/interop.md#fees-of-commitments)',
   },
   closing_fee_refused: {
     topic: 'Channels',
@@ -79,24 +79,24 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     topic: 'Channels',
     meaning:
       'A peer has signed only cooperative closes that no block can hold, because they are time-locked or pay too little to be relayed.',
-    see: '[how a channel closes](endings.md)',
+    see: '[how a channel closes](../operating/closing.md)',
   },
   peer_cheated: {
     topic: 'Channels',
     meaning: 'A peer has broadcast a commitment that it had revoked. The node claims its outputs as the penalty.',
-    see: '[a revoked commitment](endings.md#a-revoked-commitment)',
+    see: '[a revoked commitment](../operating/closing.md#a-revoked-commitment)',
   },
   funding_missing: {
     topic: 'Channels',
     meaning:
       'The funding transaction of a zero-conf channel is neither in a block nor in the mempool. The channel takes no new HTLCs.',
-    see: '[zero-conf channels](channels.md#zero-conf-channels)',
+    see: '[zero-conf channels](../operating/channels.md#zero-conf-channels)',
   },
   funding_lost: {
     topic: 'Channels',
     meaning:
       "A transaction that this node cannot explain has spent a channel's funding output, or the funding transaction is gone for good.",
-    see: '[a funding that never confirms](channels.md#if-the-funding-never-confirms)',
+    see: '[a funding that never confirms](../operating/channels.md#if-the-funding-never-confirms)',
   },
   channel_frozen: {
     topic: 'Channels',
@@ -105,23 +105,23 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   channel_jammed: {
     topic: 'Channels',
     meaning: "Forwards from one peer stay unresolved in a channel, and take up that peer's share of it.",
-    see: '[held HTLCs and jamming](jamming.md)',
+    see: '[held HTLCs and jamming](../operating/jamming.md)',
   },
   state_lost: {
     topic: 'Backups',
     meaning:
       'This node has lost the latest state of a channel, so only the peer can close it safely. The alarm is expected after a restore from a static channel backup. At any other time, it means that the database is an old one.',
-    see: '[an old database](backup.md#an-old-database)',
+    see: '[an old database](../operating/backup.md#an-old-database)',
   },
   backup_outdated: {
     topic: 'Backups',
     meaning: 'The node could not write the static channel backup, so the file lacks the latest changes of channels.',
-    see: '[backups](backup.md#before-a-loss)',
+    see: '[backups](../operating/backup.md#before-a-loss)',
   },
   restore_failed: {
     topic: 'Backups',
     meaning: 'A peer has returned a backup with channels that this node has lost, and the node could not restore them.',
-    see: '[a restore with the seed alone](backup.md#with-the-seed-alone)',
+    see: '[a restore with the seed alone](../operating/backup.md#with-the-seed-alone)',
   },
   stream_late: {
     topic: 'Stream channels',
@@ -152,7 +152,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   breach_found: {
     topic: 'Watchtowers',
     meaning: 'This watchtower has seen a revoked commitment in a channel of one of its clients.',
-    see: '[when a peer cheats](towers.md#when-a-peer-cheats)',
+    see: '[when a peer cheats](../operating/towers.md#when-a-peer-cheats)',
   },
   chain_away: {
     topic: 'The chain backend',
@@ -177,7 +177,7 @@ export function alarmsDocument(): string {
     '',
     'An alarm is a problem that the node cannot solve by itself. `runnel overview` lists the present ones. Each has a message',
     'that names the channel or transaction, and advice. Where that advice differs from this page, follow it: it fits the cause.',
-    '[Monitoring](monitoring.md) says how to be told of alarms.',
+    '[Monitoring](../operating/monitoring.md) says how to be told of alarms.',
     '',
     'This page is generated by `test/harness/docs/alarms.ts`. Do not edit it: `RUNNEL_WRITE_DOCS=1 npx vitest run test/docs`',
     'writes it again.',

@@ -10,7 +10,7 @@ import { createVerbs } from '../../../src/cli/verbs.ts';
 import { configKeys } from '../../../src/daemon/config/keys.ts';
 
 /*
- * Writes docs/commands.md from the programs' own command lines, the API's contract and the table of settings. So the page
+ * Writes docs/reference/commands.md from the programs' own command lines, the API's contract and the table of settings. So the page
  * says what `--help` says.
  */
 
@@ -56,7 +56,7 @@ export function commandsDocument(): string {
     'Amounts are in sat, with up to three decimals where millisatoshis are possible; `1 000`, `1500msat` and `0.001btc` work too. `2.000` and `2,000` are refused, since people read them in two ways.',
     '',
     'Each verb has `--help` with an example, `--json` for scripts, and `--host <host:port>` for a node',
-    '[on another machine](running-a-node.md#from-another-machine). `--datadir <path>` names another data folder than',
+    '[on another machine](../operating/running-a-node.md#from-another-machine). `--datadir <path>` names another data folder than',
     '`RUNNEL_DIR` or `~/.runnel`.',
     '',
     ...table(['exit status', ''], statusesIn(exitStatusHelp)),

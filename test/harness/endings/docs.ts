@@ -17,7 +17,7 @@ import {
 } from './table.ts';
 
 /*
- * Writes docs/endings.md from the table that the tests play, so its tables say what the tests check.
+ * Writes docs/operating/closing.md from the table that the tests play, so its tables say what the tests check.
  */
 
 /** Commitments that may be published: they differ only in updates that were under way. */

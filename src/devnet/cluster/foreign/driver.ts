@@ -165,6 +165,6 @@ export function readAnswer<T>(title: string, call: string, schema: z.ZodType<T>,
   if (error === undefined) return data;
   const message = `${title} answered ${call} in a form that Runnel does not know: ${z.prettifyError(error)}`;
   throw new ApiError('unavailable', 'foreign_answer', message, {
-    hint: 'use a version that docs/mixed-clusters.md names',
+    hint: 'use a version that docs/devnet/mixed-clusters.md names',
   });
 }

@@ -1,4 +1,4 @@
-/** States what docs/security.md allows a node to lose. The figures are written out, so that no fault in the node moves them. */
+/** States what docs/operating/security.md allows a node to lose. The figures are written out, so that no fault in the node moves them. */
 import type { Sat } from '../../../../protocols/units.ts';
 import { feeOf } from '../../../bitcoin/sweep/fee-policy.ts';
 

@@ -1,4 +1,4 @@
-/** Writes docs/stream-endings.md from the table that the tests play, so that the page says what they check. */
+/** Writes docs/reference/stream-endings.md from the table that the tests play, so that the page says what they check. */
 import type { Sat } from '../../../../protocols/units.ts';
 import { CAPACITY_SAT } from '../stream-pair.ts';
 import { changesOf, type Ending } from './ending.ts';
@@ -42,7 +42,7 @@ const sectionOf = ([heading, endings]: [string, readonly Ending[]]): string =>
 
 export const streamEndingsDocument = (): string => `# How a stream channel ends, and who gets what
 
-Each row is a [stream channel](streams.md) of ${CAPACITY_SAT.toLocaleString('en-US')} sat whose payee wants ${MARGINS.confirmations} confirmations. The wallets' changes are in
+Each row is a [stream channel](../building/streams.md) of ${CAPACITY_SAT.toLocaleString('en-US')} sat whose payee wants ${MARGINS.confirmations} confirmations. The wallets' changes are in
 satoshis, from before the funding to the end. The states are those of \`runnel streams --all\`.
 
 | transaction | what it does | fee at 2 sat/vB | paid by |
@@ -68,7 +68,7 @@ stay the same if either node is killed at any write or broadcast, and started ag
 ## Where this page comes from
 
 Two whole nodes play each row in \`test/endings/streams\`, with margins shorter than the main chain's. With
-\`RUNNEL_CHAIN=bitcoind\`, [a bitcoind must agree](testing.md#with-a-bitcoind) on each transaction, block and reorg.
+\`RUNNEL_CHAIN=bitcoind\`, [a bitcoind must agree](../internals/testing.md#with-a-bitcoind) on each transaction, block and reorg.
 
 Do not edit the page: \`RUNNEL_WRITE_DOCS=1 npx vitest run test/endings/docs.test.ts\` writes it again.
 `;

@@ -1,4 +1,4 @@
-/** Lists the ways in which a stream channel ends. The tests play them, and docs/stream-endings.md is made of them. */
+/** Lists the ways in which a stream channel ends. The tests play them, and docs/reference/stream-endings.md is made of them. */
 import type { Ending } from './ending.ts';
 import { MARGINS, type Play } from './play.ts';
 

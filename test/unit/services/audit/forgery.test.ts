@@ -169,7 +169,7 @@ describe('an audit file', () => {
 
 /**
  * An entry without what a node's owner may write into its own journal unseen, since nothing that the peer or the chain
- * signed depends on it: docs/audit.md tells of it. `isFirst`: the file begins with it.
+ * signed depends on it: docs/operating/audit.md tells of it. `isFirst`: the file begins with it.
  */
 function provenOf({ time: _time, event, wire, ...rest }: JournalEntry, isFirst: boolean): unknown {
   return { ...rest, event: provenEvent(event, isFirst), message: provenMessage(wire) };

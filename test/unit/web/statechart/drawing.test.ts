@@ -1,4 +1,4 @@
-/** The drawings: whole, without overlaps, and the ones in docs/statecharts byte for byte what the machines give now. */
+/** The drawings: whole, without overlaps, and the ones in docs/reference/statecharts byte for byte what the machines give now. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
@@ -13,7 +13,7 @@ import { grown } from '../../../../src/web/statechart/svg-shapes.ts';
 import { renderSvg } from '../../../../src/web/statechart/svg.ts';
 import { tanglesOf } from '../../../harness/tangles.ts';
 
-const folder = resolve(import.meta.dirname, '../../../../docs/statecharts');
+const folder = resolve(import.meta.dirname, '../../../../docs/reference/statecharts');
 
 /** GitHub's column for a Markdown page is this wide in a window of 1440 pixels. */
 const PAGE_WIDTH = 1_012;
@@ -172,7 +172,7 @@ describe.each(chartNames)('the drawing of %s', (name) => {
   });
 });
 
-describe('docs/statecharts', () => {
+describe('docs/reference/statecharts', () => {
   it('has what the machines give: after a change of one, run ./scripts/statecharts', () => {
     const files = documents(all);
     expect(readdirSync(folder).sort()).toEqual([...files.keys()].sort());

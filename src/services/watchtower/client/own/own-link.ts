@@ -207,7 +207,7 @@ export class OwnLink implements TowerLink {
     const key = `tower-${tower.id}`;
     if (fundings.length === 0) return alarms.clear('state_lost', key);
     const some = fundings.slice(0, 3).map(outpointKey).join(', ');
-    const message = `the tower ${tower.name} watches channels that this node's database lacks (${fundings.length}, such as ${some}): the database is an old copy, and only a restore from a newer channel backup brings their money back (docs/backup.md)`;
+    const message = `the tower ${tower.name} watches channels that this node's database lacks (${fundings.length}, such as ${some}): the database is an old copy, and only a restore from a newer channel backup brings their money back (docs/operating/backup.md)`;
     alarms.raise('state_lost', key, { message });
   }
 

@@ -167,7 +167,7 @@ function Start() {
         <code class="wrap">runnel stream open https://radio.example 20000</code>
       </p>
       <p class="muted">
-        The page <code>docs/streams.md</code> in Runnel's folder has the rest.
+        The page <code>docs/building/streams.md</code> in Runnel's folder has the rest.
       </p>
     </Panel>
   );
