@@ -1,19 +1,22 @@
 /**
  * Every link in the documentation leads somewhere: to a file of the repository and, behind a `#`, to a heading in it.
+ * So does every page that a comment, a help text or a message names.
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 const root = resolve(import.meta.dirname, '../..');
-const folders = ['docs', 'machines', 'protocols', 'scripts', 'src', 'test'];
+const folders = ['docs', 'examples', 'machines', 'protocols', 'scripts', 'src', 'test'];
 
-const pages = [
+/** Symbolic links are left out: one keeps the old path of a page, whose own links start from its new folder. */
+const files = [
   ...readdirSync(root),
   ...folders.flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path)),
   ),
-].filter((path) => path.endsWith('.md'));
+].filter((path) => !path.includes('node_modules') && lstatSync(join(root, path)).isFile());
+const pages = files.filter((path) => path.endsWith('.md'));
 
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 
@@ -54,6 +57,20 @@ describe.each(pages)('%s', (page) => {
 
   it('names files of the repository that exist', () => {
     const paths = [...textOf(page).matchAll(/`((?:docs|machines|protocols|scripts|src|test)\/[\w./-]+)`/g)];
-    expect(paths.map(([, path = '']) => path).filter((path) => !existsSync(join(root, path)))).toEqual([]);
+    // An example is a project of its own.
+    const base = page.startsWith('examples/') ? join(root, dirname(page)) : root;
+    expect(paths.map(([, path = '']) => path).filter((path) => !existsSync(join(base, path)))).toEqual([]);
   });
+});
+
+it('sources, scripts and pages name only pages and headings that exist', () => {
+  const faults = files
+    .filter((path) => /\.(md|[cm]?[jt]sx?|conf)$|^scripts\//.test(path))
+    .flatMap((path) =>
+      [...textOf(path).matchAll(/\bdocs\/[\w/-]+\.md(#[\w-]+)?/g)].flatMap(([name]) => {
+        const fault = faultOf('README.md', name);
+        return fault === undefined ? [] : [`${path}: ${fault}`];
+      }),
+    );
+  expect(faults).toEqual([]);
 });

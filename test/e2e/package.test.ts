@@ -97,7 +97,8 @@ describe('the package', () => {
        export const cost: bigint | undefined = (await fetch('https://api.example/quote')).payment?.msat;
        export const payment: Uint8Array = StreamPayer.ofPurse('runnel-purse-1.…').pay(250n);`,
     );
-    const [, sample = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(repo, 'docs/building/paid-http.md'), 'utf8')) ?? [];
+    const [, sample = ''] =
+      /```ts\n(.*?)```/s.exec(readFileSync(join(repo, 'docs/building/paid-http.md'), 'utf8')) ?? [];
     expect(sample).toContain('runnel/paywall');
     writeFileSync(join(project, 'shop.ts'), sample);
     const check = (file: string, ...flags: string[]): Promise<string> => {
