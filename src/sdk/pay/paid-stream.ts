@@ -1,5 +1,5 @@
 import type { Receipt } from '../../../protocols/http402/payment-scheme.ts';
-import { MAX_MSAT, minOf, type Msat } from '../../../protocols/units.ts';
+import { MAX_MSAT, maxOf, minOf, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { PayError } from './errors.ts';
 import type { Flow } from './flow.ts';
@@ -55,11 +55,12 @@ export class PaidStream implements Payment {
   #spentMsat: Msat = 0n;
   /** What it has cost beside that, in thousandths of a millisatoshi. */
   #due = 0n;
-  /** What it has cost until its first byte, as far as that is not taken of the credit yet. */
+  /** What is not taken of the credit yet: the time until its first byte, or bytes that came during a top-up. */
   #owedMsat: Msat;
   #countedMs = Date.now();
   #lastPartMs = Date.now();
-  #isToppingUp = false;
+  /** The top-up that is under way. */
+  #topUpMsat: Msat | undefined;
   /** Why nothing more can be paid. What is left of the credit is still used. */
   #refusal: PayError | undefined;
   #ended: Promise<void> | undefined;
@@ -172,9 +173,11 @@ export class PaidStream implements Payment {
     this.#due += thousandths * price.rateMsat;
     // The server pauses when the credit is used up, and takes nothing then.
     const availableMsat = minOf(flow.leftMsat, (this.#pace.totalMsat ?? MAX_MSAT) - this.#spentMsat);
-    const earlierMsat = minOf(this.#owedMsat, availableMsat);
-    const takenMsat = minOf(earlierMsat + this.#due / 1_000n, availableMsat);
-    this.#owedMsat -= earlierMsat;
+    const costMsat = this.#owedMsat + this.#due / 1_000n;
+    const takenMsat = minOf(costMsat, availableMsat);
+    // The bytes that a top-up has bought may arrive before its receipt.
+    const earlyMsat = price.per === 'byte' ? (this.#topUpMsat ?? 0n) : 0n;
+    this.#owedMsat = minOf(costMsat - takenMsat, maxOf(this.#owedMsat - takenMsat, earlyMsat));
     this.#due %= 1_000n;
     this.#spentMsat += takenMsat;
     flow.spend(takenMsat);
@@ -197,8 +200,7 @@ export class PaidStream implements Payment {
     const secondMsat = this.#pace.secondMsat(this.#spentMsat);
     const missingMsat = this.#pace.missingMsat(this.#spentMsat + leftMsat);
     const { leastMsat, amountMsat } = flow.step({ unitMsat: entryMsat, secondMsat, missingMsat });
-    if (this.#isToppingUp || leftMsat > leastMsat || missingMsat === 0n) return;
-    this.#isToppingUp = true;
+    if (this.#topUpMsat !== undefined || leftMsat > leastMsat || missingMsat === 0n) return;
     void this.#topUp(minOf(amountMsat, neededMsat));
   }
 
@@ -215,6 +217,7 @@ export class PaidStream implements Payment {
   }
 
   async #topUp(amountMsat: Msat): Promise<void> {
+    this.#topUpMsat = amountMsat;
     let paidMsat: Msat = 0n;
     try {
       paidMsat = await this.#options.flow.pay(amountMsat);
@@ -223,6 +226,7 @@ export class PaidStream implements Payment {
       if (error instanceof PayError && error.code !== 'payment_unknown') this.#refusal = error;
     }
     if (paidMsat === 0n) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-    this.#isToppingUp = false;
+    if (this.#ended === undefined) this.#count(0n);
+    this.#topUpMsat = undefined;
   }
 }

@@ -81,6 +81,20 @@ describe.concurrent.each(WAYS)('by %s', (way) => {
     await buyer.close();
   });
 
+  it('an answer by the byte arrives whole if bytes overtake the receipt of their payment', async ({ expect }) => {
+    const url = await market.listen(market.pay.http({ msatPerByte: 1n }, (_, to) => to.end('x'.repeat(9_000))));
+    const lateReceipts: typeof fetch = async (address, init) => {
+      const response = await fetch(address, init);
+      // Only the requests that pay ahead refuse redirects.
+      if (init?.redirect === 'error') await sleep(200);
+      return response;
+    };
+    const buyer = await payerOf(way, url, { creditSat: 3n, fetch: lateReceipts });
+    const answer = await buyer.fetch(url);
+    expect([(await answer.text()).length, answer.payment?.msat]).toEqual([9_000, 9_000n]);
+    await buyer.close();
+  });
+
   it.for(['POST', 'PUT'])(
     'a route that checks %s, a key and the body first is paid ahead',
     async (method, { expect }) => {
