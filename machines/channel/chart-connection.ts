@@ -56,7 +56,7 @@ export const connection = channelSetup.createStateConfig({
     },
     silent: {
       description:
-        'A block holds the mutual close, so this node is silent about the channel. It answers only a ' +
+        'A block holds the cooperative close, so this node is silent about the channel. It answers only a ' +
         'channel_reestablish, which a peer whose chain is behind may send. ' +
         '(BOLT 2, "Message Retransmission")',
       on: {

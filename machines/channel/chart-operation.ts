@@ -42,7 +42,7 @@ export const normal = channelSetup.createStateConfig({
 /** HTLCs may still be removed, but this node adds none. */
 export const shuttingDown = channelSetup.createStateConfig({
   description:
-    'The channel is being closed by agreement. This node adds no HTLC any more, and the pending ones have to be ' +
+    'The channel is being closed cooperatively. This node adds no HTLC any more, and the pending ones have to be ' +
     'settled. ' +
     '(BOLT 2, "Closing Initiation: shutdown")',
   initial: 'requested',

@@ -58,12 +58,15 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
   };
   program
 
-    .usage('[options] <verb> [arguments]')
+    .usage('[options] <command> [arguments]')
     .description('Starts Lightning nodes, and controls a running one, on this machine or on another.')
     .version(packageVersion(), '-V, --version', 'Show the version')
     .helpOption('-h, --help', 'Show this help')
     .addHelpCommand(
-      new Command('help').argument('[verb]').description('Show how to use a verb, with an example').helpGroup('More:'),
+      new Command('help')
+        .argument('[command]')
+        .description('Show how to use a command, with an example')
+        .helpGroup('More:'),
     )
     .option('--datadir <path>', 'Data folder of the node (default: RUNNEL_DIR, or ~/.runnel)')
     .option('--json', 'Print JSON, for scripts')
@@ -130,6 +133,6 @@ function wantsJson(args: readonly string[]): boolean {
 
 function usageJson({ code, message }: CommanderError): string {
   const what =
-    code === 'commander.help' ? 'expected a verb, such as getinfo' : abridged(message).replace(/^error: /, '');
+    code === 'commander.help' ? 'expected a command, such as getinfo' : abridged(message).replace(/^error: /, '');
   return json({ code: 'usage', message: what, hint: 'add --help to see all arguments and options' });
 }

@@ -215,7 +215,7 @@ function checkTowers({ checks }: Output<'checktowers'>): void {
     exitStatus.failed,
     'tower_check_failed',
     message,
-    'keep this node online until the tower is mended, or replace it: `runnel tower remove`, then `runnel tower add`',
+    'keep this node online until the tower is fixed, or replace it: `runnel tower remove`, then `runnel tower add`',
   );
 }
 
@@ -283,7 +283,7 @@ function closeAndWait(
         return `this node cannot close the channel: ${error ?? 'its data is older than that of the peer'}`;
       return isAsAsked(channel)
         ? undefined
-        : `the channel did not close together with the peer: ${error ?? `its state is ${state}`}`;
+        : `the channel did not close cooperatively: ${error ?? `its state is ${state}`}`;
     },
   );
 }

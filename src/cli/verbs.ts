@@ -99,7 +99,7 @@ export function inGroups(verbs: readonly Verb[]): Command[] {
   return topics.flatMap(([topic, listed]) =>
     listed.flatMap((words) => {
       const command = commands.get(words);
-      if (command === undefined) throw new TypeError(`runnel has no verb ${words}`);
+      if (command === undefined) throw new TypeError(`runnel has no command ${words}`);
       const [group = words, word] = words.split(' ');
       if (word === undefined || word.startsWith('--')) return [command.name(words).helpGroup(`${topic}:`)];
       const known = groups.get(group);

@@ -200,7 +200,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await cluster.nodes[alice]!.client.disconnect({ nodeId: cluster.nodes[bob]!.id, stay: true });
     await visitor.clicks('button', /^Force close/);
     await visitor
-      .find('dialog', /by force/)
+      .find('dialog', /Force close the channel/)
       .getByRole('button', { name: 'Force close' })
       .click();
     await visitor.seesHeading('Why it closed');

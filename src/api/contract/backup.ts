@@ -12,7 +12,7 @@ const EXAMPLE = 'runnel-channel-backup v1 regtest 5f0e2d91c3ab7764 AAECAwQFBgcIC
 const backup = z
   .string()
   .max(MAX_BACKUP_BYTES)
-  .meta({ description: 'Channel backup: the content of the file channel.backup' });
+  .meta({ description: 'Static channel backup: the content of the file channel.backup' });
 
 const backupChannel = z
   .object({
@@ -34,7 +34,7 @@ const backupChannel = z
 
 export const backupMethods = {
   exportbackup: method({
-    summary: 'Export the backup of the channels, to keep it on another machine',
+    summary: 'Export the static channel backup, to keep it on another machine',
     description:
       'The backup is the same as the file channel.backup in the data folder. It is encrypted: only the seed opens ' +
       'it. Without --out it is printed.\n\n' +
@@ -54,7 +54,7 @@ export const backupMethods = {
     example: { input: {}, output: { backup: EXAMPLE, numChannels: 2 } },
   }),
   verifybackup: method({
-    summary: 'Check a backup, and list the channels that a restore would recover',
+    summary: 'Check a static channel backup, and list the channels in it',
     description: 'Changes nothing. Fails if the backup is damaged, or belongs to another seed, network or version.',
     http: { method: 'POST', path: '/v1/backup/verify', bodyLimitBytes: MAX_BACKUP_BYTES + 65_536 },
     needs: ['read'],

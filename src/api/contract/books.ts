@@ -58,7 +58,7 @@ const QUARTER = { since: 1_767_225_600_000, until: 1_775_001_599_999 };
 
 export const booksMethods = {
   books: methodForPrograms({
-    summary: 'Add up the books of a period: balances, payments, fees and on-chain costs',
+    summary: 'Add up the accounts of a period: balances, payments, fees and on-chain costs',
     description:
       'The balances at both ends come from the journals and the coins, and the entries from payments and ' +
       'transactions. What the entries do not explain is the remainder. `runnel audit report` shows this answer.',
@@ -113,7 +113,7 @@ export const booksMethods = {
     },
   }),
   bookentries: methodForPrograms({
-    summary: 'List the entries of the books for a period, oldest first',
+    summary: 'List the accounting entries of a period, oldest first',
     description: 'A page has some hundred entries. Give the same `since` and `until` with each cursor.',
     http: { method: 'GET', path: '/v1/books/entries' },
     needs: ['read'],

@@ -21,5 +21,5 @@ export const channelState = z
 export const connectionState = z.enum(['offline', 'reestablishing', 'online', 'refusing', 'silent']).meta({
   description:
     'Whether the channel can exchange messages with the peer: only `online` can. `refusing`: the channel has ' +
-    'failed, and answers with an error. `silent`: a block holds the mutual close, so nothing is left to say.',
+    'failed, and answers with an error. `silent`: a block holds the cooperative close, so nothing is left to say.',
 });

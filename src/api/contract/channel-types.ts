@@ -114,7 +114,7 @@ export const channelSummary = z
     spendableMsat: msat.meta({
       description: 'Amount that we can send now: our balance less the reserve and fees, within the limits',
     }),
-    receivableMsat: msat.meta({ description: 'Amount that the peer can send now' }),
+    receivableMsat: msat.meta({ description: 'Inbound liquidity: the amount that the peer can send now' }),
     numHtlcs: count,
     error: z.string().optional().meta({ description: 'Why the channel failed or is frozen' }),
     closing: pendingClosing.optional().meta({ description: 'Transaction that closes the channel, once it exists' }),
@@ -132,7 +132,7 @@ const limits = z
     htlcMinimumMsat: limitMsat,
     maxAcceptedHtlcs: u16,
     toSelfDelay: u16.meta({
-      description: 'Blocks that the other side must wait for its own money after it closes the channel by force',
+      description: 'Blocks that the other side must wait for its own money after it force closes the channel',
     }),
   })
   .meta({
@@ -185,7 +185,7 @@ export const channelDetail = channelSummary
     closeTo: z
       .object({ local: z.string().optional(), remote: z.string().optional() })
       .optional()
-      .meta({ description: 'Addresses that the sides promised for a mutual close when the channel was opened' }),
+      .meta({ description: 'Addresses that the sides promised for a cooperative close when the channel was opened' }),
     minimumDepth: count.meta({
       description: 'Confirmations that the funding transaction needs before the channel can be used',
     }),

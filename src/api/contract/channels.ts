@@ -146,7 +146,7 @@ const closeResult = channelSummary
     reserveWarning,
     closingTxid: txid.optional().meta({
       description:
-        'Present for a forced close, and if the fee of a waiting transaction was raised: the transaction that ' +
+        'Present for a force close, and if the fee of a waiting transaction was raised: the transaction that ' +
         'closes the channel',
     }),
     raisedBy: z
@@ -160,14 +160,14 @@ const closeResult = channelSummary
     ifForced: z
       .object({
         delayBlocks: count.meta({
-          description: 'Blocks that our money stays locked after a forced close is in a block',
+          description: 'Blocks that our money stays locked after a force close is in a block',
         }),
         feeSat: sat.meta({
           description: 'Fee of the commitment transaction; the fee to collect our money comes on top',
         }),
       })
       .optional()
-      .meta({ description: 'Present if the peer is offline: what a forced close would cost' }),
+      .meta({ description: 'Present if the peer is offline: what a force close would cost' }),
   })
   .meta({ id: 'ChannelClose' });
 
@@ -205,7 +205,7 @@ export const channelsMethods = {
     },
   }),
   channels: method({
-    summary: 'List the channels',
+    summary: 'List the channels, with their outbound and inbound liquidity',
     http: { method: 'GET', path: '/v1/channels' },
     needs: ['read'],
     input: z.strictObject({
@@ -320,9 +320,9 @@ export const channelsMethods = {
     },
   }),
   close: method({
-    summary: 'Close a channel, together with the peer or by force',
+    summary: 'Close a channel cooperatively, or force close it',
     description:
-      'Starts a mutual close and returns. The close completes once the peer is online and no HTLC is in flight; ' +
+      'Starts a cooperative close and returns. The close completes once the peer is online and no HTLC is in flight; ' +
       'our money is then in the wallet at once. --wait returns once the closing transaction is in a block.\n\n' +
       'If the peer has option_simple_close, the side that asks for the close pays its fee. Otherwise the side that ' +
       'opened the channel does.\n\n' +
@@ -350,7 +350,7 @@ export const channelsMethods = {
           .meta({ description: 'Close without the peer; our money stays locked for longer' }),
       })
       .refine(({ force, address }) => force !== true || address === undefined, {
-        error: "expected no address together with force: a forced close always pays to the node's wallet",
+        error: "expected no address together with force: a force close always pays to the node's wallet",
         path: ['address'],
       })
       .refine(({ force, feeratePerKw: given }) => force !== true || given === undefined, {

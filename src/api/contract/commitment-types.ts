@@ -32,6 +32,6 @@ export const commitment = z
   .meta({ id: 'Commitment' });
 
 export const commitments = z.object({
-  local: commitment.meta({ description: 'Our commitment transaction: a forced close broadcasts it' }),
+  local: commitment.meta({ description: 'Our commitment transaction: a force close broadcasts it' }),
   remote: commitment.meta({ description: "The peer's commitment transaction that we signed last" }),
 });

@@ -32,7 +32,7 @@ export const openingOptions = {
     .optional()
     .meta({ description: 'Use the channel at once, before its funding confirms; the peer must trust this node' }),
   closeTo: bitcoinAddress.optional().meta({
-    description: 'Address to which a mutual close pays our balance; the peer will refuse any other, even from us',
+    description: 'Address to which a cooperative close pays our balance; the peer will refuse any other, even from us',
   }),
 };
 

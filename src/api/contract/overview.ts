@@ -33,7 +33,7 @@ const overview = z
     network: z.string(),
     capacitySat: sat.meta({ description: 'Total capacity of the open channels' }),
     spendableMsat: msat.meta({ description: 'Amount that the open channels can send now' }),
-    receivableMsat: msat.meta({ description: 'Amount that the open channels can receive now' }),
+    receivableMsat: msat.meta({ description: 'Inbound liquidity: the amount that the open channels can receive now' }),
     localMsat: msat.meta({ description: 'Our balance in the open channels' }),
     remoteMsat: msat.meta({ description: "The peers' balance in the open channels" }),
     numChannels: z.object({

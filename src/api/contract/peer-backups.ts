@@ -37,7 +37,7 @@ const restore = z
 
 export const peerBackupsMethods = {
   peerbackups: method({
-    summary: 'Show which peers hold a copy of the channel backup, and how far a restore from one has come',
+    summary: 'Show which peers store the static channel backup, and how far a restore from one has come',
     description:
       'Each peer that has a channel with this node and offers storage gets an encrypted copy, and returns it on ' +
       'each connection. After a loss, start with `runneld --restore-seed <file>` and `runnel connect` to one of ' +

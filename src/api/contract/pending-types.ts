@@ -161,8 +161,10 @@ export const pendingClosing = z
     toOtherWallet: z
       .literal(true)
       .optional()
-      .meta({ description: "Present if a mutual close pays our balance to an address outside the node's wallet" }),
-    ownFeeSat: sat.optional().meta({ description: 'Part of the fee of a mutual close that comes out of our balance' }),
+      .meta({ description: "Present if a cooperative close pays our balance to an address outside the node's wallet" }),
+    ownFeeSat: sat
+      .optional()
+      .meta({ description: 'Part of the fee of a cooperative close that comes out of our balance' }),
     feeratePerKw: integer(0, 0xffff_ffff).optional(),
     bump: pendingTransaction
       .optional()

@@ -98,7 +98,7 @@ const exampleTower = {
 
 export const towersMethods = {
   towers: method({
-    summary: 'List the watchtowers that watch for this node, and how far they cover it',
+    summary: 'List the towers of the watchtower client, and what each protects',
     http: { method: 'GET', path: '/v1/towers' },
     // The address of a tower is a ticket to it.
     needs: 'all',

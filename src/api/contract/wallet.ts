@@ -255,13 +255,13 @@ export const walletMethods = {
     },
   }),
   bumpfee: method({
-    summary: 'Raise the fee of a transaction that waits for a block',
+    summary: 'Raise the fee of a transaction that waits for a block, by RBF or CPFP',
     description:
       'A withdrawal is replaced by one that pays a higher fee, taken from its change (or, after --all, from the ' +
       'amount sent). So are transactions that merge coins, or collect money from a closed channel.\n\n' +
-      'A mutual close is replaced by one whose whole fee this node pays, if the peer has option_simple_close and ' +
+      'A cooperative close is replaced by one whose whole fee this node pays, if the peer has option_simple_close and ' +
       'signs it. For other transactions that fund or close a channel the node makes a second transaction, which ' +
-      'spends an output of the first and pays for both.',
+      'spends an output of the first and pays for both (CPFP).',
     http: { method: 'POST', path: '/v1/wallet/bumpfee' },
     needs: 'all',
     input: z.strictObject({

@@ -10,10 +10,10 @@ export const groupings = ['account', 'counterparty', 'kind'] as const;
 export type Grouping = (typeof groupings)[number];
 
 export const booksOptions: readonly Option[] = [
-  new Option('--from <date>', `First day of the books: ${DATE_FORMS} (default: the node's beginning)`),
-  new Option('--to <date>', 'Last day of the books, which they include (default: now)'),
+  new Option('--from <date>', `First day of the report: ${DATE_FORMS} (default: the node's beginning)`),
+  new Option('--to <date>', 'Last day of the report, which it includes (default: now)'),
   new Option('--period <date>', 'One day, month, quarter or year, in place of --from and --to'),
   new Option('--zone <name>', "Time zone of all dates, such as Europe/Berlin or UTC (default: this machine's)"),
-  new Option('--csv', 'Print every entry of the books as CSV, between the balances'),
+  new Option('--csv', 'Print every entry as CSV, between the balances'),
   new Option('--by <sums>', 'Print sums as CSV instead of entries').choices(groupings),
 ];

@@ -22,7 +22,7 @@ const text = (raw: string): string => `<bdi>${escapeMarkup(harmless(raw))}</bdi>
 
 /** `entries` are the first of the period. */
 export function booksPage(summary: Summary, period: ZonedPeriod, entries: readonly Entry[]): string {
-  const title = escapeMarkup(harmless(`Books of ${summary.alias ?? summary.nodeId.slice(0, 12)}`));
+  const title = escapeMarkup(harmless(`Accounts of ${summary.alias ?? summary.nodeId.slice(0, 12)}`));
   const isChecked = summary.accounts.every((account) => account.isChecked);
   const tone = summary.isBalanced ? (isChecked ? 'good' : 'doubt') : 'bad';
   const head = Object.entries(headOf(summary, period)).map(([name, fact]) => `<dt>${name}</dt><dd>${text(fact)}</dd>`);

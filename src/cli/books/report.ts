@@ -59,7 +59,7 @@ export const reportBooks: LocalVerb['run'] = async ({ options: given, json: asJs
   } else surroundings.out(`${asJson ? json(z.encode(contract.books.output, summary)) : booksText(summary, period)}\n`);
   if (summary.isBalanced) return;
   const hint = 'the notes name what the node cannot know; shorter periods show when the remainder arose';
-  throw new NotDoneError(exitStatus.failed, 'books_unbalanced', 'the books have a remainder', hint);
+  throw new NotDoneError(exitStatus.failed, 'books_unbalanced', 'the accounts have a remainder', hint);
 };
 
 /** The name of the file decides where no option does. */

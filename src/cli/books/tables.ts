@@ -142,9 +142,9 @@ export function verdictOf({ accounts }: Summary): string {
   const count = (number: number): string => `${number} ${number === 1 ? 'account' : 'accounts'}`;
   const wrong = accounts.filter(({ remainderMsat }) => remainderMsat !== 0n).length;
   const unchecked = accounts.filter(({ isChecked }) => !isChecked).length;
-  if (wrong > 0) return `The books do not balance: the entries leave a remainder in ${count(wrong)}.`;
-  if (unchecked > 0) return `The books add up, but ${count(unchecked)} could not be checked: see the notes.`;
-  return 'The books balance to the millisatoshi.';
+  if (wrong > 0) return `The accounts do not balance: the entries leave a remainder in ${count(wrong)}.`;
+  if (unchecked > 0) return `The accounts add up, but ${count(unchecked)} could not be checked: see the notes.`;
+  return 'The accounts balance to the millisatoshi.';
 }
 
 export const notesOf = ({ accounts }: Summary): string[] =>

@@ -61,7 +61,7 @@ export async function completions(program: Command, typed: readonly string[], lo
   if (command.commands.length > 0) return position === 0 ? lines(verbsOf(command), current) : '';
   const argument = command.registeredArguments.find(({ variadic }, place) => place === position || variadic);
   if (argument === undefined) return '';
-  if (argument.name() === 'verb') return lines(verbsOf(program), current);
+  if (argument.name() === 'command') return lines(verbsOf(program), current);
   return valuesOf(argument.name(), argument.argChoices, current);
 }
 

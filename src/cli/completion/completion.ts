@@ -57,7 +57,7 @@ type Shell = keyof typeof scripts;
 
 export const completionVerb: LocalVerb = {
   words: 'completion',
-  summary: 'Print a script that completes verbs, options and values in a shell',
+  summary: 'Print a script that completes commands, options and values in a shell',
   description:
     'Put one of these lines into the file that your shell reads at its start:\n\n' +
     '    eval "$(runnel completion bash)"    # ~/.bashrc\n' +

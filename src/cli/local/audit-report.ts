@@ -7,9 +7,9 @@ import type { LocalVerb } from './local-verbs.ts';
 
 export const reportVerb: LocalVerb = {
   words: filesVerb.words,
-  summary: "Show the node's books for a period, or write an exported channel as one page",
+  summary: 'Show the accounting report of a period, or write an exported channel as one page',
   description:
-    'Without a file, the running node is asked for its books: the balances of wallet and channels at both ends of the ' +
+    'Without a file, the running node is asked for its accounts: the balances of wallet and channels at both ends of the ' +
     'period, payments, receipts, forwards, fees, on-chain costs, and sums by counterparty. --html writes them as a ' +
     'page, and --csv prints every entry. The exit status is 1 if the entries leave a remainder.\n\n' +
     `With a file, as in \`${filesVerb.example}\`, no node is needed. ${filesVerb.description}`,
@@ -26,7 +26,7 @@ export const reportVerb: LocalVerb = {
     const stray = booksOptions.find((option) => call.options[option.attributeName()] !== undefined);
     if (stray === undefined) return filesVerb.run(call);
     throw new UsageError(
-      `${stray.long} is for the books of a node, but ${JSON.stringify(file)} would be an audit file: leave it out, ` +
+      `${stray.long} is for the accounting report of a node, but ${JSON.stringify(file)} would be an audit file: leave it out, ` +
         'put a date with a space in quotes, or name the file to write with --out',
       `${BOOKS_EXAMPLE} --csv --out books.csv`,
     );

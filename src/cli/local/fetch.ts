@@ -21,7 +21,7 @@ export const fetchVerb: LocalVerb = {
   words: 'fetch',
   summary: 'Get a URL, and pay for it if it costs something',
   description:
-    'The answer goes to standard output, and what it cost to standard error. At a terminal, the verb asks before it ' +
+    'The answer goes to standard output, and what it cost to standard error. At a terminal, the command asks before it ' +
     'pays. If a payment was larger than the price, the server may keep the rest, and the next call spends that first. ' +
     '`runnel purchases` shows the rest.',
   example,

@@ -21,7 +21,7 @@ export const serviceVerb: LocalVerb = {
   summary: 'Print the systemd unit that runs the node, or install it',
   description:
     'The service runs the node of the data folder (--datadir), as the owner of that folder. If there is no such folder ' +
-    `yet, it uses ${OWN_FOLDER} and a user of its own, ${OWN_USER}. With --install the verb says which file it wrote, ` +
+    `yet, it uses ${OWN_FOLDER} and a user of its own, ${OWN_USER}. With --install the command says which file it wrote, ` +
     'and what to run next. It starts nothing itself.',
   example: 'sudo runnel service --install',
   args: [],

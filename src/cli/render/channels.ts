@@ -55,7 +55,7 @@ export function renderClose({ channelId, state, closingTxid, raisedBy, ifForced 
   const facts = list({
     channel: channelId,
     // The chart calls this state `failed`, though nothing went wrong.
-    state: isForced ? 'closing by force' : state,
+    state: isForced ? 'force closing' : state,
     'closing transaction': closingTxid,
     'fee raised by': raisedBy && `${raisedBy.txid}, ${raisedBy.feeSat} sat`,
   });

@@ -38,12 +38,12 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   stream_lost:
     'keep the node running, or start it at least once a day: it closes stream channels a day before they expire',
   tower_away:
-    'check that the tower runs and can be reached, and keep this node online until `runnel towers` shows that it covers again',
+    'check that the tower runs and can be reached, and keep this node online until `runnel towers` shows no problem',
   tower_behind: "check the tower's bitcoind and disk, and keep this node online until `runnel towers` shows no problem",
   tower_refused:
     "`runnel towers` shows the reason; a guest asks the tower's owner to renew the invitation, and with a tower of your own `runnel tower remove` and `runnel tower add` begin afresh",
   tower_check_failed:
-    'keep this node online, mend the tower, and repeat `runnel tower check`; `runnel tower remove` and `runnel tower add` give a tower of your own everything afresh',
+    'keep this node online, fix the tower, and repeat `runnel tower check`; `runnel tower remove` and `runnel tower add` give a tower of your own everything afresh',
   breach_found:
     'keep the tower and its bitcoind running, and start the cheated node: only it can take the rest; `runnel tower guests` shows the penalty',
   channel_frozen: 'restart the node, and report what the log says about the fault',

@@ -84,7 +84,9 @@ export const configSchema = z.strictObject({
         .describe('Milliseconds between two batches of gossip to Lightning peers'),
     })
     .describe('Lightning peers'),
-  legacyClose: toggle.describe('Do not offer option_simple_close: the opener of a channel pays for its mutual close'),
+  legacyClose: toggle.describe(
+    'Do not offer option_simple_close: the opener of a channel pays for its cooperative close',
+  ),
   apiPort: integer(0, 65_535).default(9737).describe('Port of the API on 127.0.0.1; 0 takes any free port'),
   apiOrigins: list(origin, 64, ORIGIN_EXAMPLE)
     .default([])
@@ -230,7 +232,7 @@ export const configSchema = z.strictObject({
         .describe('Payments in flight that the node takes while its coins could not claim them on chain, in sat'),
       toSelfDelay: integer(6, 2_016)
         .default(144)
-        .describe('Blocks that the peer must wait for its money after it closes a channel by force (144 is a day)'),
+        .describe('Blocks that the peer must wait for its money after it force closes a channel (144 is a day)'),
     })
     .describe('Terms of new channels'),
   stream: z

@@ -120,7 +120,7 @@ export class Backups {
       onProblem: (error) => {
         const reason = error instanceof Error ? error.message : String(error);
         options.alarms.raise('backup_outdated', ALARM_KEY, {
-          message: `the channel backup is not up to date: ${reason}`,
+          message: `the static channel backup is not up to date: ${reason}`,
         });
         logger.error({ err: error }, 'the channel backup could not be written');
       },

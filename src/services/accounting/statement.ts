@@ -126,7 +126,7 @@ async function channelBalances(
     const [opening, closing] = [openings.get(index), closings.get(index)];
     const closingMsat = (closing ?? countedBack.get(index))?.shareMsat;
     if (closingMsat === undefined)
-      throw new RunnelError('journal_pruned', 'a journal was cut short while the books were read: ask again');
+      throw new RunnelError('journal_pruned', 'a journal was cut short while the accounts were read: ask again');
     const openingMsat = opening?.shareMsat ?? closingMsat - (paid.get(account) ?? 0n);
     return {
       account,

@@ -33,6 +33,12 @@ export const glossary: readonly Term[] = [
     meaning: 'A transaction has one confirmation for the block that holds it, and one more for each block after that.',
   },
   {
+    name: 'cooperative close',
+    forms: ['closing transaction'],
+    meaning:
+      'In a cooperative close both sides sign one closing transaction, which pays each its balance without a delay.',
+  },
+  {
     name: 'expiry',
     meaning:
       'An expiry is a deadline, and that of an HTLC is the block height from which the side that offered it may take the money back.',
@@ -80,11 +86,6 @@ export const glossary: readonly Term[] = [
   {
     name: 'mempool',
     meaning: 'The mempool is where a Bitcoin node keeps the transactions that wait for a block.',
-  },
-  {
-    name: 'mutual close',
-    forms: ['closing transaction'],
-    meaning: 'In a mutual close both sides sign one closing transaction, which pays each its balance without a delay.',
   },
   {
     name: 'payment hash',

@@ -50,18 +50,20 @@ function introduction(): string[] {
     '# How a channel closes, and who gets what',
     '',
     '```',
-    'runnel close <channel>             # together with the peer',
-    'runnel close <channel> --force     # without the peer',
+    'runnel close <channel>             # a cooperative close',
+    'runnel close <channel> --force     # a force close',
     'runnel pending                     # where the money is meanwhile',
     '```',
     '',
-    '**Together** is the cheaper way. Both sides sign one transaction that pays each its balance. It waits until the HTLCs in',
+    '**A cooperative close** is cheaper. Both sides sign one transaction that pays each its balance. It waits until the HTLCs in',
     'flight are settled, and for a peer that is offline.',
     '',
-    '**By force** waits for nobody. The node broadcasts its latest commitment transaction. This costs more: our balance is',
+    '**A force close** waits for nobody. The node broadcasts its latest commitment transaction. This costs more: our balance is',
     'locked for the delay that the peer demanded (often 144 blocks), each HTLC takes transactions of its own, and the opener',
     "has paid the commitment's fee. The node does this by itself when a channel fails, or when an HTLC would otherwise be",
     'lost.',
+    '',
+    '## On-chain resolution',
     '',
     '`runnel pending` lists every output of the transaction that closed the channel, what it is worth and what it waits for:',
     '',
@@ -94,7 +96,7 @@ function introduction(): string[] {
     '',
     '## Fees',
     '',
-    '- **The fee of a mutual close** is an estimate of the day, or `--feerate`. With a peer that has `option_simple_close`,',
+    '- **The fee of a cooperative close** is an estimate of the day, or `--feerate`. With a peer that has `option_simple_close`,',
     '  the side that asks for the close pays it. With other peers the opener does. Until the peer has signed, the payer can',
     '  offer another fee: `runnel close <channel> --feerate <feerate>`. An alarm says when the peer refuses the fee.',
     '  Unasked, the node offers more than 10 sat/vB only as far as the fee takes at most half of its balance.',
@@ -103,9 +105,9 @@ function introduction(): string[] {
     '- **A transaction that pays too little for a block** gets a higher fee by `runnel bumpfee <txid>`, and the one that',
     '  closes a channel also by `runnel close <channel> --feerate <feerate>`. After 36 blocks without a confirmation an',
     '  alarm names the transaction.',
-    '- **A mutual close that pays another wallet** (`--address`) gets a higher fee only by a replacement that the peer signs.',
+    '- **A cooperative close that pays another wallet** (`--address`) gets a higher fee only by a replacement that the peer signs.',
     '  Otherwise `runnel close <channel> --force` puts our commitment transaction in its place, whose fee can be raised.',
-    '- **The wallet needs confirmed coins** for the fees of a forced close. [security.md](security.md#fees-and-the-mempool)',
+    '- **The wallet needs confirmed coins** for the fees of a force close. [Security](security.md#fees-and-the-mempool)',
     '  has the reserve, and the deadlines and budgets of claims.',
     '',
   ];
@@ -117,14 +119,18 @@ function fees(): string[] {
       ['transaction', 'its fee is paid by', 'out of'],
       [
         ['funding', 'the opener', 'its wallet'],
-        ['mutual close with `option_simple_close`', 'the side that proposed it', 'its balance'],
-        ['mutual close without it', 'the opener', 'its balance'],
+        ['cooperative close with `option_simple_close`', 'the side that proposed it', 'its balance'],
+        ['cooperative close without it', 'the opener', 'its balance'],
         [
           'commitment, with both anchors (330 sat each) and what is below a satoshi or dust',
           'the opener (dust: who offered it)',
           'its balance',
         ],
-        ['child of a commitment that waits too long', 'the owner of the commitment', 'its wallet, the anchor included'],
+        [
+          'CPFP child of a commitment that waits too long',
+          'the owner of the commitment',
+          'its wallet, the anchor included',
+        ],
         [
           'HTLC-timeout, HTLC-success (of the owner of the commitment)',
           'the owner',
@@ -153,7 +159,7 @@ function mutual(): string[] {
       : "its offerer's again: failed before the close",
   ]);
   return [
-    '## A mutual close',
+    '## A cooperative close',
     '',
     'Both sides have sent `shutdown` and signed one transaction. By then every HTLC is settled off chain.',
     '',
@@ -172,7 +178,7 @@ function mutual(): string[] {
     '| the peer asks | signs, and pays nothing |',
     '| the peer asks but cannot pay, or proposes nothing for a minute | proposes and pays if it opened the channel |',
     '| its owner raises the fee, whoever paid so far | proposes a replacement, and pays its whole fee |',
-    '| the peer is offline, or does not sign the replacement within 10 seconds | raises the fee by a child transaction |',
+    '| the peer is offline, or does not sign the replacement within 10 seconds | raises the fee by CPFP |',
     "| the peer's transaction is locked, or pays too little to be relayed | signs it as BOLT 2 demands, and allows `--force`. The alarm is `close_stuck` if no other is signed |",
     "| a reorg removes our transaction, and the peer's signature for it never came | goes back to `signingClose` |",
     '| a new connection lacks the feature, and nothing is signed yet | goes on by the old negotiation |',
@@ -192,7 +198,7 @@ function commitment(): string[] {
   const everywhere = shownIn('latest');
   const underWay = fates.filter(({ closings }) => !closings.includes('latest') && closings.includes('current'));
   return [
-    '## A commitment',
+    '## A force close',
     '',
     'One side, the *owner* of the commitment, publishes it: by `runnel close --force`, at a deadline, or because the peer',
     'broke the protocol. The other side is its *peer*.',
@@ -341,7 +347,7 @@ function lineTable(where: 'downstream' | 'upstream', wordOf: (end: EndingCase) =
   };
   const shown = fates.filter(({ fate }) => lines.some(({ end }) => end.fate === fate));
   return table(
-    ['HTLC', 'by a mutual close', 'by a commitment', 'by a revoked commitment'],
+    ['HTLC', 'by a cooperative close', 'by a force close', 'by a revoked commitment'],
     shown.map(({ fate, words }) => [words, cell(fate, ['mutual']), cell(fate, valid), cell(fate, ['revoked'])]),
   );
 }
@@ -360,7 +366,7 @@ function reorgs(): string[] {
           "the other side's commitment, which that side then broadcasts too",
           'each side takes its outputs of the second commitment, and forgets its transactions for the first',
         ],
-        ["a mutual close, or a cheater's latest commitment", 'a revoked commitment', 'the victim takes all of it'],
+        ["a cooperative close, or a cheater's latest commitment", 'a revoked commitment', 'the victim takes all of it'],
         [
           'what took an HTLC after its expiry, less than 6 deep',
           'what takes it by the preimage',

@@ -127,15 +127,15 @@ describe('why a channel ended', () => {
     await here.close();
     const waiting = await detailOf(here);
     expect(waiting.why?.text).toBe(
-      'This node was told to close the channel together with its peer, and it closes as soon as its HTLCs are settled and both have signed.',
+      'This node was told to close the channel cooperatively, and it closes as soon as its HTLCs are settled and both have signed.',
     );
     here.alice.settle(at);
     const detail = await detailOf(here);
     expect(detail).toMatchObject({ state: 'closing', closing: { kind: 'mutual' } });
     expect(detail.why?.text).toBe(
-      'This node was told to close the channel together with its peer, and both signed a transaction that closes it.',
+      'This node was told to close the channel cooperatively, and both signed a transaction that closes it.',
     );
-    expect(trace(detail)[0]).toBe('this node was told to close the channel together with its peer');
+    expect(trace(detail)[0]).toBe('this node was told to close the channel cooperatively');
     await expectEvidence(here, detail);
   });
 

@@ -142,7 +142,7 @@ describe('other verbs', () => {
         ),
     });
     const forced = (await runnel('close', '103x1x0', '--force')).stdout;
-    expect(cells(forced, 'state')).toEqual(['state', 'closing by force']);
+    expect(cells(forced, 'state')).toEqual(['state', 'force closing']);
     expect(forced).toContain('ab'.repeat(32));
     const { stdout } = await runnel('close', '103x1x0');
     for (const part of ['peer is offline', '--force 4f1e5e2d0f6f3ac4`', 'locked for 144 blocks', 'costs 3470 sat']) {
@@ -187,7 +187,7 @@ describe('wrong arguments with --json', () => {
     [['channels', '--state', 'odd', '--json'], /Allowed choices are opening/],
     [['invoice', '1.0001', '--json'], /Expected an amount in sat/],
     [['open', '', '1000', '--json'], /^<node-id>: expected a node, got nothing$/],
-    [['--json'], /^expected a verb, such as getinfo$/],
+    [['--json'], /^expected a command, such as getinfo$/],
   ])('%j is status 2, and JSON', async (args, message) => {
     await start();
     const { status, stdout, stderr } = await runnel(...args);

@@ -90,7 +90,7 @@ const reorg: ClusterVerb = {
 const fees: ClusterVerb = {
   name: 'fees',
   summary: 'Make a fee spike, or end it',
-  description: 'What is left out is as without a spike, so the verb alone ends one. A bitcoind takes only --miners.',
+  description: 'What is left out is as without a spike, so the command alone ends one. A bitcoind takes only --miners.',
   example: 'runnel cluster fees --miners 50sat/vB --estimate 50sat/vB',
   options: [
     new Option('--miners <feerate>', 'Miners take only what pays this much, alone or with its children'),

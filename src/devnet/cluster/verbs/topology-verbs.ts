@@ -84,7 +84,7 @@ const addChannel: ClusterVerb = {
 
 const removeChannel: ClusterVerb = {
   name: 'remove-channel',
-  summary: 'Close all channels between two nodes by agreement',
+  summary: 'Close all channels between two nodes cooperatively',
   example: 'runnel cluster remove-channel alice erin',
   args: [new Argument('<node-a>', 'The node that asks for the close'), new Argument('<node-b>', 'The other node')],
   run: async ({ args: [a = '', b = ''], cluster }) => ({

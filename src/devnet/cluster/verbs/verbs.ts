@@ -30,7 +30,7 @@ export function addClusterVerbs(cluster: Command, surroundings: Output): void {
   for (const [topic, verbs] of topics) {
     for (const verb of verbs) cluster.addCommand(createCommand(verb, surroundings).helpGroup(`${topic}:`));
   }
-  cluster.usage('[options]\n       runnel cluster <verb> [arguments]');
+  cluster.usage('[options]\n       runnel cluster <command> [arguments]');
   // This is set so late, since a verb inherits the text of `runnel` after it was made.
   cluster.hook('preSubcommand', (_, command) => {
     const verb = topics.flatMap(([, verbs]) => verbs).find(({ name }) => name === command.name());
@@ -54,7 +54,7 @@ export function refuseUnknownVerb(cluster: Command, word: string | undefined): v
     flag === undefined
       ? `expected one of ${names.toSorted().join(', ')}`
       : `to start from this file, write ${flag} ${shellWord(word)}`;
-  cluster.error(`error: unknown verb '${word}': ${hint}`);
+  cluster.error(`error: unknown command '${word}': ${hint}`);
 }
 
 function createCommand(verb: ClusterVerb, surroundings: Output): Command {

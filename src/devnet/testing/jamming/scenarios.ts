@@ -70,7 +70,7 @@ export const jammingScenarios: Readonly<Record<string, ScenarioInput>> = {
     length: 110,
   },
   'jam-expiry': {
-    description: 'One small HTLC stays beyond its expiry, so that its channel is closed by force',
+    description: 'One small HTLC stays beyond its expiry, so that its channel is force closed',
     topology: {
       nodes: ['alice', 'bob', 'carol', 'mallory', 'trudy'],
       channels: [

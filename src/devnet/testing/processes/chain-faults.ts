@@ -51,7 +51,7 @@ export async function chainFaults(rpc: ChainRpc, nodes: readonly Holdings[]): Pr
   for (const [outpoint, { amountSat, isOwed, isScript }] of unspent) {
     // An anchor is not worth the fee that would spend it.
     if (!isOwed || inWallets.has(outpoint) || (isScript && amountSat === ANCHOR_SAT)) continue;
-    faults.push(`no wallet has ${outpoint}, ${amountSat} sat of a channel that was closed by force`);
+    faults.push(`no wallet has ${outpoint}, ${amountSat} sat of a channel that was force closed`);
   }
   return faults;
 }

@@ -81,7 +81,7 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
     expect: { calm: true },
   },
   sweeps: {
-    description: 'One forced close whose fees are raised, amid reorgs, with a peer that may stay away until it is over',
+    description: 'One force close whose fees are raised, amid reorgs, with a peer that may stay away until it is over',
     topology: { ...pair, channels: [['alice', 'bob']] },
     steps: [
       { payHeld: { amountMsat: { oneOf: ['5000 sat', '50000 sat'] }, pauseMs: 1_000 } },
@@ -102,7 +102,7 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
     expect: { closesAlone: true },
   },
   closes: {
-    description: 'Forced closes with HTLCs in flight, amid fee spikes, picky miners, reorgs and a chain that lags',
+    description: 'Force closes with HTLCs in flight, amid fee spikes, picky miners, reorgs and a chain that lags',
     topology: line,
     steps: [{ payHeld: { from: 'alice', to: 'carol', amountMsat: '30000 sat', pauseMs: 1_000 } }],
     workload: {

@@ -116,7 +116,7 @@ async function changeFee(node: CloseParts, channel: LiveChannel, feeratePerKw: n
     throw new ApiError(
       'conflict',
       'closing_fee_of_peer',
-      'the peer opened the channel: it pays the fee of the mutual close, and names it',
+      'the peer opened the channel: it pays the fee of the cooperative close, and names it',
       {
         hint: 'wait, or go on without the peer with `runnel close --force`',
       },

@@ -55,10 +55,10 @@ function sentence(snapshot: PendingSubject['snapshot'], moves: readonly JournalE
   const rest = isSigned
     ? 'both signed a transaction that closes it'
     : 'it closes as soon as its HTLCs are settled and both have signed';
-  if (isAsked) return `This node was told to close the channel together with its peer, and ${rest}`;
+  if (isAsked) return `This node was told to close the channel cooperatively, and ${rest}`;
   return moves.some(({ event }) => event.type === 'message' && event.name === 'shutdown')
     ? `The peer asked to close the channel, and ${rest}`
-    : `Both sides close the channel together: ${rest}`;
+    : `Both sides close the channel cooperatively: ${rest}`;
 }
 
 function failureSentence(
@@ -106,7 +106,7 @@ function evidenceOf(
     case 'message':
       return { text: messageText(event.name, wire, state, data), sequence };
     case 'close':
-      return { text: 'this node was told to close the channel together with its peer', sequence };
+      return { text: 'this node was told to close the channel cooperatively', sequence };
     case 'forceClose':
       return { text: 'this node was told to close the channel without its peer', sequence };
     case 'fundingSpent': {

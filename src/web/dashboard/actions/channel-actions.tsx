@@ -108,12 +108,12 @@ const who = (actor: string | undefined): string => (actor === undefined ? '' : `
 export function CloseChannel({ client, channelId, peerName, actor }: Closing) {
   return (
     <FormAction
-      title={`${who(actor)}Close the channel together with ${peerName}?`}
+      title={`${who(actor)}Close the channel with ${peerName} cooperatively?`}
       button="Close …"
       submit="Close"
       act={async () => {
         await client.call('close', { channel: channelId });
-        return `${who(actor)}Closing the channel together with ${peerName}`;
+        return `${who(actor)}Closing the channel with ${peerName} cooperatively`;
       }}
     >
       <p>
@@ -129,7 +129,7 @@ export function ForceClose({ client, channelId, peerName, actor }: Closing) {
   const checkReserve = useReserveCheck(client);
   return (
     <FormAction
-      title={`${who(actor)}Close the channel with ${peerName} by force?`}
+      title={`${who(actor)}Force close the channel with ${peerName}?`}
       button="Force close …"
       class="danger"
       submit="Force close"
@@ -145,7 +145,7 @@ export function ForceClose({ client, channelId, peerName, actor }: Closing) {
         was agreed on when the channel was opened. HTLCs in flight are resolved on chain, which costs more fees. This
         cannot be undone.
       </p>
-      <p>If the peer is online, closing together is cheaper and faster.</p>
+      <p>If the peer is online, a cooperative close is cheaper and faster.</p>
     </FormAction>
   );
 }

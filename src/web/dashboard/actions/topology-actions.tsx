@@ -110,7 +110,7 @@ export function RemoveNode({ name }: { readonly name: string }) {
         return `${name} is removed`;
       }}
     >
-      <p>This closes the channels of {name} by agreement, stops it and deletes its data.</p>
+      <p>This closes the channels of {name} cooperatively, stops it and deletes its data.</p>
     </FormAction>
   );
 }
@@ -129,7 +129,7 @@ export function RemoveChannels({ a, b }: { readonly a: string; readonly b: strin
       }}
     >
       <p>
-        This closes all their channels by agreement, and mines. A later run of the cluster does not open them again.
+        This closes all their channels cooperatively, and mines. A later run of the cluster does not open them again.
       </p>
     </FormAction>
   );

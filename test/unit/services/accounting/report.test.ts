@@ -83,7 +83,7 @@ describe('runnel audit report', () => {
     expect(status).toBe(0);
     expect(stdout).toMatch(/From +2023-11-01 00:00:00\+09:00\nTo +2023-11-30 23:59:59\+09:00/);
     expect(stdout).toMatch(/Payment +1 +0 +-1234\.567 +-1234\.567\n/);
-    expect(stdout).toContain('The books balance to the millisatoshi.');
+    expect(stdout).toContain('The accounts balance to the millisatoshi.');
   });
 
   it('prints CSV whose amounts lead from balance to balance, and whose texts are no formulas', async () => {

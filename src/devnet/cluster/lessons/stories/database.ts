@@ -43,7 +43,7 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
     title: `What ${loser} has`,
     text:
       `${loser} has ${msat(sumOf(ends.map(({ localMsat }) => localMsat)))} in ${channels} with ${peers}. Its database ` +
-      `holds the commitments, and changes with each payment. Its channel backup of ${backup.length} bytes only says ` +
+      `holds the commitments, and changes with each payment. Its static channel backup of ${backup.length} bytes only says ` +
       'which channels there are, and with whom.',
     look: lookAt({ view: 'channels', node: loser }, `${loser}'s channels, while it still knows them`),
   };

@@ -84,10 +84,10 @@ async function* play(room: Classroom, end: End): Script {
     const closedAt = await confirm(room, [closingTxid, child.txid]);
     await room.connect(memberOf(room, name), memberOf(room, peer));
     yield {
-      title: 'The anchor pays for a forced close',
+      title: 'The anchor pays for a force close',
       text:
-        `${name} loses touch with ${peer}, and closes by force. No miner would take the commitment alone, and its fee ` +
-        `cannot change without ${peer}. So ${name} spends its anchor, with a coin of its wallet, in a child that pays ` +
+        `${name} loses touch with ${peer}, and force closes. No miner would take the commitment alone, and its fee ` +
+        `cannot change without ${peer}. So ${name} spends its anchor, with a coin of its wallet, in a child (CPFP) that pays ` +
         `${sat(child.feeSat)}. Miners get that only with the parent: block ${closedAt} holds both.`,
       look: await look('The commitment in its block', 'chain'),
     };
@@ -99,7 +99,7 @@ async function* play(room: Classroom, end: End): Script {
       title: 'Each sweep pays the high price too',
       text:
         `By block ${sweptAt} each balance that is worth the fee is swept into its wallet. The close has cost ${name} ` +
-        `${sat(pending.totals.feesSat)} in fees. This is why a node keeps coins in its wallet, and closes by force ` +
+        `${sat(pending.totals.feesSat)} in fees. This is why a node keeps coins in its wallet, and force closes ` +
         'only when it must.',
       look: await look('The fee of each closing transaction', 'chain'),
     };

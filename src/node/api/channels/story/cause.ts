@@ -91,7 +91,7 @@ export function causeOf(scene: Scene): string | undefined {
     case 'quiescenceTimedOut':
       return 'the time for quiescence ran out';
     case 'close':
-      return `this node was told to close the channel together with ${peer}, at ${perVbyte(event.feeratePerKw)}`;
+      return `this node was told to close the channel with ${peer} cooperatively, at ${perVbyte(event.feeratePerKw)}`;
     case 'forceClose':
       return `this node was told to close the channel without ${peer}`;
     case 'turnEnded':
@@ -142,7 +142,7 @@ function messageWords(scene: Scene, message: Message): string {
     case 'channel_reestablish':
       return 'said with channel_reestablish where it stands';
     case 'shutdown':
-      return 'sent shutdown, to close the channel together';
+      return 'sent shutdown, to close the channel cooperatively';
     case 'closing_signed':
       return `named a closing fee of ${message.feeSatoshis} sat`;
     case 'closing_complete':
