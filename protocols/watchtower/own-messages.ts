@@ -1,5 +1,5 @@
 /**
- * These are the messages between a node and a tower of the same owner (docs/operating/towers.md, "The protocol"). They travel
+ * These are the messages between a node and a tower of the same owner (docs/reference/formats.md). They travel
  * over BOLT 8 on a connection of their own, and are not among the messages of peers.
  */
 import { secp256k1 } from '../crypto/secp256k1.ts';

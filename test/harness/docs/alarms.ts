@@ -68,7 +68,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   feerate_refused: {
     topic: 'Channels',
     meaning: 'A peer refuses the feerate that the commitments of a channel need.',
-    see: '[the feerates that other nodes accept](../operating/interop.md#fees-of-commitments)',
+    see: '[the feerates that other nodes accept](compatibility.md#fees-of-commitments)',
   },
   closing_fee_refused: {
     topic: 'Channels',
@@ -110,7 +110,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   state_lost: {
     topic: 'Backups',
     meaning:
-      'This node has lost the latest state of a channel, so only the peer can close it safely. The alarm is expected after a restore from a static channel backup. At any other time, it means that the database is an old one.',
+      'This node has lost the latest state of a channel, so only the peer can close it safely. The alarm is expected after a restore from a static channel backup. At any other time, it means that the database is an old one, as a peer or a watchtower of your own has shown.',
     see: '[an old database](../operating/backup.md#an-old-database)',
   },
   backup_outdated: {
@@ -140,7 +140,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   },
   tower_behind: {
     topic: 'Watchtowers',
-    meaning: 'A watchtower answers, but has lacked channel states or blocks for 5 minutes.',
+    meaning: 'A watchtower answers, but has lacked channel states or more than two blocks for 5 minutes.',
     see: towers,
   },
   tower_refused: { topic: 'Watchtowers', meaning: 'A watchtower refuses this node.', see: towers },
