@@ -53,7 +53,8 @@ export class GossipQuestion {
     if (this.#isAnswered) return false;
     const type = typeOf(message);
     if (this.#asked.type === 'query_channel_range') return type === reply_channel_range;
-    return type === reply_short_channel_ids_end || (isBroadcast(message) && this.#isAnswer(message));
+    // LDK never ends this query. What it sends after the reader has left is news, and must not be dropped as an answer.
+    return type === reply_short_channel_ids_end || (!this.#isLeft && isBroadcast(message) && this.#isAnswer(message));
   }
 
   /** Takes an answer. Drops it if nobody reads the answers any more. */

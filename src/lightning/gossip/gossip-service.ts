@@ -92,12 +92,14 @@ export class GossipService {
       limits,
       funding: this.#funding,
       store: this.store,
-      onAccepted: (gossip, from) => {
+      onAccepted: (gossip, from, isOwnFirst = false) => {
         // What this node says of itself is on disk before others hear it. Otherwise a node that crashes would not know
         // that it has disabled a channel, and would never enable it again.
         if (from === options.self) this.store.flush();
         const news = newsOf(gossip, from, this.store);
-        if (news !== undefined) options.network.tellGossip(news);
+        // The channel's peer needs the announcement too, even if its own update came first. LDK drops an update that it
+        // reads together with our `announcement_signatures`, since it enters the channel in its graph only afterwards.
+        if (news !== undefined) options.network.tellGossip({ ...news, isFirst: news.isFirst || isOwnFirst });
         if (gossip.message.type === 'channel_announcement') this.#scheduler.hurry(options.graph.channelCount);
       },
       onOutcome: (outcome, from) => {

@@ -28,8 +28,11 @@ export interface GossipValidatorOptions {
   readonly clock: Clock;
   readonly limits: GossipLimits;
   readonly signatures: SignatureChecker;
-  /** Called at once when a message is in the store, so that messages about a channel come after its announcement. */
-  readonly onAccepted: (gossip: Gossip, from: NodeId) => void;
+  /**
+   * Called at once when a message is in the store, so that messages about a channel come after its announcement.
+   * `isOwnFirst` marks this node's first update of a channel.
+   */
+  readonly onAccepted: (gossip: Gossip, from: NodeId, isOwnFirst?: boolean) => void;
   readonly onOutcome: (outcome: GossipOutcome, from: NodeId) => void;
 }
 
@@ -221,7 +224,7 @@ export class GossipValidator {
 
   /** Judges an update (BOLT 7, "The `channel_update` Message"). */
   async #update(gossip: GossipOf<'channel_update'>, provenance: Provenance): Promise<GossipOutcome> {
-    const { store, signatures, network } = this.#options;
+    const { self, store, signatures, network } = this.#options;
     const { message } = gossip;
     const scid = message.shortChannelId;
     const fault = updateFault(gossip, this.#known);
@@ -248,8 +251,9 @@ export class GossipValidator {
     if (now?.nodeId1 !== channel.nodeId1 || now.nodeId2 !== channel.nodeId2) return ignore('unknown_channel');
     // The rate is counted only after the check, so that a forger cannot use up what the real node may send.
     if (!this.#mayPublish(`${scid}/${direction}`, provenance)) return ignore('origin_limited');
+    const isOwnFirst = provenance.from === self && store.graph.policy(scid, direction) === undefined;
     store.addUpdate(gossip);
-    this.#options.onAccepted(gossip, provenance.from);
+    this.#options.onAccepted(gossip, provenance.from, isOwnFirst);
     return ACCEPT;
   }
 

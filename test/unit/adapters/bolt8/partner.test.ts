@@ -251,6 +251,14 @@ describe('a question', () => {
     expect(await next.rest()).toBe(0);
   });
 
+  it('leaves gossip about its channels to be judged as news once it is given up', async () => {
+    const given = expect(asked(channelQuery).first).rejects.toMatchObject(code('stream_failed'));
+    await pass();
+    await pass(60_000);
+    await given;
+    expect(partner.take(update(scid(100), alice, bob))).toBe(false);
+  });
+
   it('fails when much more is answered than is worked through', async () => {
     const { first, rest } = asked(channelQuery);
     await pass();

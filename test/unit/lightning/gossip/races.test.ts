@@ -11,6 +11,7 @@ import {
   keysOf,
   nodeAnnouncement,
   scid,
+  START,
   update,
 } from '../../../harness/graph/gossip.ts';
 
@@ -77,6 +78,20 @@ it('the update that is judged first of all introduces its channel to peers, thou
   expect(node.told.map(({ isFirst, from }) => ({ isFirst, from }))).toEqual([
     { isFirst: true, from: bob.nodeId },
     { isFirst: false, from: dave.nodeId },
+  ]);
+});
+
+it('the first update of our own introduces its channel, even if that of the peer came before', async () => {
+  const node = new GossipNode(1);
+  node.chain.fund(CHANNEL, alice, bob);
+  await node.hear(update(CHANNEL, bob, alice), bob.nodeId);
+  const later = update(CHANNEL, alice, bob, { timestamp: START + 1 });
+  for (const own of [announcement(CHANNEL, alice, bob), update(CHANNEL, alice, bob), later]) node.service.publish(own);
+  await node.service.published();
+  expect(node.told.map(({ isFirst, from }) => ({ isFirst, from }))).toEqual([
+    { isFirst: true, from: bob.nodeId },
+    { isFirst: true, from: alice.nodeId },
+    { isFirst: false, from: alice.nodeId },
   ]);
 });
 
