@@ -2,7 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 
 /**
- * Calls bitcoind's JSON-RPC, which is the only chain interface. There are three implementations: the HTTP client, which
+ * Calls bitcoind's JSON-RPC, on which `RpcChain` builds a `Chain`. There are three implementations: the HTTP client, which
  * serves for a real bitcoind and for the process of an embedded chain; and the embedded chain called in the same
  * process, for tests and the simulation. Rejects with `ChainRpcError`, which has bitcoind's own numeric code and
  * message, or with `ChainUnavailableError`.
