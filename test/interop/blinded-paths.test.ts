@@ -131,7 +131,7 @@ for (const program of [lnd, coreLightning]) {
       ])('pays an invoice %s, though it begins one of the paths itself', async (_, amountMsat) => {
         const { invoice = '' } = await b.client.invoice({ amountMsat, blind: true });
         expect(firstNodes(invoice)).toContain(world.foreign.nodeId);
-        await world.foreign.pay(invoice, { maxFeeMsat: amountMsat / 100n });
+        await world.foreign.pay(invoice, amountMsat / 100n);
         expect(await foreignOutcome(world, hashOf(invoice))).toMatchObject({ status: 'succeeded' });
         await expectPaid(b, invoice, amountMsat);
       });

@@ -145,11 +145,11 @@ describe.skipIf(!isThere)('lnd and Core Lightning at their defaults', { timeout:
     }
 
     it(`lnd pays Core Lightning ${PAYMENTS} times without a failure`, async ({ annotate }) => {
-      const ended = z.object({ result: z.object({ status: z.string(), failure_reason: z.string() }) });
+      const ended = z.object({ status: z.string(), failure_reason: z.string() });
       const terms = { timeout_seconds: 60, fee_limit_msat: '5000', no_inflight_updates: true };
       const summary = await payAll(withCln, async (amountMsat) => {
         const asked = { payment_request: await cln.invoice(amountMsat), ...terms };
-        const { result } = ended.parse(await lnd.call('POST', '/v2/router/send', asked));
+        const result = ended.parse(await lnd.call('POST', '/v2/router/send', asked));
         expect(result).toEqual({ status: 'SUCCEEDED', failure_reason: 'FAILURE_REASON_NONE' });
       });
       await annotate(summary);

@@ -3,12 +3,13 @@ import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findBitcoind, regtestArguments, regtestCookieFile } from '../../../src/devnet/cluster/bitcoind.ts';
 import { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
+import type { ForeignChain } from '../../../src/devnet/cluster/foreign/driver.ts';
+import { describeChain, sharingArguments } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import type { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { usualPolicy } from '../chain/bitcoind.ts';
 import { FeeRelay } from './fee-relay.ts';
-import type { ForeignChain } from './foreign-node.ts';
 
 const START_TIMEOUT_MS = 240_000;
 /** Each estimate is this until a test moves it. */
@@ -24,21 +25,14 @@ export interface SharedBitcoind {
 }
 
 export async function startSharedBitcoind(group: ProcessGroup, folder: string): Promise<SharedBitcoind> {
-  const [port = 0, zmqBlockPort, zmqTransactionPort, runnelPort = 0, foreignPort = 0] = await freePorts(5);
-  const [zmqBlock, zmqTransaction] = [`tcp://127.0.0.1:${zmqBlockPort}`, `tcp://127.0.0.1:${zmqTransactionPort}`];
+  const [port = 0, zmqBlockPort = 0, zmqTransactionPort = 0, runnelPort = 0, foreignPort = 0] = await freePorts(5);
   const dataDir = join(folder, 'bitcoind');
   const cookieFile = regtestCookieFile(dataDir);
   const program = findBitcoind()!;
   const args = [
     ...regtestArguments({ folder: dataDir, rpcPort: port }),
     ...usualPolicy,
-    '-disablewallet=0',
-    '-addresstype=bech32m',
-    '-changetype=bech32m',
-    '-txindex',
-    `-zmqpubrawblock=${zmqBlock}`,
-    `-zmqpubhashblock=${zmqBlock}`,
-    `-zmqpubrawtx=${zmqTransaction}`,
+    ...sharingArguments(zmqBlockPort, zmqTransactionPort),
   ];
   mkdirSync(dataDir, { recursive: true });
   const daemon = group.start({
@@ -56,20 +50,11 @@ export async function startSharedBitcoind(group: ProcessGroup, folder: string): 
   const relay = (at: number): Promise<FeeRelay> =>
     FeeRelay.start({ port: at, chainUrl: chain.url, satPerKw: USUAL_SAT_PER_KW });
   const [runnelFees, foreignFees] = [await relay(runnelPort), await relay(foreignPort)];
+  const known = { rpcPort: foreignPort, cookieFile, bitcoinCli: join(dirname(program), 'bitcoin-cli') };
   return {
     chain,
     ofRunnel: { chain: seenAt(runnelPort), fees: runnelFees },
-    ofForeign: {
-      chain: {
-        rpcPort: foreignPort,
-        cookieFile,
-        dataDir,
-        bitcoinCli: join(dirname(program), 'bitcoin-cli'),
-        zmqBlock,
-        zmqTransaction,
-      },
-      fees: foreignFees,
-    },
+    ofForeign: { chain: await describeChain(chain.rpc, known), fees: foreignFees },
     stop: () => {
       runnelFees.stop();
       foreignFees.stop();

@@ -97,7 +97,7 @@ export async function forceClose(
   { channelId, fundingOutpoint }: RunnelChannel,
 ): Promise<void> {
   if (closer === 'runnel') await world.runnel.client.close({ channel: channelId, force: true });
-  else await world.foreign.forceClose(fundingOutpoint!);
+  else await world.foreign.close(fundingOutpoint!, { force: true });
   await intoBlock(world);
 }
 

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { parseScid } from '../../../protocols/gossip/short-channel-id.ts';
 import type { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
+import { FIRST_USABLE_HEIGHT } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
 import { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
@@ -23,11 +24,6 @@ import type { ForeignProgram } from './programs.ts';
 
 const WAIT_MS = 150_000;
 const COINS = 8;
-/**
- * A block gives 12.5 bitcoins after two halvings: Core Lightning 26.06 aborts where it weighs a coin of 50
- * (`calc_feerate`).
- */
-const BLOCKS_BEFORE = 300;
 /**
  * Channels are announced from six confirmations on (BOLT 7, "The announcement_signatures Message"), and eclair uses
  * none before eight.
@@ -72,7 +68,7 @@ export class ForeignWorld {
     const group = new ProcessGroup(() => {});
     try {
       const bitcoind = await startSharedBitcoind(group, folder);
-      await bitcoind.chain.mine(BLOCKS_BEFORE);
+      await bitcoind.chain.mine(FIRST_USABLE_HEIGHT);
       const process = new ForeignProcess({ group, name: program.name, program: program.path!, folder, extraArgs });
       const foreign = await program.start({ process, chain: bitcoind.ofForeign.chain });
       const runnel = await startRunnel(group, folder, bitcoind.ofRunnel.chain);
@@ -262,11 +258,12 @@ export class ForeignWorld {
     await waitUntil('both sides have the same balances', WAIT_MS, async () => {
       const ours = await this.runnel.client.channel({ channel: channelId });
       const theirs = await this.foreignChannel(ours);
-      if (ours.numHtlcs > 0 || theirs.numHtlcs > 0) return `${ours.numHtlcs} and ${theirs.numHtlcs} HTLCs pend`;
+      if (ours.numHtlcs > 0 || theirs.htlcs.length > 0) return `${ours.numHtlcs} and ${theirs.htlcs.length} HTLCs pend`;
       const accepterSat = (ours.opener === 'local' ? ours.remoteMsat : ours.localMsat) / 1_000n;
-      return theirs.accepterSat === accepterSat
+      const theirSat = (theirs.isOpener ? theirs.remoteMsat : theirs.localMsat) / 1_000n;
+      return theirSat === accepterSat
         ? undefined
-        : `the accepter has ${accepterSat} sat, says Runnel, and ${theirs.accepterSat}, says the other`;
+        : `the accepter has ${accepterSat} sat, says Runnel, and ${theirSat}, says the other`;
     });
   }
 

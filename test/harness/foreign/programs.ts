@@ -1,9 +1,9 @@
+import type { Implementation } from '../../../src/devnet/cluster/choices.ts';
 /**
  * These are the Lightning nodes of other implementations that this machine may have: none of them is installed by
  * Runnel.
  */
-import { delimiter, join } from 'node:path';
-import { isExecutable } from '../../../src/devnet/cluster/bitcoind.ts';
+import { findProgram, programs } from '../../../src/devnet/cluster/foreign/programs.ts';
 import { CoreLightning } from './core-lightning.ts';
 import { Eclair } from './eclair.ts';
 import type { ForeignNode, ForeignStart } from './foreign-node.ts';
@@ -18,28 +18,23 @@ export interface ForeignProgram {
   readonly start: (options: ForeignStart) => Promise<ForeignNode>;
 }
 
+/** A variable that names no program must fail the tests, not skip them. */
+const pathOf = (name: Implementation): string | undefined => process.env[programs[name].variable] || findProgram(name);
+
 export const lnd: ForeignProgram = {
   name: 'lnd',
-  path: findProgram('RUNNEL_LND', 'lnd'),
+  path: pathOf('lnd'),
   keysendArgs: ['--accept-keysend'],
   start: (options) => Lnd.start(options),
 };
 export const coreLightning: ForeignProgram = {
   name: 'core-lightning',
-  path: findProgram('RUNNEL_LIGHTNINGD', 'lightningd'),
+  path: pathOf('cln'),
   start: (options) => CoreLightning.start(options),
 };
 export const eclair: ForeignProgram = {
   name: 'eclair',
-  path: findProgram('RUNNEL_ECLAIR', 'eclair-node.sh'),
+  path: pathOf('eclair'),
   keysendArgs: ['-Declair.features.keysend=optional'],
   start: (options) => Eclair.start(options),
 };
-
-/** Finds the program that the variable names, or the first of that name on the PATH. */
-function findProgram(variable: string, name: string): string | undefined {
-  const named = process.env[variable];
-  if (named) return named;
-  const folders = (process.env.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
-  return folders.map((folder) => join(folder, name)).find(isExecutable);
-}

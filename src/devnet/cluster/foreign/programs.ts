@@ -4,7 +4,7 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { findBitcoind, isExecutable } from '../bitcoind.ts';
 import { implementationTitles, type Implementation } from '../choices.ts';
 
-const programs: Readonly<Record<Implementation, { name: string; variable: string; source: string }>> = {
+export const programs: Readonly<Record<Implementation, { name: string; variable: string; source: string }>> = {
   lnd: { name: 'lnd', variable: 'RUNNEL_LND', source: 'https://github.com/lightningnetwork/lnd' },
   cln: { name: 'lightningd', variable: 'RUNNEL_LIGHTNINGD', source: 'https://github.com/ElementsProject/lightning' },
   eclair: { name: 'eclair-node.sh', variable: 'RUNNEL_ECLAIR', source: 'https://github.com/ACINQ/eclair' },

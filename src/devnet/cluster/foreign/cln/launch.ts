@@ -3,6 +3,9 @@ import type { Launch, Place } from '../driver.ts';
 import { ClnDriver } from './driver.ts';
 import { clnSocket } from './socket.ts';
 
+/** These are the values for mainnet. On regtest it has six blocks for each, which pass in half a minute. */
+export const CLN_MAINNET_DELAYS = ['--cltv-delta=34', '--watchtime-blocks=144'];
+
 /** Returns the arguments for a Core Lightning on regtest that speaks to this machine only, and gossips at once. */
 export function clnArguments({ alias, dataDir, port, chain }: Place): string[] {
   return [
@@ -17,9 +20,6 @@ export function clnArguments({ alias, dataDir, port, chain }: Place): string[] {
     '--disable-dns',
     '--announce-addr-discovered=false',
     '--autoconnect-seeker-peers=0',
-    // These are the values for mainnet. On regtest it has six blocks for each, which pass in half a minute.
-    '--cltv-delta=34',
-    '--watchtime-blocks=144',
     // This plugin asks exchanges for their rates.
     '--disable-plugin=cln-currencyrate',
     // Deprecated commands, of which keysend is one, are off for developers.
@@ -34,6 +34,7 @@ export async function launchCln(place: Place): Promise<Launch> {
   return {
     args: [
       ...clnArguments(place),
+      ...CLN_MAINNET_DELAYS,
       // The plugin for gRPC takes a fixed port, which a second node would find in use.
       '--disable-plugin=cln-grpc',
       // This is the value for mainnet. lnd does not forward to a payee that asks for only 10 blocks, as on regtest.

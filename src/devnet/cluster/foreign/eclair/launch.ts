@@ -34,7 +34,6 @@ eclair.bitcoind {
   auth = safecookie, cookie = ${JSON.stringify(chain.cookieFile)}
   zmqblock = "${chain.zmqBlock}", zmqtx = "${chain.zmqTransaction}", startup-locked-utxos-behavior = unlock
 }
-eclair.features.keysend = optional
 eclair.router.broadcast-interval = 1 second
 eclair.channel { max-block-processing-delay = 0 seconds, max-tx-publish-retry-delay = 1 second, max-restart-watch-delay = 0 seconds }
 // A peer waits for as many blocks once it has closed by force: 720 by default.
@@ -49,6 +48,7 @@ ${settings}`;
 }
 
 const CLUSTER_SETTINGS = `
+eclair.features.keysend = optional
 // By default eclair waits for eight blocks, which is more than the cluster mines. It allows no fewer than six.
 eclair.channel.min-depth-blocks = 6
 eclair.router { sync.peer-limit = 100, channel-exclude-duration = 5 seconds }

@@ -23,7 +23,6 @@ export function lndArguments({ alias, dataDir, port, chain }: Place, rpcPort: nu
     '--tlsdisableautofill',
     '--no-macaroons',
     '--nobootstrap',
-    '--accept-keysend',
     '--trickledelay=100',
     '--gossip.sub-batch-delay=100ms',
     '--maxbackoff=2s',
@@ -36,6 +35,7 @@ export async function launchLnd(place: Place): Promise<Launch> {
     ...lndArguments(place, rpcPort, restPort),
     // lnd then makes and unlocks its wallet by itself.
     '--noseedbackup',
+    '--accept-keysend',
     // A topology may have large channels, and several between two nodes.
     '--protocol.wumbo-channels',
     '--maxpendingchannels=100',
