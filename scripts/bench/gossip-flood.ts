@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { toString } from 'uint8arrays';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { makePayment } from '../../src/devnet/cluster/payments.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { range } from '../../src/devnet/cluster/topology.ts';
 import { costOf, type Cost } from './cost.ts';
 import { percentile, table } from './figures.ts';
@@ -231,15 +231,15 @@ async function payFor(
   liars: readonly Liar[],
   seconds: number,
 ): Promise<Phase> {
-  const random = new SeededRandom(seed);
+  const random = new HashSeeded(seed);
   const timesMs: number[] = [];
   let failed = 0;
   const liarCpu = (): number => liars.reduce((sum, { pid }) => sum + usageOf(pid).cpuSeconds, 0);
   const [judgedBefore, liarCpuBefore, started] = [await judgedBy(nodes), liarCpu(), performance.now()];
   let [liarCpuMs, told] = [0, 0];
   const payOnce = async (): Promise<void> => {
-    const from = random.pick(nodes) as NodeProcess;
-    const to = random.pick(nodes.filter((node) => node !== from)) as NodeProcess;
+    const from = random.pick(nodes);
+    const to = random.pick(nodes.filter((node) => node !== from));
     const { status, elapsedMs } = await makePayment(
       from,
       to,

@@ -6,7 +6,7 @@ import { Links } from '../../src/devnet/cluster/links/links.ts';
 import { nameOf } from '../../src/devnet/cluster/names.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { openChannels, waitForChannels } from '../../src/devnet/cluster/open-channels.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { channelsOf, range } from '../../src/devnet/cluster/topology.ts';
 import { forEachLimited } from '../../src/devnet/cluster/wait.ts';
 import { costOf } from './cost.ts';
@@ -41,7 +41,7 @@ export async function startMesh(bench: Bench, numNodes: number, numChannels: num
     nodes[index] = await bench.startNode(name, ['--chain-poll-interval-ms', '1000']);
   });
   const cluster = { chain, nodes, links: new Links(nodes) };
-  const edges = channelsOf('small-world', numNodes, new SeededRandom('bench'));
+  const edges = channelsOf('small-world', numNodes, new HashSeeded('bench'));
   note(`opening ${edges.length} channels between them ...`);
   await openChannels(cluster, edges);
   await waitForChannels(cluster, edges);

@@ -1,6 +1,6 @@
 /** Who pays whom on a graph. */
 import type { NodeId } from '../../protocols/units.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import type { ChannelGraph } from '../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf } from '../../src/lightning/routing/graph/channel.ts';
 import type { LocalChannel } from '../../src/lightning/routing/route-request.ts';
@@ -15,7 +15,7 @@ export interface Pair {
  */
 export function* pairsOf(graph: ChannelGraph, seed: string): IterableIterator<Pair> {
   const nodes = largestComponent(graph);
-  const random = new SeededRandom(seed);
+  const random = new HashSeeded(seed);
   const pick = (): NodeId => nodes[random.below(nodes.length)] as NodeId;
   for (;;) {
     const [payer, payee] = [pick(), pick()];

@@ -2,7 +2,7 @@
  * The true balances of all channels of a network. Outside this simulation, only the two nodes of a channel know them.
  */
 import type { NodeId } from '../../protocols/units.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { HashSeeded, type Seeded } from '../../src/devnet/testing/seeded.ts';
 import type { ChannelGraph } from '../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf } from '../../src/lightning/routing/graph/channel.ts';
 import { clampMsat, msatOf } from '../../src/lightning/routing/msat.ts';
@@ -44,7 +44,7 @@ export class HiddenBalances {
   }
 
   static draw(graph: ChannelGraph, distribution: Distribution): HiddenBalances {
-    const random = new SeededRandom(`balances ${distribution}`);
+    const random = new HashSeeded(`balances ${distribution}`);
     const { capacity } = graph.arrays();
     const balances = new Float64Array(2 * graph.channelSlots);
     for (let c = 0; c < graph.channelSlots; c++) {
@@ -121,7 +121,7 @@ export class HiddenBalances {
 }
 
 /** Returns the share of the capacity in millionths. */
-function shareOf(distribution: Distribution, random: SeededRandom): number {
+function shareOf(distribution: Distribution, random: Seeded): number {
   if (distribution === 'uniform' || random.below(2) === 0) return random.below(STEPS + 1);
   const fromMiddle = Math.round((STEPS / 2) * ((1 + random.below(STEPS)) / STEPS) ** (1 / 9));
   return random.below(2) === 0 ? STEPS / 2 - fromMiddle : STEPS / 2 + fromMiddle;

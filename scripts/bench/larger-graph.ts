@@ -2,7 +2,7 @@
 import { toString } from 'uint8arrays';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import type { NodeId } from '../../protocols/units.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { directionOf } from '../../src/lightning/routing/graph/channel.ts';
 import type { GraphRow } from './graph-csv.ts';
 
@@ -15,7 +15,7 @@ const CROSSING = 4;
  */
 export function largerGraph(rows: readonly GraphRow[], times: number): GraphRow[] {
   if (times === 1) return [...rows];
-  const random = new SeededRandom(`larger ${times}`);
+  const random = new HashSeeded(`larger ${times}`);
   const ids = new Map<string, NodeId>();
   const copyOf = (nodeId: NodeId, copy: number): NodeId => {
     const key = `${nodeId} ${copy}`;

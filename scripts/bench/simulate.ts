@@ -13,7 +13,7 @@
  */
 import { parseArgs } from 'node:util';
 import type { NodeId } from '../../protocols/units.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { ChannelGraph } from '../../src/lightning/routing/graph/channel-graph.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../src/lightning/routing/weights.ts';
 import { countArgument, refuseArgument } from './arguments.ts';
@@ -92,11 +92,11 @@ function paymentsOver(balances: HiddenBalances): {
     const { payer } = next();
     if (balances.graph.channelsOf(payer).length >= PAYER_CHANNELS) payers.push(payer);
   }
-  const random = new SeededRandom('payers');
+  const random = new HashSeeded('payers');
   const payments: Payment[] = [];
   let impossible = 0;
   while (payments.length < count) {
-    const payer = random.pick(payers) ?? '';
+    const payer = random.pick(payers);
     const { payee } = next();
     const amountSat = AMOUNTS_SAT[payments.length % AMOUNTS_SAT.length] ?? 0n;
     if (payer === payee) continue;

@@ -7,8 +7,8 @@ import { WebSocket } from 'ws';
 import { z } from 'zod';
 import { meshSchema, type ControlMessage, type Mesh } from '../../src/devnet/cluster/control/contract.ts';
 import { startDashboard, type Dashboard } from '../../src/devnet/cluster/dashboard.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
 const TIMEOUT_MS = 120_000;
@@ -29,7 +29,7 @@ const messages: ControlMessage[] = [];
 beforeAll(async () => {
   cluster = await startTestCluster(3, edges);
   logs = mkdtempSync(join(tmpdir(), 'runnel-dashboard-'));
-  traffic = new Traffic(cluster.nodes, new SeededRandom('test'));
+  traffic = new Traffic(cluster.nodes, new HashSeeded('test'));
   dashboard = await startDashboard({
     cluster,
     edges,

@@ -7,8 +7,8 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { startDashboard, type Dashboard } from '../../src/devnet/cluster/dashboard.ts';
 import { programPath } from '../../src/devnet/cluster/programs.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
@@ -29,7 +29,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
   beforeAll(async () => {
     cluster = await startTestCluster(3, edges);
     logs = mkdtempSync(join(tmpdir(), 'runnel-dashboard-'));
-    const traffic = new Traffic(cluster.nodes, new SeededRandom('test'));
+    const traffic = new Traffic(cluster.nodes, new HashSeeded('test'));
     dashboard = await startDashboard({
       cluster,
       edges,

@@ -7,8 +7,8 @@ import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { startDashboard, type Dashboard } from '../../src/devnet/cluster/dashboard.ts';
 import { programPath } from '../../src/devnet/cluster/programs.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
@@ -32,7 +32,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
   beforeAll(async () => {
     logs = mkdtempSync(join(tmpdir(), 'runnel-towers-'));
     cluster = await startTestCluster(numNodes, edges, [], [], { hasTower: true });
-    const traffic = new Traffic(cluster.nodes, new SeededRandom('towers'));
+    const traffic = new Traffic(cluster.nodes, new HashSeeded('towers'));
     const logPath = join(logs, 'log');
     const options = { cluster, edges, traffic, logPath, blockIntervalSeconds: 0, port: 0, cheatPauseMs: 0 };
     dashboard = await startDashboard(options);

@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { waitForChannels } from '../../src/devnet/cluster/open-channels.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
 import { channelBalance, takeSnapshot } from '../../src/devnet/cluster/snapshot.ts';
 import { TRUNK_SAT, range, type Edge } from '../../src/devnet/cluster/topology.ts';
 import { forEachLimited, waitUntil } from '../../src/devnet/cluster/wait.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { ApiError, type Output } from '../../src/sdk/client/client.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
@@ -51,7 +51,7 @@ class Traffic {
   /** How the last payment failed, for the message of a test that waits in vain. */
   lastFailure = 'none';
   #isOver = false;
-  readonly #random = new SeededRandom(`${seed} amounts`);
+  readonly #random = new HashSeeded(`${seed} amounts`);
   readonly #payers: Promise<void>[] = [];
 
   start(): void {
@@ -95,7 +95,7 @@ describe('a forwarding node that is killed while payments flow through it', () =
     async ({ annotate }) => {
       const before = await takeSnapshot(cluster);
       const height = await cluster.chain.height();
-      const random = new SeededRandom(`${seed} kills`);
+      const random = new HashSeeded(`${seed} kills`);
       const traffic = new Traffic();
       traffic.start();
       let caught = 0;

@@ -4,10 +4,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { decodeMessage } from '../../protocols/wire/messages.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
 import { takeSnapshot } from '../../src/devnet/cluster/snapshot.ts';
 import { range } from '../../src/devnet/cluster/topology.ts';
 import { forEachLimited, waitUntil } from '../../src/devnet/cluster/wait.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import type { Output } from '../../src/sdk/client/client.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
@@ -37,7 +37,7 @@ async function onlyChannel(node: NodeProcess): Promise<Channel> {
 
 /** Mostly below the dust limit, as micropayments are; some that stand in the commitments as outputs. */
 function amounts(): bigint[] {
-  const random = new SeededRandom('ten thousand');
+  const random = new HashSeeded('ten thousand');
   return range(0, PAYMENTS).map((index) =>
     index % 50 === 0 ? 400_000n + BigInt(random.below(600_000)) : 1n + BigInt(random.below(100_000)),
   );

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { startDashboard } from '../../src/devnet/cluster/dashboard.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
-import { SeededRandom } from '../../src/devnet/cluster/seeded-random.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
+import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster } from '../harness/cluster/programs.ts';
 
@@ -57,7 +57,7 @@ describeInBrowser('the pictures in docs/screenshots', () => {
       visitor.page.screenshot({ path: join(folder!, `${name}.png`) });
     const logs = mkdtempSync(join(tmpdir(), 'runnel-screenshots-'));
     const cluster = await startTestCluster(5, edges);
-    const traffic = new Traffic(cluster.nodes, new SeededRandom('screenshots'));
+    const traffic = new Traffic(cluster.nodes, new HashSeeded('screenshots'));
     const dashboard = await startDashboard({
       cluster,
       edges,

@@ -1,7 +1,7 @@
+import type { Seeded } from '../testing/seeded.ts';
 /** Plans the payments of a cluster with any topology, whose channels may be small, one-sided, private or apart. */
 import { waysFrom } from '../topology/ways.ts';
 import { MAX_HOPS, type PlannedPayment } from './payment-plan.ts';
-import type { SeededRandom } from './seeded-random.ts';
 import type { NodeSnapshot } from './snapshot.ts';
 import { range } from './topology.ts';
 
@@ -14,7 +14,7 @@ const MOST_MSAT = 50_000_000n;
  * most half of the emptiest side that counts, and their fees at most the other half. So no way runs dry, whichever
  * routes the payers choose.
  */
-export function planOnBalances(nodes: readonly NodeSnapshot[], count: number, random: SeededRandom): PlannedPayment[] {
+export function planOnBalances(nodes: readonly NodeSnapshot[], count: number, random: Seeded): PlannedPayment[] {
   const arcs = nodes.flatMap(({ channels }, from) =>
     channels.flatMap(({ nodeId, announced, spendableMsat }) => {
       const to = nodes.findIndex(({ id }) => id === nodeId);
@@ -31,7 +31,7 @@ export function planOnBalances(nodes: readonly NodeSnapshot[], count: number, ra
     .map((hops) => pairs.filter((pair) => pair.hops === hops))
     .filter((some) => some.length > 0);
   return range(0, count).flatMap((index): PlannedPayment[] => {
-    const pair = random.pick(byLength[index % byLength.length] ?? []);
+    const pair = random.pickIfAny(byLength[index % byLength.length] ?? []);
     if (pair === undefined) return [];
     const { from, to, hops, needsInvoice } = pair;
     const amountMsat = shareMsat - BigInt(random.below(Number(shareMsat / 2n)));

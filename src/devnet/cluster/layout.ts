@@ -1,7 +1,7 @@
+import { HashSeeded } from '../testing/seeded.ts';
 /** Converts between a topology, whose nodes have names, and the edges of a cluster, whose nodes are numbers. */
 import { pushOf, type Topology, type TopologyChannel } from '../topology/topology.ts';
 import { nameOf } from './names.ts';
-import { SeededRandom } from './seeded-random.ts';
 import type { Settings } from './state.ts';
 import { channelsOf, range, type Edge } from './topology.ts';
 
@@ -9,7 +9,7 @@ import { channelsOf, range, type Edge } from './topology.ts';
 export function layoutOf(settings: Omit<Settings, 'ports' | 'chain'>): Topology {
   const { layout, nodes, with: foreign = [], topology, seed } = settings;
   if (layout !== undefined) return layout;
-  const edges = channelsOf(topology, nodes + foreign.length, new SeededRandom(`${seed} topology`));
+  const edges = channelsOf(topology, nodes + foreign.length, new HashSeeded(`${seed} topology`));
   return {
     nodes: [
       ...range(0, nodes).map((index) => ({ name: nameOf(index) })),

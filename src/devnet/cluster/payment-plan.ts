@@ -1,6 +1,6 @@
 /** Plans the payments that a cluster makes to show what it can do. */
 import type { Msat, Sat } from '../../../protocols/units.ts';
-import type { SeededRandom } from './seeded-random.ts';
+import type { Seeded } from '../testing/seeded.ts';
 import { SHORTCUT_SAT, distancesFrom, range, type Edge } from './topology.ts';
 
 export const MAX_HOPS = 4;
@@ -31,12 +31,7 @@ interface Pair {
  * second payment of a length goes in the opposite direction of the one before, so that balances stay near the middle.
  * Every third payment is a keysend.
  */
-export function planPayments(
-  edges: readonly Edge[],
-  nodes: number,
-  count: number,
-  random: SeededRandom,
-): PlannedPayment[] {
+export function planPayments(edges: readonly Edge[], nodes: number, count: number, random: Seeded): PlannedPayment[] {
   const distances = range(1, MAX_HOPS + 1)
     .map((hops) => ({ hops, pairs: pairsOf(hops, edges, nodes) }))
     .filter(({ pairs }) => pairs.length > 0);
@@ -45,7 +40,8 @@ export function planPayments(
     const choice = distances[index % distances.length];
     if (choice === undefined) return [];
     const before = last.get(choice.hops);
-    const pair = before === undefined ? random.pick(choice.pairs) : { ...before, from: before.to, to: before.from };
+    const pair =
+      before === undefined ? random.pickIfAny(choice.pairs) : { ...before, from: before.to, to: before.from };
     if (pair === undefined) return [];
     if (before === undefined) last.set(choice.hops, pair);
     else last.delete(choice.hops);
@@ -70,7 +66,7 @@ function pairsOf(hops: number, edges: readonly Edge[], nodes: number): Pair[] {
  * Returns an amount of 1,000 to 50,000 sat, or one that is larger than any shortcut. It has a fraction of a satoshi, so
  * that any rounding would be noticed.
  */
-function amount(isLarge: boolean, random: SeededRandom): Msat {
+function amount(isLarge: boolean, random: Seeded): Msat {
   if (isLarge) return SHORTCUT_SAT * 1_100n + BigInt(random.below(300_000_000));
   return 1_000_000n + BigInt(random.below(49_000_000));
 }

@@ -5,6 +5,7 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import { openPage } from '../../adapters/process/browser.ts';
 import { readMeshFile } from '../testing/mesh-file.ts';
+import { HashSeeded } from '../testing/seeded.ts';
 import { readTopology } from '../topology/file.ts';
 import { planOnBalances } from './balance-plan.ts';
 import { NoBitcoindError, findBitcoind } from './bitcoind.ts';
@@ -25,7 +26,6 @@ import { assertPortFree } from './ports.ts';
 import { ProcessGroup, type ManagedProcess } from './process.ts';
 import { Progress } from './progress.ts';
 import { renderOutcome, renderReport, reportData, type Report } from './report.ts';
-import { SeededRandom } from './seeded-random.ts';
 import { apiPortsOf, chooseSettings } from './settings.ts';
 import { channelEnds, takeFirstSnapshot, takeLaterSnapshot } from './snapshot.ts';
 import { resume } from './snapshots/resume.ts';
@@ -183,7 +183,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     onStarted: (name) => progress.say(`${name} is up`),
   });
   await shapeLinks(cluster, options);
-  const traffic = new Traffic(cluster.nodes, new SeededRandom(`${seed} traffic`));
+  const traffic = new Traffic(cluster.nodes, new HashSeeded(`${seed} traffic`));
   // The channels of a saved mesh are not known yet. Without a dashboard they never are, and any node pays any other.
   if (options.from === undefined) traffic.follow(layoutOf(settings));
   if (options.check || !options.dashboard) return { cluster, traffic, dashboard: undefined };
@@ -220,7 +220,7 @@ async function tryOut(
   const before = await takeFirstSnapshot(cluster);
   if (channelEnds(before).some(({ channel }) => channel.numHtlcs > 0))
     progress.say('payments of an earlier run are still held: the balances leave them out');
-  const random = new SeededRandom(`${seed} payments`);
+  const random = new HashSeeded(`${seed} payments`);
   const plan =
     layout === undefined
       ? planPayments(edges, cluster.nodes.length, options.payments, random)

@@ -1,8 +1,8 @@
 /** Decides which nodes of a cluster have a channel with each other. Nodes are numbers from 0. */
 import type { Sat } from '../../../protocols/units.ts';
+import type { Seeded } from '../testing/seeded.ts';
 import type { TopologyChannel } from '../topology/topology.ts';
 import { bothWays, distancesFrom as distancesOver, type Arc } from '../topology/ways.ts';
-import type { SeededRandom } from './seeded-random.ts';
 
 export const topologies = ['mesh', 'line', 'ring', 'star', 'small-world'] as const;
 export type TopologyKind = (typeof topologies)[number];
@@ -28,7 +28,7 @@ const REWIRED_PERCENT = 30;
  * `mesh` is a line of large channels with small ones as shortcuts across it. So small payments take few hops, and
  * payments that are too large for a shortcut go along the line.
  */
-export function channelsOf(topology: TopologyKind, count: number, random: SeededRandom): Edge[] {
+export function channelsOf(topology: TopologyKind, count: number, random: Seeded): Edge[] {
   switch (topology) {
     case 'mesh':
       return mesh(count, random);
@@ -52,25 +52,25 @@ function ring(count: number): Edge[] {
   return count < 3 ? line(count) : [...line(count), trunk(count - 1, 0)];
 }
 
-function mesh(count: number, random: SeededRandom): Edge[] {
+function mesh(count: number, random: Seeded): Edge[] {
   const pairs = range(0, count).flatMap((a) =>
     range(a + 2, count).map((b) => ({ opener: a, accepter: b, capacitySat: SHORTCUT_SAT })),
   );
-  return [...line(count), ...random.shuffle(pairs).slice(0, Math.ceil(count / 2))];
+  return [...line(count), ...random.shuffled(pairs).slice(0, Math.ceil(count / 2))];
 }
 
 /**
  * Returns a small world after Newman and Watts: a ring whose nodes also have channels with their second neighbours,
  * some of them replaced by channels to distant nodes.
  */
-function smallWorld(count: number, random: SeededRandom): Edge[] {
+function smallWorld(count: number, random: Seeded): Edge[] {
   const edges = ring(count);
   const known = new Set(edges.map(pairKey));
   for (const node of range(0, count)) {
     const strangers = range(0, count).filter((other) => other !== node && !known.has(pairKey(trunk(node, other))));
     const second = (node + 2) % count;
     const isRewired = random.below(100) < REWIRED_PERCENT;
-    const other = isRewired || !strangers.includes(second) ? random.pick(strangers) : second;
+    const other = isRewired || !strangers.includes(second) ? random.pickIfAny(strangers) : second;
     if (other === undefined) continue;
     edges.push(trunk(node, other));
     known.add(pairKey(trunk(node, other)));

@@ -1,9 +1,9 @@
+import type { Seeded } from '../testing/seeded.ts';
 /** Makes random small payments between a cluster's nodes, at a rate that the user chooses. */
 import type { Topology } from '../topology/topology.ts';
 import { bothWays, waysFrom, type Arc } from '../topology/ways.ts';
 import type { NodeProcess } from './node-process.ts';
 import { makePayment } from './payments.ts';
-import type { SeededRandom } from './seeded-random.ts';
 
 /**
  * At most this many payments are under way. Payments can hang, for example behind a node that was killed, and must not
@@ -26,7 +26,7 @@ type Party = Pick<NodeProcess, 'name' | 'id' | 'state' | 'client'>;
 
 export class Traffic {
   readonly #nodes: readonly Party[];
-  readonly #random: SeededRandom;
+  readonly #random: Seeded;
   readonly #listeners = new Set<() => void>();
   #timer: NodeJS.Timeout | undefined;
   #perSecond = 0;
@@ -37,7 +37,7 @@ export class Traffic {
   /** Without it, any node may pay any other. */
   #arcs: readonly Arc<string>[] | undefined;
 
-  constructor(nodes: readonly Party[], random: SeededRandom) {
+  constructor(nodes: readonly Party[], random: Seeded) {
     this.#nodes = nodes;
     this.#random = random;
   }
@@ -76,9 +76,9 @@ export class Traffic {
     const up = this.#nodes.filter(
       ({ name, state }) => state === 'up' && arcs?.some((arc) => arc.from === name) !== false,
     );
-    const from = this.#random.pick(up);
+    const from = this.#random.pickIfAny(up);
     const ways = from && arcs && waysFrom(from.name, arcs);
-    const to = this.#random.pick(up.filter((node) => node !== from && ways?.has(node.name) !== false));
+    const to = this.#random.pickIfAny(up.filter((node) => node !== from && ways?.has(node.name) !== false));
     if (from === undefined || to === undefined || this.#inFlight >= MAX_IN_FLIGHT) return;
     const amountMsat = BigInt(LEAST_MSAT + this.#random.below(MOST_MSAT - LEAST_MSAT));
     const kind = this.#random.below(2) === 0 || ways?.get(to.name)?.needsInvoice === true ? 'invoice' : 'keysend';

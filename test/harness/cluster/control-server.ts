@@ -14,8 +14,8 @@ import type { ControlledNode } from '../../../src/devnet/cluster/control/control
 import { startControlServer, type ControlServer } from '../../../src/devnet/cluster/control/server.ts';
 import { Links } from '../../../src/devnet/cluster/links/links.ts';
 import type { NodeState } from '../../../src/devnet/cluster/node-life.ts';
-import { SeededRandom } from '../../../src/devnet/cluster/seeded-random.ts';
 import { Traffic } from '../../../src/devnet/cluster/traffic.ts';
+import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
 import { createClient } from '../../../src/sdk/client/client.ts';
 import { fakeNode, serve, TOKEN, type FakeNode } from '../api/fake-node.ts';
 
@@ -112,7 +112,7 @@ export async function startRig({ overrides = {} as Partial<Api>, isReady = true 
   const mined: number[] = [];
   const height = async (): Promise<number> => 100 + mined.reduce((sum, blocks) => sum + blocks, 0);
   const rpc = { call: async (_method: string, [blocks]: readonly unknown[] = []) => mined.push(Number(blocks)) };
-  const traffic = new Traffic([alice, bob], new SeededRandom('test'));
+  const traffic = new Traffic([alice, bob], new HashSeeded('test'));
   const made = { alice, bob, traffic, mined, log: '' } as Rig;
   const logger = createLogger({ level: 'debug', format: 'json' }, { write: (line) => void (made.log += line) });
   const links = new Links([alice, bob]);

@@ -8,7 +8,7 @@ import { addDashboard } from '../../../src/daemon/http/dashboard-files.ts';
 import { createHttpServer } from '../../../src/daemon/http/http-server.ts';
 import { SocketClients } from '../../../src/daemon/http/socket-clients.ts';
 import type { Mesh } from '../../../src/devnet/cluster/control/contract.ts';
-import { SeededRandom } from '../../../src/devnet/cluster/seeded-random.ts';
+import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
 import { TOKEN } from '../api/fake-node.ts';
 
 export interface SyntheticMesh {
@@ -29,7 +29,7 @@ interface Channel {
 const CAPACITY_SAT = 1_000_000n;
 
 export async function startSyntheticMesh(numNodes: number, numChannels: number): Promise<SyntheticMesh> {
-  const random = new SeededRandom('synthetic mesh');
+  const random = new HashSeeded('synthetic mesh');
   const nodes = Array.from({ length: numNodes }, (_, index) => ({
     name: `node${index}`,
     nodeId: `02${index.toString(16).padStart(64, '0')}`,

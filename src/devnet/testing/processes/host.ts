@@ -15,13 +15,13 @@ import type { NodeProcess } from '../../cluster/node-process.ts';
 import { connectAll } from '../../cluster/open-channels.ts';
 import { ProcessGroup } from '../../cluster/process.ts';
 import { programPath } from '../../cluster/programs.ts';
-import { SeededRandom } from '../../cluster/seeded-random.ts';
 import { resume } from '../../cluster/snapshots/resume.ts';
 import { nodesOf, unpack, type SavedMesh } from '../../cluster/snapshots/unpack.ts';
 import { StateFolder } from '../../cluster/state.ts';
 import { Traffic } from '../../cluster/traffic.ts';
 import type { Topology } from '../../topology/topology.ts';
 import { MeshError } from '../mesh-error.ts';
+import { HashSeeded } from '../seeded.ts';
 import { Story } from '../simulated/story.ts';
 import type { NodeName, TestNode } from '../test-mesh.ts';
 
@@ -126,7 +126,7 @@ export class ProcessHost {
     state.save(settings);
     if ('image' in origin) await unpack(origin, { group, state, kind: chain });
     const cluster = (this.#cluster = await startCluster({ group, state, settings }));
-    const traffic = (this.#traffic = new Traffic(cluster.nodes, new SeededRandom(`${seed} traffic`)));
+    const traffic = (this.#traffic = new Traffic(cluster.nodes, new HashSeeded(`${seed} traffic`)));
     traffic.follow(layout);
     const dashboard = (this.#dashboard = await startDashboard({
       cluster,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { planOnBalances } from '../../../../src/devnet/cluster/balance-plan.ts';
-import { SeededRandom } from '../../../../src/devnet/cluster/seeded-random.ts';
 import type { NodeSnapshot } from '../../../../src/devnet/cluster/snapshot.ts';
+import { HashSeeded } from '../../../../src/devnet/testing/seeded.ts';
 
 type Side = readonly [peer: number, spendableMsat: bigint, announced?: boolean];
 
@@ -16,7 +16,7 @@ const plan = (count: number, ...nodes: readonly (readonly Side[])[]) =>
       })),
     })) as unknown as NodeSnapshot[],
     count,
-    new SeededRandom('test'),
+    new HashSeeded('test'),
   );
 const FULL = 900_000_000n;
 

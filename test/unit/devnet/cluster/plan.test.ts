@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planPayments } from '../../../../src/devnet/cluster/payment-plan.ts';
-import { SeededRandom } from '../../../../src/devnet/cluster/seeded-random.ts';
 import {
   SHORTCUT_SAT,
   channelsOf,
@@ -9,10 +8,11 @@ import {
   topologies,
   type TopologyKind,
 } from '../../../../src/devnet/cluster/topology.ts';
+import { HashSeeded } from '../../../../src/devnet/testing/seeded.ts';
 
 function planOf(topology: TopologyKind, nodes: number, count: number, seed = 'test') {
-  const edges = channelsOf(topology, nodes, new SeededRandom(seed));
-  return { edges, plan: planPayments(edges, nodes, count, new SeededRandom(seed)) };
+  const edges = channelsOf(topology, nodes, new HashSeeded(seed));
+  return { edges, plan: planPayments(edges, nodes, count, new HashSeeded(seed)) };
 }
 
 describe('the plan of payments', () => {

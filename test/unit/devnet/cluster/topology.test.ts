@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { SeededRandom } from '../../../../src/devnet/cluster/seeded-random.ts';
 import {
   SHORTCUT_SAT,
   TRUNK_SAT,
@@ -11,8 +10,9 @@ import {
   topologies,
   type Edge,
 } from '../../../../src/devnet/cluster/topology.ts';
+import { HashSeeded, type Seeded } from '../../../../src/devnet/testing/seeded.ts';
 
-const random = (seed = 'test'): SeededRandom => new SeededRandom(seed);
+const random = (seed = 'test'): Seeded => new HashSeeded(seed);
 const pairs = (edges: readonly Edge[]): string[] => edges.map(pairKey);
 
 describe('the topologies', () => {
@@ -72,26 +72,17 @@ it('a distance that there is no way for is absent', () => {
 
 describe('seeded random numbers', () => {
   it('follow from the seed and cover their range', () => {
-    const first = range(0, 200).map(
-      (
-        (numbers) => () =>
-          numbers.below(10)
-      )(random()),
-    );
-    const second = range(0, 200).map(
-      (
-        (numbers) => () =>
-          numbers.below(10)
-      )(random()),
-    );
+    const [first, second] = [random(), random()].map((numbers) => range(0, 200).map(() => numbers.below(10)));
     expect(first).toEqual(second);
+    // Stored clusters derive their channels from these numbers.
+    expect(first?.slice(0, 8)).toEqual([9, 6, 7, 1, 2, 4, 6, 6]);
     expect(new Set(first)).toEqual(new Set(range(0, 10)));
   });
 
   it('a shuffle keeps every item', () => {
-    const shuffled = random().shuffle(range(0, 50));
+    const shuffled = random().shuffled(range(0, 50));
     expect(shuffled).not.toEqual(range(0, 50));
     expect(shuffled.toSorted((a, b) => a - b)).toEqual(range(0, 50));
-    expect(random().pick([])).toBeUndefined();
+    expect(random().pickIfAny([])).toBeUndefined();
   });
 });

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ApiError, ConnectionError } from '../../../../src/api/errors.ts';
 import type { NodeState } from '../../../../src/devnet/cluster/node-life.ts';
-import { SeededRandom } from '../../../../src/devnet/cluster/seeded-random.ts';
 import { Traffic } from '../../../../src/devnet/cluster/traffic.ts';
+import { HashSeeded } from '../../../../src/devnet/testing/seeded.ts';
 import { topologyOf, type ChannelInput } from '../../../../src/devnet/topology/topology.ts';
 import type { Client } from '../../../../src/sdk/client/client.ts';
 import { exampleOutput } from '../../../harness/api/fake-node.ts';
@@ -38,7 +38,7 @@ const seconds = (count: number): Promise<unknown> => vi.advanceTimersByTimeAsync
 describe('payments for show', () => {
   it('are as many a second as were asked for, small, and between two different nodes', async () => {
     const { nodes, paid } = mesh();
-    const traffic = new Traffic(nodes, new SeededRandom('test'));
+    const traffic = new Traffic(nodes, new HashSeeded('test'));
     traffic.set(10);
     await seconds(5);
     traffic.set(0);
@@ -57,7 +57,7 @@ describe('payments for show', () => {
     const runs: string[][] = [];
     for (const seed of ['one', 'one', 'other']) {
       const { nodes, paid } = mesh();
-      const traffic = new Traffic(nodes, new SeededRandom(seed));
+      const traffic = new Traffic(nodes, new HashSeeded(seed));
       traffic.set(20);
       await seconds(1);
       traffic.set(0);
@@ -70,7 +70,7 @@ describe('payments for show', () => {
   it('leave out nodes that are down, and stop where there are no two', async () => {
     const { nodes, paid } = mesh();
     nodes[0]!.state = 'down';
-    const traffic = new Traffic(nodes, new SeededRandom('test'));
+    const traffic = new Traffic(nodes, new HashSeeded('test'));
     traffic.set(10);
     await seconds(2);
     expect(paid).toHaveLength(20);
@@ -89,7 +89,7 @@ describe('payments for show', () => {
     ];
     let count = 0;
     const { nodes } = mesh(() => failures[count++ % failures.length]!());
-    const traffic = new Traffic(nodes, new SeededRandom('test'));
+    const traffic = new Traffic(nodes, new HashSeeded('test'));
     const told = vi.fn();
     const unsubscribe = traffic.onChange(told);
     traffic.set(4);
@@ -108,7 +108,7 @@ describe('payments for show', () => {
 
   it('go only where channels lead, and to a private node by invoice', async () => {
     const { nodes, paid } = mesh();
-    const traffic = new Traffic(nodes, new SeededRandom('test'));
+    const traffic = new Traffic(nodes, new HashSeeded('test'));
     const pairs = async (...channels: ChannelInput[]): Promise<string[]> => {
       traffic.follow(topologyOf({ channels }));
       await seconds(10);
@@ -126,7 +126,7 @@ describe('payments for show', () => {
 
   it('do not pile up where they hang', async () => {
     const { nodes, paid } = mesh(() => new Promise(() => {}));
-    const traffic = new Traffic(nodes, new SeededRandom('test'));
+    const traffic = new Traffic(nodes, new HashSeeded('test'));
     traffic.set(100);
     await seconds(10);
     expect(paid.length).toBeGreaterThan(0);

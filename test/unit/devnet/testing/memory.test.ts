@@ -2,19 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createMemoryHub } from '../../../../src/devnet/testing/network/memory-network.ts';
 import type { MemoryHub, MemoryHubOptions } from '../../../../src/devnet/testing/network/memory-network.ts';
+import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import type { GossipVerdict, Network, NetworkHandlers } from '../../../../src/lightning/network/network.ts';
-
-/** A small seeded generator (mulberry32). */
-function seeded(seed: number): () => number {
-  let state = seed >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let t = Math.imul(state ^ (state >>> 15), state | 1);
-    t ^= t + Math.imul(t ^ (t >>> 7), t | 61);
-    return ((t ^ (t >>> 14)) >>> 0) / 4_294_967_296;
-  };
-}
 
 class Mesh {
   readonly clock = new VirtualClock(1_000_000);
@@ -25,7 +15,14 @@ class Mesh {
   inCall = false;
 
   constructor(seed = 1, options: Partial<MemoryHubOptions> = {}) {
-    this.hub = createMemoryHub({ clock: this.clock, random: seeded(seed), minDelayMs: 1, maxDelayMs: 20, ...options });
+    const chance = new Seeded(`${seed}`);
+    this.hub = createMemoryHub({
+      clock: this.clock,
+      random: () => chance.next(),
+      minDelayMs: 1,
+      maxDelayMs: 20,
+      ...options,
+    });
   }
 
   async node(id: string, overrides: Partial<NetworkHandlers> = {}): Promise<Network> {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { localChannelsOf, pairsOf } from '../../../../../scripts/bench/graph-pairs.ts';
-import { SeededRandom } from '../../../../../src/devnet/cluster/seeded-random.ts';
+import { HashSeeded } from '../../../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
@@ -169,13 +169,13 @@ describe('against every distribution of four units', () => {
   const UNIT = 100_000n;
 
   function randomNetwork(seed: number) {
-    const random = new SeededRandom(`split ${seed}`);
+    const random = new HashSeeded(`split ${seed}`);
     const graph = new ChannelGraph();
     const locals: LocalChannel[] = [];
     const capacity = new Map<string, number>();
     for (let scid = 1n; scid <= 9n; scid++) {
-      const from = random.pick(NAMES)!;
-      const to = random.pick(NAMES.filter((name) => name !== from))!;
+      const from = random.pick(NAMES);
+      const to = random.pick(NAMES.filter((name) => name !== from));
       const units = 1 + random.below(4);
       if (from === 'alice' || to === 'alice') {
         const peer = from === 'alice' ? to : from;

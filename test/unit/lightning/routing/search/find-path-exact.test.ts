@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Route } from '../../../../../machines/payment/route.ts';
 import type { NodeId } from '../../../../../protocols/units.ts';
+import { Seeded } from '../../../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
@@ -11,18 +12,6 @@ import type { LocalChannel, RouteRequest } from '../../../../../src/lightning/ro
 import { findPath, type PathContext } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { findPaths } from '../../../../../src/lightning/routing/search/k-shortest-paths.ts';
 import { nodeNamed, policy } from '../../../../harness/graph/graph.ts';
-
-/** Mulberry32 is small and gives the same numbers in every run. */
-function generator(seed: number): { below(limit: number): number; chance(percent: number): boolean } {
-  let state = seed;
-  const next = () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let t = Math.imul(state ^ (state >>> 15), 1 | state);
-    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
-    return (t ^ (t >>> 14)) >>> 0;
-  };
-  return { below: (limit) => next() % limit, chance: (percent) => next() % 100 < percent };
-}
 
 interface Edge {
   readonly shortChannelId: bigint;
@@ -49,7 +38,7 @@ const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
  * paths (seeds 2, 5, …), or cheap but long ones (1, 4, …), meet the limits on time lock and hops.
  */
 function randomCase(seed: number): Case {
-  const random = generator(seed);
+  const random = new Seeded(`${seed}`);
   const isHarsh = seed % 3 === 0;
   const isSlow = seed % 3 !== 1;
   const nodes = NAMES.slice(0, 4 + random.below(5)).map(nodeNamed);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { localChannelsOf, pairsOf } from '../../../../../scripts/bench/graph-pairs.ts';
-import { SeededRandom } from '../../../../../src/devnet/cluster/seeded-random.ts';
+import { HashSeeded } from '../../../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
@@ -16,7 +16,7 @@ const MAX_LABELS = 150;
 
 /** Most channels take one round amount at most, as many nodes set it. The amount fits, but no fee on top. */
 function graphOfRoundMaxima(seed: string, nodes: number, channels: number): ChannelGraph {
-  const random = new SeededRandom(seed);
+  const random = new HashSeeded(seed);
   const graph = new ChannelGraph();
   const update = () =>
     policy({
