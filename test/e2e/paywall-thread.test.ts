@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { formatPaymentCredential, parsePaymentCredential } from '../../protocols/http402/payment-scheme.ts';
-import { openStream } from '../../scripts/bench/stream-payer.ts';
+import { openStream } from '../../scripts/bench/streams/stream-payer.ts';
 import { startApp } from '../harness/paywall/compiled-app.ts';
 
 function forge(authorization: string): string {

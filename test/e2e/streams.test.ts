@@ -5,7 +5,7 @@ import { Block, type Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parsePurse } from '../../protocols/stream/purse.ts';
 import { sumOf, toSatCeil } from '../../protocols/units.ts';
-import type { AppProcess } from '../../scripts/bench/app-process.ts';
+import type { AppProcess } from '../../scripts/bench/paywall/app-process.ts';
 import { waitForChain } from '../../src/devnet/cluster/funding.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';

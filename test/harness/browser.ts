@@ -2,7 +2,7 @@
 import { AxeBuilder } from '@axe-core/playwright';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { describe } from 'vitest';
-import { findChromium, startBrowser } from '../../scripts/bench/chromium.ts';
+import { findChromium, startBrowser } from '../../scripts/bench/viewer/chromium.ts';
 
 export { findChromium, startBrowser };
 

@@ -1,5 +1,5 @@
 /** Reads the arguments of `scripts/benchmark payments`, whose help explains them. */
-import { countArgument, refuseArgument } from '../arguments.ts';
+import { countArgument, refuseArgument } from '../shared/arguments.ts';
 import { history, soak } from './long-runs.ts';
 import { measureRows, rows } from './rows.ts';
 

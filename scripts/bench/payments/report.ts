@@ -1,4 +1,4 @@
-import { percentile, table } from '../figures.ts';
+import { percentile, table } from '../shared/figures.ts';
 import type { Comparison } from './alternate.ts';
 import type { Line } from './line.ts';
 import { perSecond, type Outcome } from './load.ts';

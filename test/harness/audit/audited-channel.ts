@@ -1,5 +1,5 @@
-import { ChannelEnd, openChannel } from '../../../scripts/bench/channel-ends.ts';
-import { batch } from '../../../scripts/bench/traffic.ts';
+import { ChannelEnd, openChannel } from '../../../scripts/bench/audit/channel-ends.ts';
+import { batch } from '../../../scripts/bench/audit/traffic.ts';
 import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { ChainedEntry } from '../../../src/lightning/channels/journal.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { HiddenBalances, type HopLoad } from '../../../../scripts/bench/hidden-balances.ts';
-import { couldArrive } from '../../../../scripts/bench/true-flow.ts';
+import { HiddenBalances, type HopLoad } from '../../../../scripts/bench/simulate/hidden-balances.ts';
+import { couldArrive } from '../../../../scripts/bench/simulate/true-flow.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { connect, nodeNamed, policy } from '../../../harness/graph/graph.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Route } from '../../../../../machines/payment/route.ts';
-import { localChannelsOf, pairsOf, type Pair } from '../../../../../scripts/bench/graph-pairs.ts';
+import { localChannelsOf, pairsOf, type Pair } from '../../../../../scripts/bench/routing/graph-pairs.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { directionOf } from '../../../../../src/lightning/routing/graph/channel.ts';

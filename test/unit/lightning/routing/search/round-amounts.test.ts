@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { localChannelsOf, pairsOf } from '../../../../../scripts/bench/graph-pairs.ts';
+import { localChannelsOf, pairsOf } from '../../../../../scripts/bench/routing/graph-pairs.ts';
 import { HashSeeded } from '../../../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';

@@ -1,0 +1,55 @@
+/**
+ * Compares requests on credit with the same requests for free: one app, one handler, in alternating order. The app has
+ * a process of its own, and its credit is on the disk of the temporary folder.
+ */
+import { bytesOf } from '../../../protocols/hex.ts';
+import { parseChallenges } from '../../../protocols/http402/challenges.ts';
+import { formatL402Credential, l402ChallengeOf } from '../../../protocols/http402/l402.ts';
+import { AppProcess } from './app-process.ts';
+import { countArgument } from '../shared/arguments.ts';
+import { percentile } from '../shared/figures.ts';
+import { load, type Round } from './paywall-load.ts';
+import { PREIMAGE } from './paywall-node.ts';
+
+const SECONDS = 3;
+
+const say = (text: string): void => void process.stdout.write(`${text}\n`);
+const median = (values: readonly number[]): number => percentile(values, 50);
+
+async function compare(app: string, authorization: string, connections: number, rounds: number): Promise<void> {
+  const results: Record<'free' | 'paid', Round[]> = { free: [], paid: [] };
+  for (let round = -1; round < rounds; round++) {
+    for (const kind of round % 2 === 0 ? (['free', 'paid'] as const) : (['paid', 'free'] as const)) {
+      const result = await load(new URL(`/${kind}`, app), {
+        connections,
+        seconds: SECONDS,
+        authorize: () => authorization,
+      });
+      // The first round warms up.
+      if (round >= 0) results[kind].push(result);
+    }
+  }
+  const ratios = results.paid.map(({ perSecond }, round) => perSecond / (results.free[round]?.perSecond ?? 1));
+  say(`\n${connections} connections, ${rounds} rounds of ${SECONDS} s each, medians:`);
+  for (const kind of ['free', 'paid'] as const) {
+    const of = (key: keyof Round): number => median(results[kind].map((round) => round[key]));
+    say(
+      `${kind}: ${of('perSecond').toFixed(0)} requests a second, p50 ${of('p50Ms').toFixed(2)} ms, ` +
+        `p99 ${of('p99Ms').toFixed(2)} ms`,
+    );
+  }
+  const percent = (ratio: number): string => `${(100 * ratio).toFixed(0)} %`;
+  say(`paid to free: ${percent(median(ratios))} (${percent(Math.min(...ratios))} to ${percent(Math.max(...ratios))})`);
+}
+
+const rounds = countArgument(process.argv[2], 8, 'a number of rounds');
+const app = await AppProcess.start();
+try {
+  const refused = await fetch(new URL('/paid', app.url));
+  const challenge = l402ChallengeOf(parseChallenges(refused.headers.get('www-authenticate') ?? ''));
+  if (challenge === undefined) throw new Error(`expected an L402 challenge, got status ${refused.status}`);
+  const authorization = formatL402Credential({ macaroon: challenge.macaroon, preimage: bytesOf(PREIMAGE) });
+  for (const connections of [256, 64, 1]) await compare(app.url, authorization, connections, rounds);
+} finally {
+  await app.stop();
+}
