@@ -26,7 +26,6 @@ const kept = process.argv[3];
 const folder = kept ?? mkdtempSync(join(tmpdir(), 'runnel-bench-'));
 mkdirSync(folder, { recursive: true });
 
-const say = (text: string): void => void process.stdout.write(`${text}\n`);
 const show = (text: string): void => void (process.stderr.isTTY && process.stderr.write(`\r\u001b[K${text}`));
 const seconds = (since: number): number => (performance.now() - since) / 1_000;
 
@@ -54,7 +53,7 @@ function costs(): void {
     const [payer = 0, payee = 0] = ends.map((end, index) =>
       Math.round((journalBytes(end) - (before[index] ?? 0)) / (rounds * size)),
     );
-    say(
+    console.log(
       `an HTLC that comes and goes, ${size === 1 ? 'alone' : `${size} at a time`}: ${payer} bytes on the payer's disk, ${payee} on the payee's`,
     );
   }
@@ -76,7 +75,7 @@ function live(ends: Ends): void {
   show('');
   const entries = ends[0].store.journalHead(0)?.length ?? 0;
   const cost = Math.round(journalBytes(ends[0]) / done);
-  say(
+  console.log(
     `made ${done} updates, ${entries} entries, in ${seconds(since).toFixed(0)} s; ${cost} bytes an update in the journal`,
   );
 }
@@ -95,12 +94,12 @@ function verify(path: string): boolean {
   const { user, system } = process.cpuUsage(cpu);
   const { entries, commitmentsSignedByPeer, commitmentsSignedByUs, htlcSignaturesByPeer, htlcSignaturesByUs } =
     report.checked;
-  say(
+  console.log(
     `verified ${entries} entries of a file of ${(statSync(path).size / 1e6).toFixed(0)} MB in ${seconds(since).toFixed(0)} s (${((user + system) / 1e6).toFixed(0)} s of one core): ` +
       `${(entries / seconds(since)).toFixed(0)} entries/s, ${commitmentsSignedByPeer + commitmentsSignedByUs} commitments, ${htlcSignaturesByPeer + htlcSignaturesByUs} HTLC signatures, ` +
       `${(peak / 1e6).toFixed(0)} MB at most`,
   );
-  if (!report.holds) say(`it does not hold: ${JSON.stringify(report.failure)}`);
+  if (!report.holds) console.log(`it does not hold: ${JSON.stringify(report.failure)}`);
   return report.holds;
 }
 

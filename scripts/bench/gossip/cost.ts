@@ -1,7 +1,9 @@
 /** What processes use while something goes on. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
-import { metricsOf, usageOf } from './gossip-bench.ts';
+import { sum } from '../shared/figures.ts';
+import { meter, residentMb } from '../shared/usage.ts';
+import { metricsOf } from './gossip-bench.ts';
 
 export interface Cost {
   /** Of one node in one second, on average. */
@@ -16,21 +18,21 @@ export async function costOf(
   seconds: number,
   work: (until: number) => Promise<void>,
 ): Promise<Cost> {
-  const usage = () => nodes.map((node) => usageOf(node.process.pid ?? 0));
-  const total = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0);
-  const [before, bytesBefore] = [usage(), await Promise.all(nodes.map(bytesReceived))];
+  const meters = nodes.map((node) => meter(node.process.pid));
+  const bytesBefore = await Promise.all(nodes.map(bytesReceived));
   const started = performance.now();
   const until = started + seconds * 1000;
   await work(until);
   await sleep(Math.max(0, until - performance.now()));
   const elapsed = (performance.now() - started) / 1000;
-  const [after, bytesAfter] = [usage(), await Promise.all(nodes.map(bytesReceived))];
-  const cpuSeconds = total(after.map(({ cpuSeconds: used }, i) => used - (before[i]?.cpuSeconds ?? 0)));
+  const cpuMs = sum(meters.map((used) => used().cpuMs));
+  const rssMbs = nodes.map((node) => residentMb(node.process.pid));
+  const bytesAfter = await Promise.all(nodes.map(bytesReceived));
   return {
-    cpuMs: (cpuSeconds * 1000) / elapsed / nodes.length,
-    kilobytes: (total(bytesAfter) - total(bytesBefore)) / 1000 / elapsed / nodes.length,
-    rssMb: total(after.map(({ rssMb }) => rssMb)) / nodes.length,
-    maxRssMb: Math.max(...after.map(({ rssMb }) => rssMb)),
+    cpuMs: cpuMs / elapsed / nodes.length,
+    kilobytes: (sum(bytesAfter) - sum(bytesBefore)) / 1000 / elapsed / nodes.length,
+    rssMb: sum(rssMbs) / nodes.length,
+    maxRssMb: Math.max(...rssMbs),
   };
 }
 

@@ -1,10 +1,5 @@
-/**
- * What the measurements of gossip share: a chain with the plan's channels, nodes with stores that know them, and what a
- * process uses.
- */
-import { readFileSync } from 'node:fs';
+/** What the measurements of gossip share: a chain with the plan's channels, and nodes with stores that know them. */
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { fromString } from 'uint8arrays';
 import { decodeGossip, isGossip } from '../../../protocols/gossip/gossip-message.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
@@ -20,16 +15,9 @@ import { defaultGossipLimits } from '../../../src/lightning/gossip/limits.ts';
 import { GossipStore } from '../../../src/lightning/gossip/store.ts';
 import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
 import { applyGraphChange } from '../../../src/lightning/routing/graph/graph-change.ts';
-import { readGraphRows, type GraphRow } from '../routing/graph-csv.ts';
 import { announcementOf, nodeAnnouncementOf, someTimeBefore, updateOf, type ChannelPlan } from './signed-gossip.ts';
 
 export const REGTEST = fromString(CHAIN_HASHES.regtest, 'base16');
-const FILE = fileURLToPath(new URL('../../../../test/graph/mainnet-2026-02-03.csv.gz', import.meta.url));
-
-/** Mainnet's channels of a day in 2026: see `test/graph/README.md`. */
-export function mainnetRows(): GraphRow[] {
-  return readGraphRows(FILE);
-}
 
 /** Says how far it is, beside what is measured. */
 export const note = (text: string): void => void process.stderr.write(`${text}\n`);
@@ -147,29 +135,6 @@ export class Bench {
       flags: ['--log-level', 'warn', ...flags],
     });
   }
-}
-
-/** What a process has used so far, as Linux tells it. */
-export interface Usage {
-  readonly cpuSeconds: number;
-  readonly peakRssMb: number;
-  readonly rssMb: number;
-}
-
-const TICKS_PER_SECOND = 100;
-
-export function usageOf(pid: number): Usage {
-  // The name, which may hold blanks, stands in brackets.
-  const [, fields = ''] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ');
-  const [userTicks = 0, systemTicks = 0] = fields.split(' ').slice(11, 13).map(Number);
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  const megabytes = (name: string): number =>
-    Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]) / 1024;
-  return {
-    cpuSeconds: (userTicks + systemTicks) / TICKS_PER_SECOND,
-    peakRssMb: megabytes('VmHWM'),
-    rssMb: megabytes('VmRSS'),
-  };
 }
 
 /** The metrics of a node by their name with labels. */

@@ -6,11 +6,12 @@ import { fileURLToPath } from 'node:url';
 import { toString } from 'uint8arrays';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { makePayment } from '../../../src/devnet/cluster/payments.ts';
-import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
 import { range } from '../../../src/devnet/cluster/topology.ts';
-import { costOf, type Cost } from './cost.ts';
+import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
 import { percentile, table } from '../shared/figures.ts';
-import { metricsOf, note, usageOf } from './gossip-bench.ts';
+import { usageOf } from '../shared/usage.ts';
+import { costOf, type Cost } from './cost.ts';
+import { metricsOf, note } from './gossip-bench.ts';
 import type { Mesh } from './gossip-mesh.ts';
 import { GossipPeer, keyOf, type GossipNode } from './gossip-peer.ts';
 import type { LiarTask } from './liar.ts';
@@ -234,7 +235,7 @@ async function payFor(
   const random = new HashSeeded(seed);
   const timesMs: number[] = [];
   let failed = 0;
-  const liarCpu = (): number => liars.reduce((sum, { pid }) => sum + usageOf(pid).cpuSeconds, 0);
+  const liarCpu = (): number => liars.reduce((sum, { pid }) => sum + usageOf(pid).cpuMs / 1000, 0);
   const [judgedBefore, liarCpuBefore, started] = [await judgedBy(nodes), liarCpu(), performance.now()];
   let [liarCpuMs, told] = [0, 0];
   const payOnce = async (): Promise<void> => {

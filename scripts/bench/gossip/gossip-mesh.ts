@@ -6,13 +6,14 @@ import { Links } from '../../../src/devnet/cluster/links/links.ts';
 import { nameOf } from '../../../src/devnet/cluster/names.ts';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { openChannels, waitForChannels } from '../../../src/devnet/cluster/open-channels.ts';
-import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
 import { channelsOf, range } from '../../../src/devnet/cluster/topology.ts';
 import { forEachLimited } from '../../../src/devnet/cluster/wait.ts';
-import { costOf } from './cost.ts';
+import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
+import { MAINNET, readGraphRows } from '../routing/graph-csv.ts';
 import { percentile, table } from '../shared/figures.ts';
+import { costOf } from './cost.ts';
 import { fundChannels, fundingPlace } from './funded-chain.ts';
-import { fillStore, mainnetRows, note, REGTEST, tell, type Bench, type ToldGossip } from './gossip-bench.ts';
+import { fillStore, note, REGTEST, tell, type Bench, type ToldGossip } from './gossip-bench.ts';
 import { GossipPeer, keyOf } from './gossip-peer.ts';
 import { planChannels, updateOf } from './signed-gossip.ts';
 
@@ -27,7 +28,7 @@ export interface Mesh {
 
 /** Starts so many nodes, in a small world of channels of their own, which know so many of mainnet's channels. */
 export async function startMesh(bench: Bench, numNodes: number, numChannels: number): Promise<Mesh> {
-  const plans = planChannels(mainnetRows().slice(0, numChannels), fundingPlace);
+  const plans = planChannels(readGraphRows(MAINNET).slice(0, numChannels), fundingPlace);
   const told = tell(plans);
   note(`funding ${plans.length} channels of mainnet's ...`);
   const chain = await bench.startChain();

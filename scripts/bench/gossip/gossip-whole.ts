@@ -2,16 +2,18 @@
 import { mkdirSync } from 'node:fs';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
+import { MAINNET, readGraphRows } from '../routing/graph-csv.ts';
 import { table } from '../shared/figures.ts';
+import { meter, residentMb } from '../shared/usage.ts';
 import { fundChannels, fundingPlace } from './funded-chain.ts';
-import { Bench, fillStore, mainnetRows, metricsOf, note, tell, usageOf } from './gossip-bench.ts';
+import { Bench, fillStore, metricsOf, note, tell } from './gossip-bench.ts';
 import { planChannels } from './signed-gossip.ts';
 
 const PATIENCE_MS = 600_000;
 
 /** Runs it with so many channels of mainnet's and so many nodes that know them; prints what it took. */
 export async function measureWholeGraph(bench: Bench, numChannels: number, numSources: number): Promise<void> {
-  const plans = planChannels(mainnetRows().slice(0, numChannels), fundingPlace);
+  const plans = planChannels(readGraphRows(MAINNET).slice(0, numChannels), fundingPlace);
   note(`signing the gossip of ${plans.length} channels ...`);
   const told = tell(plans);
   const messages = [...told.channels.flatMap(({ announcement, updates }) => [announcement, ...updates]), ...told.nodes];
@@ -29,7 +31,8 @@ export async function measureWholeGraph(bench: Bench, numChannels: number, numSo
     );
   }
   const empty = await bench.startNode('empty');
-  const before = usageOf(empty.process.pid ?? 0);
+  const { pid } = empty.process;
+  const [beforeMb, used] = [residentMb(pid), meter(pid)];
   const started = performance.now();
   for (const source of sources) await empty.client.connect({ nodeId: source.id, address: source.address });
   const nodes = new Set(plans.flatMap(({ ends }) => ends)).size;
@@ -41,7 +44,7 @@ export async function measureWholeGraph(bench: Bench, numChannels: number, numSo
       : `${accepted} of ${messages.length} messages, ${metrics.get('runnel_graph_channels')} of ${plans.length} channels`;
   });
   const seconds = (performance.now() - started) / 1000;
-  const after = usageOf(empty.process.pid ?? 0);
+  const [{ cpuMs }, peakMb, afterMb] = [used(), residentMb(pid, 'VmHWM'), residentMb(pid)];
   const metrics = await metricsOf(empty);
   const messageBytes = messages.reduce((sum, { length }) => sum + length, 0);
   const wire = metrics.get('runnel_gossip_bytes_total{way="sync"}') ?? 0;
@@ -67,10 +70,10 @@ export async function measureWholeGraph(bench: Bench, numChannels: number, numSo
         megabytes(messageBytes),
         megabytes(wire),
         seconds.toFixed(1),
-        (after.cpuSeconds - before.cpuSeconds).toFixed(1),
-        before.rssMb.toFixed(0),
-        after.peakRssMb.toFixed(0),
-        after.rssMb.toFixed(0),
+        (cpuMs / 1000).toFixed(1),
+        beforeMb.toFixed(0),
+        peakMb.toFixed(0),
+        afterMb.toFixed(0),
       ].map(String),
     ])}\n`,
   );

@@ -3,7 +3,7 @@
  * load figure shows. The reference then takes longer, too.
  */
 import { pbkdf2Sync } from 'node:crypto';
-import { percentile, table } from '../shared/figures.ts';
+import { percentile, sum, table } from '../shared/figures.ts';
 
 /** A core counts as quiet while the reference takes on average at most so many times its least. A busy one takes two. */
 const QUIET_RATIO = 1.4;
@@ -23,8 +23,6 @@ function reference(): number {
   pbkdf2Sync('', '', 500, 64, 'sha512');
   return performance.now() - began;
 }
-
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /** Does the work, and adds its timing to the list. */
 export async function timed<Result>(timings: Timing[], what: string, work: () => Promise<Result>): Promise<Result> {

@@ -1,8 +1,8 @@
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { patienceMs, waitUntil } from '../../../src/devnet/cluster/wait.ts';
+import { joinUsages, meter, usageOf, type Usage } from '../shared/usage.ts';
 import type { LineEnd } from './line-end.ts';
 import { joinOutcomes, KEPT_MSAT, MAX_HOP_FEE_MSAT, SMALL, type Load, type Outcome, type Until } from './load.ts';
-import { joinUsages, meter, usageOf, type Usage } from './usage.ts';
 
 /** The JIT has compiled a payment's path after about this many. */
 const WARM_UP_PAYMENTS = 5_000;

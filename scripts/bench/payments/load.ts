@@ -1,5 +1,6 @@
 /** Describes the work that both implementations get, and what came of it. */
 import type { Msat, Sat } from '../../../protocols/units.ts';
+import { sum } from '../shared/figures.ts';
 
 /** Each side of a channel starts with half of this. */
 export const CAPACITY_SAT: Sat = 10_000_000n;
@@ -32,8 +33,6 @@ export interface Outcome {
   /** Each payment that failed has its reason here. */
   readonly failures: readonly string[];
 }
-
-export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 export const perSecond = ({ latenciesMs, seconds }: Outcome): number => latenciesMs.length / seconds;
 

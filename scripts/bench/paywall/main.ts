@@ -5,16 +5,13 @@
 import { bytesOf } from '../../../protocols/hex.ts';
 import { parseChallenges } from '../../../protocols/http402/challenges.ts';
 import { formatL402Credential, l402ChallengeOf } from '../../../protocols/http402/l402.ts';
-import { AppProcess } from './app-process.ts';
 import { countArgument } from '../shared/arguments.ts';
-import { percentile } from '../shared/figures.ts';
+import { median } from '../shared/figures.ts';
+import { AppProcess } from './app-process.ts';
 import { load, type Round } from './paywall-load.ts';
 import { PREIMAGE } from './paywall-node.ts';
 
 const SECONDS = 3;
-
-const say = (text: string): void => void process.stdout.write(`${text}\n`);
-const median = (values: readonly number[]): number => percentile(values, 50);
 
 async function compare(app: string, authorization: string, connections: number, rounds: number): Promise<void> {
   const results: Record<'free' | 'paid', Round[]> = { free: [], paid: [] };
@@ -30,16 +27,18 @@ async function compare(app: string, authorization: string, connections: number, 
     }
   }
   const ratios = results.paid.map(({ perSecond }, round) => perSecond / (results.free[round]?.perSecond ?? 1));
-  say(`\n${connections} connections, ${rounds} rounds of ${SECONDS} s each, medians:`);
+  console.log(`\n${connections} connections, ${rounds} rounds of ${SECONDS} s each, medians:`);
   for (const kind of ['free', 'paid'] as const) {
     const of = (key: keyof Round): number => median(results[kind].map((round) => round[key]));
-    say(
+    console.log(
       `${kind}: ${of('perSecond').toFixed(0)} requests a second, p50 ${of('p50Ms').toFixed(2)} ms, ` +
         `p99 ${of('p99Ms').toFixed(2)} ms`,
     );
   }
   const percent = (ratio: number): string => `${(100 * ratio).toFixed(0)} %`;
-  say(`paid to free: ${percent(median(ratios))} (${percent(Math.min(...ratios))} to ${percent(Math.max(...ratios))})`);
+  console.log(
+    `paid to free: ${percent(median(ratios))} (${percent(Math.min(...ratios))} to ${percent(Math.max(...ratios))})`,
+  );
 }
 
 const rounds = countArgument(process.argv[2], 8, 'a number of rounds');

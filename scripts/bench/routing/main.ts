@@ -1,10 +1,10 @@
-import { systemClock } from '../../../src/common/runtime/clock.ts';
 /**
  * How fast a route is found, beside LDK's router on the same graph and the same pairs in the same run, and how dear;
  * what the graph takes to load and to hold; and how the time grows with the graph.
  *
  * Arguments: how many pairs of each amount (default 500), and of a quarter as many payments in parts.
  */
+import { systemClock } from '../../../src/common/runtime/clock.ts';
 import { AdjacencyIndex } from '../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
 import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts';
@@ -18,22 +18,15 @@ import { addRows, MAINNET, readGraphRows, withoutContradictions } from './graph-
 import { localChannelsOf, pairsOf, type Pair } from './graph-pairs.ts';
 import { largerGraph } from './larger-graph.ts';
 import { LdkRouter, type LdkRoute, type LdkScoring } from './ldk-router.ts';
+import { FEES, FINAL_CLTV_DELTA, MAX_CLTV_DELTA, MAX_PARTS, maxFeeOf } from './terms.ts';
 
 const count = countArgument(process.argv[2], 500, 'a number of pairs');
 const AMOUNTS_SAT = [1_000n, 100_000n, 5_000_000n];
-const FEES: Weights = { attemptCostMsat: 0, attemptCostPpm: 0, timeValuePpb: 0 };
-const FINAL_CLTV_DELTA = 42;
-/** LDK's defaults. */
-const MAX_CLTV_DELTA = 1008;
-const MAX_PARTS = 10;
-const maxFeeOf = (amountMsat: bigint): bigint => amountMsat / 100n + 50_000n;
 /** Pairs without a route are passed over, but not for ever. */
 const MOST_WITHOUT = 10;
 /** Routes found before time is taken: a node that has run for a minute is warm. */
 const WARM_UP = 300;
 const WARM_UP_OTHER = 30;
-
-const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
 interface Answer {
   readonly feeMsat: bigint;
@@ -168,7 +161,7 @@ const graph = addRows(new ChannelGraph(), rows);
 const adjacency = new AdjacencyIndex(graph, new Liquidity(systemClock));
 adjacency.refresh();
 runnel(adjacency, DEFAULT_WEIGHTS)(pairsOf(graph, 'memory').next().value as Pair, 1_000_000n, MAX_PARTS);
-say(
+console.log(
   `${graph.nodeCount} nodes and ${graph.channelCount} channels take ${(memoryMB() - before).toFixed(1)} MB${globalThis.gc ? '' : ' (give node --expose-gc)'}`,
 );
 
@@ -181,11 +174,11 @@ for (const [title, weights, scoring, parts] of scorings) {
   const [ours, theirs] = [runnel(adjacency, weights), ldkBy(ldkWith(scoring))];
   for (const maxParts of parts) {
     const lines = AMOUNTS_SAT.map((amountSat) => compare(graph, ours, theirs, amountSat, maxParts));
-    say(`\n${maxParts === 1 ? 'One route' : `Up to ${maxParts} parts`}, ${title}\n${table([HEADS, ...lines])}`);
+    console.log(`\n${maxParts === 1 ? 'One route' : `Up to ${maxParts} parts`}, ${title}\n${table([HEADS, ...lines])}`);
   }
 }
 
-say('\nOne route for 100,000 sat, by the size of the graph');
+console.log('\nOne route for 100,000 sat, by the size of the graph');
 const points: { readonly label: string; readonly value: number }[] = [];
 for (const times of [1, 2, 5, 10]) {
   const larger = addRows(new ChannelGraph(), largerGraph(rows, times));
@@ -199,6 +192,8 @@ for (const times of [1, 2, 5, 10]) {
   }
   points.push({ label: `${larger.channelCount} channels`, value: percentile(ms, 50) });
 }
-say(plot(points, 'ms'));
-say(`ten times the channels: ${((points.at(-1)?.value ?? 0) / (points[0]?.value ?? 1)).toFixed(1)} times the time`);
+console.log(plot(points, 'ms'));
+console.log(
+  `ten times the channels: ${((points.at(-1)?.value ?? 0) / (points[0]?.value ?? 1)).toFixed(1)} times the time`,
+);
 process.exit();

@@ -4,6 +4,10 @@ export function percentile(values: readonly number[], percent: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor((sorted.length * percent) / 100))] ?? Number.NaN;
 }
 
+export const median = (values: readonly number[]): number => percentile(values, 50);
+
+export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
 /** Rows of text in columns, the first of them the heads. */
 export function table(lines: readonly (readonly string[])[]): string {
   const widths = (lines[0] ?? []).map((_, column) => Math.max(...lines.map((line) => line[column]?.length ?? 0)));

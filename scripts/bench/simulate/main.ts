@@ -15,14 +15,15 @@ import { parseArgs } from 'node:util';
 import type { NodeId } from '../../../protocols/units.ts';
 import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
 import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
-import { DEFAULT_WEIGHTS, type Weights } from '../../../src/lightning/routing/weights.ts';
-import { countArgument, refuseArgument } from '../shared/arguments.ts';
-import { percentile, table } from '../shared/figures.ts';
+import { DEFAULT_WEIGHTS } from '../../../src/lightning/routing/weights.ts';
 import { addRows, MAINNET, readGraphRows, withoutContradictions } from '../routing/graph-csv.ts';
 import { pairsOf, type Pair } from '../routing/graph-pairs.ts';
-import { DISTRIBUTIONS, HiddenBalances, type Distribution } from './hidden-balances.ts';
 import { LdkRouter } from '../routing/ldk-router.ts';
-import { ldkPayer, MAX_PARTS, runnelPayer, type Paid, type Payer } from './paying.ts';
+import { FEES, MAX_PARTS } from '../routing/terms.ts';
+import { countArgument, refuseArgument } from '../shared/arguments.ts';
+import { percentile, table } from '../shared/figures.ts';
+import { DISTRIBUTIONS, HiddenBalances, type Distribution } from './hidden-balances.ts';
+import { ldkPayer, runnelPayer, type Paid, type Payer } from './paying.ts';
 import { couldArrive } from './true-flow.ts';
 
 const { positionals, values } = parseArgs({
@@ -37,7 +38,6 @@ const AIM_SAT = 100_000n;
 /** Nodes as large as one that pays often. */
 const PAYERS = 10;
 const PAYER_CHANNELS = 10;
-const FEES: Weights = { attemptCostMsat: 0, attemptCostPpm: 0, timeValuePpb: 0 };
 
 interface Payment extends Pair {
   readonly amountSat: bigint;

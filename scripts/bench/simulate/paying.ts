@@ -9,16 +9,12 @@ import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts
 import type { RouteRequest } from '../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../src/lightning/routing/router.ts';
 import type { Weights } from '../../../src/lightning/routing/weights.ts';
-import type { HiddenBalances, HopLoad } from './hidden-balances.ts';
 import type { LdkPath, LdkRouter } from '../routing/ldk-router.ts';
+import { FINAL_CLTV_DELTA, MAX_CLTV_DELTA, MAX_PARTS, maxFeeOf } from '../routing/terms.ts';
+import type { HiddenBalances, HopLoad } from './hidden-balances.ts';
 
 /** A payer has lost patience after this many attempts. */
 const MOST_ATTEMPTS = 30;
-export const MAX_PARTS = 10;
-/** LDK's default. */
-const MAX_CLTV_DELTA = 1008;
-const FINAL_CLTV_DELTA = 42;
-export const maxFeeOf = (amountMsat: bigint): bigint => amountMsat / 100n + 50_000n;
 
 /** The outcome of a payment. */
 export interface Paid {

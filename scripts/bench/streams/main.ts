@@ -5,11 +5,11 @@
  * of another library.
  */
 import { AppProcess } from '../paywall/app-process.ts';
-import { countArgument } from '../shared/arguments.ts';
-import { percentile } from '../shared/figures.ts';
 import { WORK_MICROS } from '../paywall/handler-work.ts';
-import { htlcsASecond } from './htlc-speed.ts';
 import { load, type Round } from '../paywall/paywall-load.ts';
+import { countArgument } from '../shared/arguments.ts';
+import { median } from '../shared/figures.ts';
+import { htlcsASecond } from './htlc-speed.ts';
 import { openStream } from './stream-payer.ts';
 import { mppxVoucher, runnelVoucher, speedOf } from './voucher-speed.ts';
 
@@ -35,9 +35,6 @@ interface Measured extends Round {
   /** Processor time of the app for a request, in microseconds. */
   readonly cpuMicros: number;
 }
-
-const say = (text: string): void => void process.stdout.write(`${text}\n`);
-const median = (values: readonly number[]): number => percentile(values, 50);
 
 /** A payer signs before a round begins, and keeps what is left for the next one. */
 interface Payer {
@@ -67,16 +64,16 @@ async function compare(app: AppProcess, all: readonly Payer[], { connections, wo
     }
   }
   const work = workMicros === 0 ? 'an empty handler' : `a handler that works for ${workMicros / 1_000} ms`;
-  say(`\n${work}, ${connections} connections, ${rounds} rounds of ${SECONDS} s each, medians:`);
+  console.log(`\n${work}, ${connections} connections, ${rounds} rounds of ${SECONDS} s each, medians:`);
   for (const kind of ['free', 'paid'] as const) {
     const of = (key: keyof Measured): number => median(results[kind].map((round) => round[key]));
-    say(
+    console.log(
       `${kind}: ${of('perSecond').toFixed(0)} requests a second, p50 ${of('p50Ms').toFixed(2)} ms, ` +
         `p99 ${of('p99Ms').toFixed(2)} ms, ${of('cpuMicros').toFixed(0)} µs of processor time each`,
     );
   }
   const ratios = results.paid.map(({ perSecond }, round) => perSecond / (results.free[round]?.perSecond ?? 1));
-  say(`paid to free: ${(100 * median(ratios)).toFixed(0)} %`);
+  console.log(`paid to free: ${(100 * median(ratios)).toFixed(0)} %`);
 }
 
 const app = await AppProcess.start();
@@ -93,8 +90,8 @@ const speeds = { Runnel: [] as number[], mppx: [] as number[] };
 for (let round = 0; round < rounds; round++) {
   for (const name of ['Runnel', 'mppx'] as const) speeds[name].push(await speedOf(vouchers[name], 1));
 }
-say('\nvouchers that one core signs and verifies a second, without a server:');
-for (const name of ['Runnel', 'mppx'] as const) say(`${name}: ${median(speeds[name]).toFixed(0)}`);
+console.log('\nvouchers that one core signs and verifies a second, without a server:');
+for (const name of ['Runnel', 'mppx'] as const) console.log(`${name}: ${median(speeds[name]).toFixed(0)}`);
 
 const htlcs = await htlcsASecond(rounds, SECONDS);
-say(`\npayments by HTLC over one channel: ${median(htlcs).toFixed(0)} a second`);
+console.log(`\npayments by HTLC over one channel: ${median(htlcs).toFixed(0)} a second`);

@@ -5,12 +5,12 @@ import { readTowerAddress } from '../../../src/common/input/tower-address.ts';
 import { TOWER_DATABASE_FILE } from '../../../src/daemon/data-files.ts';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import type { TowerProcess } from '../../../src/devnet/cluster/tower-process.ts';
-import { countArgument } from '../shared/arguments.ts';
-import { percentile, table } from '../shared/figures.ts';
 import { joinRuns, type Line, type Run } from '../payments/line.ts';
 import { perSecond, SMALL } from '../payments/load.ts';
 import { withLine } from '../payments/start-line.ts';
-import { meter, usageOf } from '../payments/usage.ts';
+import { countArgument } from '../shared/arguments.ts';
+import { percentile, table } from '../shared/figures.ts';
+import { meter, usageOf } from '../shared/usage.ts';
 import { CHANNELS, MadeUpNode } from './made-up-node.ts';
 
 const ROUNDS = 3;

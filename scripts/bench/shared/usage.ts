@@ -1,6 +1,6 @@
 /** Reads what processes have used from Linux's /proc. On other systems the figures are NaN. */
 import { readFileSync } from 'node:fs';
-import { sum } from './load.ts';
+import { sum } from './figures.ts';
 
 /** proc(5): times are in ticks, of which a second has 100. */
 const TICK_MS = 10;
@@ -14,14 +14,19 @@ export interface Usage {
   readonly rssBytes: number;
 }
 
+const readOf = (pid: number | undefined, file: string): string =>
+  process.platform === 'linux' ? readFileSync(`/proc/${pid}/${file}`, 'utf8') : '';
+
+/** Returns the resident memory of a process now (`VmRSS`) or at its peak (`VmHWM`), in units of 2^20 bytes. */
+export const residentMb = (pid: number | undefined, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number =>
+  Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(readOf(pid, 'status'))?.[1]) / 1_024;
+
 export function usageOf(pid: number | undefined): Usage {
-  const read = (file: string): string =>
-    process.platform === 'linux' ? readFileSync(`/proc/${pid}/${file}`, 'utf8') : '';
-  const [, user, system] = /.*\) (?:\S+ ){11}(\d+) (\d+)/.exec(read('stat')) ?? [];
+  const [, user, system] = /.*\) (?:\S+ ){11}(\d+) (\d+)/.exec(readOf(pid, 'stat')) ?? [];
   return {
     cpuMs: (Number(user) + Number(system)) * TICK_MS,
-    writtenBytes: Number(/^write_bytes: (\d+)/m.exec(read('io'))?.[1]),
-    rssBytes: Number(/^VmRSS:\s+(\d+)/m.exec(read('status'))?.[1]) * 1_024,
+    writtenBytes: Number(/^write_bytes: (\d+)/m.exec(readOf(pid, 'io'))?.[1]),
+    rssBytes: residentMb(pid) * 2 ** 20,
   };
 }
 
