@@ -15,6 +15,7 @@ const TEST_LIBRARIES = {
   testing: 'src/devnet/testing/testing.js',
   vitest: 'src/devnet/testing/fixtures/vitest.js',
   playwright: 'src/devnet/testing/fixtures/playwright.js',
+  jest: 'src/devnet/testing/fixtures/jest.js',
   'node-test': 'src/devnet/testing/fixtures/node-test.js',
 };
 
