@@ -48,5 +48,17 @@ install_packages() {
 build() {
   if [ -f dist/.built ] && [ -z "$(find package.json tsconfig*.json vite*.config.ts protocols machines scripts src examples -newer dist/.built -print -quit)" ]; then return; fi
   say 'Compiling …'
-  npm run --silent build
+  compile
+}
+
+# Builds all that runs, the pages beside the programs. It neither checks nor declares types, which would take longer than the rest.
+compile() {
+  local PATH=$PWD/node_modules/.bin:$PATH pages status=0
+  rm -rf dist/.built dist/charts
+  vite build --logLevel warn && vite build --config vite.viewer.config.ts --logLevel warn && vite build --mode demo --logLevel warn &
+  pages=$!
+  tsc -p tsconfig.build.json --declaration false && node dist/scripts/bundle-programs.js &&
+    node dist/src/web/statechart/generate.js dashboard dist/charts || status=1
+  # The build of the dashboard empties its folder, so the charts move there afterwards.
+  wait "$pages" && [ "$status" -eq 0 ] && mv dist/charts dist/dashboard/ && touch dist/.built
 }
