@@ -9,7 +9,7 @@ import type { GossipVerdict, Network, NetworkHandlers } from '../../src/lightnin
 export const chainHash = new Uint8Array(32).fill(6);
 let nextKey = 1;
 
-const libp2p = (options: Partial<Libp2pNetworkOptions> = {}): Network =>
+export const libp2p = (options: Partial<Libp2pNetworkOptions> = {}): Network =>
   createLibp2pNetwork({ privateKey: newKey(), listen: ['/ip4/127.0.0.1/tcp/0'], chainHash, ...options });
 
 /** A Lightning node's network, which listens on a free port and knows no addresses. */

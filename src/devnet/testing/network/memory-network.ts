@@ -19,8 +19,6 @@ export interface MemoryHubOptions {
   readonly maxDelayMs: number;
   /** A link with a shape takes its delays from that instead. */
   readonly shaping?: Shaping;
-  /** The bytes that may be in flight from one peer to another before the link ends. The default is 8 MiB. */
-  readonly maxQueuedBytes?: number;
 }
 
 /** Connects nodes within one process, over links in memory and with an injected clock. */
@@ -47,6 +45,7 @@ export interface MemoryHub {
 
 /** A gossip message is remembered for this time, as in gossipsub. */
 const GOSSIP_SEEN_MS = 120_000;
+/** The bytes that may be in flight from one peer to another before the link ends. */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
 
 /** Makes the links in memory for simulations; see `MemoryHub`. Handlers never run inside a call to the network. */
@@ -63,7 +62,6 @@ export function createMemoryHub(options: MemoryHubOptions): MemoryHub {
 
 class Hub implements LinkTiming {
   readonly clock: Clock;
-  readonly maxQueuedBytes: number;
   readonly nodes = new Map<NodeId, MemoryNetwork>();
   readonly cuts = new Set<string>();
   readonly #options: MemoryHubOptions;
@@ -71,7 +69,6 @@ class Hub implements LinkTiming {
   constructor(options: MemoryHubOptions) {
     this.#options = options;
     this.clock = options.clock;
-    this.maxQueuedBytes = options.maxQueuedBytes ?? MAX_QUEUED_BYTES;
   }
 
   network(nodeId: NodeId): Network {
@@ -183,7 +180,7 @@ class MemoryNetwork implements Network, LinkOwner {
       const peer = end.peer;
       end.outgoing.send(copy.length, () => peer.handlers?.onMessage(this.nodeId, copy));
     }
-    if (end.outgoing.queuedBytes > this.#hub.maxQueuedBytes) end.link.break('outgoing_queue_full');
+    if (end.outgoing.queuedBytes > MAX_QUEUED_BYTES) end.link.break('outgoing_queue_full');
   }
 
   queuedBytes(nodeId: NodeId): number {

@@ -11,7 +11,7 @@ import {
 import { MAX_REORG_DEPTH } from '../../../../src/bitcoin/chain/follower.ts';
 import { RpcChain, type RpcChainOptions } from '../../../../src/bitcoin/chain/rpc-chain.ts';
 import { embeddedRpc } from '../../../../src/devnet/regtest/in-process.ts';
-import { TestChain, spend } from '../../../harness/chain/fixtures.ts';
+import { TestChain } from '../../../harness/chain/fixtures.ts';
 
 /** A follower of a test chain, with what it was told: "+104 hash" and "-104 hash". */
 class Follower {
@@ -69,23 +69,6 @@ function tip(chain: TestChain): BlockRef {
 }
 
 describe('following the chain', () => {
-  it('tells of each block with its transactions, from the tip on', async () => {
-    const chain = TestChain.funded();
-    const follower = new Follower(chain, undefined);
-    expect(await follower.wait()).toEqual([]);
-    const transaction = spend([chain.fund()]);
-    chain.send(transaction);
-    chain.mine(2);
-    expect(await follower.wait()).toEqual(connected(chain, 104, 105));
-    const [event] = follower.events;
-    if (event?.type !== 'blockConnected') throw new Error('expected a block');
-    expect(event.block.previousHash).toBe(chain.call('getblockhash', 103));
-    expect(event.block.transactions[1]!.getId()).toBe(transaction.getId());
-    expect(event.block.transactions[1]!.toHex()).toBe(transaction.toHex());
-    expect(await follower.wait(5_000)).toEqual([]);
-    expect(follower.errors).toEqual([]);
-  });
-
   it('catches up from a block that was seen before, however far back', async () => {
     const chain = new TestChain();
     const from = tip(chain);
@@ -115,64 +98,6 @@ describe('following the chain', () => {
     await follower.wait(10_000);
     expect(calls).toBe(20);
     expect(chain.clock.pending).toBe(1);
-  });
-
-  it('tells of a reorg from the tip down and then up', async () => {
-    const chain = TestChain.funded();
-    const follower = new Follower(chain, tip(chain));
-    chain.mine(3);
-    const old = connected(chain, 104, 106);
-    expect(await follower.wait()).toEqual(old);
-    chain.call('invalidateblock', chain.call('getblockhash', 105));
-    chain.mine(4);
-    expect(await follower.wait()).toEqual([
-      old[2]!.replace('+', '-'),
-      old[1]!.replace('+', '-'),
-      ...connected(chain, 105, 108),
-    ]);
-  });
-
-  it('tells of blocks that only went, and of the old ones coming back', async () => {
-    const chain = TestChain.funded();
-    const follower = new Follower(chain, tip(chain));
-    chain.mine(2);
-    const [, second] = await follower.wait();
-    const hash = chain.tip;
-    chain.call('invalidateblock', hash);
-    expect(await follower.wait()).toEqual([second!.replace('+', '-')]);
-    chain.call('reconsiderblock', hash);
-    expect(await follower.wait()).toEqual([second]);
-  });
-
-  it('starts with the way back if its last block has left the chain meanwhile', async () => {
-    const chain = TestChain.funded();
-    chain.mine(2);
-    const from = tip(chain);
-    const left = connected(chain, 104, 105).map((line) => line.replace('+', '-'));
-    chain.call('invalidateblock', chain.call('getblockhash', 104));
-    chain.mine(1);
-    const follower = new Follower(chain, from);
-    expect(await follower.wait()).toEqual([left[1], left[0], ...connected(chain, 104, 104)]);
-  });
-
-  it('copes with a reorg in the middle of catching up', async () => {
-    const chain = TestChain.funded();
-    const follower = new Follower(chain, tip(chain));
-    const hashes = chain.mine(4);
-    follower.onEvent = async ({ type, block }) => {
-      if (type !== 'blockConnected' || block.height !== 106) return;
-      follower.onEvent = async () => {};
-      chain.call('invalidateblock', hashes[1]);
-      chain.mine(3);
-    };
-    expect(await follower.wait()).toEqual([
-      `+104 ${hashes[0]}`,
-      `+105 ${hashes[1]}`,
-      `+106 ${hashes[2]}`,
-      `-106 ${hashes[2]}`,
-      `-105 ${hashes[1]}`,
-      ...connected(chain, 105, 107),
-    ]);
   });
 
   it('gives one event at a time', async () => {

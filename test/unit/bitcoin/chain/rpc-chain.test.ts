@@ -10,8 +10,10 @@ import {
   FeeEstimateUnavailableError,
 } from '../../../../src/bitcoin/chain/errors.ts';
 import { RpcChain, type RpcChainOptions } from '../../../../src/bitcoin/chain/rpc-chain.ts';
+import { systemClock } from '../../../../src/common/runtime/clock.ts';
 import { embeddedRpc } from '../../../../src/devnet/regtest/in-process.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
+import { chainCompliance } from '../../../compliance/chain.ts';
 import { Key, TestChain, output, spend } from '../../../harness/chain/fixtures.ts';
 
 function over(chain: TestChain): RpcChain {
@@ -51,90 +53,23 @@ describe('amounts', () => {
 });
 
 describe('the chain over a backend', () => {
-  it('knows its network and tip', async () => {
-    const chain = TestChain.funded();
-    expect(await over(chain).network()).toBe('regtest');
-    expect(await over(chain).tip()).toEqual({ height: 103, hash: chain.tip });
+  chainCompliance(() => {
+    const node = embeddedRpc(new TestChain().chain);
+    return { node, chain: new RpcChain({ rpc: node, clock: systemClock, pollIntervalMs: 5 }) };
   });
 
-  it('finds the unspent output at a place in the chain', async () => {
+  it('takes a confirmed transaction for a success even if all its outputs are spent', async () => {
     const chain = TestChain.funded();
-    const other = new Key(9);
-    const transaction = spend([chain.fund()], { outputs: [{ script: other.script, value: 12_345_678n }] });
-    chain.send(transaction);
-    chain.mine(3);
-    const node = over(chain);
-    expect(await node.outputAt(104, 1, 0)).toEqual({
-      txid: transaction.getId(),
-      amountSat: 12_345_678n,
-      script: other.script,
-      confirmations: 3,
-    });
-    expect((await node.outputAt(104, 1, 1))!.amountSat).toBe(transaction.outs[1]!.value);
-    const nothing = [
-      [104, 1, 2],
-      [104, 2, 0],
-      [107, 0, 0],
-      [0, 0, 0],
-      [16_777_215, 0, 0],
-    ] as const;
-    for (const [height, index, out] of nothing) {
-      expect(await node.outputAt(height, index, out), `${height}:${index}:${out}`).toBe(undefined);
-    }
-    const later = spend([output(transaction, 0, other)]);
-    chain.send(later);
-    // Spent in the mempool only is still unspent on the chain.
-    expect(await node.outputAt(104, 1, 0)).toBeDefined();
-    chain.mine();
-    expect(await node.outputAt(104, 1, 0)).toBe(undefined);
-  });
-
-  it('does not mix up two blocks at one height', async () => {
-    const chain = TestChain.funded();
-    const node = over(chain);
-    const first = await node.outputAt(103, 0, 0);
-    chain.call('invalidateblock', chain.tip);
-    chain.mine();
-    const second = await node.outputAt(103, 0, 0);
-    expect(second!.txid).not.toBe(first!.txid);
-  });
-
-  it('broadcasts, and calls what the chain has already a success', async () => {
-    const chain = TestChain.funded();
-    const node = over(chain);
     const transaction = spend([chain.fund()]);
-    await node.broadcast(transaction);
-    await node.broadcast(transaction);
-    expect(chain.mempool).toEqual([transaction.getId()]);
+    chain.send(transaction);
+    chain.send(spend([output(transaction, 0, chain.miner)]));
     chain.mine();
-    await node.broadcast(transaction);
-    const child = spend([output(transaction, 0, chain.miner)]);
-    await node.broadcast(child);
-    chain.mine();
-    // Nothing of it is unspent any more.
-    await node.broadcast(transaction);
+    await over(chain).broadcast(transaction);
   });
 
-  it('says why the backend refuses a transaction', async () => {
-    const chain = TestChain.funded();
-    const node = over(chain);
-    const coin = chain.fund();
-    await expect(node.broadcast(spend([coin], { feeSat: 0n }))).rejects.toMatchObject({
-      code: 'broadcast_rejected',
-      reason: expect.stringContaining('min relay fee not met'),
-    });
-    const missing = spend([{ ...coin, index: 3 }]);
-    await expect(node.broadcast(missing)).rejects.toMatchObject({
-      reason: 'bad-txns-inputs-missingorspent',
-      txid: missing.getId(),
-    });
-    await expect(node.broadcast(missing)).rejects.toBeInstanceOf(BroadcastRejectedError);
-  });
-
-  it('brings a parent in by what its child pays, and what is there already counts as taken', async () => {
+  it('brings a parent in by what its child pays', async () => {
     const chain = TestChain.funded(8, { maxMempoolBytes: 12_000 });
     const node = over(chain);
-    await node.submitPackage([]);
     const filler = { script: new Key(9).script, value: 1_000n };
     const bulky = (feeSat: bigint) =>
       spend([chain.fund()], { feeSat, outputs: Array.from({ length: 100 }, () => filler) });
@@ -143,45 +78,7 @@ describe('the chain over a backend', () => {
     const child = spend([output(parent, 100, chain.miner)], { feeSat: 60_000n });
     await expect(node.broadcast(parent)).rejects.toBeInstanceOf(BroadcastRejectedError);
     await node.submitPackage([parent, child]);
-    await node.submitPackage([parent, child]);
     expect(chain.mempool).toEqual(expect.arrayContaining([parent.getId(), child.getId()]));
-
-    chain.mine();
-    await node.submitPackage([parent, child]);
-    const alone = spend([chain.fund()], { feeSat: 100_000n });
-    await node.submitPackage([alone]);
-    chain.mine();
-    const next = spend([output(alone, 0, chain.miner)], { feeSat: 100_000n });
-    await node.submitPackage([alone, next]);
-    expect(chain.mempool).toEqual([next.getId()]);
-    chain.mine();
-    await node.submitPackage([alone, next]);
-  });
-
-  it('says which transaction of a package is refused, and why', async () => {
-    const chain = TestChain.funded(6);
-    const node = over(chain);
-    const parent = spend([chain.fund()], { feeSat: 0n });
-    const poor = spend([output(parent, 0, chain.miner)], { feeSat: 1n });
-    await expect(node.submitPackage([parent, poor])).rejects.toMatchObject({
-      code: 'broadcast_rejected',
-      txid: parent.getId(),
-      reason: expect.stringContaining('min relay fee not met'),
-    });
-    const good = spend([chain.fund()]);
-    const bad = spend([output(good, 0, new Key(9))]);
-    await expect(node.submitPackage([good, bad])).rejects.toMatchObject({ txid: bad.getId() });
-    expect(chain.mempool).toEqual([good.getId()]);
-    const strangers = [spend([chain.fund()]), spend([chain.fund()])];
-    await expect(node.submitPackage(strangers)).rejects.toMatchObject({
-      code: 'broadcast_rejected',
-      reason: expect.stringContaining('topology'),
-    });
-    const other = spend([chain.fund()]);
-    const orphan = spend([output(other, 0, chain.miner), output(strangers[0]!, 0, chain.miner)]);
-    await expect(node.submitPackage([other, orphan])).rejects.toMatchObject({
-      reason: 'package-not-child-with-unconfirmed-parents',
-    });
   });
 
   it('gives the reason of the whole package where none of its transactions was judged', async () => {
@@ -211,20 +108,6 @@ describe('the chain over a backend', () => {
       txid: child.getId(),
       reason: 'min relay fee not met, 0 < 110',
     });
-  });
-
-  it('lets through what a fee spike takes: the budgets of a node are its own', async () => {
-    const chain = TestChain.funded(6);
-    const node = over(chain);
-    const parent = spend([chain.fund()], { feeSat: 200n });
-    const child = spend([output(parent, 0, chain.miner)], { feeSat: 3_000_000n });
-    const byDefault = chain.call('submitpackage', [parent.toHex(), child.toHex()]);
-    expect(JSON.stringify(byDefault)).toContain('max feerate exceeded');
-    await node.submitPackage([parent, child]);
-    const alone = spend([chain.fund()], { feeSat: 3_000_000n });
-    expect(chain.failure('sendrawtransaction', alone.toHex()).code).toBe(-25);
-    await node.broadcast(alone);
-    expect(chain.mempool).toHaveLength(3);
   });
 
   it('passes on that the backend is away', async () => {
@@ -259,10 +142,6 @@ describe('the chain over a backend', () => {
     await expect(rate(undefined)).rejects.toBeInstanceOf(FeeEstimateUnavailableError);
     expect(await rate(undefined, 0.00001, { fallbackFeeratePerKw: 5_000 })).toBe(5_000);
     await expect(rate(0.000000001)).rejects.toBeInstanceOf(ChainAnswerError);
-  });
-
-  it('has a fallback on regtest, where there are no estimates', async () => {
-    expect(await over(TestChain.funded()).feeratePerKw(6)).toBe(1_000);
   });
 
   it('does not believe answers of another shape', async () => {

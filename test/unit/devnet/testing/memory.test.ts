@@ -1,10 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { Clock } from '../../../../src/common/runtime/clock.ts';
 import { createMemoryHub } from '../../../../src/devnet/testing/network/memory-network.ts';
 import type { MemoryHub, MemoryHubOptions } from '../../../../src/devnet/testing/network/memory-network.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import type { GossipVerdict, Network, NetworkHandlers } from '../../../../src/lightning/network/network.ts';
+import { networkCompliance } from '../../../compliance/network.ts';
+import { bytes } from '../../../e2e/network-node.ts';
 
 class Mesh {
   readonly clock = new VirtualClock(1_000_000);
@@ -65,9 +68,19 @@ class Mesh {
   }
 }
 
-const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
-
 describe('links in memory', () => {
+  // Time passes by itself here, since the suite moves no clock.
+  const clock: Clock = {
+    now: () => 0,
+    setTimer(_, callback) {
+      const timer = setImmediate(callback);
+      return () => clearImmediate(timer);
+    },
+  };
+  const hub = createMemoryHub({ clock, random: () => 0, minDelayMs: 0, maxDelayMs: 0 });
+  let made = 0;
+  networkCompliance(() => hub.network(`node${made++}`), 'the peer hung up');
+
   it('tells both ends of a link once and keeps the order of messages, as copies', async () => {
     const mesh = new Mesh();
     const alice = await mesh.node('a');
@@ -115,17 +128,14 @@ describe('links in memory', () => {
       await mesh.clock.run();
       return failure;
     };
-    expect(await code(alice.connect('a'))).toBe('peer_is_self');
     expect(await code(alice.connect('nobody'))).toBe('peer_unknown_address');
     expect(await code(alice.connect('nobody', '/memory/nobody'))).toBe('peer_unreachable');
-    expect(await code(alice.connect('nobody', '/memory/b'))).toBe('peer_identity_mismatch');
     expect(await code(alice.connect('asleep'))).toBe('peer_unreachable');
     mesh.hub.cut('a', 'b');
     expect(await code(alice.connect('b'))).toBe('peer_unreachable');
     mesh.hub.heal('b', 'a');
     expect(await code(alice.connect('b'))).toBe('connected');
     await alice.stop();
-    expect(await code(alice.connect('b'))).toBe('network_stopped');
     await expect(alice.publishGossip(bytes(1, 2))).rejects.toMatchObject({ code: 'network_stopped' });
   });
 
@@ -210,43 +220,6 @@ describe('links in memory', () => {
     await mesh.clock.run();
     expect(mesh.of('b').slice(4)).toEqual(['+a in', '-a stopped']);
     expect(mesh.of('a').slice(2)).toEqual(['+b out', '-b the peer stopped']);
-  });
-
-  it('gives up a link whose peer is too far behind', async () => {
-    const mesh = new Mesh(1, { maxQueuedBytes: 1_000 });
-    const alice = await mesh.node('a');
-    await mesh.node('b');
-    void alice.connect('b');
-    await mesh.clock.run();
-    for (let i = 0; i < 11; i++) alice.send('b', [new Uint8Array(100)]);
-    await mesh.clock.run();
-    expect(mesh.of('a').at(-1)).toBe('-b outgoing_queue_full');
-    void alice.connect('b');
-    await mesh.clock.run();
-    alice.send('b', [new Uint8Array(65_536)]);
-    await mesh.clock.run();
-    expect(mesh.of('a').at(-1)).toBe('-b bad_outgoing_message');
-  });
-
-  it('holds back messages while the handler is busy', async () => {
-    const mesh = new Mesh(1);
-    let release = (): void => {};
-    const got: number[] = [];
-    const alice = await mesh.node('a');
-    await mesh.node('b', {
-      onMessage: (_, message) => {
-        got.push(message[1]!);
-        return got.length === 1 ? new Promise((resolve) => (release = resolve)) : undefined;
-      },
-    });
-    void alice.connect('b');
-    await mesh.clock.run();
-    alice.send('b', [bytes(0, 1), bytes(0, 2), bytes(0, 3)]);
-    await mesh.clock.run();
-    expect(got).toEqual([1]);
-    release();
-    await mesh.clock.run();
-    expect(got).toEqual([1, 2, 3]);
   });
 });
 
@@ -335,7 +308,6 @@ describe('sync in memory', () => {
     const outcome = collect(alice.requestSync('b', bytes(5)), got);
     await mesh.clock.run();
     expect([await outcome, got, served.at(-1)]).toEqual(['complete', [0, 1, 2, 3, 4], 'end']);
-    expect(await collect(alice.requestSync('c', bytes(5)), [])).toBe('not_connected');
   });
 
   it('fails when the link is lost on the way, and the peer stops answering', async () => {
