@@ -5,10 +5,10 @@ import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { decodeJson } from '../../../../protocols/json.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import { GroupCommit, type Entry, type GroupCommitOptions } from '../../../common/storage/group-commit.ts';
 import { AccountCache } from './account-cache.ts';
 import type { Account } from './account.ts';
 import { CreditAccount, type CreditTerms } from './credit-account.ts';
-import { GroupCommit, type Entry, type GroupCommitOptions } from './group-commit.ts';
 import type { Sales, Sold } from './sales.ts';
 
 /** One Lightning payment into a credit. The ids are in hex. */
@@ -34,6 +34,9 @@ export interface Debit {
 interface Writing extends Entry {
   readonly debit: Debit | undefined;
 }
+
+/** Under load this leaves two groups of requests: the processor handles one while the disk writes the other. */
+const ENOUGH_ENTRIES = 32;
 
 const NEW: CreditTerms = { state: 'open', refund: undefined, returnInvoice: undefined };
 
@@ -67,7 +70,13 @@ export class Ledger {
   constructor({ database, sync, sales, coming }: LedgerOptions) {
     this.#database = database;
     this.#sales = sales;
-    this.#commits = new GroupCommit({ write: (entries) => this.#write(entries), sync, coming });
+    this.#commits = new GroupCommit({
+      write: (entries) => this.#write(entries),
+      sync,
+      coming,
+      schedule: (run) => void setImmediate(run),
+      enough: ENOUGH_ENTRIES,
+    });
   }
 
   /** Returns a credit by its id, or undefined if nothing was ever paid into it. */

@@ -8,7 +8,7 @@ import type { TowerTransport } from '../../../lightning/network/tower-transport.
 import type { Cashier } from './guests/cashier.ts';
 import type { Invitations } from './invitations.ts';
 import type { TowerFollower } from './tower-follower.ts';
-import type { WriteQueue } from './write-queue.ts';
+import type { Writes } from './writes.ts';
 
 /** A tower needs these things from outside. It shares nothing else with a node in the same process. */
 export interface TowerOptions {
@@ -35,6 +35,6 @@ export interface TowerOptions {
 /** Each door gets the tower's options, and the parts that doors share. */
 export interface DoorOptions extends TowerOptions {
   readonly invitations: Invitations;
-  readonly writes: WriteQueue;
+  readonly writes: Writes;
   readonly follower: Pick<TowerFollower, 'tip' | 'isCurrent'>;
 }

@@ -8,7 +8,7 @@ import { Invitations, type Invitation } from './invitations.ts';
 import { OwnDoor } from './own/own-door.ts';
 import { TowerFollower } from './tower-follower.ts';
 import type { TowerOptions } from './tower-options.ts';
-import { WriteQueue } from './write-queue.ts';
+import { Writes } from './writes.ts';
 
 /** A watchtower: it follows the chain for nodes that may be away, and punishes peers that cheat them. */
 export class Tower {
@@ -16,7 +16,7 @@ export class Tower {
   readonly own: OwnDoor;
   readonly guests: GuestDoor;
   readonly #options: TowerOptions;
-  readonly #writes: WriteQueue;
+  readonly #writes: Writes;
   readonly #follower: TowerFollower;
   readonly #doors: readonly Door[];
   #listening: Promise<TowerListener> | undefined;
@@ -27,7 +27,7 @@ export class Tower {
     this.#options = options;
     this.#address = options.listen;
     this.invitations = new Invitations(options);
-    this.#writes = new WriteQueue(options);
+    this.#writes = new Writes(options);
     this.#follower = new TowerFollower(options);
     const doorOptions = { ...options, invitations: this.invitations, writes: this.#writes, follower: this.#follower };
     this.own = new OwnDoor(doorOptions);

@@ -7,19 +7,19 @@ export interface Entry {
 }
 
 export interface GroupCommitOptions<T extends Entry> {
-  /** Writes the entries in one transaction. It need not reach the disk. */
+  /** Writes the entries in one transaction. */
   readonly write: (entries: readonly T[]) => void;
-  /** Resolves when all that was written before the call is on the disk. */
-  readonly sync: () => Promise<void>;
+  /** Resolves when all that was written before the call is on the disk. Without it, `write` must reach the disk. */
+  readonly sync?: () => Promise<void>;
+  /** Calls back soon, but never at once. */
+  readonly schedule: (run: () => void) => void;
   /** Returns a promise if more entries are about to come. It resolves just before they do. */
   readonly coming?: (() => Promise<unknown> | undefined) | undefined;
+  /** When so many entries wait, they are written without waiting for more. */
+  readonly enough?: number;
+  /** A transaction takes at most so many entries. */
+  readonly most?: number;
 }
-
-/**
- * When so many entries wait, they are written without waiting for more. Under load this leaves two groups of requests:
- * the processor handles one while the disk writes the other.
- */
-const ENOUGH = 32;
 
 /**
  * Gathers entries while the disk is busy, and then writes all of them at once. A disk takes some milliseconds for one
@@ -28,7 +28,7 @@ const ENOUGH = 32;
  */
 export class GroupCommit<T extends Entry> {
   readonly #options: GroupCommitOptions<T>;
-  #waiting: T[] = [];
+  readonly #waiting: T[] = [];
   #running: Promise<void> | undefined;
   #stopGathering = (): void => {};
 
@@ -36,10 +36,15 @@ export class GroupCommit<T extends Entry> {
     this.#options = options;
   }
 
+  /** The number of entries that wait. */
+  get size(): number {
+    return this.#waiting.length;
+  }
+
   add(entry: T): void {
     this.#waiting.push(entry);
     this.#running ??= this.#run();
-    if (this.#waiting.length >= ENOUGH) this.#stopGathering();
+    if (this.#hasEnough) this.#stopGathering();
   }
 
   /** Resolves when nothing waits any more. */
@@ -47,26 +52,41 @@ export class GroupCommit<T extends Entry> {
     while (this.#running !== undefined) await this.#running;
   }
 
+  /** Writes all that waits, now. */
+  flush(): void {
+    while (this.size > 0) void this.#commit();
+  }
+
+  get #hasEnough(): boolean {
+    return this.size >= (this.#options.enough ?? Infinity);
+  }
+
   async #run(): Promise<void> {
+    const { schedule, sync, coming } = this.#options;
     // Requests that arrived together end in the same turn of the event loop, and share the first write.
-    await this.#gather((stop) => setImmediate(stop));
-    while (this.#waiting.length > 0) {
+    await this.#gather(schedule);
+    while (this.size > 0) {
       // A commit costs the processor as much as several requests, so a small group waits once for those that are near.
-      const coming = this.#waiting.length < ENOUGH ? this.#options.coming?.() : undefined;
-      if (coming !== undefined)
-        await this.#gather((stop) => Promise.allSettled([coming]).then(() => setImmediate(stop)));
-      const entries = this.#waiting;
-      this.#waiting = [];
-      try {
-        this.#options.write(entries);
-        await this.#options.sync();
-      } catch (error) {
-        for (const entry of entries) entry.failed(error);
-        continue;
-      }
-      for (const entry of entries) entry.written();
+      const near = this.#hasEnough ? undefined : coming?.();
+      if (near !== undefined) await this.#gather((stop) => Promise.allSettled([near]).then(() => schedule(stop)));
+      await this.#commit();
+      // The process does its other work between two transactions. With `sync`, it has done so meanwhile.
+      if (sync === undefined && this.size > 0) await this.#gather(schedule);
     }
     this.#running = undefined;
+  }
+
+  async #commit(): Promise<void> {
+    const { write, sync, most = Infinity } = this.#options;
+    const entries = this.#waiting.splice(0, most);
+    try {
+      write(entries);
+      if (sync !== undefined) await sync();
+    } catch (error) {
+      for (const entry of entries) entry.failed(error);
+      return;
+    }
+    for (const entry of entries) entry.written();
   }
 
   /** Resolves when `stop` is called, or when enough entries wait. */
