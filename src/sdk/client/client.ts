@@ -2,12 +2,12 @@ import { parseJson } from '../../../protocols/json.ts';
 import { contract } from '../../api/contract.ts';
 import { errorOfAnswer } from '../../api/errors.ts';
 import type { EventType } from '../../api/events.ts';
-import { pathFields, type MethodSpec } from '../../api/method.ts';
 /** The typed client of a Runnel node's API: `import { createClient } from 'runnel/client'`. */
 import { openCalls, type Calls } from './calls-client.ts';
 import { typedMethods, type Methods } from './client-methods.ts';
 import { subscribe, type EventSubscription } from './event-subscription.ts';
-import { send, type ClientOptions, type ClientRequest } from './transport.ts';
+import { requestOf } from './request.ts';
+import { send, type ClientOptions } from './transport.ts';
 
 export { findApi } from '../../adapters/files/access.ts';
 export type { Calls } from './calls-client.ts';
@@ -33,23 +33,11 @@ export interface Client extends Methods {
 /** Makes a client. It connects only when a method is called. */
 export function createClient(options: ClientOptions): Client {
   const methods = typedMethods(options.url, async (name, input, signal) => {
-    const { status, text } = await send(options, requestOf(contract[name], input), signal);
+    const { method, path } = contract[name].http;
+    const { status, text } = await send(options, requestOf(`${method} ${path}`, input), signal);
     const json = parseJson(text);
     if (status !== 200) throw errorOfAnswer(options.url, status, json);
     return json;
   });
   return { ...methods, events: (types) => subscribe(options, types), calls: () => openCalls(options) };
-}
-
-function requestOf(spec: MethodSpec, input: Record<string, unknown>): ClientRequest {
-  const rest = new Map(Object.entries(input).filter(([, value]) => value !== undefined));
-  let path: string = spec.http.path;
-  for (const field of pathFields(spec.http.path)) {
-    path = path.replace(`{${field}}`, encodeURIComponent(String(rest.get(field))));
-    rest.delete(field);
-  }
-  const { method } = spec.http;
-  if (method === 'POST') return { method, path, body: JSON.stringify(Object.fromEntries(rest)) };
-  const query = new URLSearchParams([...rest].map(([name, value]): [string, string] => [name, String(value)]));
-  return { method, path: query.size === 0 ? path : `${path}?${query}`, body: undefined };
 }

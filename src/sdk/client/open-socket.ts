@@ -2,6 +2,7 @@ import type { WebSocket } from 'ws';
 import { parseJson } from '../../../protocols/json.ts';
 import { errorOfAnswer } from '../../api/errors.ts';
 import { pinnedConnection } from './pinned-connection.ts';
+import { headersOf } from './request.ts';
 import { connectionError, type ClientOptions } from './transport.ts';
 
 /**
@@ -15,7 +16,7 @@ export async function openSocket<Listener>(
 ): Promise<Listener> {
   const ws = await import('ws');
   const socket = new ws.WebSocket(new URL(path, url.replace(/^http/, 'ws')), {
-    headers: { authorization: `Bearer ${token}`.trimEnd() },
+    headers: headersOf(token),
     perMessageDeflate: false,
     ...(fingerprint !== undefined && { createConnection: pinnedConnection(fingerprint) }),
   });

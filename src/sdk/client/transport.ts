@@ -3,6 +3,7 @@ import type { ClientRequest as HttpRequest } from 'node:http';
 import { ConnectionError } from '../../api/errors.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import { WrongKeyError } from './pinned-connection.ts';
+import { headersOf, type Answer, type ClientRequest } from './request.ts';
 
 const CLOSED = new Set(['ECONNRESET', 'EPIPE']);
 /** No redirect is followed, since it would carry the token elsewhere. */
@@ -21,28 +22,13 @@ export interface ClientOptions {
   readonly fingerprint?: string;
 }
 
-export interface ClientRequest {
-  readonly method: string;
-  readonly path: string;
-  readonly body: string | undefined;
-}
-
-interface Answer {
-  readonly status: number;
-  readonly text: string;
-}
-
 /** Rejects with `ConnectionError` if no node answers, and with the signal's reason if that is aborted. */
 export async function send(
   { url, token, fingerprint }: ClientOptions,
   { method, path, body }: ClientRequest,
   signal: AbortSignal | undefined,
 ): Promise<Answer> {
-  const headers = {
-    // A token that was read from its file ends with a line break, which no header may have.
-    authorization: `Bearer ${token}`.trimEnd(),
-    ...(body === undefined ? {} : { 'content-type': 'application/json' }),
-  };
+  const headers = headersOf(token, body);
   const address = new URL(path, url);
   try {
     const pool = ConnectionPool.of(address, fingerprint);

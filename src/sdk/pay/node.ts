@@ -2,6 +2,7 @@ import type { Msat, Sat } from '../../../protocols/units.ts';
 import { ApiError, ConnectionError, kindOfStatus } from '../../api/api-error.ts';
 /** Calls a node's API from Node.js or a browser, without the schemas of the whole API. */
 import type { Standing } from '../../lightning/payments/http-records/allowance-terms.ts';
+import { requestOf, sendByFetch } from '../client/request.ts';
 
 export interface PayInput {
   readonly invoice: string;
@@ -128,55 +129,43 @@ export interface PayerNode {
 
 /** Makes the calls to the node at an address. They reject as those of `runnel/client` do. */
 export function connectNode(url: string, token: string): PayerNode {
-  const call = async (
-    method: 'GET' | 'POST',
-    path: string,
-    body: object | undefined,
-    signal: AbortSignal | undefined,
-  ): Promise<never> => {
-    let status: number;
-    let json: unknown;
-    try {
-      const response = await fetch(new URL(path, url), {
-        method,
-        headers: { authorization: `Bearer ${token}`, ...(body && { 'content-type': 'application/json' }) },
-        ...(body && { body: JSON.stringify(body, (_, value) => (typeof value === 'bigint' ? String(value) : value)) }),
-        ...(signal && { signal }),
-        redirect: 'error',
+  const call =
+    (route: string) =>
+    async (input: object, signal?: AbortSignal): Promise<never> => {
+      let status: number;
+      let json: unknown;
+      try {
+        const answer = await sendByFetch({ url, token }, requestOf(route, input), signal);
+        ({ status } = answer);
+        json = JSON.parse(answer.text, readAmount);
+      } catch (cause) {
+        if (signal?.aborted === true) throw cause;
+        const hint = 'start the node, or correct the address: `runnel getinfo` shows the port of its API';
+        const [code, what] =
+          cause instanceof SyntaxError
+            ? (['bad_answer', `the answer from ${url} is not that of a node`] as const)
+            : (['unreachable', `no node answers at ${url}`] as const);
+        throw new ConnectionError(code, url, what, { hint, cause });
+      }
+      if (status === 200) return json as never;
+      const { code = 'bad_answer', message = `status ${status}`, hint, details } = Object(json) as Partial<ApiError>;
+      throw new ApiError(kindOfStatus(status), code, message, {
+        ...(hint !== undefined && { hint }),
+        ...(details !== undefined && { details }),
       });
-      ({ status } = response);
-      json = JSON.parse(await response.text(), readAmount);
-    } catch (cause) {
-      if (signal?.aborted === true) throw cause;
-      const hint = 'start the node, or correct the address: `runnel getinfo` shows the port of its API';
-      const [code, what] =
-        cause instanceof SyntaxError
-          ? (['bad_answer', `the answer from ${url} is not that of a node`] as const)
-          : (['unreachable', `no node answers at ${url}`] as const);
-      throw new ConnectionError(code, url, what, { hint, cause });
-    }
-    if (status === 200) return json as never;
-    const { code = 'bad_answer', message = `status ${status}`, hint, details } = Object(json) as Partial<ApiError>;
-    throw new ApiError(kindOfStatus(status), code, message, {
-      ...(hint !== undefined && { hint }),
-      ...(details !== undefined && { details }),
-    });
-  };
+    };
   return {
-    pay: (input, signal) => call('POST', '/v1/payments', input, signal),
-    payment: ({ paymentHash }, signal) => call('GET', `/v1/payments/${paymentHash}`, undefined, signal),
-    purchases: (input, signal) => call('GET', `/v1/purchases?${queryOf(input)}`, undefined, signal),
-    updatepurchase: ({ paymentHash, ...usage }, signal) => call('POST', `/v1/purchases/${paymentHash}`, usage, signal),
-    invoice: (input, signal) => call('POST', '/v1/invoices', input, signal),
-    invoices: (input, signal) => call('GET', `/v1/invoices?${queryOf(input)}`, undefined, signal),
-    findstream: (input, signal) => call('GET', `/v1/streams/find?${queryOf(input)}`, undefined, signal),
-    fundstream: (input, signal) => call('POST', '/v1/streams/fund', input, signal),
-    allowance: (input, signal) => call('POST', '/v1/allowances', input, signal),
+    pay: call('POST /v1/payments'),
+    payment: call('GET /v1/payments/{paymentHash}'),
+    purchases: call('GET /v1/purchases'),
+    updatepurchase: call('POST /v1/purchases/{paymentHash}'),
+    invoice: call('POST /v1/invoices'),
+    invoices: call('GET /v1/invoices'),
+    findstream: call('GET /v1/streams/find'),
+    fundstream: call('POST /v1/streams/fund'),
+    allowance: call('POST /v1/allowances'),
   };
 }
-
-const queryOf = (input: object): URLSearchParams =>
-  new URLSearchParams(Object.entries(input).map(([name, value]): [string, string] => [name, String(value)]));
 
 /** Amounts are decimal strings in JSON, and their names end in the unit. */
 const readAmount = (name: string, value: unknown): unknown =>

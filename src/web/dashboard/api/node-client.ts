@@ -1,7 +1,7 @@
 /** Calls a node's API. Without a name this is the only node of the server, otherwise a node of a cluster. */
 import { routes } from 'virtual:api-methods';
-import { requestOf } from './request-of.ts';
-import { send } from './request.ts';
+import { requestOf } from '../../../sdk/client/request.ts';
+import { call } from './request.ts';
 import type { MethodName, NodeClient, Output } from './types.ts';
 
 const paths = routes as Readonly<Record<MethodName, string>>;
@@ -11,8 +11,8 @@ export function createNodeClient(name?: string): NodeClient {
   return {
     name,
     async call(methodName, input, signal) {
-      const { method, path, body } = requestOf(paths[methodName], input as Readonly<Record<string, unknown>>);
-      return (await send(method, `${base}${path}`, body, signal)) as Output<typeof methodName>;
+      const { method, path, body } = requestOf(paths[methodName], input);
+      return (await call({ method, path: `${base}${path}`, body }, signal)) as Output<typeof methodName>;
     },
   };
 }

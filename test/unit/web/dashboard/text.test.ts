@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatGroupedMsat, formatWholeSat, share } from '../../../../src/common/short-amounts.ts';
 import { formatRoute, parseRoute, views, type Route } from '../../../../src/devnet/cluster/dashboard-route.ts';
+import { requestOf } from '../../../../src/sdk/client/request.ts';
 import { msatField, satField } from '../../../../src/web/dashboard/actions/fields.ts';
-import { requestOf } from '../../../../src/web/dashboard/api/request-of.ts';
 import { harmless, nameOr, shortId } from '../../../../src/web/dashboard/lib/text.ts';
 import { ago } from '../../../../src/web/dashboard/lib/time.ts';
 
@@ -141,7 +141,7 @@ describe('requests', () => {
     expect(requestOf('POST /v1/channels/{channel}/close', { channel: 'ab', force: true })).toEqual({
       method: 'POST',
       path: '/v1/channels/ab/close',
-      body: { force: true },
+      body: '{"force":true}',
     });
     expect(requestOf('DELETE /v1/peers/{nodeId}', { nodeId: '02', stay: true })).toEqual({
       method: 'DELETE',
