@@ -1,12 +1,10 @@
 /** Builds the viewer of audit files (src/web/viewer/web) into one script and one style sheet in dist/viewer. */
 import { readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { defineConfig, type Plugin } from 'vite';
 
 // Test runners set another value, with which a package that they build would get the code for development.
 process.env.NODE_ENV = 'production';
-
-const NODES_SECP256K1 = resolve('protocols/crypto/secp256k1.ts');
 
 /**
  * Gives the worker libsecp256k1 as WebAssembly that is inside its script. A page that is opened from disk can neither
@@ -16,8 +14,6 @@ function inlineSecp256k1(): Plugin {
   return {
     name: 'inline-secp256k1',
     enforce: 'pre',
-    resolveId: (id, importer = '') =>
-      join(dirname(importer), id) === NODES_SECP256K1 ? resolve('src/web/viewer/web/secp256k1.ts') : undefined,
     load(id) {
       if (!id.endsWith('tiny-secp256k1/lib/wasm_loader.browser.js')) return undefined;
       const base64 = readFileSync(join(dirname(id), 'secp256k1.wasm'), 'base64');

@@ -1,14 +1,38 @@
-import { libsecp256k1 } from './libsecp256k1.ts';
+/** Chooses the implementation of secp256k1. Nothing is awaited here, since a page may load a library as a plain script. */
+import { fromBindings } from './from-bindings.ts';
 import { noble } from './noble.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
-import { loadWasm } from './wasm.ts';
+import { fromLibrary } from './wasm.ts';
 
 export type { Secp256k1 } from './secp256k1-api.ts';
 export { CryptoError, type CryptoErrorCode } from './crypto-error.ts';
 
+/** Loads a package in a way that bundlers do not follow, so that a page gets none of it. */
+function load<Package>(name: string, adapt: (loaded: Package) => Secp256k1): Secp256k1 | undefined {
+  try {
+    return adapt(process.getBuiltinModule('node:module').createRequire(import.meta.url)(name) as Package);
+  } catch {
+    return undefined;
+  }
+}
+
 /**
- * The whole node uses this secp256k1. It is libsecp256k1 where its prebuilt library loads, elsewhere its WebAssembly,
- * and noble where that is not allowed. All three sign with plain RFC 6979 nonces (no low-R grinding). `verify` accepts
- * only low-S signatures, since BOLT 2 fails a channel over a signature that breaks Bitcoin's LOW-S standardness rule.
+ * This is Bitcoin Core's own libsecp256k1, through the native half of the `secp256k1` package. It is undefined outside
+ * Node.js, and where no prebuilt library fits the platform. `verify` refuses high-S signatures and `recover` accepts them.
  */
-export const secp256k1: Secp256k1 = libsecp256k1 ?? (await loadWasm()) ?? noble;
+export const libsecp256k1: Secp256k1 | undefined = load('secp256k1/bindings.js', fromBindings);
+
+/** Returns undefined outside Node.js, and where WebAssembly is not allowed. */
+export const loadWasm = (): Secp256k1 | undefined => load('tiny-secp256k1', fromLibrary);
+
+/**
+ * All of Runnel uses this secp256k1. It is libsecp256k1 where its prebuilt library loads, elsewhere its WebAssembly,
+ * and noble where neither does. All three sign with plain RFC 6979 nonces (no low-R grinding). `verify` accepts only
+ * low-S signatures, since BOLT 2 fails a channel over a signature that breaks Bitcoin's LOW-S standardness rule.
+ */
+export let secp256k1: Secp256k1 = libsecp256k1 ?? loadWasm() ?? noble;
+
+/** Replaces noble in a page that has bundled `tiny-secp256k1` itself. Few bundlers can include its WebAssembly. */
+export function useBundledWasm(library: Parameters<typeof fromLibrary>[0]): void {
+  if (secp256k1 === noble) secp256k1 = fromLibrary(library);
+}

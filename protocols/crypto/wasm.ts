@@ -3,23 +3,9 @@ import { checked } from './checked.ts';
 import { noble } from './noble.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
 
-/** Bundlers do not follow a name in a variable. Few of them could put the package's WebAssembly into a page. */
-const PACKAGE: string = 'tiny-secp256k1';
-
 type Library = typeof import('tiny-secp256k1');
 
-/**
- * Loads libsecp256k1 compiled to WebAssembly, through the `tiny-secp256k1` package. It is several times as fast as
- * noble, and serves platforms without a prebuilt library. Resolves with undefined where WebAssembly is not allowed.
- */
-export async function loadWasm(): Promise<Secp256k1 | undefined> {
-  try {
-    return fromLibrary((await import(/* @vite-ignore */ PACKAGE)) as Library);
-  } catch {
-    return undefined;
-  }
-}
-
+/** Makes a `Secp256k1` of the `tiny-secp256k1` package: libsecp256k1 as WebAssembly, several times as fast as noble. */
 export function fromLibrary(library: Library): Secp256k1 {
   const multiplyPoint = (publicKey: Uint8Array, scalar: Uint8Array): Uint8Array =>
     some(library.pointMultiply(publicKey, scalar, true));

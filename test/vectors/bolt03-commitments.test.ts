@@ -19,8 +19,8 @@ import {
 } from '../../machines/commitment/signatures.ts';
 import type { CommitmentFormat, CommitmentHtlc } from '../../machines/commitment/spec.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
-import { libsecp256k1 } from '../../protocols/crypto/libsecp256k1.ts';
 import { noble } from '../../protocols/crypto/noble.ts';
+import { libsecp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import anchorCases from './data/bolt03-commitments-anchors.json' with { type: 'json' };
 import legacy from './data/bolt03-commitments-legacy.json' with { type: 'json' };
 

@@ -12,7 +12,7 @@ import {
   lookupSecret,
   type SecretStore,
 } from '../../machines/commitment/secrets.ts';
-import { libsecp256k1 } from '../../protocols/crypto/libsecp256k1.ts';
+import { libsecp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { noble } from '../../protocols/crypto/noble.ts';
 import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
 import funding from './data/bolt03-funding.json' with { type: 'json' };

@@ -4,15 +4,12 @@ import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it } from 'vitest';
 import { CryptoError } from '../../protocols/crypto/crypto-error.ts';
 import { hash160, hash256, hmacSha256, ripemd160, sha256 } from '../../protocols/crypto/hash.ts';
-import { libsecp256k1 } from '../../protocols/crypto/libsecp256k1.ts';
 import { noble } from '../../protocols/crypto/noble.ts';
-import { portable } from '../../protocols/crypto/portable.ts';
-import { type Secp256k1, secp256k1 } from '../../protocols/crypto/secp256k1.ts';
-import { loadWasm } from '../../protocols/crypto/wasm.ts';
+import { libsecp256k1, loadWasm, type Secp256k1, secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
 
 const native = libsecp256k1!;
-const wasm = (await loadWasm())!;
+const wasm = loadWasm()!;
 const implementations = [native, wasm, noble];
 
 const hex = (text: string) => fromString(text, 'hex');
@@ -45,7 +42,6 @@ function highS(signature: Uint8Array): Uint8Array {
 it('the native library is the one in use where it loads', () => {
   expect(native.implementation).toBe('libsecp256k1');
   expect(secp256k1).toBe(native);
-  expect(portable.implementation).toBe('libsecp256k1');
 });
 
 describe.each(implementations)('$implementation', (curve) => {

@@ -8,7 +8,7 @@ import {
 import { remainderSat } from '../../../machines/onchain/claim.ts';
 import { closingClaim } from '../../../machines/stream/claims.ts';
 import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
-import { portable as secp256k1 } from '../../../protocols/crypto/portable.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
 import { dustLimit } from '../../bitcoin/wallet/coin-selection.ts';
 import { StreamError } from './errors.ts';

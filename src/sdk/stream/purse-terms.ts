@@ -1,5 +1,5 @@
 import type { StreamTerms } from '../../../machines/stream/terms.ts';
-import { portable as secp256k1 } from '../../../protocols/crypto/portable.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { txidOf } from '../../../protocols/hex.ts';
 import type { PurseContent } from '../../../protocols/stream/purse.ts';
 

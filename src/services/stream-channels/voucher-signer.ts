@@ -1,6 +1,6 @@
 import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
-import { portable as secp256k1 } from '../../../protocols/crypto/portable.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { toSatCeil, type Msat, type Sat } from '../../../protocols/units.ts';
 
 /** Signs the payments of one stream channel, and knows its own signatures again. */

@@ -1,5 +1,5 @@
 import { spendableMsat } from '../../../../machines/stream/terms.ts';
-import { portable as secp256k1 } from '../../../../protocols/crypto/portable.ts';
+import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { credentialWriter, type PaymentChallenge } from '../../../../protocols/http402/payment-scheme.ts';
 import { keyProofHash, type StreamPayload } from '../../../../protocols/http402/stream-method.ts';

@@ -1,9 +1,13 @@
 /** Does the viewer's heavy work beside the page: one worker checks the files, and another replays moments. */
+import * as wasm from 'tiny-secp256k1';
+import { useBundledWasm } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { readQuery } from '../../../api/search/query.ts';
 import { checkFiles } from '../check-files.ts';
 import { FileApi } from '../file-api.ts';
 import { FileJournal } from '../file-journal.ts';
+
+useBundledWasm(wasm);
 
 const apis: FileApi[] = [];
 
