@@ -1,6 +1,6 @@
-import '../adapters/libp2p/polyfill.ts';
 import { contract, type MethodName, type NodeApi } from '../api/contract.ts';
 import { ApiError } from '../api/errors.ts';
+import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import type { Node } from '../node/node.ts';
 import type { ChainConnection } from './chain-connection.ts';
 
@@ -55,7 +55,7 @@ export class NodeLife {
     this.#progress = progress;
     this.#release = release;
     this.#statusVerb = statusVerb;
-    const { promise, resolve } = Promise.withResolvers<void>();
+    const { promise, resolve } = withResolvers<void>();
     setTimeout(resolve, PATIENCE_MS).unref();
     this.#isSlow = promise;
     this.up = this.#join(resolve);
@@ -66,7 +66,7 @@ export class NodeLife {
    * start, or `signal` is aborted first, the node stops and this rejects with the reason.
    */
   async canBeAsked(signal: AbortSignal | undefined): Promise<boolean> {
-    const { promise: aborted, reject } = Promise.withResolvers<never>();
+    const { promise: aborted, reject } = withResolvers<never>();
     const onAbort = (): void => reject(signal?.reason);
     signal?.addEventListener('abort', onAbort, { once: true });
     try {

@@ -20,6 +20,7 @@ import { EventHub } from '../api/events.ts';
 import { CHAIN_HASHES } from '../bitcoin/chain/chain-hashes.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
+import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
 import { nodeApi } from '../node/api/node-api.ts';
 import { createNode, type Node } from '../node/node.ts';
@@ -89,7 +90,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     );
     const events = new EventHub((error) => logger.error({ err: error }, 'an event listener failed'));
     events.subscribe(eventLog(logger));
-    const { promise: failed, reject: fail } = Promise.withResolvers<never>();
+    const { promise: failed, reject: fail } = withResolvers<never>();
     // A caller need not wait for `failed`. Without this handler its rejection would end the process.
     failed.catch(() => {});
     const addresses = addressResolver(config);

@@ -6,6 +6,7 @@ import { ApiError } from '../api/errors.ts';
 import { EventHub } from '../api/events.ts';
 import { Alarms } from '../common/alarms/alarms.ts';
 import { ChainAlarms } from '../common/alarms/chain-alarms.ts';
+import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError } from './config/config.ts';
 import { DATABASE_FILE } from './data-files.ts';
@@ -40,7 +41,7 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
   });
   const chainAlarms = new ChainAlarms(alarms, 'tower');
   const connection = connectChain(config, logger, () => chainAlarms);
-  const { promise: failed, reject: fail } = Promise.withResolvers<never>();
+  const { promise: failed, reject: fail } = withResolvers<never>();
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
   failed.catch(() => {});
   const lock = lockDataFolder(config.dataDir);

@@ -5,6 +5,7 @@ import { isReadable } from '../../../protocols/gossip/readable.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, MESSAGE_TYPE_NUMBERS, readMessage } from '../../../protocols/wire/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { messageOf, NetworkError } from '../../lightning/network/errors.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { GossipNews } from '../../lightning/network/network.ts';
@@ -92,7 +93,7 @@ export class GossipPartner {
   ): AsyncGenerator<Uint8Array, void> {
     const { clock, limits, link } = this.#options;
     const before = this.#asked;
-    const { promise, resolve } = Promise.withResolvers<void>();
+    const { promise, resolve } = withResolvers<void>();
     this.#asked = promise;
     try {
       await before;

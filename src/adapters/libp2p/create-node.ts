@@ -1,4 +1,3 @@
-import './polyfill.ts';
 import { noise } from '@chainsafe/libp2p-noise';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { GossipSub } from '@libp2p/gossipsub';
@@ -28,6 +27,7 @@ import { detouredTcp } from './patches/detoured-tcp.ts';
 import { wholeFrames } from './patches/fewer-writes.ts';
 import { patchKeySignatures } from './patches/key-signatures.ts';
 import { muxer } from './patches/muxer.ts';
+import { polyfillWithResolvers } from './patches/polyfill.ts';
 
 export type NodeServices = {
   identify: Identify;
@@ -66,6 +66,7 @@ const MAX_PENDING_INBOUND = 64;
  */
 export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<NodeServices>> {
   const { limits, privateKey, liars, clock = systemClock } = options;
+  polyfillWithResolvers();
   patchKeySignatures();
   const isRefused = (peer: PeerId): boolean => {
     const nodeId = nodeIdOf(peer.toString());

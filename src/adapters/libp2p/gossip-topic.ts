@@ -10,6 +10,7 @@ import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { GossipVerdict } from '../../lightning/network/network.ts';
 import { isNeighbour } from '../tcp/inbound-rate.ts';
 import { nodeIdOf } from './node-ids.ts';
+import { forgetSeen, limitMemory } from './patches/seen-messages.ts';
 
 export const GOSSIP_PROTOCOL_PREFIX = '/meshsub/';
 
@@ -18,8 +19,6 @@ const MAX_RPC_BYTES = 4 * 1024 * 1024;
 const MAX_OUTBOUND_BYTES = 8 * 1024 * 1024;
 /** A message that waits for its verdict keeps its whole RPC in memory. All such RPCs together may have this size. */
 const MAX_WAITING_BYTES = 32 * 1024 * 1024;
-/** gossipsub remembers each message for two minutes, also a worthless one. Beyond this number it forgets them all. */
-export const MAX_REMEMBERED = 50_000;
 /** BOLT 1, "Lightning Message Format": every message starts with its 2-byte type. */
 const MIN_MESSAGE_BYTES = 2;
 /** The decay of peer scores, which gossipsub applies once per second. Its counters halve in a minute. */
@@ -40,7 +39,7 @@ export function gossipService(
     globalSignaturePolicy: 'StrictNoSign',
     msgIdFn: ({ data }) => contentHash(data),
     msgIdToStrFn: idText,
-    fastMsgIdFn: ({ data }) => idText(contentHash(data ?? new Uint8Array())),
+    fastMsgIdFn: ({ data }) => messageId(data ?? new Uint8Array()),
     allowedTopics: [topic],
     fallbackToFloodsub: false,
     allowPublishToZeroTopicPeers: true,
@@ -97,13 +96,6 @@ export interface GossipTopicOptions {
   onGossip(message: Uint8Array, from: NodeId): Promise<GossipVerdict>;
 }
 
-/** Private parts of gossipsub. It has no public way to publish a message that it has seen. */
-interface InsideGossipsub {
-  readonly seenCache: { readonly entries: Map<string, unknown> };
-  readonly fastMsgIdCache: { readonly entries: Map<string, unknown> };
-  readonly score: { readonly deliveryRecords: { readonly records: Map<string, unknown>; clear(): void } };
-}
-
 /**
  * The gossip topic of one chain.
  *
@@ -128,13 +120,13 @@ export class GossipTopic {
   start(): void {
     const { pubsub, topic, liars } = this.#options;
     pubsub.topicValidators.set(topic, async (peer, { data }) => {
-      this.#limitMemory();
+      limitMemory(pubsub);
       const from = nodeIdOf(peer.toString());
       if (from === undefined) return TopicValidatorResult.Reject;
       const verdict = await this.#validate(data, from);
       if (verdict === 'reject') liars.lied(from);
       // Otherwise one peer could keep a message from us, by sending it first at a moment when we have no room for it.
-      if (verdict === 'later') this.#forgetSeen(data);
+      if (verdict === 'later') forgetSeen(pubsub, messageId(data));
       return verdicts[verdict];
     });
     pubsub.subscribe(topic);
@@ -147,21 +139,8 @@ export class GossipTopic {
    */
   async publish(message: Uint8Array): Promise<void> {
     if (message.length > MAX_BOLT_MESSAGE_BYTES) throw messageTooLarge(message.length);
-    this.#forgetSeen(message);
+    forgetSeen(this.#options.pubsub, messageId(message));
     await this.#options.pubsub.publish(this.#options.topic, message);
-  }
-
-  #forgetSeen(message: Uint8Array): void {
-    const { seenCache, fastMsgIdCache } = this.#inside;
-    const id = idText(contentHash(message));
-    for (const { entries } of [seenCache, fastMsgIdCache]) entries.delete(id);
-  }
-
-  /** A true message that comes again after this is judged again, and goes no further, since the node knows it. */
-  #limitMemory(): void {
-    const { seenCache, fastMsgIdCache, score } = this.#inside;
-    if (Math.max(seenCache.entries.size, score.deliveryRecords.records.size) < MAX_REMEMBERED) return;
-    for (const memory of [seenCache.entries, fastMsgIdCache.entries, score.deliveryRecords]) memory.clear();
   }
 
   /** Strangers get no more room once half of it is taken. */
@@ -170,10 +149,6 @@ export class GossipTopic {
     if ((this.#pendingOf.get(from) ?? 0) >= limits.maxGossipQueuePerPeer) return false;
     const taken = Math.max(this.#pending / limits.maxGossipQueue, this.#pendingBytes / MAX_WAITING_BYTES);
     return taken < 0.5 || (taken < 1 && isKept(from));
-  }
-
-  get #inside(): InsideGossipsub {
-    return this.#options.pubsub as unknown as InsideGossipsub;
   }
 
   async #validate(message: Uint8Array, from: NodeId): Promise<GossipVerdict> {
@@ -227,6 +202,7 @@ const verdicts: Record<GossipVerdict, TopicValidatorResult> = {
 };
 
 const idText = (hash: Uint8Array): string => bytesToString(hash, 'base64');
+const messageId = (data: Uint8Array): string => idText(contentHash(data));
 
 function contentHash(data: Uint8Array): Uint8Array {
   return new Uint8Array(createHash('sha256').update(data).digest());

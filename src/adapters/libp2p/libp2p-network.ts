@@ -1,4 +1,3 @@
-import './polyfill.ts';
 import { setMaxListeners } from 'node:events';
 import type { Connection, IdentifyResult, Libp2p, PeerId, PrivateKey, Stream } from '@libp2p/interface';
 import { CODE_P2P } from '@multiformats/multiaddr';

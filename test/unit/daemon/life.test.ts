@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeApi } from '../../../src/api/contract.ts';
+import { withResolvers } from '../../../src/common/runtime/with-resolvers.ts';
 import type { ChainConnection } from '../../../src/daemon/chain-connection.ts';
 import { NodeLife } from '../../../src/daemon/node-life.ts';
 import type { Node } from '../../../src/node/node.ts';
@@ -7,7 +8,7 @@ import type { Node } from '../../../src/node/node.ts';
 /** A node whose chain comes, or turns out to be of no use, when the test says so. */
 function waiting() {
   const log: string[] = [];
-  const chain = Promise.withResolvers<void>();
+  const chain = withResolvers<void>();
   const connection: Pick<ChainConnection, 'ready' | 'close'> = {
     async ready(signal, onWaiting) {
       onWaiting();

@@ -2,8 +2,9 @@ import { expect, it } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { createNode, nodeKey } from '../../../../src/adapters/libp2p/create-node.ts';
-import { GossipTopic, MAX_REMEMBERED } from '../../../../src/adapters/libp2p/gossip-topic.ts';
+import { GossipTopic } from '../../../../src/adapters/libp2p/gossip-topic.ts';
 import { peerIdOf } from '../../../../src/adapters/libp2p/node-ids.ts';
+import { MAX_REMEMBERED } from '../../../../src/adapters/libp2p/patches/seen-messages.ts';
 import { defaultNetworkLimits } from '../../../../src/lightning/network/limits.ts';
 import type { GossipVerdict } from '../../../../src/lightning/network/network.ts';
 
