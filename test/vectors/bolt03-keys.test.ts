@@ -1,4 +1,4 @@
-import { bech32 } from 'bech32';
+import { bech32 } from '@scure/base';
 import { networks, payments, script, Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays/from-string';
 import { toString } from 'uint8arrays/to-string';
@@ -12,8 +12,8 @@ import {
   lookupSecret,
   type SecretStore,
 } from '../../machines/commitment/secrets.ts';
-import { libsecp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { noble } from '../../protocols/crypto/noble.ts';
+import { libsecp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
 import funding from './data/bolt03-funding.json' with { type: 'json' };
 import derivation from './data/bolt03-key-derivation.json' with { type: 'json' };
