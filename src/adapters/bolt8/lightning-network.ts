@@ -38,6 +38,7 @@ export class LightningNetwork implements Network {
   readonly #clock: Clock;
   readonly #liars: Liars;
   #running: Running | undefined;
+  #started = false;
 
   /** @throws NetworkError `invalid_config` if an address to listen on is not valid */
   constructor(options: LightningNetworkOptions) {
@@ -59,6 +60,8 @@ export class LightningNetwork implements Network {
   }
 
   async start(handlers: NetworkHandlers): Promise<void> {
+    if (this.#started) throw new NetworkError('network_stopped', 'a network starts once');
+    this.#started = true;
     const { nodeId, key, chainHash } = this.#options;
     const clock = this.#clock;
     const limits = { ...defaultNetworkLimits, ...this.#options.limits };
