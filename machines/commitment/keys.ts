@@ -1,6 +1,7 @@
 import { concat } from 'uint8arrays/concat';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import { once } from '../../protocols/once.ts';
 import type { CommitmentFormat } from './spec.ts';
 
 /** A node sends these four basepoints in `open_channel` or `accept_channel`. They are 33-byte public keys. */
@@ -91,9 +92,4 @@ export function deriveRevocationPrivateKey(
     secp256k1.multiplyScalars(revocationBasepointSecret, sha256(concat([basepoint, point]))),
     secp256k1.multiplyScalars(perCommitmentSecret, sha256(concat([point, basepoint]))),
   );
-}
-
-function once(derive: () => Uint8Array): () => Uint8Array {
-  let key: Uint8Array | undefined;
-  return () => (key ??= derive());
 }

@@ -1,5 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
+import { once } from '../../protocols/once.ts';
 import { minOf, toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
 import { negotiated, type ChannelContext } from '../channel/context.ts';
 import type { EndingCommitment } from '../channel/data.ts';
@@ -188,9 +189,4 @@ function pairedOutputOf({ outpoint }: OutputRow, built: BuiltCommitment): Claim[
 function ownCommitment({ data, htlcs, environment }: ChannelContext): BuiltCommitment {
   const own = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
   return buildCommitment(own.parameters, own.commitmentNumber, own.keys, own.spec);
-}
-
-function once<T>(make: () => T): () => T {
-  let made: T | undefined;
-  return () => (made ??= make());
 }

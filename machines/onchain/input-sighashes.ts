@@ -3,6 +3,7 @@ import { concat } from 'uint8arrays/concat';
 import { hash256 } from '../../protocols/crypto/hash.ts';
 import { SIGHASH_ALL } from '../../protocols/crypto/witness-signature.ts';
 import type { Sat } from '../../protocols/units.ts';
+import { uint64 } from '../commitment/transaction-hash.ts';
 
 /** Returns what a signature of this input signs with SIGHASH_ALL. Throws `RangeError` if there is no such input. */
 export type InputSighashes = (inputIndex: number, scriptCode: Uint8Array, amountSat: Sat) => Uint8Array;
@@ -42,9 +43,3 @@ function withLength(script: Uint8Array): Uint8Array[] {
 }
 
 const uint32 = (value: number): Uint8Array => Uint8Array.of(value, value >>> 8, value >>> 16, value >>> 24);
-
-function uint64(value: bigint): Uint8Array {
-  const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setBigUint64(0, value, true);
-  return bytes;
-}

@@ -1,6 +1,7 @@
 import { concat } from 'uint8arrays/concat';
 import { hash256 } from '../../protocols/crypto/hash.ts';
 import { toSatCeil, type Msat, type Sat } from '../../protocols/units.ts';
+import { uint64 } from '../commitment/transaction-hash.ts';
 import { returnScript, scriptHashOutput, streamScript } from './script.ts';
 import { spendableMsat, type StreamTerms } from './terms.ts';
 
@@ -67,11 +68,5 @@ export class VoucherHashes {
 function uint32(value: number): Uint8Array {
   const bytes = new Uint8Array(4);
   new DataView(bytes.buffer).setUint32(0, value, true);
-  return bytes;
-}
-
-function uint64(value: bigint): Uint8Array {
-  const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setBigUint64(0, value, true);
   return bytes;
 }

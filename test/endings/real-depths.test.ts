@@ -2,12 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../machines/channel/policy.ts';
 import { journalFaults } from '../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { chainFaults, sweepsOf, walletFaults } from '../harness/endings/books.ts';
 import { ChannelEnding, htlcMsatOf } from '../harness/endings/channel.ts';
-import { mine, mineUntil, openBetween, quiet, settled, usable } from '../harness/endings/endings.ts';
+import { mine, mineUntil, quiet, settled } from '../harness/endings/endings.ts';
 import { Htlc } from '../harness/endings/htlc.ts';
-import { telling } from '../harness/endings/pair.ts';
+import { openLine, telling } from '../harness/endings/pair.ts';
 import { takingsOf, type EndingCase } from '../harness/endings/table.ts';
 
 /*
@@ -27,14 +26,7 @@ async function play(end: EndingCase, check: (scene: Scene) => Promise<void>): Pr
     policyOf: () => ({ reasonableDepth, irrevocableDepth, toSelfDelay: 10 }),
   });
   const faults = await telling(mesh, async () => {
-    const [payer, forwarder, payee] = ['payer', 'forwarder', 'payee'].map((name) => mesh.named(name)) as [
-      MeshNode,
-      MeshNode,
-      MeshNode,
-    ];
-    await openBetween(mesh, payer, forwarder, CAPACITY_SAT, PUSHED_MSAT);
-    await openBetween(mesh, forwarder, payee, CAPACITY_SAT, PUSHED_MSAT);
-    await usable(mesh);
+    const [payer, forwarder, payee] = await openLine(mesh);
     const nodes = { opener: forwarder, accepter: payee };
     const htlcMsat = htlcMsatOf(end);
     const htlc = new Htlc(mesh, payer, payee, htlcMsat);

@@ -6,9 +6,9 @@ import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { noteTransactions } from '../harness/crashes/flow.ts';
 import { chainFaults, walletFaults } from '../harness/endings/books.ts';
 import { ChannelEnding, htlcMsatOf } from '../harness/endings/channel.ts';
-import { channelOf, mine, mineUntil, openBetween, quiet, settled, tell, usable } from '../harness/endings/endings.ts';
+import { channelOf, mine, mineUntil, openBetween, quiet, settled, tell } from '../harness/endings/endings.ts';
 import { Htlc } from '../harness/endings/htlc.ts';
-import { revive, telling } from '../harness/endings/pair.ts';
+import { openLine, revive, telling } from '../harness/endings/pair.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';
 import { other, type EndingCase, type Who } from '../harness/endings/table.ts';
 
@@ -136,14 +136,7 @@ describe('an HTLC that was taken after its expiry, and then by its preimage', ()
     const mesh = await Mesh.create({ seed: `${by} ${depth}`, nodes: ['payer', 'forwarder', 'payee'], policyOf });
     const offered = noteTransactions(mesh);
     const faults = await telling(mesh, async () => {
-      const [payer, forwarder, payee] = ['payer', 'forwarder', 'payee'].map((name) => mesh.named(name)) as [
-        MeshNode,
-        MeshNode,
-        MeshNode,
-      ];
-      await openBetween(mesh, payer, forwarder, CAPACITY_SAT, PUSHED_MSAT);
-      await openBetween(mesh, forwarder, payee, CAPACITY_SAT, PUSHED_MSAT);
-      await usable(mesh);
+      const [payer, forwarder, payee] = await openLine(mesh);
       const end: EndingCase = { closing: 'latest', by, fate: 'fulfilled after', offeredBy: 'opener', reorg: true };
       const nodes = { opener: forwarder, accepter: payee };
       const htlcMsat = htlcMsatOf(end);

@@ -95,13 +95,6 @@ export class Visitor {
     return this.page.getByRole(role, { name }).first();
   }
 
-  /** The accessible name of what has the focus. */
-  async focused(): Promise<string> {
-    return this.page.evaluate(
-      'document.activeElement?.getAttribute("aria-label") ?? document.activeElement?.textContent ?? ""',
-    );
-  }
-
   /** Returns the texts that are drawn smaller than `pixels`, after any scaling of a picture, each with its size. */
   textsBelow(pixels: number): Promise<string[]> {
     return this.page.evaluate(`[...document.body.querySelectorAll('*')].flatMap((element) => {

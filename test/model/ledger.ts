@@ -45,10 +45,6 @@ export class Ledger {
     entry.decision ??= removal;
   }
 
-  hasOffered(name: Name): boolean {
-    return this.#next[name] > 0n;
-  }
-
   /** A process of `name` starts: what it may repeat is counted anew. */
   restarted(name: Name): void {
     for (const entry of this.#entries.values()) {

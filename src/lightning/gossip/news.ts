@@ -1,6 +1,7 @@
 import { updateDirection } from '../../../protocols/gossip/channel-update.ts';
 import { decodeGossip, isGossip, type Gossip } from '../../../protocols/gossip/gossip-message.ts';
 import { hexOf } from '../../../protocols/hex.ts';
+import { once } from '../../../protocols/once.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { GossipNews, Introduction } from '../network/network.ts';
 import { knownNode } from './known-node.ts';
@@ -48,9 +49,4 @@ function introductionOf(shortChannelId: bigint, store: Known): Introduction | un
     updates,
     nodes: [nodeId1, nodeId2].flatMap((nodeId) => knownNode(store, hexOf(nodeId)) ?? []),
   };
-}
-
-function once<T>(make: () => T): () => T {
-  let made: { readonly value: T } | undefined;
-  return () => (made ??= { value: make() }).value;
 }

@@ -8,12 +8,14 @@ import {
   type ChannelActor,
   type ChannelSnapshot,
 } from '../../../machines/channel/channel.ts';
-import type { ChannelEnvironment } from '../../../machines/channel/context.ts';
+import { negotiated, type ChannelEnvironment } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { AddHtlcCommand, ExternalChannelEvent, FundingDepth } from '../../../machines/channel/events.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/recovering.ts';
+import { localCommitment } from '../../../machines/channel/requests.ts';
+import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
@@ -293,3 +295,15 @@ export const preimageOf = (seed: number): Uint8Array => new Uint8Array(32).fill(
 
 /** Both sign until every update is irrevocable. */
 export const crossSign = (pair: ChannelPair): void => pair.settle();
+
+/** The commitment that a party holds now, unsigned: its signatures do not count for what it is. */
+export function commitmentOf(party: Party): Uint8Array {
+  const { data, htlcs, environment } = party.actor.getSnapshot().context;
+  const { parameters, commitmentNumber, keys, spec } = localCommitment(
+    negotiated(data),
+    htlcs,
+    environment.localPoint,
+    'latest',
+  );
+  return buildCommitment(parameters, commitmentNumber, keys, spec).transaction.toBuffer();
+}

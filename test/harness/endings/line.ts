@@ -4,9 +4,9 @@ import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MESH_FORWARDING, type MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { walletFaults } from './books.ts';
 import { ChannelEnding, delayOf, htlcMsatOf } from './channel.ts';
-import { channelOf, isClosed, mine, mineUntil, openBetween, quiet, settled, usable } from './endings.ts';
+import { channelOf, isClosed, mine, mineUntil, quiet, settled } from './endings.ts';
 import { Htlc } from './htlc.ts';
-import { isTold, revive, telling } from './pair.ts';
+import { isTold, leftoversOf, openLine, revive, telling } from './pair.ts';
 import { isPaid, nameOf, type EndingCase, type Fate, type Who } from './table.ts';
 
 const CAPACITY_SAT = 1_000_000n;
@@ -63,14 +63,7 @@ export async function playLine(line: LineCase, inspect?: (mesh: Mesh) => Promise
     policyOf: (name) => ({ toSelfDelay: delayOf((down ?? up)!, name === 'forwarder' ? 'opener' : 'accepter') }),
   });
   return telling(mesh, async () => {
-    const [payer, forwarder, payee] = ['payer', 'forwarder', 'payee'].map((name) => mesh.named(name)) as [
-      MeshNode,
-      MeshNode,
-      MeshNode,
-    ];
-    await openBetween(mesh, payer, forwarder, CAPACITY_SAT, PUSHED_MSAT);
-    await openBetween(mesh, forwarder, payee, CAPACITY_SAT, PUSHED_MSAT);
-    await usable(mesh);
+    const [payer, forwarder, payee] = await openLine(mesh);
     const amountMsat = htlcMsatOf((down ?? up)!);
     const htlc = new Htlc(mesh, payer, payee, amountMsat);
     if (fate !== 'none' && fate !== 'being added') {
@@ -143,21 +136,7 @@ async function faultsOf(
   // A dust HTLC has no output to claim: who has taken it, be it upstream, loses it.
   const loser = fate === 'dust fulfilled' && end.closing !== 'mutual' ? (down ? 'payee' : 'forwarder') : undefined;
   const isPaidDownstream = down ? isPaid(down) : isPaid(up!) || loser === 'forwarder';
-  const faults = mesh.nodes
-    .filter(({ isUp }) => isUp)
-    .flatMap(({ name, node }) => {
-      const { payments, invoices, circuits } = node.payments.liveActors;
-      const alive =
-        payments + invoices + circuits === 0
-          ? []
-          : [`${name} has ${payments} payments, ${invoices} invoices and ${circuits} circuits`];
-      const alarms = node.alarms
-        .list()
-        .map(({ code }) => code)
-        .join(' ');
-      const expected = name === loser ? 'money_lost' : '';
-      return alarms === expected ? alive : [...alive, `${name} has the alarms '${alarms}', expected '${expected}'`];
-    });
+  const faults = mesh.nodes.filter(({ isUp }) => isUp).flatMap((node) => leftoversOf(node, node.name === loser));
   if (cheater !== 'payer' && fate !== 'none') {
     const expected = isPaid(end) ? 'succeeded' : 'failed';
     if (htlc.payment?.status !== expected)

@@ -1,8 +1,9 @@
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { walletFaults } from './books.ts';
 import { ChannelEnding, delayOf, htlcMsatOf } from './channel.ts';
-import { mine, mineUntil, openBetween, quiet, settled } from './endings.ts';
+import { mine, mineUntil, openBetween, quiet, settled, usable } from './endings.ts';
 import { Htlc } from './htlc.ts';
 import { momentFaults } from './moments.ts';
 import { hasReorgs, isPaid, nameOf, other, type EndingCase, type Who } from './table.ts';
@@ -91,19 +92,7 @@ async function faultsOf(mesh: Mesh, channel: ChannelEnding, htlc: Htlc): Promise
   // A dust HTLC that was taken has no output to claim: its receiver loses it, and is told.
   const losesDust = end.fate === 'dust fulfilled' && end.closing !== 'mutual';
   const quietOnes = mesh.nodes.filter(({ name }) => name !== cheater);
-  const faults = quietOnes.flatMap(({ name, node }) => {
-    const { payments, invoices, circuits } = node.payments.liveActors;
-    const alive =
-      payments + invoices + circuits === 0
-        ? []
-        : [`${name} has ${payments} payments, ${invoices} invoices and ${circuits} circuits`];
-    const alarms = node.alarms
-      .list()
-      .map(({ code }) => code)
-      .join(' ');
-    const expected = losesDust && name === htlc.payee.name ? 'money_lost' : '';
-    return alarms === expected ? alive : [...alive, `${name} has the alarms '${alarms}', expected '${expected}'`];
-  });
+  const faults = quietOnes.flatMap((node) => leftoversOf(node, losesDust && node.name === htlc.payee.name));
   if (htlc.payer.name !== cheater && end.fate !== 'none') {
     const expected = isPaid(end) ? 'succeeded' : 'failed';
     if (htlc.payment?.status !== expected)
@@ -135,4 +124,28 @@ export async function revive(mesh: Mesh): Promise<void> {
   for (const node of mesh.nodes) node.start();
   await mesh.everybodySees();
   await quiet(mesh);
+}
+
+/** Lists the actors that a node still has, and its alarms unless they are as expected. */
+export function leftoversOf({ name, node }: MeshNode, hasLostMoney: boolean): string[] {
+  const { payments, invoices, circuits } = node.payments.liveActors;
+  const alive =
+    payments + invoices + circuits === 0
+      ? []
+      : [`${name} has ${payments} payments, ${invoices} invoices and ${circuits} circuits`];
+  const alarms = node.alarms
+    .list()
+    .map(({ code }) => code)
+    .join(' ');
+  const expected = hasLostMoney ? 'money_lost' : '';
+  return alarms === expected ? alive : [...alive, `${name} has the alarms '${alarms}', expected '${expected}'`];
+}
+
+/** Opens the channels from the payer to the forwarder and on to the payee, and returns the three nodes. */
+export async function openLine(mesh: Mesh): Promise<[MeshNode, MeshNode, MeshNode]> {
+  const [payer, forwarder, payee] = [mesh.named('payer'), mesh.named('forwarder'), mesh.named('payee')];
+  await openBetween(mesh, payer, forwarder, CAPACITY_SAT, PUSHED_MSAT);
+  await openBetween(mesh, forwarder, payee, CAPACITY_SAT, PUSHED_MSAT);
+  await usable(mesh);
+  return [payer, forwarder, payee];
 }

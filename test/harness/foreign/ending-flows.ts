@@ -23,7 +23,7 @@ const HTLCS: readonly PendingHtlc[] = [
 ];
 
 export function endingFlows(program: ForeignProgram): void {
-  describe('channels that end', () => {
+  describe('channels that end', { timeout: TIMEOUT_MS }, () => {
     let world: ForeignWorld;
 
     beforeAll(async () => {
@@ -36,38 +36,22 @@ export function endingFlows(program: ForeignProgram): void {
       it.each(SIDES.flatMap((beginner) => MOVED_FEES.map((satPerKw) => ({ beginner, satPerKw }))))(
         'close as both agree where $beginner begins, at $satPerKw.runnel and $satPerKw.foreign sat per kw',
         ({ beginner, satPerKw }) => playMutualEnd(world, { opener, beginner, satPerKw }),
-        TIMEOUT_MS,
       );
 
-      it.each(SIDES)(
-        'close at the floor where the %s node begins, and only the opener has money',
-        (beginner) => {
-          return playMutualEnd(world, { opener, beginner, satPerKw: FLOOR, pushMsat: 0n });
-        },
-        TIMEOUT_MS,
+      it.each(SIDES)('close at the floor where the %s node begins, and only the opener has money', (beginner) =>
+        playMutualEnd(world, { opener, beginner, satPerKw: FLOOR, pushMsat: 0n }),
       );
 
-      it.each(SIDES)(
-        'close where the %s node begins, once the HTLCs that pend are resolved',
-        (beginner) => {
-          return playMutualEnd(world, { opener, beginner, satPerKw: FLOOR, htlcs: HTLCS });
-        },
-        TIMEOUT_MS,
+      it.each(SIDES)('close where the %s node begins, once the HTLCs that pend are resolved', (beginner) =>
+        playMutualEnd(world, { opener, beginner, satPerKw: FLOOR, htlcs: HTLCS }),
       );
 
-      it.each(SIDES)(
-        'are closed by force by the %s node with HTLCs both ways',
-        (closer) => playForcedEnd(world, { opener, closer, htlcs: HTLCS }),
-        TIMEOUT_MS,
+      it.each(SIDES)('are closed by force by the %s node with HTLCs both ways', (closer) =>
+        playForcedEnd(world, { opener, closer, htlcs: HTLCS }),
       );
     });
 
-    it(
-      'close sooner where Runnel raises the fee',
-      () => {
-        return playMutualEnd(world, { opener: 'runnel', beginner: 'runnel', satPerKw: FLOOR, bumpedSatPerKw: 5_000 });
-      },
-      TIMEOUT_MS,
-    );
+    it('close sooner where Runnel raises the fee', () =>
+      playMutualEnd(world, { opener: 'runnel', beginner: 'runnel', satPerKw: FLOOR, bumpedSatPerKw: 5_000 }));
   });
 }

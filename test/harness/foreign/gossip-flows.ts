@@ -20,7 +20,7 @@ const MOST_THAT_IS_READ: Readonly<Record<string, Uint8Array>> = {
 };
 
 export function gossipFlows(program: ForeignProgram): void {
-  describe('gossip of strangers', () => {
+  describe('gossip of strangers', { timeout: TIMEOUT_MS }, () => {
     let world: ForeignWorld;
     const stranger = new Stranger();
     const channels: bigint[] = [];
@@ -64,60 +64,48 @@ export function gossipFlows(program: ForeignProgram): void {
       expect(await world.foreign.isConnected(world.runnel.id)).toBe(true);
     }
 
-    it(
-      'is learned from a node that heard of the newest channel first',
-      async () => {
-        for (const index of [3, 0, 2, 1]) {
-          const scid = channels[index]!;
-          stranger.tell(
-            world.foreign.nodeId,
-            stranger.announcement(scid),
-            ...stranger.policies(scid, 1, { ageSeconds: OLD_SECONDS }),
-          );
-          await foreignKnows(scid);
-        }
-        await world.connect();
-        await runnelKnows(1, ...channels.slice(0, 4));
-      },
-      TIMEOUT_MS,
-    );
+    it('is learned from a node that heard of the newest channel first', async () => {
+      for (const index of [3, 0, 2, 1]) {
+        const scid = channels[index]!;
+        stranger.tell(
+          world.foreign.nodeId,
+          stranger.announcement(scid),
+          ...stranger.policies(scid, 1, { ageSeconds: OLD_SECONDS }),
+        );
+        await foreignKnows(scid);
+      }
+      await world.connect();
+      await runnelKnows(1, ...channels.slice(0, 4));
+    });
 
-    it(
-      'is believed whatever follows its fields, and never held against who passes it on',
-      async () => {
-        const [odd = 0n, plain = 0n] = channels;
-        const extension = MOST_THAT_IS_READ[program.name] ?? ODD_RECORD;
-        for (const fee of [2, 3, 4, 5]) {
-          stranger.tell(
-            world.foreign.nodeId,
-            ...stranger.policies(odd, fee, { extension }),
-            ...stranger.policies(plain, fee),
-          );
-          await runnelKnows(fee, plain);
-        }
-        // lnd leaves the record out, so that the signature no longer fits.
-        if (program.name !== 'lnd') await runnelKnows(5, odd);
-        await expectLinked();
-      },
-      TIMEOUT_MS,
-    );
+    it('is believed whatever follows its fields, and never held against who passes it on', async () => {
+      const [odd = 0n, plain = 0n] = channels;
+      const extension = MOST_THAT_IS_READ[program.name] ?? ODD_RECORD;
+      for (const fee of [2, 3, 4, 5]) {
+        stranger.tell(
+          world.foreign.nodeId,
+          ...stranger.policies(odd, fee, { extension }),
+          ...stranger.policies(plain, fee),
+        );
+        await runnelKnows(fee, plain);
+      }
+      // lnd leaves the record out, so that the signature no longer fits.
+      if (program.name !== 'lnd') await runnelKnows(5, odd);
+      await expectLinked();
+    });
 
-    it(
-      'does not cost Runnel the link to a node that cannot read it',
-      async () => {
-        const {
-          id,
-          options: { lightningPort },
-        } = world.runnel;
-        await stranger.greet(id, `127.0.0.1:${lightningPort}`);
-        const [, odd = 0n, , , last = 0n] = channels;
-        stranger.tell(id, ...stranger.policies(odd, 6, { extension: NO_RECORDS }));
-        await runnelKnows(6, odd);
-        stranger.tell(id, stranger.announcement(last), ...stranger.policies(last, 3));
-        await foreignKnows(last);
-        await expectLinked();
-      },
-      TIMEOUT_MS,
-    );
+    it('does not cost Runnel the link to a node that cannot read it', async () => {
+      const {
+        id,
+        options: { lightningPort },
+      } = world.runnel;
+      await stranger.greet(id, `127.0.0.1:${lightningPort}`);
+      const [, odd = 0n, , , last = 0n] = channels;
+      stranger.tell(id, ...stranger.policies(odd, 6, { extension: NO_RECORDS }));
+      await runnelKnows(6, odd);
+      stranger.tell(id, stranger.announcement(last), ...stranger.policies(last, 3));
+      await foreignKnows(last);
+      await expectLinked();
+    });
   });
 }

@@ -4,7 +4,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import type { Block, ChainEvent } from '../../../src/bitcoin/chain/chain.ts';
 import { createSigner, type Signer } from '../../../src/bitcoin/keys/signer.ts';
-import { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
+import { Wallet, WalletError } from '../../../src/bitcoin/wallet/wallet.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 
 export const seed = Uint8Array.from({ length: 64 }, (_, index) => index + 1);
@@ -92,4 +92,15 @@ export class TestChain {
     const below = { height: block.height - 1, hash: block.previousHash };
     return { type: 'blockDisconnected', block: { height: block.height, hash: block.hash }, below };
   }
+}
+
+/** Returns the `WalletError` that the work throws. */
+export function failure(work: () => unknown): WalletError {
+  try {
+    work();
+  } catch (error) {
+    if (error instanceof WalletError) return error;
+    throw error;
+  }
+  throw new Error('a WalletError was expected');
 }

@@ -7,6 +7,7 @@ import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import { once } from '../../../../protocols/once.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
@@ -145,11 +146,6 @@ const allOutputs = (node: OwnChannels): OutputRow[] => [
   ...[...node.channels.all()].flatMap(({ data }) => data.outputs),
   ...shownEnded(node).flatMap(({ snapshot }) => snapshot.data.outputs ?? []),
 ];
-
-function once<T>(make: () => T): () => T {
-  let made: { readonly value: T } | undefined;
-  return () => (made ??= { value: make() }).value;
-}
 
 export function subjectOf(
   node: OwnChannels & NodeNames,

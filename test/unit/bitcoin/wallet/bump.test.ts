@@ -1,26 +1,12 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import {
-  WalletError,
-  type FeeBump,
-  type FundedTransaction,
-  type PaidTransaction,
-} from '../../../../src/bitcoin/wallet/wallet.ts';
+import type { FeeBump, FundedTransaction, PaidTransaction } from '../../../../src/bitcoin/wallet/wallet.ts';
 import { Key, spend, toHex } from '../../../harness/chain/fixtures.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';
+import { failure } from '../../../harness/wallet/fixtures.ts';
 
 const payee = new Key(50);
 const channelScript = Uint8Array.of(0, 32, ...new Uint8Array(32).fill(9));
-
-function failure(work: () => unknown): WalletError {
-  try {
-    work();
-  } catch (error) {
-    if (error instanceof WalletError) return error;
-    throw error;
-  }
-  throw new Error('a WalletError was expected');
-}
 
 let reference = 0;
 function withdraw(rig: WalletChain, amountSat: bigint | 'all', feeratePerKw = 253): FundedTransaction {

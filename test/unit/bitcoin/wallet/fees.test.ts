@@ -9,6 +9,7 @@ import type { Coin } from '../../../../src/bitcoin/wallet/records.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/wallet.ts';
 import { Key, toHex, type Spendable } from '../../../harness/chain/fixtures.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';
+import { failure } from '../../../harness/wallet/fixtures.ts';
 
 const P2WPKH_INPUT_WEIGHT = 4 * 41 + 108;
 const SINGLE_ANYONECANPAY = Transaction.SIGHASH_SINGLE | Transaction.SIGHASH_ANYONECANPAY;
@@ -35,16 +36,6 @@ const request = (more: Partial<FundsRequest> = {}): FundsRequest => ({
   keep: [],
   ...more,
 });
-
-function failure(work: () => unknown): WalletError {
-  try {
-    work();
-  } catch (error) {
-    if (error instanceof WalletError) return error;
-    throw error;
-  }
-  throw new Error('a WalletError was expected');
-}
 
 const outpointsOf = (transaction: Transaction): string[] =>
   transaction.ins.map(({ hash, index }) => `${toHex(Uint8Array.from(hash).reverse())}:${index}`);

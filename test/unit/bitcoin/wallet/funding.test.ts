@@ -8,7 +8,14 @@ import { describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { dustLimit, feeFor, transactionWeight } from '../../../../src/bitcoin/wallet/coin-selection.ts';
 import { WalletError, type FundedTransaction, type Wallet } from '../../../../src/bitcoin/wallet/wallet.ts';
-import { foreignScript, foreignTransaction, newWallet, scriptOf, TestChain } from '../../../harness/wallet/fixtures.ts';
+import {
+  failure,
+  foreignScript,
+  foreignTransaction,
+  newWallet,
+  scriptOf,
+  TestChain,
+} from '../../../harness/wallet/fixtures.ts';
 
 const fundingScript = Uint8Array.of(0, 32, ...new Uint8Array(32).fill(9)); // P2WSH, as a channel's funding output
 
@@ -26,16 +33,6 @@ function funded(
     chain,
     deposits: new Map(transactions.map((transaction, index) => [transaction.getId(), amounts[index] ?? 0n])),
   };
-}
-
-function failure(work: () => unknown): WalletError {
-  try {
-    work();
-  } catch (error) {
-    if (error instanceof WalletError) return error;
-    throw error;
-  }
-  throw new Error('a WalletError was expected');
 }
 
 const fund = (wallet: Wallet, amountSat: bigint, reference = 'channel 1', feeratePerKw = 1_000): FundedTransaction =>

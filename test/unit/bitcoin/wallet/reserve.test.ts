@@ -2,25 +2,15 @@ import { describe, expect, it } from 'vitest';
 import {
   feeReserveSat,
   feeReserveWarning,
-  WalletError,
   type FundedTransaction,
   type Wallet,
 } from '../../../../src/bitcoin/wallet/wallet.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';
+import { failure } from '../../../harness/wallet/fixtures.ts';
 
 const payee = new Key(50);
 const channelScript = Uint8Array.of(0, 32, ...new Uint8Array(32).fill(9));
-
-function failure(work: () => unknown): WalletError {
-  try {
-    work();
-  } catch (error) {
-    if (error instanceof WalletError) return error;
-    throw error;
-  }
-  throw new Error('a WalletError was expected');
-}
 
 let reference = 0;
 const pay = (wallet: Wallet, amountSat: bigint | 'all', feeratePerKw = 1_000): FundedTransaction =>

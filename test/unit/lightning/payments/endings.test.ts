@@ -1,8 +1,9 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
 import type { Turn } from '../../../../src/common/runtime/turn.ts';
 import type { LossNotice } from '../../../../src/lightning/payments/records.ts';
-import { DEFAULT_POLICY, FakeNet, finish, quietly, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { DEFAULT_POLICY, FakeNet, quietly, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { newNet } from '../../../harness/payments/nets.ts';
 
 /*
  * HTLCs that end otherwise than by the peer's word: withdrawn before they were signed (BOLT 2, "Message
@@ -16,11 +17,6 @@ const FEE = 1_100n;
 const TO_ALICE = 10;
 const TO_CAROL = 11;
 
-const nets: FakeNet[] = [];
-afterEach(() => {
-  for (const net of nets.splice(0)) finish(net);
-});
-
 interface Line {
   readonly net: FakeNet;
   readonly alice: FakeNode;
@@ -29,8 +25,7 @@ interface Line {
 }
 
 function line(): Line {
-  const net = new FakeNet();
-  nets.push(net);
+  const net = newNet();
   net.open('alice', 'bob', BALANCE, BALANCE);
   net.open('bob', 'carol', BALANCE, BALANCE);
   net.boot();
@@ -139,8 +134,7 @@ describe('an HTLC of a forward that came to nothing in our own channel', () => {
 describe('an HTLC of our own payment that came to nothing in our own channel', () => {
   /** alice - bob - carol, and alice - dave - carol, dearer. */
   function diamond(): Line {
-    const net = new FakeNet();
-    nets.push(net);
+    const net = newNet();
     net.open('alice', 'bob', BALANCE, BALANCE);
     net.open('bob', 'carol', BALANCE, BALANCE);
     net.open('alice', 'dave', BALANCE, BALANCE);

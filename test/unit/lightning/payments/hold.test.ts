@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import type { HoldTerms } from '../../../../src/lightning/payments/invoice-maker.ts';
 import { FakeNet, fates, finish, quietly, revive, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { after } from '../../../harness/payments/nets.ts';
 
 const BALANCE = 100_000_000n;
 const AMOUNT = 1_000_000n;
@@ -23,17 +24,10 @@ function begin(): void {
 beforeEach(begin);
 afterEach(() => finish(net));
 
-/** Lets everything happen that follows from a call, and returns its result. */
-async function after<T>(call: Promise<T>): Promise<T> {
-  quietly(call);
-  await net.settle();
-  return call;
-}
-
 /** Carol holds a payment of alice's. */
 async function hold(terms: HoldTerms = { paymentHash }): Promise<Uint8Array> {
-  const made = await after(carol.hub.createInvoice({ amountMsat: AMOUNT, hold: terms }));
-  await after(alice.hub.pay({ invoice: made.invoice! }));
+  const made = await after(net, carol.hub.createInvoice({ amountMsat: AMOUNT, hold: terms }));
+  await after(net, alice.hub.pay({ invoice: made.invoice! }));
   return made.paymentHash;
 }
 
@@ -64,23 +58,26 @@ describe('a hold invoice', () => {
     expect(carol.hub.listInvoices({ status: 'accepted' }).invoices).toEqual([accepted]);
     expect(carol.published.at(-1)).toEqual({ type: 'invoice', invoice: accepted });
 
-    const paid = await after(carol.hub.settleInvoice(paymentHash, preimage));
+    const paid = await after(net, carol.hub.settleInvoice(paymentHash, preimage));
     expect(paid).toMatchObject({ status: 'paid', receivedMsat: AMOUNT, preimage, held: undefined });
     expect(statusAtAlice()).toBe('succeeded');
-    expect(await after(carol.hub.settleInvoice(paymentHash, preimage))).toMatchObject({ status: 'paid' });
-    await expect(after(carol.hub.cancelInvoice(paymentHash))).rejects.toMatchObject({ code: 'invoice_not_open' });
+    expect(await after(net, carol.hub.settleInvoice(paymentHash, preimage))).toMatchObject({ status: 'paid' });
+    await expect(after(net, carol.hub.cancelInvoice(paymentHash))).rejects.toMatchObject({ code: 'invoice_not_open' });
     restsWith(AMOUNT);
   });
 
   it('gives the payment back when it is canceled, as if the payment hash were unknown', async () => {
     await hold();
-    expect(await after(carol.hub.cancelInvoice(paymentHash))).toMatchObject({ status: 'canceled', held: undefined });
+    expect(await after(net, carol.hub.cancelInvoice(paymentHash))).toMatchObject({
+      status: 'canceled',
+      held: undefined,
+    });
     expect(alice.hub.getPayment(paymentHash)).toMatchObject({
       status: 'failed',
       failure: { code: 'incorrect_or_unknown_payment_details', nodeId: carol.nodeId },
     });
-    expect(await after(carol.hub.cancelInvoice(paymentHash))).toMatchObject({ status: 'canceled' });
-    await expect(after(carol.hub.settleInvoice(paymentHash, preimage))).rejects.toMatchObject({
+    expect(await after(net, carol.hub.cancelInvoice(paymentHash))).toMatchObject({ status: 'canceled' });
+    await expect(after(net, carol.hub.settleInvoice(paymentHash, preimage))).rejects.toMatchObject({
       code: 'invoice_not_accepted',
       message: expect.stringContaining('it is canceled'),
     });
@@ -89,7 +86,7 @@ describe('a hold invoice', () => {
 
   it('refuses a wrong preimage, and none where the node has none', async () => {
     await hold();
-    const settle = (given?: Uint8Array) => after(carol.hub.settleInvoice(paymentHash, given));
+    const settle = (given?: Uint8Array) => after(net, carol.hub.settleInvoice(paymentHash, given));
     await expect(settle(new Uint8Array(32))).rejects.toMatchObject({ code: 'preimage_wrong' });
     await expect(settle()).rejects.toMatchObject({ code: 'preimage_missing' });
     expect(carol.hub.getInvoice(paymentHash).status).toBe('accepted');
@@ -99,14 +96,14 @@ describe('a hold invoice', () => {
   it('needs no preimage from its owner if this node made it, and shows it only once it is paid', async () => {
     const hash = await hold({});
     expect(carol.hub.getInvoice(hash)).toMatchObject({ status: 'accepted', preimage: undefined });
-    const paid = await after(carol.hub.settleInvoice(hash, undefined));
+    const paid = await after(net, carol.hub.settleInvoice(hash, undefined));
     expect(sha256(paid.preimage!)).toEqual(hash);
     restsWith(AMOUNT);
   });
 
   it('is not settled before it is paid, and nobody learns the preimage then', async () => {
-    await after(carol.hub.createInvoice({ amountMsat: AMOUNT, hold: { paymentHash } }));
-    await expect(after(carol.hub.settleInvoice(paymentHash, preimage))).rejects.toMatchObject({
+    await after(net, carol.hub.createInvoice({ amountMsat: AMOUNT, hold: { paymentHash } }));
+    await expect(after(net, carol.hub.settleInvoice(paymentHash, preimage))).rejects.toMatchObject({
       code: 'invoice_not_accepted',
       details: { status: 'open' },
     });
@@ -115,7 +112,7 @@ describe('a hold invoice', () => {
   });
 
   it('needs a payment hash of its own', async () => {
-    const make = () => after(carol.hub.createInvoice({ hold: { paymentHash } }));
+    const make = () => after(net, carol.hub.createInvoice({ hold: { paymentHash } }));
     await make();
     await expect(make()).rejects.toMatchObject({ code: 'payment_hash_taken' });
   });
@@ -140,7 +137,7 @@ describe('a hold invoice', () => {
   it('is not settled after that height, even if the node has not heard of the block yet', async () => {
     await hold();
     net.height = carol.hub.getInvoice(paymentHash).held!.cancelHeight;
-    await expect(after(carol.hub.settleInvoice(paymentHash, preimage))).rejects.toMatchObject({
+    await expect(after(net, carol.hub.settleInvoice(paymentHash, preimage))).rejects.toMatchObject({
       code: 'invoice_not_accepted',
     });
     expect(statusAtAlice()).toBe('failed');
@@ -150,10 +147,12 @@ describe('a hold invoice', () => {
   it('is not settled while the chain is old, since the payment may have expired', async () => {
     await hold();
     carol.isChainOld = true;
-    await expect(after(carol.hub.settleInvoice(paymentHash, preimage))).rejects.toMatchObject({ code: 'chain_old' });
+    await expect(after(net, carol.hub.settleInvoice(paymentHash, preimage))).rejects.toMatchObject({
+      code: 'chain_old',
+    });
     expect(statusAtAlice()).toBe('inFlight');
     carol.isChainOld = false;
-    expect(await after(carol.hub.settleInvoice(paymentHash, preimage))).toMatchObject({ status: 'paid' });
+    expect(await after(net, carol.hub.settleInvoice(paymentHash, preimage))).toMatchObject({ status: 'paid' });
   });
 
   it('does not expire while it holds a payment, also over a restart', async () => {
@@ -163,7 +162,7 @@ describe('a hold invoice', () => {
     await net.settle();
     net.clock.advance(0);
     await net.settle();
-    expect(await after(carol.hub.settleInvoice(paymentHash, preimage))).toMatchObject({ status: 'paid' });
+    expect(await after(net, carol.hub.settleInvoice(paymentHash, preimage))).toMatchObject({ status: 'paid' });
     restsWith(AMOUNT);
   });
 });

@@ -1,30 +1,14 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { contract } from '../../../../src/api/contract.ts';
 import { paymentsApi, type PaymentsApiParts } from '../../../../src/node/api/payments/payments-api.ts';
 import { knownNodes } from '../../../harness/api/known-nodes.ts';
-import { DEFAULT_POLICY, FakeNet, finish, hex } from '../../../harness/payments/fixtures.ts';
+import { DEFAULT_POLICY, FakeNet, hex } from '../../../harness/payments/fixtures.ts';
+import { after, lineOf, newNet } from '../../../harness/payments/nets.ts';
 
 const BALANCE = 100_000_000n;
-
-const nets: FakeNet[] = [];
-/** alice - bob - carol. */
-function line(): FakeNet {
-  const net = new FakeNet();
-  nets.push(net);
-  net.open('alice', 'bob', BALANCE, BALANCE);
-  net.open('bob', 'carol', BALANCE, BALANCE);
-  return net.boot();
-}
-
-/** The promise's outcome, once the net is still. */
-async function after<T>(net: FakeNet, promise: Promise<T>): Promise<T> {
-  promise.catch(() => {});
-  await net.settle();
-  return promise;
-}
 
 const invoiceOf = async (net: FakeNet, name: string, amountMsat: bigint | undefined, description = 'coffee') =>
   (
@@ -34,13 +18,9 @@ const invoiceOf = async (net: FakeNet, name: string, amountMsat: bigint | undefi
     )
   ).invoice!;
 
-afterEach(() => {
-  for (const net of nets.splice(0)) finish(net);
-});
-
 describe('paying an invoice over a hop', () => {
   it('moves the amount to the payee, the fee to the forwarder, and nothing else', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const invoice = await invoiceOf(net, 'carol', 1_000_000n);
     const begun = await after(net, net.node('alice').hub.pay({ invoice }));
     expect(begun.status).toBe('inFlight');
@@ -82,7 +62,7 @@ describe('paying an invoice over a hop', () => {
   });
 
   it('tells what happened, once it is on disk', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const invoice = await invoiceOf(net, 'carol', 1_000n);
     await after(net, net.node('alice').hub.pay({ invoice }));
     const told = (name: string) =>
@@ -100,7 +80,7 @@ describe('paying an invoice over a hop', () => {
   });
 
   it('pays a peer without a fee', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const invoice = await invoiceOf(net, 'bob', 5_000n);
     const { paymentHash } = await after(net, net.node('alice').hub.pay({ invoice }));
     expect(net.node('alice').hub.getPayment(paymentHash)).toMatchObject({ status: 'succeeded', feeMsat: 0n });
@@ -108,7 +88,7 @@ describe('paying an invoice over a hop', () => {
   });
 
   it('never pays a hash twice', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const { hub } = net.node('alice');
     const invoice = await invoiceOf(net, 'carol', 1_000_000n);
     const [first, second] = [hub.pay({ invoice }), hub.pay({ invoice })];
@@ -123,7 +103,7 @@ describe('paying an invoice over a hop', () => {
   });
 
   it('shows the earlier payment of an invoice, whatever would refuse a new one', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const { hub } = net.node('alice');
     const invoice = await invoiceOf(net, 'carol', undefined);
     const paid = await after(net, hub.pay({ invoice, amountMsat: 5_000n }));
@@ -135,7 +115,7 @@ describe('paying an invoice over a hop', () => {
   });
 
   it('refuses what cannot be paid, and sends nothing', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const { hub, notices } = net.node('alice');
     const open = await invoiceOf(net, 'carol', undefined);
     const fixed = await invoiceOf(net, 'carol', 1_000n);
@@ -160,7 +140,7 @@ describe('paying an invoice over a hop', () => {
   });
 
   it('lets the payer choose the amount where the invoice does not', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const invoice = await invoiceOf(net, 'carol', undefined);
     const { paymentHash } = await after(net, net.node('alice').hub.pay({ invoice, amountMsat: 7_777n }));
     expect(net.node('carol').hub.getInvoice(paymentHash)).toMatchObject({
@@ -171,7 +151,7 @@ describe('paying an invoice over a hop', () => {
   });
 
   it('keeps to the limit on fees, and says what stood in the way', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const invoice = await invoiceOf(net, 'carol', 1_000_000n);
     const { paymentHash } = await after(net, net.node('alice').hub.pay({ invoice, maxFeeMsat: 1_099n }));
     const { status, failure } = net.node('alice').hub.getPayment(paymentHash);
@@ -186,7 +166,7 @@ describe('paying an invoice over a hop', () => {
 
 describe('a spontaneous payment', () => {
   it('arrives without an invoice', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const carol = net.node('carol');
     const { paymentHash } = await after(
       net,
@@ -209,7 +189,7 @@ describe('a spontaneous payment', () => {
   });
 
   it('is refused to a node id that is no key', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const nodeId = `02${'f'.repeat(64)}`;
     await expect(after(net, net.node('alice').hub.keysend({ nodeId, amountMsat: 1n }))).rejects.toMatchObject({
       code: 'invalid_node_id',
@@ -220,8 +200,7 @@ describe('a spontaneous payment', () => {
 describe('a payment that meets obstacles', () => {
   /** alice - bob - carol, and alice - dave - carol, dearer. */
   function diamond(bobToCarolMsat: bigint): FakeNet {
-    const net = new FakeNet();
-    nets.push(net);
+    const net = newNet();
     net.open('alice', 'bob', BALANCE, BALANCE);
     net.open('bob', 'carol', bobToCarolMsat, BALANCE);
     net.open('alice', 'dave', BALANCE, BALANCE);
@@ -293,7 +272,7 @@ describe('a payment that meets obstacles', () => {
   });
 
   it('pays a fee that has risen meanwhile, as the failure says', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     net.node('bob').policies.set(11, { ...DEFAULT_POLICY, feeBaseMsat: 3_000 });
     const invoice = await invoiceOf(net, 'carol', 1_000_000n);
     const { paymentHash } = await after(net, net.node('alice').hub.pay({ invoice }));
@@ -303,7 +282,7 @@ describe('a payment that meets obstacles', () => {
   });
 
   it('goes at the fee that it knows, while the one that has replaced it is new', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const bob = net.node('bob');
     bob.policies.set(11, { ...DEFAULT_POLICY, feeBaseMsat: 3_000 });
     bob.olderFees.set(11, [DEFAULT_POLICY]);
@@ -350,7 +329,7 @@ describe('a payment that meets obstacles', () => {
   });
 
   it('says which of its own channels would not take the HTLC', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const invoice = await invoiceOf(net, 'carol', 1_000_000n);
     // The router believes in a balance that the channel denies.
     const refuse = net.node('alice').channels.handle.bind(net.node('alice').channels);
@@ -374,7 +353,7 @@ describe('a payment that meets obstacles', () => {
 
 describe('an invoice', () => {
   it('expires by itself', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const { hub, published } = net.node('carol');
     const { paymentHash } = await after(net, hub.createInvoice({ amountMsat: 1n, expirySeconds: 60 }));
     await after(net, hub.createInvoice({ amountMsat: 1n, expirySeconds: 31_536_000 }));
@@ -396,7 +375,7 @@ describe('an invoice', () => {
   });
 
   it('is remembered over a restart, and expires then', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const { paymentHash } = await after(
       net,
       net.node('carol').hub.createInvoice({ amountMsat: 1n, expirySeconds: 60 }),
@@ -411,7 +390,7 @@ describe('an invoice', () => {
   });
 
   it('can be canceled any number of times, but not once it is paid', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const { hub } = net.node('carol');
     const { paymentHash } = await after(net, hub.createInvoice({ amountMsat: 1n }));
     expect((await after(net, hub.cancelInvoice(paymentHash))).status).toBe('canceled');
@@ -425,7 +404,7 @@ describe('an invoice', () => {
   });
 
   it('says what it is', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const { hub } = net.node('carol');
     const text = await invoiceOf(net, 'carol', 1_234n, 'tea');
     const { isExpired, ...decoded } = hub.decode(text);
@@ -447,8 +426,7 @@ describe('an invoice', () => {
   });
 
   it('leads the payer over channels that nobody knows', async () => {
-    const net = new FakeNet();
-    nets.push(net);
+    const net = newNet();
     net.open('alice', 'bob', BALANCE, BALANCE);
     net.open('bob', 'carol', BALANCE, BALANCE, { isPrivate: true });
     net.boot();
@@ -459,8 +437,7 @@ describe('an invoice', () => {
   });
 
   it('can be paid once the only peer is back, though it was made while the peer was away', async () => {
-    const net = new FakeNet();
-    nets.push(net);
+    const net = newNet();
     net.open('alice', 'bob', BALANCE, BALANCE);
     net.open('bob', 'carol', BALANCE, BALANCE, { isPrivate: true });
     net.boot();
@@ -473,8 +450,7 @@ describe('an invoice', () => {
   });
 
   it('names a peer that is here before those that may stay away', async () => {
-    const net = new FakeNet();
-    nets.push(net);
+    const net = newNet();
     for (const peer of ['p1', 'p2', 'p3', 'p4', 'p5']) net.open(peer, 'carol', BALANCE, BALANCE, { isPrivate: true });
     net.boot();
     await net.settle();
@@ -486,7 +462,7 @@ describe('an invoice', () => {
 
 describe('a payer whose chain is behind', () => {
   const payBehind = async (blocksBehind: number, limits: object = {}) => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const invoice = await invoiceOf(net, 'carol', 1_000_000n);
     net.node('alice').blocksBehind = blocksBehind;
     const { paymentHash } = await after(net, net.node('alice').hub.pay({ invoice, ...limits }));
@@ -508,7 +484,7 @@ describe('a payer whose chain is behind', () => {
 
 describe('the books', () => {
   it('list the newest first, in pages', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const { hub } = net.node('alice');
     for (let amountMsat = 1n; amountMsat <= 5n; amountMsat++) {
       await after(net, hub.pay({ invoice: await invoiceOf(net, 'carol', amountMsat * 1_000n) }));

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { FakeNet, finish, quietly, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { after } from '../../../harness/payments/nets.ts';
 
 let net: FakeNet;
 let alice: FakeNode;
@@ -14,14 +15,7 @@ beforeEach(() => {
 });
 afterEach(() => finish(net));
 
-/** Lets everything happen that follows from a call, and returns its result. */
-async function after<T>(call: Promise<T>): Promise<T> {
-  quietly(call);
-  await net.settle();
-  return call;
-}
-
-const make = (label?: string) => after(bob.hub.createInvoice({ amountMsat: 1_000n, ...(label && { label }) }));
+const make = (label?: string) => after(net, bob.hub.createInvoice({ amountMsat: 1_000n, ...(label && { label }) }));
 
 it('an invoice is found by its label, also after a restart, and tells of it when it is paid', async () => {
   const made = await make('order-17');
@@ -30,7 +24,7 @@ it('an invoice is found by its label, also after a restart, and tells of it when
   await net.settle();
   expect(bob.hub.invoiceLabelled('order-17')).toEqual(made);
   expect(bob.hub.listInvoices().invoices).toEqual([made]);
-  await after(alice.hub.pay({ invoice: made.invoice! }));
+  await after(net, alice.hub.pay({ invoice: made.invoice! }));
   expect(bob.published.at(-1)).toMatchObject({ type: 'invoice', invoice: { label: 'order-17', status: 'paid' } });
 });
 
@@ -39,11 +33,13 @@ it('no two invoices have the same label, and a refused one leaves nothing behind
   await expect(make('order-17')).rejects.toMatchObject({ code: 'label_taken' });
   const other = await make();
   expect(bob.hub.listInvoices().total).toBe(2);
-  await expect(after(bob.hub.setLabel(other.paymentHash, 'order-17'))).rejects.toMatchObject({ code: 'label_taken' });
-  await after(bob.hub.setLabel(paymentHash, 'order-17'));
+  await expect(after(net, bob.hub.setLabel(other.paymentHash, 'order-17'))).rejects.toMatchObject({
+    code: 'label_taken',
+  });
+  await after(net, bob.hub.setLabel(paymentHash, 'order-17'));
   // Within one turn, the label goes from one invoice to the other.
   quietly(bob.hub.setLabel(paymentHash, undefined));
-  await after(bob.hub.setLabel(other.paymentHash, 'order-17'));
+  await after(net, bob.hub.setLabel(other.paymentHash, 'order-17'));
   expect(bob.hub.getInvoice(paymentHash).label).toBeUndefined();
   expect(bob.hub.invoiceLabelled('order-17')?.paymentHash).toEqual(other.paymentHash);
 });
@@ -51,20 +47,20 @@ it('no two invoices have the same label, and a refused one leaves nothing behind
 it('payments may share a label, and keep it when they are tried again', async () => {
   const invoices = [await make(), await make()];
   bob.kill();
-  for (const { invoice } of invoices) await after(alice.hub.pay({ invoice: invoice!, label: 'rent' }));
+  for (const { invoice } of invoices) await after(net, alice.hub.pay({ invoice: invoice!, label: 'rent' }));
   expect(alice.hub.listPayments().payments).toMatchObject([
     { status: 'failed', label: 'rent' },
     { status: 'failed', label: 'rent' },
   ]);
   bob.restart();
   await net.settle();
-  const { paymentHash } = await after(alice.hub.pay({ invoice: invoices[0]!.invoice! }));
+  const { paymentHash } = await after(net, alice.hub.pay({ invoice: invoices[0]!.invoice! }));
   expect(alice.hub.getPayment(paymentHash)).toMatchObject({ status: 'succeeded', label: 'rent' });
-  await after(alice.hub.setLabel(paymentHash, undefined));
+  await after(net, alice.hub.setLabel(paymentHash, undefined));
   expect(alice.hub.getPayment(paymentHash).label).toBeUndefined();
 });
 
 it('nothing else has a label', async () => {
   const unknown = sha256(new Uint8Array());
-  await expect(after(bob.hub.setLabel(unknown, 'x'))).rejects.toMatchObject({ code: 'payment_unknown' });
+  await expect(after(net, bob.hub.setLabel(unknown, 'x'))).rejects.toMatchObject({ code: 'payment_unknown' });
 });

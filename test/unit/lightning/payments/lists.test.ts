@@ -1,13 +1,9 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
-import { FakeNet, finish, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { FakeNet, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { newNet } from '../../../harness/payments/nets.ts';
 
 const BALANCE = 100_000_000n;
 const HOUR_MS = 3_600_000;
-
-const nets: FakeNet[] = [];
-afterEach(() => {
-  for (const net of nets.splice(0)) finish(net);
-});
 
 /** Lets an hour pass, and then pays. Returns the time of the payment. */
 async function payLater(net: FakeNet, payer: FakeNode, payee: FakeNode, amountMsat: bigint): Promise<number> {
@@ -23,8 +19,7 @@ async function payLater(net: FakeNet, payer: FakeNode, payee: FakeNode, amountMs
 
 /** Alice pays bob, carol over bob, and dave: 1 sat, 2 sat and 3 sat, an hour apart. */
 async function threePayments() {
-  const net = new FakeNet();
-  nets.push(net);
+  const net = newNet();
   net.open('alice', 'bob', BALANCE, BALANCE);
   net.open('bob', 'carol', BALANCE, BALANCE);
   net.open('alice', 'dave', BALANCE, BALANCE);
@@ -85,8 +80,7 @@ describe('a list', () => {
   });
 
   it('counts a payment that succeeded only for the channel that carried it', async () => {
-    const net = new FakeNet();
-    nets.push(net);
+    const net = newNet();
     // Bob cannot pass on what alice sends him, so she pays over dave.
     net.open('alice', 'bob', BALANCE, 0n);
     net.open('bob', 'carol', 500n, BALANCE);

@@ -1,19 +1,14 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { RebalanceRequest } from '../../../../src/lightning/payments/rebalancing.ts';
-import { FakeNet, finish } from '../../../harness/payments/fixtures.ts';
+import { FakeNet } from '../../../harness/payments/fixtures.ts';
+import { newNet } from '../../../harness/payments/nets.ts';
 
 const BALANCE = 100_000_000n;
 const [TO_BOB, TO_CAROL] = [0n, 2n].map((number) => ((100n + number) << 40n) | (1n << 16n)) as [bigint, bigint];
 
-const nets: FakeNet[] = [];
-afterEach(() => {
-  for (const net of nets.splice(0)) finish(net);
-});
-
 /** alice - bob - carol - alice. */
 function triangle(bobsBalanceMsat = BALANCE): FakeNet {
-  const net = new FakeNet();
-  nets.push(net);
+  const net = newNet();
   net.open('alice', 'bob', BALANCE, BALANCE);
   net.open('bob', 'carol', bobsBalanceMsat, BALANCE);
   net.open('carol', 'alice', BALANCE, BALANCE);

@@ -1,5 +1,5 @@
 import { fromString } from 'uint8arrays';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { MPP_TIMEOUT_MS } from '../../../../machines/invoice/rules.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
@@ -7,23 +7,11 @@ import { readErrorPacket } from '../../../../protocols/onion/error-packet.ts';
 import type { FailureMessage } from '../../../../protocols/onion/failures.ts';
 import { encodePayload, type FinalPayload, type ForwardPayload } from '../../../../protocols/onion/payload.ts';
 import { createOnion } from '../../../../protocols/onion/sphinx.ts';
-import { FakeNet, finish, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { FakeNet, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { lineOf } from '../../../harness/payments/nets.ts';
 
 const BALANCE = 100_000_000n;
 const BOB_CAROL = (101n << 40n) | (1n << 16n);
-
-const nets: FakeNet[] = [];
-function line(): FakeNet {
-  const net = new FakeNet();
-  nets.push(net);
-  net.open('alice', 'bob', BALANCE, BALANCE);
-  net.open('bob', 'carol', BALANCE, BALANCE);
-  return net.boot();
-}
-
-afterEach(() => {
-  for (const net of nets.splice(0)) finish(net);
-});
 
 interface Sent {
   readonly sharedSecrets: readonly Uint8Array[];
@@ -91,7 +79,7 @@ const final = (net: FakeNet, amountMsat: bigint, changes: Partial<FinalPayload> 
 });
 
 it('an HTLC for us that a closing channel brings is refused for now, not for good', async () => {
-  const net = line();
+  const net = lineOf(BALANCE);
   const sender = new Sender(net);
   const bob = net.node('bob');
   const [toAlice] = bob.channels.ends.keys();
@@ -103,7 +91,7 @@ it('an HTLC for us that a closing channel brings is refused for now, not for goo
 
 describe('an onion that is wrong', () => {
   it('is returned malformed where no error packet can be made, and the next node reports it', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const sent = sender.onion([['bob', final(net, 1_000n)]], hash);
     sent.packet[100] = (sent.packet[100] ?? 0) ^ 1;
@@ -118,7 +106,7 @@ describe('an onion that is wrong', () => {
   });
 
   it('of the next node comes back as an error of ours', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const sent = sender.onion(
       [
@@ -138,7 +126,7 @@ describe('an onion that is wrong', () => {
   });
 
   it('with a payload that is not understood is refused by name', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const noAmount = sender.onion([['bob', Uint8Array.of(4, 1, 9)]], hash);
     await sender.send(noAmount, 1_000n);
@@ -158,7 +146,7 @@ describe('an onion that is wrong', () => {
   });
 
   it('for a channel that is not ours, or asks too much of ours, is refused', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const forward = (changes: Partial<ForwardPayload>) =>
       sender.onion(
@@ -192,7 +180,7 @@ describe('an onion that is wrong', () => {
   });
 
   it('that was seen before is refused, even after a restart, until it has expired', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const sent = sender.onion([['bob', final(net, 1_000n)]], hash);
     await sender.send(sent, 1_000n, net.height + 50);
@@ -212,7 +200,7 @@ describe('an onion that is wrong', () => {
   });
 
   it('is refused to a second HTLC of the same turn', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const sent = sender.onion([['bob', final(net, 1_000n)]], hash);
     const bob = net.node('bob');
@@ -273,7 +261,7 @@ describe('a payment in several parts', () => {
   };
 
   it('is taken when all of it is there, and not before', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const invoice = await invoiceOf(net, 1_000n);
     await sender.send(part(sender, invoice, 400n, 1_000n), 400n);
@@ -297,7 +285,7 @@ describe('a payment in several parts', () => {
   });
 
   it('is accepted by a hold invoice when all of it is there, and the preimage is of no use before', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const preimage = new Uint8Array(32).fill(4);
     await net.settle();
@@ -330,7 +318,7 @@ describe('a payment in several parts', () => {
 
   it('is given back after a minute, also if the node was away in between', async () => {
     for (const restart of [false, true]) {
-      const net = line();
+      const net = lineOf(BALANCE);
       const sender = new Sender(net);
       const invoice = await invoiceOf(net, 1_000n);
       const some = part(sender, invoice, 999n, 1_000n);
@@ -351,7 +339,7 @@ describe('a payment in several parts', () => {
   });
 
   it('is refused as a whole where its parts disagree', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const invoice = await invoiceOf(net, 1_000n);
     const one = part(sender, invoice, 400n, 1_000n);
@@ -366,7 +354,7 @@ describe('a payment in several parts', () => {
   });
 
   it('is failed when the first part comes near its expiry', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const invoice = await invoiceOf(net, 1_000n);
     const some = part(sender, invoice, 999n, 1_000n);
@@ -382,7 +370,7 @@ describe('a payment in several parts', () => {
   });
 
   it('needs the secret of the invoice', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const invoice = await invoiceOf(net, 1_000n);
     const guessed = part(sender, { ...invoice, paymentSecret: new Uint8Array(32) }, 1_000n, 1_000n);
@@ -399,7 +387,7 @@ describe('a payment in several parts', () => {
 
 describe('a spontaneous payment', () => {
   it('must bring the preimage of its hash, enough time, and comes once', async () => {
-    const net = line();
+    const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const preimage = new Uint8Array(32).fill(8);
     const keysend = (paymentHash: Uint8Array) =>

@@ -1,34 +1,22 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import type { PaymentRecord } from '../../../../src/lightning/payments/records.ts';
 import { effort } from '../../../harness/effort.ts';
-import { FakeNet, fates, finish, quietly, revive, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { FakeNet, fates, quietly, revive, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { after, newNet } from '../../../harness/payments/nets.ts';
 
 const BALANCE = 100_000_000n;
 const PAID = 1_000_000n;
 
-const nets: FakeNet[] = [];
-afterEach(() => {
-  for (const net of nets.splice(0)) finish(net);
-});
-
 /** The shop has a channel with its neighbour, and reaches the stranger only through it. */
 function street(): { net: FakeNet; shop: FakeNode; neighbour: FakeNode; stranger: FakeNode } {
-  const net = new FakeNet();
-  nets.push(net);
+  const net = newNet();
   net.open('shop', 'neighbour', BALANCE, BALANCE);
   net.open('neighbour', 'stranger', BALANCE, BALANCE);
   net.boot();
   return { net, shop: net.node('shop'), neighbour: net.node('neighbour'), stranger: net.node('stranger') };
-}
-
-/** Returns the result of a request, once nothing more happens. */
-async function after<T>(net: FakeNet, request: Promise<T>): Promise<T> {
-  quietly(request);
-  await net.settle();
-  return request;
 }
 
 async function invoiceOf(net: FakeNet, node: FakeNode, amountMsat?: Msat, tokenId?: number): Promise<string> {

@@ -1,25 +1,15 @@
-import { afterEach, expect, it, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { TEMPORARY_KEPT_MS } from '../../../../src/lightning/payments/invoice-store.ts';
-import { FakeNet, finish, quietly, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { FakeNet, quietly, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { after, newNet } from '../../../harness/payments/nets.ts';
 
 const EXPIRY_MS = 60_000;
-const nets: FakeNet[] = [];
-afterEach(() => {
-  for (const net of nets.splice(0)) finish(net);
-});
 
 function shopAndPayer(): { net: FakeNet; shop: FakeNode; payer: FakeNode } {
-  const net = new FakeNet();
-  nets.push(net);
+  const net = newNet();
   net.open('payer', 'shop', 100_000_000n, 100_000_000n);
   net.boot();
   return { net, shop: net.node('shop'), payer: net.node('payer') };
-}
-
-async function after<T>(net: FakeNet, request: Promise<T>): Promise<T> {
-  quietly(request);
-  await net.settle();
-  return request;
 }
 
 const invoiceOf = (net: FakeNet, { hub }: FakeNode, isTemporary = true, label?: string) =>

@@ -1,8 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
-import { localCommitment } from '../../../../machines/channel/requests.ts';
-import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
+import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { statesToRevoke } from '../../../../machines/tower/revoked-state.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
@@ -10,7 +8,14 @@ import { settle } from '../../../../scripts/bench/audit/channel-ends.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import { compareAudits } from '../../../../src/services/audit/compare.ts';
 import { auditedChannel, linesOf, more } from '../../../harness/audit/audited-channel.ts';
-import { addHtlc, ChannelPair, crossSign, reachNormal, type Party } from '../../../harness/channel/pair.ts';
+import {
+  addHtlc,
+  ChannelPair,
+  commitmentOf,
+  crossSign,
+  reachNormal,
+  type Party,
+} from '../../../harness/channel/pair.ts';
 
 const HIGH = 5_000;
 const warning = (channelId: Uint8Array): Message => ({ type: 'warning', channelId, data: new Uint8Array() });
@@ -30,18 +35,6 @@ function refusing(pushMsat = 0n): { readonly pair: ChannelPair; readonly signed:
   pair.alice.send({ type: 'message', message: warning(channelIdOf(pair.alice.data)) });
   pair.disconnect();
   return { pair, signed: other.bob };
-}
-
-/** The commitment that a party holds, unsigned. */
-function commitmentOf(party: Party): Uint8Array {
-  const { data, htlcs, environment } = party.actor.getSnapshot().context;
-  const { parameters, commitmentNumber, keys, spec } = localCommitment(
-    negotiated(data),
-    htlcs,
-    environment.localPoint,
-    'latest',
-  );
-  return buildCommitment(parameters, commitmentNumber, keys, spec).transaction.toBuffer();
 }
 
 const txidOf = (bytes: Uint8Array): string => hexOf(Transaction.fromBuffer(bytes).getHash());

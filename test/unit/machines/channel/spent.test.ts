@@ -1,30 +1,15 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { negotiated } from '../../../../machines/channel/context.ts';
-import { localCommitment } from '../../../../machines/channel/requests.ts';
-import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { encodeJson } from '../../../../protocols/json.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import {
   addHtlc,
   ChannelPair,
+  commitmentOf,
   crossSign,
   FUNDING_TXID,
   reachNormal,
-  type Party,
 } from '../../../harness/channel/pair.ts';
-
-/** The commitment that a party holds now, unsigned: its signatures do not count for what it is. */
-function commitmentOf(party: Party): Uint8Array {
-  const { data, htlcs, environment } = party.actor.getSnapshot().context;
-  const { parameters, commitmentNumber, keys, spec } = localCommitment(
-    negotiated(data),
-    htlcs,
-    environment.localPoint,
-    'latest',
-  );
-  return buildCommitment(parameters, commitmentNumber, keys, spec).transaction.toBuffer();
-}
 
 const spent = (transaction: Uint8Array, depth = 1) =>
   ({

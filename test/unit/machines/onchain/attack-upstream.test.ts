@@ -1,5 +1,6 @@
-import { afterEach, describe, expect, it } from 'vitest';
-import { FakeNet, finish, quietly, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { describe, expect, it } from 'vitest';
+import { FakeNet, quietly, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
+import { newNet } from '../../../harness/payments/nets.ts';
 
 /*
  * A peer that is offered an HTLC too small to be worth the fee of taking it back on chain, and lets its channel be closed for it: nobody ever takes the
@@ -9,10 +10,6 @@ import { FakeNet, finish, quietly, run, type FakeNode } from '../../../harness/p
 const BALANCE = 100_000_000n;
 const TO_ALICE = 10;
 const TO_CAROL = 11;
-const nets: FakeNet[] = [];
-afterEach(() => {
-  for (const net of nets.splice(0)) finish(net);
-});
 
 /** A forward by bob whose HTLCs stand, and of which carol will say nothing. */
 function standing(): {
@@ -21,8 +18,7 @@ function standing(): {
   readonly bob: FakeNode;
   readonly expiry: number;
 } {
-  const net = new FakeNet();
-  nets.push(net);
+  const net = newNet();
   net.open('alice', 'bob', BALANCE, BALANCE);
   net.open('bob', 'carol', BALANCE, BALANCE);
   net.boot();

@@ -5,7 +5,8 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { contract, type Output } from '../../../../src/api/contract.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
 import { holdInvoicesApi } from '../../../../src/node/api/payments/hold-invoices-api.ts';
-import { FakeNet, finish, quietly } from '../../../harness/payments/fixtures.ts';
+import { FakeNet, finish } from '../../../harness/payments/fixtures.ts';
+import { after } from '../../../harness/payments/nets.ts';
 
 let net: FakeNet;
 beforeEach(() => {
@@ -15,13 +16,6 @@ beforeEach(() => {
 });
 afterEach(() => finish(net));
 
-/** Lets everything happen that follows from a call, and returns its result. */
-async function after<T>(call: Promise<T>): Promise<T> {
-  quietly(call);
-  await net.settle();
-  return call;
-}
-
 /** The answer as a client gets it. */
 const sent = (answer: Output<'settleinvoice'>): unknown => z.encode(contract.settleinvoice.output as z.ZodType, answer);
 
@@ -29,10 +23,13 @@ it('a hold invoice is made, settled and shown through the API', async () => {
   const api = holdInvoicesApi({ payments: net.node('bob').hub });
   const preimage = '07'.repeat(32);
   const paymentHash = hexOf(sha256(new Uint8Array(32).fill(7)));
-  const made = await after(api.holdinvoice({ amountMsat: 1_000n, paymentHash, holdBlocks: 10, label: 'order-17' }));
+  const made = await after(
+    net,
+    api.holdinvoice({ amountMsat: 1_000n, paymentHash, holdBlocks: 10, label: 'order-17' }),
+  );
   expect(sent(made)).toMatchObject({ paymentHash, status: 'open', hold: true, label: 'order-17' });
-  await after(net.node('alice').hub.pay({ invoice: made.invoice! }));
-  const settled = await after(api.settleinvoice({ paymentHash, preimage }));
+  await after(net, net.node('alice').hub.pay({ invoice: made.invoice! }));
+  const settled = await after(net, api.settleinvoice({ paymentHash, preimage }));
   expect(sent(settled)).toMatchObject({ status: 'paid', receivedMsat: '1000', preimage, label: 'order-17' });
 });
 
@@ -40,18 +37,18 @@ it('a token with limits settles only its own hold invoices, or those whose preim
   const api = holdInvoicesApi({ payments: net.node('bob').hub });
   const [shop, other] = [{ id: 1 } as Token, { id: 2 } as Token];
   const held = async (terms: { paymentHash?: string }, maker?: Token): Promise<string> => {
-    const { invoice, paymentHash } = await after(api.holdinvoice({ amountMsat: 1_000n, ...terms }, maker));
-    await after(net.node('alice').hub.pay({ invoice: invoice! }));
+    const { invoice, paymentHash } = await after(net, api.holdinvoice({ amountMsat: 1_000n, ...terms }, maker));
+    await after(net, net.node('alice').hub.pay({ invoice: invoice! }));
     return paymentHash;
   };
   for (const maker of [shop, undefined]) {
     const paymentHash = await held({}, maker);
-    await expect(after(api.settleinvoice({ paymentHash }, other))).rejects.toMatchObject({
+    await expect(after(net, api.settleinvoice({ paymentHash }, other))).rejects.toMatchObject({
       code: 'invoice_of_another',
     });
-    expect(await after(api.settleinvoice({ paymentHash }, maker))).toMatchObject({ status: 'paid' });
+    expect(await after(net, api.settleinvoice({ paymentHash }, maker))).toMatchObject({ status: 'paid' });
   }
   const paymentHash = await held({ paymentHash: hexOf(sha256(new Uint8Array(32).fill(7))) }, shop);
-  const settled = await after(api.settleinvoice({ paymentHash, preimage: '07'.repeat(32) }, other));
+  const settled = await after(net, api.settleinvoice({ paymentHash, preimage: '07'.repeat(32) }, other));
   expect(settled).toMatchObject({ status: 'paid' });
 });

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { Msat } from '../../../../../protocols/units.ts';
 import { Seeded } from '../../../../../src/devnet/testing/seeded.ts';
 import type { TipRequest } from '../../../../../src/lightning/payments/tips/tips.ts';
@@ -7,25 +7,19 @@ import {
   DEFAULT_POLICY,
   FakeNet,
   fates,
-  finish,
   quietly,
   revive,
   run,
   type FakeNode,
 } from '../../../../harness/payments/fixtures.ts';
+import { after, newNet } from '../../../../harness/payments/nets.ts';
 
 const BALANCE = 100_000_000n;
 const MINUTE_MS = 60_000;
 
-const nets: FakeNet[] = [];
-afterEach(() => {
-  for (const net of nets.splice(0)) finish(net);
-});
-
 /** The host has a channel with the listener. The app is reached through the host, which takes a fee of a satoshi. */
 function podcast(): { net: FakeNet; listener: FakeNode; host: FakeNode; app: FakeNode } {
-  const net = new FakeNet();
-  nets.push(net);
+  const net = newNet();
   net.open('listener', 'host', BALANCE, BALANCE);
   net.open('host', 'app', BALANCE, BALANCE);
   net.boot();
@@ -41,13 +35,6 @@ const tipOf = (net: FakeNet, amountMsat: Msat, changes: Partial<TipRequest> = {}
   subject: { podcast: 'Mere Mortals' },
   ...changes,
 });
-
-/** Returns the result of a request, once nothing more happens. */
-async function after<T>(net: FakeNet, request: Promise<T>): Promise<T> {
-  quietly(request);
-  await net.settle();
-  return request;
-}
 
 const tip = (net: FakeNet, request: TipRequest): Promise<void> => after(net, net.node('listener').hub.tip(request));
 

@@ -2,7 +2,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { paymentsApi, type PaymentsApiParts } from '../../../../../src/node/api/payments/payments-api.ts';
 import { refundsApi } from '../../../../../src/node/api/payments/refunds-api.ts';
-import { FakeNet, finish, quietly } from '../../../../harness/payments/fixtures.ts';
+import { FakeNet, finish } from '../../../../harness/payments/fixtures.ts';
+import { after } from '../../../../harness/payments/nets.ts';
 
 let net: FakeNet;
 beforeEach(() => {
@@ -12,13 +13,6 @@ beforeEach(() => {
 });
 afterEach(() => finish(net));
 
-/** Returns the result of a call, once nothing more happens. */
-async function after<T>(call: Promise<T>): Promise<T> {
-  quietly(call);
-  await net.settle();
-  return call;
-}
-
 it('a token refunds an invoice that it made by its first digits, and not that of another', async () => {
   const [shop, payer] = [net.node('shop'), net.node('payer')];
   const parts = { payments: shop.hub, gossip: { store: { alias: () => undefined } } };
@@ -27,13 +21,13 @@ it('a token refunds an invoice that it made by its first digits, and not that of
   const [one, two] = ['one', 'two'].map(
     (name) => shop.tokens.create({ name, can: ['invoice', 'refund'], ...limits }).token,
   );
-  const sold = await after(api.invoice({ amountMsat: 1_000n, temporary: true }, one));
+  const sold = await after(net, api.invoice({ amountMsat: 1_000n, temporary: true }, one));
   expect(sold).toMatchObject({ temporary: true });
-  await after(payer.hub.pay({ invoice: sold.invoice! }));
-  const { invoice = '', paymentHash } = await after(payer.hub.createInvoice({}));
+  await after(net, payer.hub.pay({ invoice: sold.invoice! }));
+  const { invoice = '', paymentHash } = await after(net, payer.hub.createInvoice({}));
   const request = { paymentHash: sold.paymentHash.slice(0, 8), invoice };
-  await expect(after(api.refund(request, two))).rejects.toMatchObject({ code: 'invoice_unknown' });
-  expect(await after(api.refund({ ...request, amountMsat: 400n }, one))).toMatchObject({
+  await expect(after(net, api.refund(request, two))).rejects.toMatchObject({ code: 'invoice_unknown' });
+  expect(await after(net, api.refund({ ...request, amountMsat: 400n }, one))).toMatchObject({
     paymentHash: hexOf(paymentHash),
     refundOf: sold.paymentHash,
     refundedMsat: 400n,
