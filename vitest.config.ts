@@ -17,6 +17,8 @@ export default defineConfig({
       'test/harness/property-seed.ts',
       ...(process.env.RUNNEL_CHAIN === 'bitcoind' ? ['test/harness/chain/on-bitcoind.ts'] : []),
     ],
+    // Transformed files are kept for the next run, which spares a single test file most of its time.
+    experimental: { fsModuleCache: true },
     pool: 'forks',
     maxWorkers: 2,
     projects: [

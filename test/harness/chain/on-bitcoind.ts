@@ -141,7 +141,7 @@ afterEach(async () => {
 
 /** Leads a new bitcoind through the history; gives the first difference. */
 async function replay(chain: EmbeddedChain, { base, steps }: History): Promise<string | undefined> {
-  const daemon = await Bitcoind.start({ args: ['-persistmempool=0', ...usualPolicy] });
+  const daemon = await Bitcoind.start({ args: ['-persistmempool=0', '-maxsigcachesize=1', ...usualPolicy] });
   // A mempool that is smaller than bitcoind's may be drops what bitcoind keeps.
   const hasUsualMempool = chain.maxMempoolBytes >= 300_000_000;
   try {

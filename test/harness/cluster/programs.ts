@@ -28,6 +28,7 @@ export function isAlive(pid: number): boolean {
 export const chainKind: ChainKind = process.env.RUNNEL_CHAIN === 'bitcoind' ? 'bitcoind' : 'embedded';
 
 export interface TestCluster extends Cluster {
+  readonly group: ProcessGroup;
   /** Processes that ended unasked. */
   readonly failed: readonly ManagedProcess[];
   /** Ends every process and deletes the state. */
@@ -67,7 +68,7 @@ export async function startTestCluster(
     await openChannels(cluster, edges);
     await waitForChannels(cluster, edges);
     await waitForGossip(cluster, edges);
-    return { ...cluster, failed, stop };
+    return { ...cluster, group, failed, stop };
   } catch (error) {
     await stop();
     throw error;

@@ -140,10 +140,6 @@ export class LdkNode {
     return this.#live().manager.list_channels().map(channelOf);
   }
 
-  get closedChannels(): readonly ClosedChannel[] {
-    return this.#events.closed;
-  }
-
   /** What it has earned by forwarding. */
   get forwarded(): LdkEvents['forwarded'] {
     return this.#events.forwarded;
