@@ -44,9 +44,9 @@ export const headersOf = (token: string | undefined, body?: string): Record<stri
 export async function sendByFetch(
   { url, token }: { readonly url: string; readonly token: string | undefined },
   { method, path, body }: ClientRequest,
-  signal: AbortSignal | undefined,
+  options: { readonly signal: AbortSignal | undefined; readonly cache?: 'no-store' },
 ): Promise<Answer> {
-  const init = { method, headers: headersOf(token, body), body, signal, cache: 'no-store', redirect: 'error' } as const;
+  const init = { ...options, method, headers: headersOf(token, body), body, redirect: 'error' } as const;
   const response = await fetch(new URL(path, url), init);
   return { status: response.status, text: await response.text() };
 }

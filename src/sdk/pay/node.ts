@@ -135,7 +135,8 @@ export function connectNode(url: string, token: string): PayerNode {
       let status: number;
       let json: unknown;
       try {
-        const answer = await sendByFetch({ url, token }, requestOf(route, input), signal);
+        // With `cache: 'no-store'`, Chromium would repeat the preflight before each call.
+        const answer = await sendByFetch({ url, token }, requestOf(route, input), { signal });
         ({ status } = answer);
         json = JSON.parse(answer.text, readAmount);
       } catch (cause) {

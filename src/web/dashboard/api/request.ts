@@ -13,7 +13,7 @@ export async function call(request: ClientRequest, signal: AbortSignal | undefin
   let status: number;
   let json: unknown;
   try {
-    const answer = await sendByFetch({ url: location.origin, token: used }, request, signal);
+    const answer = await sendByFetch({ url: location.origin, token: used }, request, { signal, cache: 'no-store' });
     ({ status } = answer);
     json = JSON.parse(answer.text);
   } catch (error) {
