@@ -11,7 +11,10 @@ export interface ChainRpc {
   call(method: string, params?: readonly unknown[]): Promise<unknown>;
 }
 
-/** Holds a block with its decoded transactions. Hashes and txids are hex in the usual (reversed) display order. */
+/**
+ * Holds a block with its decoded transactions. Hashes and txids are hex in the usual (reversed) display order. A block
+ * that a light backend skipped by its filter has no transactions at all, not even a coinbase: see `Chain.follow`.
+ */
 export interface Block {
   readonly height: number;
   readonly hash: string;
@@ -43,8 +46,32 @@ export interface UnspentOutput {
   readonly isCoinbase?: true;
 }
 
-/** Answers what the node asks of the chain, typed and checked, over any `ChainRpc`. */
+/** Describes a Bitcoin node to which a light backend is connected. */
+export interface BitcoinPeerInfo {
+  /** `host:port` */
+  readonly address: string;
+  /** Whether it serves compact block filters (BIP 157). */
+  readonly hasFilters: boolean;
+}
+
+/** What only a backend has that reads the chain from Bitcoin's P2P network. */
+export interface LightBackend {
+  /**
+   * Resolves with whether a peer to which a broadcast transaction was not sent has it, or a block does. The P2P protocol
+   * has no refusals, so `unknown` may mean that the transaction is invalid, pays too little, or is merely slow. This
+   * takes up to a minute, and never rejects.
+   */
+  fateOf(txid: DisplayTxid): Promise<'relayed' | 'unknown'>;
+  peers(): readonly BitcoinPeerInfo[];
+}
+
+/** Answers what the node asks of the chain, typed and checked. */
 export interface Chain {
+  /**
+   * Present if no full node is behind this chain. Such a chain knows no unspent outputs, so `outputAt` and
+   * `unspentOutput` reject with `NeedsFullNodeError`. Its broadcasts are never refused: see `fateOf`.
+   */
+  readonly light?: LightBackend | undefined;
   /** Returns the network's name in `getblockchaininfo`: 'regtest', 'signet', 'test', 'testnet4' or 'main'. */
   network(): Promise<string>;
   tip(): Promise<BlockRef>;
@@ -63,12 +90,17 @@ export interface Chain {
    * `onEvent` rejected with.
    *
    * `onCaughtUp` is called after each look at the backend, once `onEvent` has had every block.
+   *
+   * With `watchedScripts`, a light backend may skip a block far below the tip in which no transaction pays to or spends
+   * from one of these output scripts. It asks anew for each block, after the one before was handled. If the answer is
+   * undefined, the block comes whole.
    */
   follow(
     from: BlockRef | undefined,
     onEvent: (event: ChainEvent) => Promise<void>,
     onError: (error: Error) => void,
     onCaughtUp?: () => void,
+    watchedScripts?: () => readonly Uint8Array[] | undefined,
   ): () => void;
   /**
    * Broadcasts a transaction. If it is already in the mempool or a block, this succeeds too. Throws
@@ -99,9 +131,14 @@ export interface Chain {
     txid: DisplayTxid,
     outputIndex: number,
   ): Promise<(UnspentOutput & { readonly tipHash: string }) | undefined>;
-  /** Returns the transactions in the backend's mempool that spend any of these outputs, each one once. */
+  /**
+   * Returns the transactions in the backend's mempool that spend any of these outputs, each one once. A light backend
+   * knows only those that its peers announced since it was first asked about the output, and those of the `likely` txids
+   * that a peer has. It cannot check them, so a lying peer may have made them up.
+   */
   mempoolSpends(
     outputs: readonly { readonly txid: DisplayTxid; readonly outputIndex: number }[],
+    likely?: readonly DisplayTxid[],
   ): Promise<Transaction[]>;
   /**
    * Returns the feerate for a confirmation within `targetBlocks`, in sat per 1,000 weight units. It is never below

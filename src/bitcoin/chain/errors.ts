@@ -76,6 +76,13 @@ export class BlockPrunedError extends RunnelError {
   }
 }
 
+/** Thrown when a light backend is asked what only a full node knows. `what` completes "a light node cannot". */
+export class NeedsFullNodeError extends RunnelError {
+  constructor(what: string) {
+    super('chain_needs_full_node', `a light node cannot ${what}: that needs a bitcoind (--chain-backend bitcoind)`);
+  }
+}
+
 /** Thrown when the backend's answer cannot come from a bitcoind. */
 export class ChainAnswerError extends RunnelError {
   constructor(message: string, details: Readonly<Record<string, unknown>> = {}, options?: ErrorOptions) {
