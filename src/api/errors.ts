@@ -67,7 +67,7 @@ const known: readonly {
   {
     code: /^(chain_unavailable|chain_answer)$/,
     kind: 'unavailable',
-    hint: 'check that bitcoind runs, and that chain.rpc_url and its login are right',
+    hint: 'check that bitcoind runs, and that chain.rpc_url and its login are right; a light node needs Bitcoin peers, which `runnel getinfo` shows',
   },
   { code: /^(network_stopped|stream_failed)$/, kind: 'unavailable' },
   { code: /^chain_moving$/, kind: 'unavailable' },

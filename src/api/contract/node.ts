@@ -12,6 +12,15 @@ const startup = z.string().optional().meta({
   description: 'What a node does that is not up yet, such as `waits for bitcoind: block 7 of 216`',
 });
 
+export const chainBackend = z.enum(['bitcoind', 'p2p']).optional().meta({
+  description: "Where the node reads the chain: from a bitcoind, or as a light node from Bitcoin's P2P network",
+});
+
+const bitcoinPeer = z.object({
+  address: z.string().meta({ description: 'host:port' }),
+  hasFilters: z.boolean().meta({ description: 'Whether it serves compact block filters (BIP 157)' }),
+});
+
 const nodeInfo = z
   .object({
     nodeId,
@@ -24,6 +33,11 @@ const nodeInfo = z
     blockHeight,
     blockHash: hash32,
     syncedToChain: z.boolean().meta({ description: 'Whether the node has processed every block of the chain' }),
+    chainBackend,
+    bitcoinPeers: z
+      .array(bitcoinPeer)
+      .optional()
+      .meta({ description: 'The Bitcoin nodes to which a light node is connected; absent with a bitcoind' }),
     addresses: z
       .array(z.string())
       .meta({ description: 'Addresses that peers can connect to: multiaddrs (mesh) and host:port (Lightning)' }),
@@ -66,6 +80,7 @@ export const nodeMethods = {
         blockHeight: 109,
         blockHash: BLOCK_HASH,
         syncedToChain: true,
+        chainBackend: 'bitcoind',
         addresses: ['/ip4/127.0.0.1/tcp/9736', '127.0.0.1:9735'],
         numPeers: 2,
         numActiveChannels: 2,

@@ -4,6 +4,7 @@ import { blockHeight, channelId, count, msat, nodeId, sat, shortChannelId } from
 import { method } from '../method.ts';
 import { channelState, connectionState } from './channel-state.ts';
 import { ALICE, BOB, CHANNEL, SCID } from './examples.ts';
+import { chainBackend } from './node.ts';
 import { alarm } from './pending-types.ts';
 import { exampleAlarm } from './pending.ts';
 import { cover, exampleCover } from './towers.ts';
@@ -31,6 +32,8 @@ const overview = z
     alias: z.string(),
     nodeId,
     network: z.string(),
+    chainBackend,
+    numBitcoinPeers: count.optional().meta({ description: 'Bitcoin nodes to which a light node is connected' }),
     capacitySat: sat.meta({ description: 'Total capacity of the open channels' }),
     spendableMsat: msat.meta({ description: 'Amount that the open channels can send now' }),
     receivableMsat: msat.meta({ description: 'Inbound liquidity: the amount that the open channels can receive now' }),
@@ -90,6 +93,7 @@ export const overviewMethods = {
         alias: 'alice',
         nodeId: ALICE,
         network: 'regtest',
+        chainBackend: 'bitcoind',
         capacitySat: '100000',
         spendableMsat: '96000000',
         receivableMsat: '4500',

@@ -15,6 +15,7 @@ export function renderOverview(overview: Overview): string {
     list({
       node: `${overview.alias} (${overview.nodeId})`,
       network: `${overview.network}, height ${overview.blockHeight}`,
+      'light node': overview.numBitcoinPeers === undefined ? undefined : `Bitcoin peers: ${overview.numBitcoinPeers}`,
       peers: overview.numPeers,
       channels: channels.frozen === 0 ? counts : `${counts}; ${channels.frozen} of them frozen`,
       towers: overview.cover?.text,

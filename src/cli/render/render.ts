@@ -51,6 +51,11 @@ import {
 
 type Renderers = { readonly [Name in VerbName]: (output: Output<Name>) => string };
 
+const renderBitcoinPeers = (peers: NonNullable<Output<'getinfo'>['bitcoinPeers']>): string[] =>
+  peers.length === 0
+    ? ['none']
+    : peers.map(({ address, hasFilters }) => (hasFilters ? address : `${address} (no filters)`));
+
 const renderers: Renderers = {
   getinfo: (info) => {
     const facts = list({
@@ -60,6 +65,8 @@ const renderers: Renderers = {
       'not up yet': info.startup,
       network: info.network,
       'block height': `${info.blockHeight}${info.syncedToChain ? '' : ' (catching up)'}`,
+      'chain backend': info.chainBackend,
+      'Bitcoin peers': info.bitcoinPeers && renderBitcoinPeers(info.bitcoinPeers),
       'for the mesh': info.addresses.filter(isMultiaddr).map((address) => `${info.nodeId}@${address}`),
       'for Lightning': info.addresses
         .filter((address) => !isMultiaddr(address))

@@ -8,7 +8,7 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   fee_budget_exceeded:
     'you need not do anything: the node waits for lower feerates; `runnel pending` shows the amounts and the deadlines',
   broadcast_rejected:
-    'read in the log what bitcoind says, and check its version and mempool against docs/operating/running-a-node.md; report it if they match',
+    'read in the log what bitcoind says, and check its version and mempool against docs/operating/running-a-node.md; report it if they match; on a light node, connect to more Bitcoin peers (chain.peers) or raise the fee with `runnel bumpfee <txid>`',
   unconfirmed:
     'raise its fee with `runnel bumpfee <txid>`, or wait until feerates fall: it is offered to the chain with each block',
   feerate_refused:
@@ -18,7 +18,7 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   close_stuck:
     'propose a close of your own with `runnel close <channel> --feerate <feerate>`, or close without the peer with `--force`',
   deadline_missed:
-    'keep the node and bitcoind running: the node keeps trying; `runnel pending` shows whether the peer has taken the output',
+    'keep the node running and connected to its chain backend: the node keeps trying; `runnel pending` shows whether the peer has taken the output',
   peer_cheated:
     'keep the node running until `runnel pending` shows that we have taken everything, and open no other channel with this peer',
   state_lost:
@@ -34,22 +34,24 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   money_lost:
     'a claim came too late: see in the log whether it lacked coins (no_fee_coins: deposit some), cost more than it was worth (fee_budget_exceeded), or the node was down; docs/operating/security.md lists what can be lost, and any other cause should be reported',
   stream_late:
-    'keep the node and bitcoind running: the node raises the fee; `runnel streams` shows the channel, and `runnel bumpfee <txid>` pays more at once',
+    'keep the node running and connected to its chain backend: the node raises the fee; `runnel streams` shows the channel, and `runnel bumpfee <txid>` pays more at once',
   stream_lost:
     'keep the node running, or start it at least once a day: it closes stream channels a day before they expire',
   tower_away:
     'check that the tower runs and can be reached, and keep this node online until `runnel towers` shows no problem',
-  tower_behind: "check the tower's bitcoind and disk, and keep this node online until `runnel towers` shows no problem",
+  tower_behind:
+    "check the tower's chain backend and disk, and keep this node online until `runnel towers` shows no problem",
   tower_refused:
     "`runnel towers` shows the reason; a guest asks the tower's owner to renew the invitation, and with a tower of your own `runnel tower remove` and `runnel tower add` begin afresh",
   tower_check_failed:
     'keep this node online, fix the tower, and repeat `runnel tower check`; `runnel tower remove` and `runnel tower add` give a tower of your own everything afresh',
   breach_found:
-    'keep the tower and its bitcoind running, and start the cheated node: only it can take the rest; `runnel tower guests` shows the penalty',
+    'keep the tower running and connected to its chain backend, and start the cheated node: only it can take the rest; `runnel tower guests` shows the penalty',
   channel_frozen: 'restart the node, and report what the log says about the fault',
   channel_jammed:
     'you can wait: other peers still get through, and the HTLCs end by their expiry; `runnel forwards --status inFlight` shows them, and if they are honest, raise jamming.slots_percent or jamming.liquidity_percent',
-  chain_away: 'check that bitcoind runs, and that chain.rpc_url and its login are right: deadlines do not wait',
+  chain_away:
+    'check that bitcoind runs, and that chain.rpc_url and its login are right; on a light node, check the network connection and chain.peers; deadlines do not wait',
   chain_old:
-    "check that bitcoind is connected (`bitcoin-cli getpeerinfo`) and has room on its disk, and that this machine's clock is right",
+    "check that bitcoind is connected (`bitcoin-cli getpeerinfo`) and has room on its disk, and that this machine's clock is right; on a light node, `runnel getinfo` shows the Bitcoin peers",
 };

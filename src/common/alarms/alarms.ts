@@ -5,7 +5,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `fee_reserve_low`: the wallet holds less than it should for the fees of channels that may have to be closed;
  * - `no_fee_coins`: the coins do not suffice for a transaction, or for the fee that it should pay;
  * - `fee_budget_exceeded`: getting a transaction into a block in time would cost more than it is worth;
- * - `broadcast_rejected`: the chain has refused a transaction for some blocks;
+ * - `broadcast_rejected`: the chain has refused a transaction for some blocks, or a light node's peers have not relayed it;
  * - `unconfirmed`: a transaction has waited for a block for hours;
  * - `feerate_refused`: a peer refuses the feerate that the commitments of a channel need;
  * - `closing_fee_refused`: a peer refuses the fee of a mutual close;

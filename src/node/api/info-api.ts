@@ -2,6 +2,7 @@ import { bytesOf, displayHash, hexOf } from '../../../protocols/hex.ts';
 import { peerIdFromNodeId } from '../../../protocols/ids.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { NodeApi } from '../../api/contract.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { Network } from '../../lightning/network/network.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
@@ -17,6 +18,7 @@ export interface InfoApiParts extends RaisedAlarms {
   readonly nodeId: NodeId;
   readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'isChainOld' | 'dialable'> & {
     readonly network: Pick<Network, 'listenAddresses'>;
+    readonly chain: Pick<Chain, 'light'>;
   };
   readonly feed: Pick<ChainFeed, 'tip' | 'height'>;
   readonly follower: Pick<ChainFollower, 'tip'>;
@@ -29,6 +31,7 @@ export const infoApi = (node: InfoApiParts): Pick<NodeApi, 'getinfo'> => ({ geti
 
 async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
   const { network, chainName, chainHash, profile, isChainOld, dialable = (address) => [address] } = node.options;
+  const { light } = node.options.chain;
   const tip = node.feed.tip;
   const channels = [...node.channels.all()];
   const best = await node.follower.tip();
@@ -44,6 +47,8 @@ async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
     // A node that has not reached its chain yet knows only the chain's first block.
     blockHash: tip?.hash ?? displayHash(chainHash),
     syncedToChain: tip !== undefined && tip.hash === best?.hash && isChainOld?.() !== true,
+    chainBackend: light === undefined ? 'bitcoind' : 'p2p',
+    ...(light && { bitcoinPeers: light.peers().map(({ address, hasFilters }) => ({ address, hasFilters })) }),
     addresses: [...new Set([...profile.announce, ...network.listenAddresses().flatMap(dialable)])],
     numPeers: node.peers.list().filter(({ isConnected }) => isConnected).length,
     numActiveChannels: active.length,

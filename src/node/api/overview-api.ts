@@ -1,5 +1,6 @@
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { PaymentHub } from '../../lightning/payments/hub.ts';
@@ -33,7 +34,9 @@ export interface OverviewApiParts extends ChannelMoney, RaisedAlarms {
     Wallet,
     'balance' | 'expects' | 'feeReserve' | 'history' | 'listTransactions' | 'owns' | 'payingChild'
   >;
-  readonly options: Pick<NodeOptions, 'chainName' | 'channelPolicy' | 'clock' | 'profile'>;
+  readonly options: Pick<NodeOptions, 'chainName' | 'channelPolicy' | 'clock' | 'profile'> & {
+    readonly chain: Pick<Chain, 'light'>;
+  };
 }
 
 export const overviewApi = (node: OverviewApiParts): Pick<NodeApi, 'overview'> => ({
@@ -43,6 +46,7 @@ export const overviewApi = (node: OverviewApiParts): Pick<NodeApi, 'overview'> =
 /** The overview is also the source of the metrics. */
 export function overviewOf(node: OverviewApiParts): Overview {
   const { payments, peers, options } = node;
+  const { light } = options.chain;
   const here = hereOf(node);
   const live = [...node.channels.all()];
   const summaries = live.map((channel) => summaryOf(node, shownLive(node, channel), here));
@@ -55,6 +59,8 @@ export function overviewOf(node: OverviewApiParts): Overview {
     alias: options.profile.alias,
     nodeId: node.nodeId,
     network: options.chainName,
+    chainBackend: light === undefined ? 'bitcoind' : 'p2p',
+    ...(light && { numBitcoinPeers: light.peers().length }),
     capacitySat: sumOf(normal.map(({ capacitySat }) => capacitySat)),
     spendableMsat: sumOf(normal.map(({ connection, spendableMsat }) => (connection === 'online' ? spendableMsat : 0n))),
     receivableMsat: sumOf(

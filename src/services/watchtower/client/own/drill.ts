@@ -33,7 +33,7 @@ export async function drillFailure(
 ): Promise<string | undefined> {
   if (bytes.length === 0) return `it says “${printableText(problem)}”`;
   if (height < blockHeight() - LAG_BLOCKS)
-    return `its bitcoind is at block ${height}, and this node at ${blockHeight()}`;
+    return `its chain backend is at block ${height}, and this node at ${blockHeight()}`;
   const penalty = readTransaction(bytes);
   const [input] = penalty?.ins ?? [];
   const [output] = penalty?.outs ?? [];

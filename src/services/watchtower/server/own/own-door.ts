@@ -101,7 +101,7 @@ export class OwnDoor implements Door {
   async #drill(ownNodeId: number, drill: OwnMessageOf<'drill'>): Promise<OwnMessageOf<'drilled'>> {
     try {
       const drilled = await answerWithin(this.#options.clock, ANSWER_MS / 2, this.#rehearse(ownNodeId, drill));
-      return drilled ?? failed('its bitcoind does not answer');
+      return drilled ?? failed('its chain backend does not answer');
     } catch (error) {
       return failed(messageOf(error));
     }
@@ -111,7 +111,7 @@ export class OwnDoor implements Door {
   async #rehearse(ownNodeId: number, { funding, commitment }: OwnMessageOf<'drill'>): Promise<OwnMessageOf<'drilled'>> {
     const { height } = await this.#options.chain.tip();
     const estimates = await this.#fees.estimates(height);
-    if (estimates === undefined) return failed('its bitcoind does not answer');
+    if (estimates === undefined) return failed('its chain backend does not answer');
     const channel = this.#store.find(ownNodeId, funding);
     if (channel === undefined) return failed('it does not watch the channel');
     const penalty = this.#penalties.rehearse(channel, Transaction.fromBuffer(commitment), height + 1, estimates);

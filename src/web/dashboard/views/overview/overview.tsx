@@ -55,6 +55,7 @@ function NodeOverview() {
             <h1>{nameOr(overview.alias, overview.nodeId)}</h1>
             <p class="muted">
               {overview.network}, block {overview.blockHeight}
+              {overview.numBitcoinPeers !== undefined && `; light node, Bitcoin peers: ${overview.numBitcoinPeers}`}
             </p>
             <div class="end buttons">
               <PayInvoice client={client} />
