@@ -153,8 +153,8 @@ export const channelRef = ref(
 export const nodeRef = ref('a node', 'Node id, its first 4 or more digits, or the alias');
 /** Methods that give money to a node explain this rule of `findPayee`. */
 export const payeeRule =
-  'Anyone can take any alias. So alias and first digits count only for a node that you connected to yourself, or ' +
-  'opened a channel to. For any other node, give the full id.';
+  'Name the node by its full id. Its alias, or the first digits of its id, is enough only if you have connected to ' +
+  'the node or opened a channel to it, because anybody can take any alias.';
 
 const digits = (what: string, pattern: RegExp) =>
   z

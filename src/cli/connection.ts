@@ -30,7 +30,7 @@ const EXAMPLE = 'runnel --host node.example:9738 --token-file shop.token --finge
 export function addConnectionOptions(program: Command): void {
   const group = 'To reach a node on another machine:';
   const add = (flags: string, help: string): void => void program.addOption(new Option(flags, help).helpGroup(group));
-  add('--host <host:port>', 'Where its API listens, by its setting remote.listen [RUNNEL_HOST]');
+  add('--host <host:port>', "Address of that node's API, which its setting remote.listen opens [RUNNEL_HOST]");
   add('--token-file <file>', 'File with a token; RUNNEL_TOKEN may hold the token itself [RUNNEL_TOKEN_FILE]');
   add('--fingerprint <hex>', "Fingerprint of the node's key, which its `getinfo` shows [RUNNEL_FINGERPRINT]");
   add('--certificate <file>', "Or a copy of the node's file tls.cert [RUNNEL_CERTIFICATE]");

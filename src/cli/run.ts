@@ -10,6 +10,7 @@ import { exitStatus, NotDoneError } from './exit.ts';
 import { checkFee } from './fee-check.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress, followChannel, followInvoice, followPayment, showing, type Progress } from './follow.ts';
+import { inboundWarning } from './inbound-check.ts';
 import { checkDelivery, followInbox, NOT_HIDDEN } from './mail.ts';
 import type { Surroundings } from './main.ts';
 import { renderEvidence } from './render/payments.ts';
@@ -60,7 +61,9 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       settings.surroundings.err('This invoice was paid before. Nothing was sent now.\n');
   } else if (call.waiting !== undefined && call.name === 'open') {
     const { channelId } = warned(await client.open(call.input as Input<'open'>));
-    print('channel', await whileFunded(waitForOpening(client, progress, channelId)));
+    const channel = await whileFunded(waitForOpening(client, progress, channelId));
+    if (settings.json) print('channel', channel);
+    else print('channels', { channels: [channel] });
   } else if (call.waiting !== undefined && call.name === 'openmany') {
     const { channels } = warned(await client.openmany(call.input as Input<'openmany'>));
     for (const { channelId } of channels) await whileFunded(waitForOpening(client, progress, channelId));
@@ -101,6 +104,10 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       if (settings.json) settings.surroundings.out(`${json({ ...rest, out: call.out })}\n`);
       else settings.surroundings.err(`written to ${harmless(call.out)}\n`);
     } else print(call.name, output);
+    if ((call.name === 'invoice' || call.name === 'holdinvoice') && !settings.json) {
+      const warning = await inboundWarning(client, output as Output<'invoice'>);
+      if (warning !== undefined) settings.surroundings.err(warning);
+    }
     if (call.name === 'verifymessage') checkSignature(output as Output<'verifymessage'>);
     if (call.name === 'message' || call.name === 'reply') checkDelivery(output as Output<'message'>);
     if (call.name === 'mailaddress' && !settings.json && !(output as Output<'mailaddress'>).hidden)

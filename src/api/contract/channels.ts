@@ -175,8 +175,9 @@ export const channelsMethods = {
   open: method({
     summary: 'Open a channel with a connected peer',
     description:
-      'The on-chain wallet pays for the channel. Returns once the funding transaction is broadcast; --wait returns ' +
-      `once the transaction has its confirmations and the channel can be used.\n\n${payeeRule}`,
+      'Connect to the peer first, with `runnel connect`. The amount moves from the on-chain wallet into the channel, ' +
+      'and stays yours. The command returns once the funding transaction is broadcast. The channel can be used after ' +
+      `some confirmations, usually 3, and --wait returns only then.\n\n${payeeRule}`,
     http: { method: 'POST', path: '/v1/channels' },
     needs: 'all',
     input: z.strictObject({

@@ -30,7 +30,7 @@ export function renderOverview(overview: Overview): string {
         'capacity of channels': overview.capacitySat,
         'wallet, confirmed': onchain.confirmedSat,
         'wallet, unconfirmed': onchain.unconfirmedSat,
-        'kept for fees': onchain.reservedForFeesSat,
+        'kept for force close fees': onchain.reservedForFeesSat,
       }),
     ),
     section(

@@ -22,10 +22,23 @@ export function renderBalance({ onchain, channels }: Output<'balance'>): string 
     ],
     '',
   );
-  if (onchain.warning === undefined) return balances;
+  const explained = [balances, ...balanceNotes(onchain)].join('\n\n');
+  if (onchain.warning === undefined) return explained;
   const advice =
     onchain.unconfirmedSat > 0n ? 'Unconfirmed coins do not count: wait for a block, or deposit' : 'Deposit';
-  return `${balances}\n\nWarning: ${onchain.warning}. ${advice} more at an address of \`runnel newaddress\`.`;
+  return `${explained}\n\nWarning: ${onchain.warning}. ${advice} more at an address of \`runnel newaddress\`.`;
+}
+
+/** Explains the rows whose names do not, where they have an amount. */
+function balanceNotes({ reservedForFeesSat, reservedSat }: Output<'balance'>['onchain']): string[] {
+  return [
+    ...(reservedForFeesSat > 0n
+      ? ['Kept for fees: this stays in the wallet, to pay the fees if a channel is force closed.']
+      : []),
+    ...(reservedSat > 0n
+      ? ['Reserved: these coins are set aside for a transaction that is being made, such as the funding of a channel.']
+      : []),
+  ];
 }
 
 export function renderUtxos({ utxos }: Output<'utxos'>): string {

@@ -225,7 +225,7 @@ async function tryOut(
     layout === undefined
       ? planPayments(edges, cluster.nodes.length, options.payments, random)
       : planOnBalances(before, options.payments, random);
-  progress.say(`${plan.length} payments:`);
+  if (plan.length > 0) progress.say(plan.length === 1 ? '1 payment:' : `${plan.length} payments:`);
   const outcomes = await makePayments(cluster, plan, (outcome) => progress.say(renderOutcome(outcome)));
   const after = await takeLaterSnapshot(cluster, before);
   return { nodes: after, outcomes, problems: findProblems(before, after, outcomes) };
@@ -261,5 +261,6 @@ function show(report: Report, dashboard: string | undefined, { json }: ClusterOp
   const punished = cheat === undefined ? '' : ` the tower punished ${cheat.cheater},`;
   const rounded = nodes.some((node) => roundingMsat(node, nodes) > 0n) ? ', between two lnds to the sat' : '';
   const payments = outcomes.length === 1 ? 'the payment' : `all ${outcomes.length} payments`;
-  progress.say(`${payments} arrived,${punished} and every balance is right to the msat${rounded}`);
+  const done = `${outcomes.length === 0 ? '' : `${payments} arrived,`}${punished}`.trimStart();
+  progress.say(`${done === '' ? '' : `${done} and `}every balance is right to the msat${rounded}`);
 }

@@ -45,7 +45,9 @@ describe('every verb', () => {
       expect(json.stderr, name).toBe('');
       expect(json.status, name).toBe(0);
       expect(JSON.parse(json.stdout), name).toEqual(JSON.parse(JSON.stringify(contract[name].example.output)));
-      expect([people.status, people.stderr], name).toEqual([0, '']);
+      // The channel of the examples can receive less than their invoices ask for.
+      const warning = name === 'invoice' || name === 'holdinvoice' ? expect.stringContaining('can receive only 4.500 sat') : '';
+      expect([people.status, people.stderr], name).toEqual([0, warning]);
       expect(people.stdout.length, name).toBeGreaterThan(5);
       expect(people.stdout, name).not.toMatch(/undefined|\[object|NaN/);
     }
@@ -175,6 +177,17 @@ describe('what a verb says when it fails', () => {
       status: 0,
       stderr: '',
     });
+  });
+
+  it('warns of an invoice above the inbound liquidity of the channels that are online', async () => {
+    const [example] = exampleOutput('channels').channels;
+    let channel = { ...example!, receivableMsat: 1_000_000n };
+    await start({ channels: async () => ({ channels: [channel] }) });
+    expect((await runnel('invoice', '1000')).stderr).toBe('');
+    channel = { ...channel, receivableMsat: 999_000n };
+    expect((await runnel('invoice', '1000')).stderr).toMatch(/can receive only 999 sat. It needs inbound liquidity/);
+    channel = { ...channel, connection: 'offline' };
+    expect((await runnel('invoice', '1000')).stderr).toMatch(/can receive nothing. Some of its channels are offline/);
   });
 
   it('says which invoice is a hold invoice', async () => {

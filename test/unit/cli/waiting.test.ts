@@ -261,6 +261,12 @@ describe('waiting', () => {
     expect([status, JSON.parse(stdout).state, looked]).toEqual([0, 'normal', 3]);
   });
 
+  it('open --wait shows people the channel in one row', async () => {
+    await start({ channel: () => Promise.resolve({ ...opened, state: 'normal' }) });
+    const { stdout } = await runnel(...open, '--wait');
+    expect(stdout).toMatch(/^CHANNEL +PEER +STATE.*\n.* normal .*\n$/);
+  });
+
   it('open --wait is status 1 when the channel fails', async () => {
     await start({ channel: () => Promise.resolve({ ...opened, state: 'closed', error: 'the peer went away' }) });
     expect(await runnel(...open, '--wait')).toMatchObject({

@@ -68,9 +68,13 @@ const automine: ClusterVerb = {
 
 const faucet: ClusterVerb = {
   name: 'faucet',
-  summary: "Pay a node's wallet or an address, and mine a block",
+  summary: 'Send play money to a node of the cluster or to any address',
+  description: 'The command also mines a block, so that the coins are confirmed at once.',
   example: 'runnel cluster faucet alice 0.5btc',
-  args: [new Argument('<node>', 'Name of a node, or an address'), new Argument('<amount>', 'Amount (in sat)')],
+  args: [
+    new Argument('<node>', 'Name of a node of the cluster, or a Bitcoin address, such as one from `runnel newaddress`'),
+    new Argument('<amount>', 'Amount in sat, or with its unit: 0.5btc'),
+  ],
   options: [new Option('--no-confirm', 'Mine no block: the transaction waits in the mempool')],
   async run({ args: [to, amountSat], options: { confirm }, cluster }) {
     const { txid } = (await cluster.request('POST', '/cluster/faucet', { to, amountSat, confirm })) as { txid: string };
