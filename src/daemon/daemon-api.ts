@@ -10,14 +10,20 @@ export type Place = Pick<Output<'getinfo'>, 'apiPort' | 'remote'>;
 
 /** Returns the node's methods, together with those that the daemon itself answers. */
 export function apiOf(
-  node: Pick<RunningNode, 'api' | 'startup'>,
+  node: Pick<RunningNode, 'api' | 'startup' | 'sync'>,
   daemon: { readonly version: string; readonly logger: Logger; place(): Place; stop(): void },
 ): Api {
-  const own: Pick<Api, 'getinfo' | 'stop' | 'debuglevel'> = {
+  const withSync = async <Answer extends object>(answer: Promise<Answer>): Promise<Answer> => {
+    const [plain, sync] = await Promise.all([answer, node.sync?.()]);
+    return sync === undefined ? plain : { ...plain, sync };
+  };
+  const own: Pick<Api, 'getinfo' | 'overview' | 'towerguests' | 'stop' | 'debuglevel'> = {
     getinfo: async (input) => {
-      const [info, startup] = await Promise.all([node.api.getinfo(input), node.startup()]);
+      const [info, startup] = await Promise.all([withSync(node.api.getinfo(input)), node.startup()]);
       return { ...info, version: daemon.version, ...daemon.place(), startup };
     },
+    overview: (input, caller) => withSync(node.api.overview(input, caller)),
+    towerguests: (input, caller) => withSync(node.api.towerguests(input, caller)),
     stop: async () => {
       const startup = await node.startup();
       // The answer must leave first, since closing the server waits for it.

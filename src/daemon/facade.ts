@@ -1,4 +1,5 @@
 import type { NodeApi, TowerApi } from '../api/contract.ts';
+import type { Sync } from '../api/contract/sync.ts';
 import type { NodeEvents } from '../api/events.ts';
 import type { Logger } from '../common/logging.ts';
 /** Describes what the daemon uses of a node: the daemon starts one and serves its API, events and metrics. */
@@ -24,6 +25,8 @@ export interface RunningNode {
   readonly up: Promise<void>;
   /** Says what the node does if it is not up yet, such as `waits for bitcoind: block 7 of 216`. */
   startup(): Promise<string | undefined>;
+  /** Says how far the node has come while it lacks blocks, also after it is up. */
+  sync?(): Promise<Sync | undefined>;
   /**
    * Resolves when everything begun is on disk, and links, chain and store are closed. May be called more than once.
    * After it is called, the API's functions reject with an `ApiError` of kind `unavailable`.

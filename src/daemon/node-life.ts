@@ -1,8 +1,12 @@
 import { contract, type MethodName, type NodeApi } from '../api/contract.ts';
+import type { Sync } from '../api/contract/sync.ts';
 import { ApiError } from '../api/errors.ts';
+import type { Logger } from '../common/logging.ts';
+import { systemClock } from '../common/runtime/clock.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import type { Node } from '../node/node.ts';
 import type { ChainConnection } from './chain-connection.ts';
+import { SyncProgress, type SyncStep } from './sync-progress.ts';
 
 /** If a start takes longer than this, the API answers before the start is complete. */
 const PATIENCE_MS = 10_000;
@@ -16,12 +20,12 @@ const LAST_CALLS_MS = 5_000;
 const withoutChain: ReadonlySet<MethodName> = new Set(['createtoken', 'revoketoken', 'signmessage', 'verifymessage']);
 
 export interface NodeLifeOptions {
-  /** Says what the node does until it is up. */
-  readonly progress: () => Promise<string>;
+  /** Says what the node does until it is up, and afterwards which blocks it lacks. */
+  readonly step: (isUp: boolean) => Promise<SyncStep | undefined>;
+  readonly logger: Pick<Logger, 'info'>;
   /** Frees the node's resources after it has stopped. */
   readonly release: () => void;
-  /** This verb shows the daemon's alarms. */
-  readonly statusVerb?: string;
+  readonly daemon?: 'node' | 'tower';
 }
 
 type Phase = 'starting' | 'up' | 'stopping';
@@ -35,9 +39,8 @@ export class NodeLife {
   readonly up: Promise<void>;
   readonly #node: Pick<Node, 'join' | 'stop'>;
   readonly #connection: Pick<ChainConnection, 'ready' | 'close'>;
-  readonly #progress: () => Promise<string>;
+  readonly #progress: SyncProgress;
   readonly #release: () => void;
-  readonly #statusVerb: string;
   readonly #stopping = new AbortController();
   /** Resolves when the start has taken longer than `PATIENCE_MS`, or waits for the chain. */
   readonly #isSlow: Promise<void>;
@@ -48,13 +51,13 @@ export class NodeLife {
   constructor(
     node: Pick<Node, 'join' | 'stop'>,
     connection: Pick<ChainConnection, 'ready' | 'close'>,
-    { progress, release, statusVerb = 'overview' }: NodeLifeOptions,
+    { step, logger, release, daemon = 'node' }: NodeLifeOptions,
   ) {
     this.#node = node;
     this.#connection = connection;
-    this.#progress = progress;
+    this.#progress = new SyncProgress({ step: () => step(this.#phase === 'up'), clock: systemClock, logger, daemon });
+    this.#progress.start();
     this.#release = release;
-    this.#statusVerb = statusVerb;
     const { promise, resolve } = withResolvers<void>();
     setTimeout(resolve, PATIENCE_MS).unref();
     this.#isSlow = promise;
@@ -82,7 +85,12 @@ export class NodeLife {
 
   /** Says what the node does if it is not up yet, such as `waits for bitcoind: block 7 of 216`. */
   async startup(): Promise<string | undefined> {
-    return this.#phase === 'starting' ? this.#progress() : undefined;
+    return this.#phase === 'starting' ? this.#doing() : undefined;
+  }
+
+  /** Says how far the node has come while it lacks blocks. */
+  async sync(): Promise<Sync | undefined> {
+    return this.#phase === 'stopping' ? undefined : this.#progress.now();
   }
 
   /** The API, which refuses calls that the node cannot serve in its present phase. */
@@ -103,6 +111,10 @@ export class NodeLife {
     return (this.#stopped ??= this.#stop());
   }
 
+  async #doing(): Promise<string> {
+    return (await this.#progress.now())?.text ?? 'starts';
+  }
+
   async #join(onWaiting: () => void): Promise<void> {
     await this.#connection.ready(this.#stopping.signal, onWaiting);
     await this.#node.join();
@@ -112,6 +124,7 @@ export class NodeLife {
   async #stop(): Promise<void> {
     this.#phase = 'stopping';
     this.#stopping.abort();
+    this.#progress.stop();
     const timer = setTimeout(() => this.#connection.close(), LAST_CALLS_MS);
     await this.#node.stop();
     clearTimeout(timer);
@@ -122,8 +135,8 @@ export class NodeLife {
     Promise.reject(new ApiError('unavailable', 'node_stopping', 'the node is stopping'));
 
   readonly #refuseStarting = async (): Promise<never> => {
-    const hint = `\`runnel ${this.#statusVerb}\` says what to do about it, if anything`;
-    const message = `the node is not up yet: it ${await this.#progress()}`;
+    const hint = '`runnel doctor` says what to do about it, if anything';
+    const message = `the node is not up yet: it ${await this.#doing()}`;
     throw new ApiError('unavailable', 'node_starting', message, { hint });
   };
 }

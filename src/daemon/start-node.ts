@@ -37,7 +37,7 @@ import { originOfSeed } from './made-seed.ts';
 import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { openTower } from './open-tower.ts';
-import { startProgress } from './start-progress.ts';
+import { runningStep, startStep } from './start-progress.ts';
 import { noTowerApi } from './tower-api.ts';
 
 /** A commit writes whole pages, and a turn changes a few bytes in each of some ten. Small pages halve what is written. */
@@ -152,7 +152,8 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       stop: async () => void (await Promise.all([started.stop(), beside?.tower.stop()])),
     };
     const life = new NodeLife(both, connection, {
-      progress: () => startProgress(connection, started),
+      step: (isUp) => (isUp ? runningStep(started) : startStep(connection, started)),
+      logger,
       release: releaseAll,
     });
     life.up.catch(fail);
@@ -166,6 +167,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       metrics: () => metrics.scrape(started),
       up: life.up,
       startup: () => life.startup(),
+      sync: () => life.sync(),
       failed,
       stop: () => life.stop(),
     };

@@ -15,6 +15,7 @@ import { noLimitedTokens } from './http/guard.ts';
 import { Metrics } from './metrics.ts';
 import { NodeLife } from './node-life.ts';
 import { openTower, type DaemonTower } from './open-tower.ts';
+import { towerStep } from './start-progress.ts';
 import { towerMetrics } from './tower-metrics.ts';
 
 const refuse = (): Promise<never> =>
@@ -59,9 +60,10 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
   }
   const { tower, api, start } = opened;
   const life = new NodeLife({ join: start, stop: () => tower.stop() }, connection, {
-    progress: async () => `waits for bitcoind${connection.lack === undefined ? '' : `: ${connection.lack}`}`,
+    step: (isUp) => towerStep(connection, tower, isUp),
+    logger,
     release,
-    statusVerb: 'tower guests',
+    daemon: 'tower',
   });
   life.up.catch(fail);
   if (!(await life.canBeAsked(signal))) logger.info('the tower waits for its chain: see `runnel tower guests`');
@@ -74,6 +76,7 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
     metrics: () => metrics.scrape({ tower, alarms }),
     up: life.up,
     startup: () => life.startup(),
+    sync: () => life.sync(),
     failed,
     stop: () => life.stop(),
   };

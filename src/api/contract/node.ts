@@ -4,6 +4,7 @@ import { blockHeight, count, hash32, nodeId, u16 } from '../fields.ts';
 import { method } from '../method.ts';
 import { ALICE, BLOCK_HASH } from './examples.ts';
 import { alarm } from './pending-types.ts';
+import { sync } from './sync.ts';
 
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const;
 export const logLevel = z.enum(logLevels);
@@ -29,6 +30,7 @@ const nodeInfo = z
     color: z.string().regex(/^#[0-9a-f]{6}$/),
     version: z.string(),
     startup,
+    sync: sync.optional(),
     network: z.string().meta({ description: 'Bitcoin network: regtest, signet, testnet4, test or main' }),
     blockHeight,
     blockHash: hash32,

@@ -7,6 +7,7 @@ import { ALICE, BOB, CHANNEL, SCID } from './examples.ts';
 import { chainBackend } from './node.ts';
 import { alarm } from './pending-types.ts';
 import { exampleAlarm } from './pending.ts';
+import { sync } from './sync.ts';
 import { cover, exampleCover } from './towers.ts';
 import { onchainBalance } from './wallet.ts';
 
@@ -29,6 +30,7 @@ const liquidity = z
 const overview = z
   .object({
     blockHeight,
+    sync: sync.optional(),
     alias: z.string(),
     nodeId,
     network: z.string(),

@@ -5,6 +5,7 @@ import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB } from './examples.ts';
 import { alarm } from './pending-types.ts';
+import { sync } from './sync.ts';
 import { towerName } from './towers.ts';
 
 /** An invitation for guests has these terms unless its owner gives others. A million states take 370 MB of disk. */
@@ -152,6 +153,7 @@ export const towerMethods = {
     output: z.object({
       listen: z.string().meta({ description: 'Where the tower listens, as host:port' }),
       blockHeight: blockHeight.meta({ description: 'The last block that the tower has looked at' }),
+      sync: sync.optional(),
       invitations: z.array(invitation),
       ownNodes: z.array(ownNode),
       breaches: z.array(breach).meta({ description: 'Revoked commitments that the tower still follows' }),

@@ -16,6 +16,7 @@ export function renderOverview(overview: Overview): string {
       node: `${overview.alias} (${overview.nodeId})`,
       network: `${overview.network}, height ${overview.blockHeight}`,
       'light node': overview.numBitcoinPeers === undefined ? undefined : `Bitcoin peers: ${overview.numBitcoinPeers}`,
+      syncing: overview.sync?.text,
       peers: overview.numPeers,
       channels: channels.frozen === 0 ? counts : `${counts}; ${channels.frozen} of them frozen`,
       towers: overview.cover?.text,

@@ -63,6 +63,7 @@ const renderers: Renderers = {
       alias: info.alias,
       version: info.version,
       'not up yet': info.startup,
+      syncing: info.startup === undefined ? info.sync?.text : undefined,
       network: info.network,
       'block height': `${info.blockHeight}${info.syncedToChain ? '' : ' (catching up)'}`,
       'chain backend': info.chainBackend,

@@ -31,6 +31,7 @@ export function invitationAdvice({ own, otherAddresses, account }: Output<'tower
 export function renderGuests({
   listen,
   blockHeight,
+  sync,
   invitations,
   ownNodes,
   breaches,
@@ -77,7 +78,7 @@ export function renderGuests({
     ),
   );
   return [
-    list({ 'listens at': listen, 'block height': blockHeight }),
+    list({ 'listens at': listen, 'block height': blockHeight, syncing: sync?.text }),
     section('invitations', invited),
     ...(ownNodes.length > 0 ? [section('own nodes', nodes)] : []),
     ...(accounts.length > 0 ? [section('guests', guests)] : []),

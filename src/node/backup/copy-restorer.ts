@@ -101,6 +101,12 @@ export class CopyRestorer {
     return [...this.#jobs.values()].some(({ content }) => content.channels.some((each) => channelIdIn(each) === id));
   }
 
+  /** The last block that the running scan has read, or undefined if none runs. */
+  get scannedHeight(): number | undefined {
+    return [...this.#jobs.values()].find(({ history, error }) => history !== undefined && error === undefined)?.history
+      ?.tip.height;
+  }
+
   progress(): RestoreProgress[] {
     return this.#options.store.found().map(({ nodeId, numChannels, foundAtMs }): RestoreProgress => {
       const job = this.#jobs.get(nodeId);

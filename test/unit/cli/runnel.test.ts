@@ -5,7 +5,7 @@ import { TOKEN_FILE, writeApiFile } from '../../../src/adapters/files/access.ts'
 import { contract, verbNames, type VerbName } from '../../../src/api/contract.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import type { VerbSpec } from '../../../src/api/method.ts';
-import { TOKEN } from '../../harness/api/fake-node.ts';
+import { exampleOutput, TOKEN } from '../../harness/api/fake-node.ts';
 import { dataDir, fake, makeFolder, run, runnel, server, start, stop } from '../../harness/cli/in-process.ts';
 
 beforeEach(makeFolder);
@@ -46,7 +46,8 @@ describe('every verb', () => {
       expect(json.status, name).toBe(0);
       expect(JSON.parse(json.stdout), name).toEqual(JSON.parse(JSON.stringify(contract[name].example.output)));
       // The channel of the examples can receive less than their invoices ask for.
-      const warning = name === 'invoice' || name === 'holdinvoice' ? expect.stringContaining('can receive only 4.500 sat') : '';
+      const warning =
+        name === 'invoice' || name === 'holdinvoice' ? expect.stringContaining('can receive only 4.500 sat') : '';
       expect([people.status, people.stderr], name).toEqual([0, warning]);
       expect(people.stdout.length, name).toBeGreaterThan(5);
       expect(people.stdout, name).not.toMatch(/undefined|\[object|NaN/);

@@ -4,6 +4,7 @@ import { withResolvers } from '../../../src/common/runtime/with-resolvers.ts';
 import type { ChainConnection } from '../../../src/daemon/chain-connection.ts';
 import { NodeLife } from '../../../src/daemon/node-life.ts';
 import type { Node } from '../../../src/node/node.ts';
+import { silentLog } from '../../harness/node/node-parts.ts';
 
 /** A node whose chain comes, or turns out to be of no use, when the test says so. */
 function waiting() {
@@ -22,7 +23,8 @@ function waiting() {
     stop: async () => void log.push('stopped'),
   };
   const life = new NodeLife(node, connection, {
-    progress: async () => 'waits for bitcoind: block 7 of 216',
+    step: async () => ({ doing: 'waits for bitcoind: block', place: { height: 7, targetHeight: 216 } }),
+    logger: silentLog,
     release: () => log.push('released'),
   });
   life.up.catch(() => {});

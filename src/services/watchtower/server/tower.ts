@@ -45,6 +45,11 @@ export class Tower {
     return this.#follower.tip;
   }
 
+  /** Whether that block is the best one, as far as the backend has reported. */
+  get isCurrent(): boolean {
+    return this.#follower.isCurrent;
+  }
+
   /**
    * Takes clients as soon as the tower's place in the chain is on disk: it must see every block after their first word.
    * @throws NetworkError `listen_failed`

@@ -17,6 +17,7 @@ import { ClusterSummary } from './cluster-summary.tsx';
 import { Figures } from './figures.tsx';
 import { Liquidity } from './liquidity.tsx';
 import { RecentForwards, RecentInvoices, RecentPayments } from './recent.tsx';
+import { SyncLine } from './sync-line.tsx';
 import './overview.css';
 
 /** Shows the overview of a node or tower, or of a whole cluster if the address names no node. */
@@ -64,6 +65,7 @@ function NodeOverview() {
             </div>
           </div>
           <ForeignNote name={client.name} />
+          <SyncLine sync={overview.sync} daemon="node" />
           <Alarms alarms={overview.alarms} />
           {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
           <Figures overview={overview} />

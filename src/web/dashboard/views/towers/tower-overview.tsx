@@ -2,6 +2,7 @@ import { nodeClient } from '../../api/server.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { Alarms } from '../overview/alarms.tsx';
+import { SyncLine } from '../overview/sync-line.tsx';
 import { COVER_REFRESH_MS } from './cover-line.tsx';
 import { Guests } from './guests.tsx';
 
@@ -21,6 +22,7 @@ export function TowerOverview() {
             <h1>Tower</h1>
             <p class="muted">block {tower.blockHeight}</p>
           </div>
+          <SyncLine sync={tower.sync} daemon="tower" />
           <Alarms alarms={tower.alarms} />
           <Guests tower={tower} />
         </div>
