@@ -1,3 +1,4 @@
+import { p2wsh } from '../../../machines/commitment/scripts.ts';
 import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -5,6 +6,7 @@ import type { Block, BlockRef } from '../../bitcoin/chain/chain.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { GossipLimits } from './limits.ts';
 import type { GossipStore } from './store.ts';
+import { fundingKey } from './unchecked.ts';
 
 export interface ChannelWatchOptions {
   readonly store: GossipStore;
@@ -35,8 +37,8 @@ export class ChannelWatch {
   blockConnected(block: Block): void {
     this.#restore(block);
     for (const transaction of block.transactions) {
-      for (const { hash, index } of transaction.ins) {
-        const scid = this.#store.channelAt(displayTxid(hash), index);
+      for (const { hash, index, witness } of transaction.ins) {
+        const scid = this.#store.channelAt(displayTxid(hash), index) ?? this.#uncheckedSpentBy(witness, index);
         if (scid !== undefined && this.#store.channel(scid)?.spentHeight === undefined) {
           this.#store.setSpent(scid, block.height);
         }
@@ -56,13 +58,25 @@ export class ChannelWatch {
     }
   }
 
+  /** BOLT 3, "Commitment Transaction": the witness of a funding's spend has four items, and the last is the script. */
+  #uncheckedSpentBy(witness: readonly Uint8Array[], outputIndex: number): bigint | undefined {
+    const store = this.#store;
+    const script = witness[3];
+    if (witness.length !== 4 || script === undefined || store.countOf('chain') === store.graph.channelCount)
+      return undefined;
+    return store.channelAt(fundingKey(p2wsh(script), outputIndex), outputIndex);
+  }
+
   /** Restores channels whose funding transaction was removed by a reorg and is now back at the same place. */
   #restore(block: Block): void {
-    for (const [scid, { spentHeight, fundingTxid }] of this.#store.channels()) {
+    for (const [scid, { spentHeight, fundingTxid, evidence }] of this.#store.channels()) {
       if (spentHeight === undefined) continue;
-      const { blockHeight, transactionIndex } = scidToParts(scid);
+      const { blockHeight, transactionIndex, outputIndex } = scidToParts(scid);
       if (blockHeight !== block.height) continue;
-      if (block.transactions[transactionIndex]?.getId() === fundingTxid) this.#store.setSpent(scid, undefined);
+      const transaction = block.transactions[transactionIndex];
+      const script = transaction?.outs[outputIndex]?.script;
+      const found = evidence === 'chain' ? transaction?.getId() : script && fundingKey(script, outputIndex);
+      if (found === fundingTxid) this.#store.setSpent(scid, undefined);
     }
   }
 

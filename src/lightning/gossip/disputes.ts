@@ -30,7 +30,7 @@ export interface DisputesOptions {
  * Says what the peer's answer proves.
  *
  * - `forged`: the peer knows the channel with the same nodes as we do, or gives no valid answer
- * - `double`: the channel was announced twice, and is now forgotten here
+ * - `double`: the channel was announced twice, and is now forgotten here, or a light node cannot tell which is true
  * - `unknown`: the peer does not answer, or its answer cannot be judged now
  */
 type Finding = 'forged' | 'double' | 'unknown';
@@ -138,8 +138,9 @@ export class Disputes {
     const gossip = decodeGossip(bytes);
     if (!isGossip(gossip, 'channel_announcement') || gossip.message.shortChannelId !== scid) return 'forged';
     if (isAnnounced(gossip, store)) return 'forged';
+    const isUnchecked = (store.channel(scid)?.evidence ?? 'chain') !== 'chain';
     const { verdict } = await validator.validate(bytes, { from: peer, solicited: true });
     if (verdict === 'reject') return 'forged';
-    return store.channel(scid) === undefined ? 'double' : 'unknown';
+    return isUnchecked || store.channel(scid) === undefined ? 'double' : 'unknown';
   }
 }

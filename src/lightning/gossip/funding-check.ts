@@ -2,12 +2,14 @@ import { equals } from 'uint8arrays';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
-import type { DisplayTxid } from '../../../protocols/units.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { DisplayTxid, NodeId } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Chain, UnspentOutput } from '../../bitcoin/chain/chain.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { GossipLimits } from './limits.ts';
+import { fundingKey, type LightGossip } from './unchecked.ts';
 
 /**
  * Says what the chain shows to be wrong with an announcement.
@@ -19,8 +21,12 @@ import type { GossipLimits } from './limits.ts';
  */
 export type FundingFault = 'unconfirmed' | 'no_output' | 'wrong_output' | 'chain_unavailable';
 export type FundingOutput = UnspentOutput & { readonly txid: DisplayTxid };
+/** A light node knows only this of the funding of another node's channel: see `fundingKey`. */
+export type UncheckedFunding = { readonly key: DisplayTxid };
 
 export interface FundingCheckOptions {
+  readonly self: NodeId;
+  readonly light?: LightGossip | undefined;
   readonly chain: Pick<Chain, 'outputAt' | 'tip'>;
   readonly clock: Clock;
   readonly limits: GossipLimits;
@@ -50,8 +56,12 @@ export class FundingCheck {
    * Message": the output at the short channel id must be the P2WSH of the two bitcoin keys, unspent, and
    * `minConfirmations` deep.
    */
-  async check(announcement: MessageOf<'channel_announcement'>): Promise<FundingOutput | FundingFault> {
+  async check(
+    announcement: MessageOf<'channel_announcement'>,
+  ): Promise<FundingOutput | UncheckedFunding | FundingFault> {
     const {
+      self,
+      light,
       chain,
       limits: { minConfirmations },
     } = this.#options;
@@ -64,6 +74,15 @@ export class FundingCheck {
       // The height is compared first. Otherwise each announcement of a future block would cause a search of the chain.
       const tip = await chain.tip();
       if (blockHeight + minConfirmations > tip.height + 1) return 'unconfirmed';
+      if (light !== undefined) {
+        const own = light.ownOutput(shortChannelId);
+        if (own !== undefined)
+          return isFundedBy(own.script, scriptPubkey)
+            ? { ...own, confirmations: tip.height - blockHeight + 1 }
+            : 'wrong_output';
+        const isOfSelf = [announcement.nodeId1, announcement.nodeId2].some((nodeId) => hexOf(nodeId) === self);
+        return isOfSelf ? 'no_output' : { key: fundingKey(scriptPubkey, outputIndex) };
+      }
       const output = await chain.outputAt(blockHeight, transactionIndex, outputIndex);
       if (output === undefined || !isFundedBy(output.script, scriptPubkey)) {
         this.#remember(shortChannelId, output?.script);

@@ -22,6 +22,7 @@ import { SyncResponder } from './sync-responder.ts';
 import { SyncScheduler } from './sync-scheduler.ts';
 import { GossipSync, type SyncReport } from './sync.ts';
 import { GossipTally } from './tally.ts';
+import { isChecked, type LightGossip } from './unchecked.ts';
 import { GossipValidator, type Provenance } from './validator.ts';
 import { CheckerStoppedError } from './verify/errors.ts';
 import type { SignatureChecker } from './verify/signature-checker.ts';
@@ -30,6 +31,8 @@ export interface GossipServiceOptions {
   readonly self: NodeId;
   readonly chainHash: Uint8Array;
   readonly chain: Pick<Chain, 'outputAt' | 'tip'>;
+  /** Present if the chain cannot look up outputs. */
+  readonly light?: LightGossip | undefined;
   readonly database: Database;
   readonly network: Pick<
     Network,
@@ -96,7 +99,8 @@ export class GossipService {
         // What this node says of itself is on disk before others hear it. Otherwise a node that crashes would not know
         // that it has disabled a channel, and would never enable it again.
         if (from === options.self) this.store.flush();
-        const news = newsOf(gossip, from, this.store);
+        const isTold = options.light === undefined || isChecked(gossip, this.store);
+        const news = isTold ? newsOf(gossip, from, this.store) : undefined;
         // The channel's peer needs the announcement too, even if its own update came first. LDK drops an update that it
         // reads together with our `announcement_signatures`, since it enters the channel in its graph only afterwards.
         if (news !== undefined) options.network.tellGossip({ ...news, isFirst: news.isFirst || isOwnFirst });
@@ -136,7 +140,12 @@ export class GossipService {
 
   /** Fills the graph from the database. */
   start(): void {
-    this.store.load();
+    const { store } = this;
+    store.load();
+    if (this.#options.light !== undefined || store.countOf('chain') === store.graph.channelCount) return;
+    // The node was a light node before. It learns these channels again, and checks them.
+    const unchecked = [...store.channels()].filter(([, { evidence }]) => evidence !== 'chain');
+    for (const [scid] of unchecked) store.removeChannel(scid);
   }
 
   /** Writes everything that is not on disk yet, and ends all attempts to publish. */
@@ -151,7 +160,9 @@ export class GossipService {
 
   /** Judges a broadcast message, for `NetworkHandlers.onGossip`. Never throws. */
   async onGossip(message: Uint8Array, from: NodeId): Promise<GossipVerdict> {
-    return this.#judge(message, { from, solicited: false });
+    const verdict = await this.#judge(message, { from, solicited: false });
+    // gossipsub passes on what is accepted.
+    return verdict === 'accept' && !this.#mayPassOn(message) ? 'ignore' : verdict;
   }
 
   /** Handles a message that a peer sent over its link: see `DirectGossip.hear`. */
@@ -276,8 +287,13 @@ export class GossipService {
     this.#timers.add(cancel);
   }
 
+  #mayPassOn(message: Uint8Array): boolean {
+    return this.#options.light === undefined || isChecked(decodeGossip(message), this.store);
+  }
+
   async #passOn(messages: readonly Uint8Array[]): Promise<void> {
     for (const message of messages) {
+      if (!this.#mayPassOn(message)) continue;
       try {
         await this.#options.network.publishGossip(message);
       } catch (error) {

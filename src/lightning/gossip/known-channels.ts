@@ -5,10 +5,18 @@ import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import type { Direction } from '../routing/graph/channel.ts';
 import { grown } from '../routing/graph/typed-arrays.ts';
 
+/** Says why the node believes that a channel exists. Only a light node takes a peer's word for it. */
+export type Evidence = (typeof EVIDENCE)[number];
+/** The indexes are stored. */
+export const EVIDENCE = ['chain', 'trusted_peer', 'stranger'] as const;
+
 /** Holds the chain's facts about a channel, from its acceptance on. */
 export interface ChannelFacts {
+  /** The default is `chain`. */
+  readonly evidence?: Evidence;
+  /** This is 0 for an unchecked channel, whose updates stand in for it. */
   readonly capacitySat: Sat;
-  /** Hex, in display order. */
+  /** Hex, in display order. An unchecked channel has its `fundingKey` here. */
   readonly fundingTxid: DisplayTxid;
   /** Seconds since 1970. */
   readonly addedAt: number;
@@ -25,7 +33,7 @@ export interface KnownColumns {
   readonly addedAt: Uint32Array;
   /** The height of the spend, or `STANDS` while the funding output is unspent. */
   readonly spentHeight: Uint32Array;
-  /** 1 if this node knows every feature that the channel requires. */
+  /** Bit 0 says that this node knows every feature that the channel requires. The others index `EVIDENCE`. */
   readonly featuresKnown: Uint8Array;
   /** The checksums of a channel's two updates, at `2c` and `2c + 1`. 0 means that there is no update. */
   readonly checksum: Uint32Array;
@@ -35,6 +43,9 @@ type GrowingColumns = { -readonly [Name in keyof KnownColumns]: KnownColumns[Nam
 
 const TXID_BYTES = 32;
 const STANDS = 0xffff_ffff;
+
+const flagsOf = (featuresKnown: boolean, evidence: Evidence): number =>
+  (EVIDENCE.indexOf(evidence) << 1) | (featuresKnown ? 1 : 0);
 
 /** Shows a channel in the store's memory. Use the view at once, since another channel may take its place. */
 export class KnownChannel implements Omit<ChannelFacts, 'capacitySat'> {
@@ -64,7 +75,11 @@ export class KnownChannel implements Omit<ChannelFacts, 'capacitySat'> {
   }
 
   get featuresKnown(): boolean {
-    return this.#columns.featuresKnown[this.#index] === 1;
+    return ((this.#columns.featuresKnown[this.#index] as number) & 1) === 1;
+  }
+
+  get evidence(): Evidence {
+    return EVIDENCE[(this.#columns.featuresKnown[this.#index] as number) >> 1] as Evidence;
   }
 
   checksum(direction: Direction): number {
@@ -95,6 +110,8 @@ export class KnownChannels {
    */
   #firstOf = new Int32Array(0);
   #nextOf = new Int32Array(0);
+  /** The number of channels for each index of `EVIDENCE`. */
+  readonly #counts = new Int32Array(EVIDENCE.length);
 
   constructor(graph: ChannelGraph) {
     this.#graph = graph;
@@ -102,6 +119,19 @@ export class KnownChannels {
 
   get size(): number {
     return this.#graph.channelCount;
+  }
+
+  countOf(evidence: Evidence): number {
+    return this.#counts[EVIDENCE.indexOf(evidence)] as number;
+  }
+
+  setEvidence(scid: bigint, evidence: Evidence): void {
+    const c = this.#graph.channelIndex(scid);
+    if (c === undefined) return;
+    const { featuresKnown } = this.#columns;
+    this.#count(c, -1);
+    featuresKnown[c] = flagsOf(((featuresKnown[c] as number) & 1) === 1, evidence);
+    this.#count(c, 1);
   }
 
   get(scid: bigint): KnownChannel | undefined {
@@ -145,7 +175,7 @@ export class KnownChannels {
     columns.fundingTxid.set(bytesOf(facts.fundingTxid), c * TXID_BYTES);
     columns.addedAt[c] = facts.addedAt;
     columns.spentHeight[c] = facts.spentHeight ?? STANDS;
-    columns.featuresKnown[c] = featuresKnown ? 1 : 0;
+    columns.featuresKnown[c] = flagsOf(featuresKnown, facts.evidence ?? 'chain');
     columns.checksum.fill(0, 2 * c, 2 * c + 2);
     if (isFull) this.#listAll();
     else this.#list(c);
@@ -155,6 +185,7 @@ export class KnownChannels {
   delete(scid: bigint): void {
     const c = this.#graph.channelIndex(scid);
     if (c === undefined) return;
+    this.#count(c, -1);
     const list = this.#listOf(c);
     const next = this.#nextOf[c] as number;
     if (this.#firstOf[list] === c) {
@@ -204,6 +235,7 @@ export class KnownChannels {
     const size = this.#columns.addedAt.length;
     this.#firstOf = new Int32Array(size).fill(-1);
     this.#nextOf = new Int32Array(size);
+    this.#counts.fill(0);
     for (const c of this.#graph.channelIndices()) this.#list(c);
   }
 
@@ -211,6 +243,12 @@ export class KnownChannels {
     const list = this.#listOf(c);
     this.#nextOf[c] = this.#firstOf[list] as number;
     this.#firstOf[list] = c;
+    this.#count(c, 1);
+  }
+
+  #count(c: number, change: number): void {
+    const index = (this.#columns.featuresKnown[c] as number) >> 1;
+    this.#counts[index] = (this.#counts[index] as number) + change;
   }
 
   /** Chooses the list by the last four bytes of the txid, which hardly any two transactions share. */

@@ -38,6 +38,8 @@ export interface GossipLimits {
   /** Places in the chain that are remembered because an announcement was wrong there, and for how long. */
   readonly maxFalsePlaces: number;
   readonly falsePlaceMs: number;
+  /** Channels that a light node keeps on the word of trusted peers, and on that of strangers. */
+  readonly maxUnchecked: { readonly trusted_peer: number; readonly stranger: number };
   /** Messages that one peer sent over its link and that may wait for a verdict. */
   readonly maxDirectPerPeer: number;
   /** Channels and nodes for which messages that came too early are kept. Each has a few short ones. */
@@ -94,6 +96,7 @@ export const defaultGossipLimits: GossipLimits = {
   maxWaitingForChannel: 32,
   maxFalsePlaces: 10_000,
   falsePlaceMs: 60 * 60_000,
+  maxUnchecked: { trusted_peer: 100_000, stranger: 60_000 },
   maxDirectPerPeer: 512,
   maxPending: 500,
   maxBlacklisted: 1_000,

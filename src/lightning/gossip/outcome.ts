@@ -20,6 +20,8 @@ export type GossipReason =
   | FundingFault
   | 'equivocation'
   | 'blacklisted'
+  | 'contested'
+  | 'graph_full'
   | 'origin_limited'
   | 'rate_limited'
   | 'busy'

@@ -38,4 +38,9 @@ export const gossipMigrations: readonly Migration[] = [
       CREATE TABLE gossip_changed_nodes (node_id TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
     `,
   },
+  {
+    // The column holds an index of `EVIDENCE`.
+    name: 'unchecked channels',
+    sql: 'ALTER TABLE gossip_channels ADD COLUMN evidence INTEGER NOT NULL DEFAULT 0;',
+  },
 ];

@@ -3,7 +3,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { u64, type Database, type StorageError } from '../../common/storage/database.ts';
 import { WriteBehind } from '../../common/storage/write-behind.ts';
 import type { Direction } from '../routing/graph/channel.ts';
-import type { ChannelFacts } from './known-channels.ts';
+import { EVIDENCE, type ChannelFacts, type Evidence } from './known-channels.ts';
 import type { GossipLimits } from './limits.ts';
 import { gossipMigrations } from './schema.ts';
 
@@ -23,6 +23,7 @@ export interface ChannelRow {
   readonly funding_txid: DisplayTxid;
   readonly added_at: number;
   readonly spent_height: number | null;
+  readonly evidence: number;
 }
 
 export interface NodeRow {
@@ -115,14 +116,15 @@ export class GossipRows {
       channelKey(scid),
       raw,
       'INSERT OR REPLACE INTO gossip_channels ' +
-        '(short_channel_id_u64, message, capacity_sat, funding_txid, added_at, spent_height) ' +
-        'VALUES (?, ?, ?, ?, ?, ?)',
+        '(short_channel_id_u64, message, capacity_sat, funding_txid, added_at, spent_height, evidence) ' +
+        'VALUES (?, ?, ?, ?, ?, ?, ?)',
       u64(scid),
       raw,
       facts.capacitySat,
       facts.fundingTxid,
       facts.addedAt,
       facts.spentHeight,
+      EVIDENCE.indexOf(facts.evidence ?? 'chain'),
     );
   }
 
@@ -142,6 +144,12 @@ export class GossipRows {
     this.#markChannel(scid);
     const sql = 'UPDATE gossip_channels SET spent_height = ? WHERE short_channel_id_u64 = ?';
     this.#writes.put(`s/${scid}`, undefined, sql, spentHeight, u64(scid));
+  }
+
+  setEvidence(scid: bigint, evidence: Evidence): void {
+    this.#markChannel(scid);
+    const sql = 'UPDATE gossip_channels SET evidence = ? WHERE short_channel_id_u64 = ?';
+    this.#writes.put(`e/${scid}`, undefined, sql, EVIDENCE.indexOf(evidence), u64(scid));
   }
 
   deleteChannel(scid: bigint): void {

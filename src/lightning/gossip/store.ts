@@ -4,7 +4,7 @@ import { decodeGossip, isGossip, type GossipOf } from '../../../protocols/gossip
 import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { updateChecksum } from '../../../protocols/gossip/update-checksum.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { toMsat, type DisplayTxid, type NodeId } from '../../../protocols/units.ts';
+import { maxOf, toMsat, type DisplayTxid, type NodeId } from '../../../protocols/units.ts';
 import { missingRequired } from '../../../protocols/wire/features.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
@@ -12,7 +12,7 @@ import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import { policyOf, type Direction, type Usability } from '../routing/graph/channel.ts';
 import type { GraphChange } from '../routing/graph/graph-change.ts';
 import { ALIAS_BYTES, decodeImage, encodeImage, NOT_ANNOUNCED, type GraphImage } from './graph-image.ts';
-import { KnownChannels, type ChannelFacts, type KnownChannel } from './known-channels.ts';
+import { EVIDENCE, KnownChannels, type ChannelFacts, type Evidence, type KnownChannel } from './known-channels.ts';
 import type { GossipLimits } from './limits.ts';
 import { GossipRows, type ChannelRow } from './store-rows.ts';
 
@@ -106,6 +106,10 @@ export class GossipStore {
     return this.#channels.at(txid, outputIndex);
   }
 
+  countOf(evidence: Evidence): number {
+    return this.#channels.countOf(evidence);
+  }
+
   channels(): IterableIterator<[scid: bigint, known: Readonly<KnownChannel>]> {
     return this.#channels.entries();
   }
@@ -170,6 +174,12 @@ export class GossipStore {
       ...usabilityOf(scid, known.featuresKnown, spentHeight),
     });
     this.#rows.setSpent(scid, spentHeight);
+  }
+
+  /** Notes that a trusted peer knows a channel that only a stranger had announced. */
+  setTrusted(scid: bigint): void {
+    this.#channels.setEvidence(scid, 'trusted_peer');
+    this.#rows.setEvidence(scid, 'trusted_peer');
   }
 
   /** Forgets a channel, and those of its nodes that have no other channel (BOLT 7, "Pruning the Network View"). */
@@ -246,6 +256,7 @@ export class GossipStore {
 
   #loadChannel(row: ChannelRow): void {
     const facts = {
+      evidence: EVIDENCE[row.evidence] ?? 'stranger',
       capacitySat: row.capacity_sat,
       fundingTxid: row.funding_txid,
       addedAt: row.added_at,
@@ -277,8 +288,16 @@ export class GossipStore {
   #takeUpdate({ raw, message }: GossipOf<'channel_update'>): void {
     const { shortChannelId } = message;
     const direction = updateDirection(message);
-    this.#channels.get(shortChannelId)?.setChecksum(direction, updateChecksum(raw));
-    this.#options.apply({ type: 'channel_updated', shortChannelId, direction, policy: policyOf(message) });
+    const known = this.#channels.get(shortChannelId);
+    known?.setChecksum(direction, updateChecksum(raw));
+    const policy = policyOf(message);
+    if (known !== undefined && known.evidence !== 'chain') {
+      // BOLT 7, "The `channel_update` Message": neither side's maximum may exceed the capacity.
+      const otherMsat = this.graph.policy(shortChannelId, direction === 0 ? 1 : 0)?.htlcMaximumMsat ?? 0n;
+      const capacityMsat = maxOf(policy.htlcMaximumMsat, otherMsat);
+      this.#options.apply({ type: 'channel_capacity', shortChannelId, capacityMsat });
+    }
+    this.#options.apply({ type: 'channel_updated', shortChannelId, direction, policy });
   }
 
   #takeNode({ message }: GossipOf<'node_announcement'>): void {

@@ -6,6 +6,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
 import type { Direction } from '../routing/graph/channel.ts';
 import { GossipSyncError } from './errors.ts';
+import type { KnownChannel } from './known-channels.ts';
 import type { GossipLimits } from './limits.ts';
 import type { GossipStore } from './store.ts';
 import { readMessage, WANT, WANT_EVERYTHING } from './sync-messages.ts';
@@ -118,8 +119,7 @@ export class SyncResponder {
     for (const [index, scid] of (isOurChain ? shortChannelIds : []).entries()) {
       const channel = told.has(scid) ? undefined : this.#store.graph.channel(scid);
       told.add(scid);
-      // BOLT 7: a channel that was spent should not be passed on.
-      if (channel === undefined || this.#store.channel(scid)?.spentHeight !== undefined) continue;
+      if (channel === undefined || !isToldOf(this.#store.channel(scid))) continue;
       const flags = queryFlags?.[index] ?? WANT_EVERYTHING;
       if ((flags & WANT.announcement) !== 0n) yield* present(this.#store.announcement(scid));
       for (const direction of [0, 1] satisfies Direction[]) {
@@ -144,12 +144,12 @@ export class SyncResponder {
     const nodes = new Set<NodeId>();
     let told = 0;
     let mostTokens = this.#mostTokens - this.#cost(query);
-    for (const [scid, { spentHeight }] of store.channels()) {
+    for (const [scid, known] of store.channels()) {
       const channel = store.graph.channel(scid);
       const directions = ([0, 1] satisfies Direction[]).filter((direction) =>
         isMeant(store.graph.timestamp(scid, direction)),
       );
-      if (channel === undefined || spentHeight !== undefined || directions.length === 0) continue;
+      if (channel === undefined || !isToldOf(known) || directions.length === 0) continue;
       // The messages cost tokens too, beside the search. Their number is known only now.
       if (++told % CHANNELS_PER_TOKEN === 0 && mostTokens-- > 0) this.#charge(from, 1);
       yield* present(store.announcement(scid));
@@ -162,9 +162,9 @@ export class SyncResponder {
 
   #scidsBetween(first: number, end: number): bigint[] {
     const found: bigint[] = [];
-    for (const [scid, { spentHeight }] of this.#store.channels()) {
+    for (const [scid, known] of this.#store.channels()) {
       const block = blockOf(scid);
-      if (spentHeight === undefined && block >= first && block < end) found.push(scid);
+      if (isToldOf(known) && block >= first && block < end) found.push(scid);
     }
     return [...BigUint64Array.from(found).sort()];
   }
@@ -179,6 +179,10 @@ export class SyncResponder {
     return { checksumNodeId1: store.updateChecksum(scid, 0), checksumNodeId2: store.updateChecksum(scid, 1) };
   }
 }
+
+/** BOLT 7: a channel that was spent should not be passed on. Neither is one that a light node could not check. */
+const isToldOf = (known: Readonly<KnownChannel> | undefined): boolean =>
+  known?.evidence === 'chain' && known.spentHeight === undefined;
 
 function readQuery(request: Uint8Array): Query {
   const query = readMessage(request, 'sync_bad_request');

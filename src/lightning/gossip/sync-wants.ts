@@ -23,7 +23,8 @@ export type Wanted = (index: number) => Want | undefined;
  *
  * Most updates in a network only repeat the content of the one before. A repeated update is wanted once ours is halfway
  * to being stale. The same holds for an update whose time the peer does not give, since BOLT 9's `gossip_queries_ex` is
- * optional. A channel that the chain did not know a moment ago is not wanted.
+ * optional. A channel that the chain did not know a moment ago is not wanted. A trusted peer is asked for all that only
+ * strangers have announced to a light node, since they may have taken the id of a real channel.
  */
 export function wantedChannels(
   offer: SyncOffer,
@@ -31,13 +32,19 @@ export function wantedChannels(
   funding: Pick<FundingCheck, 'isEmpty'>,
   limits: GossipLimits,
   nowSeconds: number,
+  isTrusted = false,
 ): Wanted {
   const oldest = nowSeconds - limits.staleAfterSeconds;
   const newest = nowSeconds + limits.maxFutureSeconds;
   const ageing = nowSeconds - limits.staleAfterSeconds / 2;
   return (index) => {
     const shortChannelId = offer.shortChannelIds[index] ?? 0n;
-    const isKnown = store.channel(shortChannelId) !== undefined;
+    const known = store.channel(shortChannelId);
+    if (isTrusted && known?.evidence === 'stranger') {
+      const flags = WANT.announcement | WANT.updates[0] | WANT.updates[1];
+      return { shortChannelId, flags, subjects: [shortChannelId] };
+    }
+    const isKnown = known !== undefined;
     if (!isKnown && funding.isEmpty(shortChannelId)) return undefined;
     const theirs = [offer.timestamps[2 * index] ?? 0, offer.timestamps[2 * index + 1] ?? 0] as const;
     // If both sides have been silent for two weeks, the channel would be pruned at once. A time of 0 means that there

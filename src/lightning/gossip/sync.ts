@@ -13,6 +13,7 @@ import { badReply, isEnd } from './sync-messages.ts';
 import { rangeQuery, readOffer, type SyncOffer } from './sync-offer.ts';
 import { wantedChannels, wantedNodes, type Want, type Wanted } from './sync-wants.ts';
 import type { GossipTally } from './tally.ts';
+import type { LightGossip } from './unchecked.ts';
 import type { GossipValidator } from './validator.ts';
 
 export interface SyncReport {
@@ -25,6 +26,7 @@ export interface SyncReport {
 export interface GossipSyncOptions {
   readonly network: Pick<Network, 'requestSync'>;
   readonly validator: GossipValidator;
+  readonly light?: LightGossip | undefined;
   readonly store: GossipStore;
   readonly chainHash: Uint8Array;
   readonly clock: Clock;
@@ -75,10 +77,17 @@ export class GossipSync {
    * Messages that were accepted before stay.
    */
   async syncWith(peer: NodeId): Promise<SyncReport> {
-    const { chainHash, limits, store, clock, funding, validator } = this.#options;
+    const { chainHash, limits, store, clock, funding, validator, light } = this.#options;
     const offer = await readOffer(this.#ask(peer, rangeQuery(chainHash)), chainHash, limits.maxSyncChannels);
     const queue = new JudgingQueue(validator, peer, limits.maxFalseChannels);
-    const channels = wantedChannels(offer, store, funding, limits, Math.floor(clock.now() / 1000));
+    const channels = wantedChannels(
+      offer,
+      store,
+      funding,
+      limits,
+      Math.floor(clock.now() / 1000),
+      light?.isTrusted(peer),
+    );
     try {
       const ofChannels = await this.#fetch(peer, queue, offer, channels, new Set());
       const asked = new Set<bigint | NodeId>();

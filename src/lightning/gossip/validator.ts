@@ -11,18 +11,20 @@ import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
 import type { Network } from '../network/network.ts';
-import type { FundingCheck, FundingFault, FundingOutput } from './funding-check.ts';
+import type { FundingCheck, FundingFault, FundingOutput, UncheckedFunding } from './funding-check.ts';
 import type { GossipLimits } from './limits.ts';
 import { ACCEPT, ignore, later, REJECT_MALFORMED, REJECT_SIGNATURE, type GossipOutcome } from './outcome.ts';
 import { PendingGossip } from './pending.ts';
 import { areAddressesSound, isAnnounced, knownUpdateFault, nodeFault, updateFault, type Known } from './rules.ts';
 import type { GossipStore } from './store.ts';
+import { admit, type LightGossip } from './unchecked.ts';
 import type { SignatureChecker } from './verify/signature-checker.ts';
 
 export interface GossipValidatorOptions {
   readonly self: NodeId;
   readonly chainHash: Uint8Array;
   readonly funding: FundingCheck;
+  readonly light?: LightGossip | undefined;
   readonly store: GossipStore;
   readonly network: Pick<Network, 'mayAlterUpdates'>;
   readonly clock: Clock;
@@ -133,7 +135,7 @@ export class GossipValidator {
 
   /** Judges a channel's announcement (BOLT 7, "The `channel_announcement` Message"). */
   async #announcement(gossip: Announcement, provenance: Provenance): Promise<GossipOutcome> {
-    const { chainHash, store, limits } = this.#options;
+    const { chainHash, store, limits, light } = this.#options;
     const { message } = gossip;
     const scid = message.shortChannelId;
     if (!equals(message.chainHash, chainHash)) return ignore('other_chain');
@@ -142,7 +144,12 @@ export class GossipValidator {
       if (!this.#mayWait(other, provenance)) return later('busy');
       await other.done;
     }
-    if (isAnnounced(gossip, store)) return ignore('duplicate');
+    const evidence = light?.isTrusted(provenance.from) === true ? 'trusted_peer' : 'stranger';
+    if (isAnnounced(gossip, store)) {
+      const isConfirmed = evidence === 'trusted_peer' && store.channel(scid)?.evidence === 'stranger';
+      if (isConfirmed && store.countOf(evidence) < limits.maxUnchecked[evidence]) store.setTrusted(scid);
+      return ignore('duplicate');
+    }
     if (this.#isBlacklisted(message.nodeId1) || this.#isBlacklisted(message.nodeId2)) return ignore('blacklisted');
     if (this.#inFlight.size >= limits.maxChainLookups) return later('busy');
     if (!this.#mayForward(provenance)) return later('rate_limited');
@@ -163,18 +170,20 @@ export class GossipValidator {
       return output === 'chain_unavailable' ? later(output) : ignore(output);
     }
     const known = store.channel(scid);
-    if (known?.fundingTxid === output.txid) return this.#equivocation(gossip);
-    // A reorg has put another transaction there, which funds another channel.
-    if (known !== undefined) store.removeChannel(scid);
+    const fundingTxid = 'key' in output ? output.key : output.txid;
+    if (known?.fundingTxid === fundingTxid) return this.#equivocation(gossip);
+    if ('key' in output) {
+      const refusal = admit(store, limits, scid, { key: output.key, evidence });
+      if (refusal !== undefined) return ignore(refusal);
+    } else if (known !== undefined) {
+      // A reorg has put another transaction there, which funds another channel.
+      store.removeChannel(scid);
+    }
     // One of the two nodes may have been blacklisted during the check.
     if (this.#isBlacklisted(message.nodeId1) || this.#isBlacklisted(message.nodeId2)) return ignore('blacklisted');
     const addedAt = this.#nowSeconds();
-    store.addChannel(gossip, {
-      capacitySat: output.amountSat,
-      fundingTxid: output.txid,
-      addedAt,
-      spentHeight: undefined,
-    });
+    const funding = 'key' in output ? ({ evidence, capacitySat: 0n } as const) : { capacitySat: output.amountSat };
+    store.addChannel(gossip, { fundingTxid, addedAt, spentHeight: undefined, ...funding });
     this.#options.onAccepted(gossip, provenance.from);
     return { verdict: 'accept', reason: 'new', released: await this.#release(gossip) };
   }
@@ -193,7 +202,9 @@ export class GossipValidator {
    * Checks an announcement's signatures, then its funding output. In this order a forger cannot cause questions to the
    * chain.
    */
-  async #checkAnnouncement(gossip: Announcement): Promise<'bad_signature' | FundingOutput | FundingFault> {
+  async #checkAnnouncement(
+    gossip: Announcement,
+  ): Promise<'bad_signature' | FundingOutput | UncheckedFunding | FundingFault> {
     const { funding, signatures } = this.#options;
     if (!(await signatures.areValid(channelAnnouncementClaims(gossip)))) return 'bad_signature';
     for (;;) {

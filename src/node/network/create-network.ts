@@ -1,9 +1,11 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { StorageError } from '../../common/storage/database.ts';
 import type { Announcer } from '../../lightning/gossip/announcer.ts';
-import { GossipService } from '../../lightning/gossip/gossip-service.ts';
+import { GossipService, type GossipServiceOptions } from '../../lightning/gossip/gossip-service.ts';
+import type { LightGossip } from '../../lightning/gossip/unchecked.ts';
 import { Backlog } from '../../lightning/peers/backlog.ts';
 import { peerLog, type PeerLog } from '../../lightning/peers/peer-log.ts';
 import { PeerManager } from '../../lightning/peers/peer-manager.ts';
@@ -88,7 +90,11 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     ...(weights && { weights }),
     localChannels: () => localChannels(channels),
   });
-  const gossip = createGossip(options, { self, graph, router });
+  const light = options.chain.light && {
+    ownOutput: (shortChannelId: bigint) => ownOutput(channels, shortChannelId),
+    isTrusted: (nodeId: NodeId) => isKept(nodeId) || chosenPeers.has(nodeId),
+  };
+  const gossip = createGossip(options, { self, graph, router, light });
   const updates = new ChannelUpdates({
     self,
     chainHash,
@@ -168,14 +174,26 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
 const hasStake = ({ isOpener, isZeroConf, shortChannelId }: ChannelData): boolean =>
   isOpener || isZeroConf === true || shortChannelId !== undefined;
 
+/** Returns the unspent funding output of the node's own channel with this id. */
+function ownOutput(channels: ChannelParts['channels'], scid: bigint): ReturnType<LightGossip['ownOutput']> {
+  for (const { data } of channels.all()) {
+    const { shortChannelId, funding, confirmation, fundingSpend } = data;
+    if (shortChannelId !== scid || funding === undefined || confirmation === undefined || fundingSpend !== undefined)
+      continue;
+    return { txid: displayTxid(funding.txid), amountSat: confirmation.amountSat, script: confirmation.script };
+  }
+  return undefined;
+}
+
 function createGossip(
   { chain, gossipChain, chainHash, database, network, clock, signatures, logger }: NodeOptions,
-  { self, graph, router }: { readonly self: NodeId; readonly graph: ChannelGraph; readonly router: Router },
+  { self, graph, router, light }: Pick<GossipServiceOptions, 'self' | 'graph' | 'light'> & { readonly router: Router },
 ): GossipService {
   return new GossipService({
     self,
     chainHash,
     chain: gossipChain ?? chain,
+    light,
     database,
     network,
     graph,

@@ -1,5 +1,5 @@
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
-import type { NodeId } from '../../../../protocols/units.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { RoutingError } from '../errors.ts';
 import { clampMsat, msatOf } from '../msat.ts';
 import {
@@ -230,6 +230,14 @@ export class ChannelGraph {
     this.#arrays.feePpm[e] = policy.feeProportionalMillionths;
     this.#notify(e);
     return 'applied';
+  }
+
+  /** Changes the guess at an unknown capacity. It must not fall below the maximum of a policy that stays. */
+  setCapacity(shortChannelId: bigint, capacityMsat: Msat): void {
+    const c = this.#channels.get(shortChannelId);
+    if (c === undefined) return;
+    this.#arrays.capacity[c] = clampMsat(capacityMsat);
+    this.#notify(2 * c);
   }
 
   /** Removes a channel, and each of its nodes that has no other. Returns false if the channel is not there. */

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../../protocols/units.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import type { ChannelGraph } from './channel-graph.ts';
 import type { Direction, EdgePolicy, GraphChannel, Usability } from './channel.ts';
 import type { GraphColumns } from './graph-arrays.ts';
@@ -15,6 +15,7 @@ export type GraphChange =
       readonly policy: EdgePolicy;
     }
   | ({ readonly type: 'channel_usable'; readonly shortChannelId: bigint } & Usability)
+  | { readonly type: 'channel_capacity'; readonly shortChannelId: bigint; readonly capacityMsat: Msat }
   | { readonly type: 'channel_removed'; readonly shortChannelId: bigint }
   | { readonly type: 'node_usable'; readonly nodeId: NodeId; readonly usable: boolean };
 
@@ -32,6 +33,9 @@ export function applyGraphChange(graph: ChannelGraph, change: GraphChange): void
       return;
     case 'channel_usable':
       graph.setChannelUsable(change.shortChannelId, change.usable, change.maybeSpliced);
+      return;
+    case 'channel_capacity':
+      graph.setCapacity(change.shortChannelId, change.capacityMsat);
       return;
     case 'channel_removed':
       graph.removeChannel(change.shortChannelId);
