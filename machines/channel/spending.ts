@@ -1,6 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import type { Txid } from '../../protocols/units.ts';
 import { readCommitmentNumber, type PaymentBasepoints } from '../commitment/commitment-number.ts';
 import { buildCommitment, type BuiltCommitment } from '../commitment/commitment-transaction.ts';
 import { lookupSecret, secretIndex } from '../commitment/secrets.ts';
@@ -89,6 +90,15 @@ export function revokedNumberOf(data: ChannelData, transaction: Transaction): nu
   if (data.remote === undefined) return undefined;
   const number = readCommitmentNumber(basepointsOf(negotiated(data)), transaction);
   return number !== undefined && number < data.remoteRevocations ? number : undefined;
+}
+
+/** Returns the txids of the commitments that the peer may broadcast without cheating. */
+export function remoteCommitmentTxids({ data, htlcs, environment }: ChannelContext): Txid[] {
+  return knownCommitments(negotiated(data), htlcs, environment).flatMap(([kind, number, request]) => {
+    if (kind === 'local') return [];
+    const { parameters, keys, spec } = request();
+    return [buildCommitment(parameters, number, keys, spec).txid];
+  });
 }
 
 function spendOf({ data, htlcs, environment }: ChannelContext, bytes: Uint8Array): Spend | undefined {

@@ -7,6 +7,7 @@ import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import { hasFeature } from '../../protocols/wire/features.ts';
+import type { BlockRef } from '../bitcoin/chain/chain.ts';
 import type { TurnHandlers } from '../common/runtime/dispatcher.ts';
 import { StorageError } from '../common/storage/database.ts';
 import { AnswerWatch } from '../lightning/channels/answer-watch.ts';
@@ -141,9 +142,11 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
   const { funding, streamAlarms, streamFunder, peerStreams, backups, gossip, endings, reserve, fees, feed, options } =
     parts;
   const { events, logger, clock, onFatal } = options;
+  const publish = ({ height, hash }: BlockRef): void =>
+    events.publish({ type: 'block', timeMs: clock.now(), height, hash });
   return {
     onBlock(block) {
-      events.publish({ type: 'block', timeMs: clock.now(), height: block.height, hash: block.hash });
+      publish(block);
       funding.blockConnected(block);
       backups.blockConnected();
       parts.peerStorage.held.review();
@@ -151,6 +154,7 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
         .blockConnected(block)
         .catch((error: unknown) => logger.warn({ err: error }, 'gossip could not process a block'));
     },
+    onBlockSkipped: publish,
     onBlockGone: (block) => gossip.blockDisconnected(block),
     onCurrent() {
       endings.update();

@@ -1,21 +1,22 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Logger } from '../../common/logging.ts';
-import type { Chain } from '../chain/chain.ts';
+import type { Chain, LightBackend } from '../chain/chain.ts';
 import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '../chain/errors.ts';
 
 /** The chain's latest refusal of a transaction. */
 export interface Rejection {
   /**
    * `fee`: the fee is too low, for the mempool or to replace a transaction there. `other`: an input is spent or
-   * unknown, a rival in the mempool cannot be replaced, and so on. The next block may change these.
+   * unknown, a rival in the mempool cannot be replaced, and so on. The next block may change these. `unrelayed`: no
+   * other peer of a light chain has the transaction. That may have any of these reasons, or the peers lie.
    */
-  readonly kind: 'fee' | 'other';
+  readonly kind: 'fee' | 'other' | 'unrelayed';
   /**
    * Whether the fee is too low to replace a transaction in the mempool that spends one of the same inputs. That may be
    * a rival's transaction or an earlier one of ours.
    */
   readonly isOutbid: boolean;
-  /** The reason in bitcoind's words. */
+  /** The reason, in bitcoind's words if it gave one. */
   readonly reason: string;
   /** The height at which the transaction was first refused. */
   readonly sinceHeight: number;
@@ -29,14 +30,20 @@ export interface Offer {
   /** Names the purpose of the transaction. Refusals are remembered by this name, so they outlive a replacement. */
   readonly name: string;
   readonly transaction: Transaction;
+  /** What the transaction pays, together with its parent if it pays for one. */
+  readonly feeratePerKw?: number;
 }
 
+export type BroadcastChain = Pick<Chain, 'broadcast' | 'submitPackage' | 'floorFeeratePerKw' | 'light'>;
+
 export class Broadcaster {
-  readonly #chain: Pick<Chain, 'broadcast' | 'submitPackage'>;
+  readonly #chain: BroadcastChain;
   readonly #logger: Logger;
   readonly #rejections = new Map<string, Rejection>();
+  /** The txid that a light chain was last offered under each name, while its fate is asked for. */
+  readonly #asked = new Map<string, string>();
 
-  constructor(chain: Pick<Chain, 'broadcast' | 'submitPackage'>, logger: Logger) {
+  constructor(chain: BroadcastChain, logger: Logger) {
     this.#chain = chain;
     this.#logger = logger;
   }
@@ -49,6 +56,7 @@ export class Broadcaster {
   /** Forgets the refusals of transactions that are not offered any more. */
   keepOnly(isOffered: (name: string) => boolean): void {
     for (const name of this.#rejections.keys()) if (!isOffered(name)) this.#rejections.delete(name);
+    for (const name of this.#asked.keys()) if (!isOffered(name)) this.#asked.delete(name);
   }
 
   /**
@@ -61,13 +69,43 @@ export class Broadcaster {
       const [only, ...more] = transactions;
       if (only === undefined) return true;
       await (more.length === 0 ? this.#chain.broadcast(only) : this.#chain.submitPackage(transactions));
-      for (const { name } of offers) this.#rejections.delete(name);
+      const { light } = this.#chain;
+      if (light === undefined) for (const { name } of offers) this.#rejections.delete(name);
+      else this.#judge(light, offers, await this.#chain.floorFeeratePerKw(), height);
       return true;
     } catch (error) {
       if (error instanceof ChainUnavailableError) return false;
       this.#reject(offers, error, height);
       return true;
     }
+  }
+
+  /** Finds out what a light chain does not say: at once by the floor, and later by what other peers have. */
+  #judge(light: LightBackend, offers: readonly Offer[], floorPerKw: number, height: number): void {
+    for (const { name } of offers.slice(0, -1)) this.#forget(name);
+    const last = offers.at(-1);
+    if (last === undefined) return;
+    const { name, transaction, feeratePerKw = Infinity } = last;
+    const txid = transaction.getId();
+    if (feeratePerKw < floorPerKw) {
+      this.#asked.delete(name);
+      const reason = 'it pays less than the mempools of the Bitcoin peers accept';
+      return this.#note(name, txid, { kind: 'fee', isOutbid: false, reason }, height);
+    }
+    if (this.#rejections.get(name)?.kind !== 'unrelayed') this.#rejections.delete(name);
+    if (this.#asked.get(name) === txid) return;
+    this.#asked.set(name, txid);
+    void light.fateOf(txid).then((fate) => {
+      if (this.#asked.get(name) !== txid) return;
+      if (fate === 'relayed') return this.#forget(name);
+      this.#asked.delete(name);
+      this.#note(name, txid, { kind: 'unrelayed', isOutbid: false, reason: 'no other Bitcoin peer has it' }, height);
+    });
+  }
+
+  #forget(name: string): void {
+    this.#rejections.delete(name);
+    this.#asked.delete(name);
   }
 
   #reject(offers: readonly Offer[], error: unknown, height: number): void {
@@ -80,8 +118,17 @@ export class Broadcaster {
     const kind = isRival || paysTooLittle(reason) ? 'fee' : 'other';
     const name = (kind === 'fee' ? child : refused)?.name ?? '';
     const isOutbid = kind === 'fee' && reason.includes(REPLACEMENT_REASON);
+    this.#note(name, txid, { kind, isOutbid, reason }, height);
+  }
+
+  #note(name: string, txid: string | undefined, rejection: Omit<Rejection, 'sinceHeight'>, height: number): void {
+    const { kind, reason } = rejection;
     const before = this.#rejections.get(name);
-    this.#rejections.set(name, { kind, isOutbid, reason, sinceHeight: before?.sinceHeight ?? height });
-    if (reason !== before?.reason) this.#logger.warn({ txid, reason }, 'the chain refused a transaction');
+    this.#rejections.set(name, { ...rejection, sinceHeight: before?.sinceHeight ?? height });
+    if (reason === before?.reason) return;
+    this.#logger.warn(
+      { txid, reason },
+      kind === 'unrelayed' ? 'a transaction is not relayed' : 'the chain refused a transaction',
+    );
   }
 }

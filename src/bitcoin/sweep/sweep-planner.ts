@@ -61,6 +61,10 @@ export interface RaiseEstimate extends BuiltSweep {
 
 type Outcome = 'made' | 'no_coins' | 'too_expensive' | 'failed';
 
+const mayHaveRival = (rejection?: Rejection): boolean =>
+  rejection?.isOutbid === true || rejection?.kind === 'unrelayed';
+const mayBeLost = ({ claim }: ChannelClaim): boolean => claim.isContested || claim.deadline !== undefined;
+
 /** Decides in each round which transactions there should be, and builds, replaces and drops them accordingly. */
 export class SweepPlanner {
   readonly #options: SweepPlannerOptions;
@@ -101,7 +105,7 @@ export class SweepPlanner {
     const rejection = this.#options.rejectionOf(name);
     const round = this.#round;
     const sweep = this.#options.book.takerOf(name);
-    if (rejection?.isOutbid !== true || round === undefined || sweep === undefined) return rejection;
+    if (!mayHaveRival(rejection) || round === undefined || sweep === undefined) return rejection;
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
     return hasOnlyAllies(claims, round.height) ? undefined : rejection;
   }
@@ -194,10 +198,13 @@ export class SweepPlanner {
       book.drop(sweep);
       return;
     }
-    if (rejection?.isOutbid === true && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
+    const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
+    // Lying peers can make any transaction look unrelayed. So that never raises a fee, which the deadline does, and it
+    // divides only claims that a rival can spend.
+    const isRivalled = rejection?.kind === 'unrelayed' ? claims.some(mayBeLost) : rejection?.isOutbid === true;
+    if (isRivalled && rejection !== undefined && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
       for (const { key } of sweep.claimed) this.#apart.add(key);
     }
-    const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
     if (!mayStayTogether(claims, this.#situation(round)) && this.#split(sweep, claims, round)) return;
     const job = jobOf(claims, round);
     const wanted = this.#wanted(job, round);

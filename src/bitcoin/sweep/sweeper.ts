@@ -6,8 +6,9 @@ import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
-import { Broadcaster, type Offer } from './broadcaster.ts';
+import { Broadcaster, type BroadcastChain, type Offer } from './broadcaster.ts';
 import { CoinSupply } from './coin-supply.ts';
+import { feerateOf } from './fee-policy.ts';
 import { FeeSource } from './fee-source.ts';
 import { isUrgent } from './grouping.ts';
 import { SweepBook } from './sweep-book.ts';
@@ -19,7 +20,7 @@ export type { ChannelBump, ChannelClaim, SweepRequest } from './sweep.ts';
 
 export interface SweeperOptions extends SweepBuilderOptions {
   readonly database: Database;
-  readonly chain: Pick<Chain, 'broadcast' | 'submitPackage' | 'feeratePerKw'>;
+  readonly chain: BroadcastChain & Pick<Chain, 'feeratePerKw'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
 }
@@ -117,7 +118,9 @@ export class Sweeper {
     const raised = this.#last && this.#planner.raise(txid, feeratePerKw);
     if (this.#last === undefined || raised === undefined) return undefined;
     await this.update(this.#last);
-    return { ...raised, refusal: this.#broadcaster.rejectionOf(raised.sweep.claimed[0]?.key ?? '')?.reason };
+    const rejection = this.#broadcaster.rejectionOf(raised.sweep.claimed[0]?.key ?? '');
+    // Whether the new transaction is relayed is not known yet.
+    return { ...raised, refusal: rejection?.kind === 'unrelayed' ? undefined : rejection?.reason };
   }
 
   /** Says what `raiseFee` would cost. Returns undefined and throws as that does. */
@@ -207,22 +210,26 @@ export class Sweeper {
   /** Returns everything that waits for a block: first the commitments with the children that pay for them. */
   #offers(bumps: readonly ChannelBump[], height: number): ToOffer[] {
     const children = new Set<string>();
-    const offers = bumps.map(({ channelIndex, bump: { commitment, isInMempool, anchor, deadline } }): ToOffer => {
+    const offers = bumps.map(({ channelIndex, bump }): ToOffer => {
+      const { commitment, isInMempool, anchor, deadline } = bump;
+      const feeratePerKw = feerateOf(bump.feeSat, commitment.weight());
       const key = anchor === undefined ? '' : outpointKey(anchor.outpoint);
       const child = this.#book.takerOf(key);
       if (child !== undefined) children.add(child.txid);
       // The peer may have given the commitment all the descendants that it can have. bitcoind then takes one more child,
       // but not as part of a package (the CPFP carve-out).
       const transactions = [
-        ...(isInMempool ? [] : [{ name: commitment.getId(), transaction: commitment }]),
-        ...(child === undefined ? [] : [{ name: key, transaction: child.transaction }]),
+        ...(isInMempool ? [] : [{ name: commitment.getId(), transaction: commitment, feeratePerKw }]),
+        ...(child === undefined
+          ? []
+          : [{ name: key, transaction: child.transaction, feeratePerKw: child.feeratePerKw }]),
       ];
       return { channelIndex, transactions, isUrgent: isUrgent(deadline, height) };
     });
     for (const sweep of this.#book.active()) {
       const [first] = sweep.claimed;
       if (children.has(sweep.txid) || first === undefined) continue;
-      const transactions = [{ name: first.key, transaction: sweep.transaction }];
+      const transactions = [{ name: first.key, transaction: sweep.transaction, feeratePerKw: sweep.feeratePerKw }];
       offers.push({ channelIndex: first.channelIndex, transactions, isUrgent: this.#planner.isUrgent(sweep.txid) });
     }
     return offers;
@@ -248,7 +255,8 @@ export class Sweeper {
     if (rejection === undefined) return;
     const blocks = height - rejection.sinceHeight;
     if (blocks < (isUrgent ? URGENT_PATIENCE_BLOCKS : PATIENCE_BLOCKS)) return;
-    const message = `a closed channel's transaction has been refused for ${blocks} blocks: ${rejection.reason}`;
+    const fate = rejection.kind === 'unrelayed' ? 'not been relayed' : 'been refused';
+    const message = `a closed channel's transaction has ${fate} for ${blocks} blocks: ${rejection.reason}`;
     this.#alarms.raise('broadcast_rejected', channelIndex, message);
   }
 }

@@ -33,6 +33,8 @@ export class AddressBook {
     safeRange([], gapOfChain(0, RESTORE_GAP)),
     safeRange([], gapOfChain(1, RESTORE_GAP)),
   ];
+  /** Each chain's scripts by their index, as far as `watched` has read them. */
+  readonly #scripts: [Uint8Array[], Uint8Array[]] = [[], []];
 
   /** `gapLimit` is the number of addresses that are watched beyond the last one in use (BIP44). */
   constructor(store: AddressStore, signer: OnchainSigner, network: Network, gapLimit: number) {
@@ -96,6 +98,15 @@ export class AddressBook {
     const last = this.#store.nextIndex(0) - 1;
     const gap = last < RESTORE_GAP ? 0 : gapToFind([...this.#store.paidIndexes(0, 1), last]);
     return gap > RESTORE_GAP ? gap : undefined;
+  }
+
+  /** Returns the scripts of all watched addresses. Only new ones are read from the database. */
+  watched(): Uint8Array[] {
+    for (const chain of [0, 1] as const) {
+      const known = this.#scripts[chain];
+      for (const script of this.#store.scriptsFrom(chain, known.length)) known.push(script);
+    }
+    return this.#scripts[0].concat(this.#scripts[1]);
   }
 
   pathOf(script: Uint8Array): AddressPath | undefined {

@@ -59,6 +59,12 @@ export class AddressStore {
     return (this.#database.get<{ last: number | null }>(sql, chain)?.last ?? -1) + 1;
   }
 
+  /** Returns a chain's watched scripts from this index on. */
+  scriptsFrom(chain: 0 | 1, index: number): Uint8Array[] {
+    const sql = 'SELECT script FROM wallet_scripts WHERE chain = ? AND address_index >= ? ORDER BY address_index';
+    return this.#database.all<{ script: Uint8Array }>(sql, chain, index).map(({ script }) => script);
+  }
+
   watch(script: Uint8Array, { chain, index }: AddressPath): void {
     this.#database.run(
       'INSERT INTO wallet_scripts (script, chain, address_index) VALUES (?, ?, ?)',

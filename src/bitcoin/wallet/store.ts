@@ -139,6 +139,13 @@ export class WalletStore {
     return this.#database.get('SELECT 1 FROM wallet_transactions WHERE block_height IS NULL LIMIT 1') !== undefined;
   }
 
+  /** Tells whether a payment from somebody else's coins waits for a block again, after a reorg. */
+  hasForeignUnconfirmed(): boolean {
+    const sql = `SELECT 1 FROM wallet_transactions WHERE block_height IS NULL AND conflict_height IS NULL
+                 AND fee_sat IS NULL AND txid NOT IN (SELECT txid FROM wallet_recorded) LIMIT 1`;
+    return this.#database.get(sql) !== undefined;
+  }
+
   /** Returns the txids of the transactions without a block that spend the output. */
   unconfirmedSpenders({ txid, outputIndex }: Outpoint): string[] {
     return this.#txids(

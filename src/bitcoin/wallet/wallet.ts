@@ -129,6 +129,11 @@ export class Wallet implements SweepWallet {
     this.#write(() => this.#ledger.handle(event));
   }
 
+  /** Returns undefined while a stranger's payment may be double-spent: the scripts of its inputs are unknown. */
+  watchedScripts(): Uint8Array[] | undefined {
+    return this.#store.hasForeignUnconfirmed() ? undefined : this.#addresses.watched();
+  }
+
   /** Returns the height of the lowest block that holds a transaction of the wallet, if there is one. */
   firstHeight(): number | undefined {
     return this.#store.firstHeight();

@@ -16,14 +16,15 @@ import { isImmature } from '../../../machines/channel/maturity.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { localCommitment } from '../../../machines/channel/requests.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
+import { remoteCommitmentTxids } from '../../../machines/channel/spending.ts';
 import { secretStoreOf } from '../../../machines/commitment/secrets.ts';
 import type { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
 import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { bumpOf, claimsOf } from '../../../machines/onchain/claims.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
-import { hexOf } from '../../../protocols/hex.ts';
-import type { NodeId } from '../../../protocols/units.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import type { DisplayTxid, NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
 import type { PaidTransaction } from '../../bitcoin/wallet/types.ts';
 import { signedCommitment, signedMutualClose, wireMessage, type ChannelKeys } from './channel-wire.ts';
@@ -216,6 +217,11 @@ export class LiveChannel {
       lifecycle === 'failed' || ending === 'local' || (typeof ending === 'object' && 'remote' in ending);
     const { fundingSpend, localSignatures } = this.data;
     return mayBeOurs && this.isConfirmed && fundingSpend === undefined && localSignatures !== undefined;
+  }
+
+  /** Returns the txids of the peer's commitments that compete with ours while it waits for a block. */
+  get rivalTxids(): DisplayTxid[] {
+    return this.awaitsCommitment ? remoteCommitmentTxids(this.#actor.getSnapshot().context).map(displayTxid) : [];
   }
 
   /** Returns our commitment while it waits for a block, without regard to the mempool and to forwards. */

@@ -3,7 +3,7 @@ import type { Sat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
-import { ChainRpcError, ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
+import { ChainRpcError, ChainUnavailableError, NeedsFullNodeError } from '../../bitcoin/chain/errors.ts';
 import type { Movement } from '../../bitcoin/wallet/history.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -101,7 +101,13 @@ export async function readBlockTimes(
     for (const height of heights) {
       const tip = wallet.history.tipHash();
       const asked = options.chain.blockTime(height);
-      const unixSeconds = await (areNeeded ? asked : answerWithin(options.clock, TIME_PATIENCE_MS, asked));
+      const answer = areNeeded ? asked : answerWithin(options.clock, TIME_PATIENCE_MS, asked);
+      const unixSeconds = await answer.catch((error: unknown) => {
+        // A light node has no header below its checkpoint, but those of the later heights.
+        if (areNeeded || !(error instanceof NeedsFullNodeError)) throw error;
+        return 'unknown' as const;
+      });
+      if (unixSeconds === 'unknown') continue;
       if (unixSeconds === undefined) return;
       // A reorg may have replaced the block meanwhile. The next call reads the time again.
       if (wallet.history.tipHash() === tip) wallet.history.setBlockTime(height, unixSeconds);

@@ -1,5 +1,7 @@
 import type { NodeApi } from '../../api/contract.ts';
+import { ApiError } from '../../api/errors.ts';
 import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { perVbyte } from '../../common/feerates.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { broadcastBooked } from './closing/broadcast-booked.ts';
@@ -23,6 +25,16 @@ export function walletApi(
   const { chain, clock } = node.options;
   let withdrawals = 0;
 
+  /** bitcoind refuses a transaction below its floor. A light node must do so itself, before the transaction is out. */
+  const feerateOf = async (given: number | undefined): Promise<number> => {
+    if (given === undefined) return chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS);
+    if (chain.light === undefined) return given;
+    const floor = await chain.floorFeeratePerKw();
+    if (given >= floor) return given;
+    const message = `expected at least ${perVbyte(floor)}, which the Bitcoin peers relay now, got ${perVbyte(given)}`;
+    throw new ApiError('refused', 'invalid_feerate', message, { hint: 'name a higher feerate, or none' });
+  };
+
   const send = (built: FundedTransaction, sendsAll: boolean, label: string | undefined) => {
     node.wallet.recordWithdrawal(built, sendsAll);
     if (label !== undefined) node.wallet.history.setLabel(built.txid, label);
@@ -45,7 +57,7 @@ export function walletApi(
       })),
     }),
     withdraw: async ({ address, amountSat, feeratePerKw, label }) => {
-      const feerate = feeratePerKw ?? (await chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS));
+      const feerate = await feerateOf(feeratePerKw);
       const reference = `withdraw-${clock.now()}-${withdrawals++}`;
       const built = node.wallet.buildSend({ address, amountSat: amountSat ?? 'all', feeratePerKw: feerate, reference });
       const { transaction, txid, outputIndexes, feeSat } = built;
@@ -54,7 +66,7 @@ export function walletApi(
       return { txid, amountSat: sentSat, feeSat, rawTransaction: transaction.toHex(), ...more };
     },
     consolidate: async ({ belowSat, feeratePerKw, label }) => {
-      const feerate = feeratePerKw ?? (await chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS));
+      const feerate = await feerateOf(feeratePerKw);
       const reference = `withdraw-${clock.now()}-${withdrawals++}`;
       const built = node.wallet.buildMerge({ belowSat, feeratePerKw: feerate, reference });
       const { transaction, txid, numLeft, changeSat: amountSat, feeSat } = built;

@@ -1,6 +1,8 @@
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/deadlines.ts';
+import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import type { ChainEvent } from '../../bitcoin/chain/chain.ts';
 import { MAX_REORG_DEPTH } from '../../bitcoin/chain/follower.ts';
 import type { Turn, TurnEvent } from '../../common/runtime/turn.ts';
 import type { BackupContent } from '../../lightning/backup/backup-content.ts';
@@ -10,6 +12,7 @@ import type { CopyStore, FoundCopy } from '../../lightning/backup/copy-store.ts'
 import { withoutAddresses, type RestorePlan } from '../../lightning/backup/restore.ts';
 import { fromBackup } from '../../services/stream-channels/backup.ts';
 import { FundingHistory } from '../chain/funding-history.ts';
+import { scriptsOfStream } from '../chain/watched-scripts.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodeParts } from '../node-parts.ts';
 
@@ -145,13 +148,21 @@ export class CopyRestorer {
   }
 
   async #restore(job: Job): Promise<void> {
-    const { startChain, backups, channels, peers, feed, logger } = this.#options;
-    const lost = lostIn(this.#plan(job.content));
+    const { startChain, backups, channels, peers, feed, signer, logger } = this.#options;
+    const wanted = this.#plan(job.content);
+    const lost = lostIn(wanted);
     if (lost.length === 0) return;
     const openedAt = Math.min(feed.height, ...lost.map(({ openedAtHeight }) => openedAtHeight));
     const from = await startChain.blockAt(Math.max(0, openedAt - MAX_REORG_DEPTH));
+    const scripts = [
+      ...wanted.restored.map(
+        ({ local, remote }) => fundingOutput(local.fundingPubkey, remote.fundingPubkey).scriptPubkey,
+      ),
+      ...wanted.streams.flatMap((stream) => scriptsOfStream(fromBackup(stream, signer.streams).terms)),
+    ];
     const history = new FundingHistory(
       lost.map(({ funding }) => funding),
+      scripts,
       from,
     );
     job.history = history;
@@ -180,7 +191,8 @@ export class CopyRestorer {
         turn.afterCommit(() => resolve(result));
       };
       const caughtUp = (): void => void dispatcher.inTurn(tryToFinish).catch(reject);
-      this.#stopScan = chain.follow(history.tip, async (event) => history.take(event), reject, caughtUp);
+      const take = async (event: ChainEvent): Promise<void> => history.take(event);
+      this.#stopScan = chain.follow(history.tip, take, reject, caughtUp, () => history.watchedScripts);
     }).finally(() => this.#stopScan());
   }
 

@@ -32,7 +32,7 @@ export class ChainFeed {
   readonly #database: Database;
   readonly #wallet: Wallet;
   readonly #channels: ChannelManager;
-  readonly #streams: Pick<Streams, 'blockConnected' | 'revertTo'>;
+  readonly #streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
   /** Whether the next blocks are those that the node missed while it was down: see `BlockConnected.wasMissed`. */
   isCatchingUp = false;
   #pending: ChainEvent[] = [];
@@ -47,7 +47,7 @@ export class ChainFeed {
     database: Database;
     wallet: Wallet;
     channels: ChannelManager;
-    streams: Pick<Streams, 'blockConnected' | 'revertTo'>;
+    streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
   }) {
     this.#database = options.database;
     this.#wallet = options.wallet;
@@ -68,6 +68,11 @@ export class ChainFeed {
   /** The height of the last processed block, 0 before the first one. */
   get height(): number {
     return this.#tip?.height ?? 0;
+  }
+
+  /** Whether a block without transactions changes nothing but the height, so that many of them may share a turn. */
+  get isIdle(): boolean {
+    return this.#streams.all().length === 0 && ![...this.#channels.all()].some(isConcerned);
   }
 
   /**

@@ -12,11 +12,15 @@ export interface ChainFollowerOptions {
   readonly clock: Clock;
   readonly dispatcher: Dispatcher;
   readonly feed: ChainFeed;
+  /** See `Chain.follow`. */
+  readonly watchedScripts: () => readonly Uint8Array[] | undefined;
 }
 
 export interface BlockHandlers {
-  /** Called once the turn that took the block is on disk. Neither of these two may throw. */
+  /** Called once the turn that took the block is on disk. None of these three may throw. */
   readonly onBlock: (block: Block) => void;
+  /** Called instead for a block that a light backend skipped. Whole blocks follow it. */
+  readonly onBlockSkipped: (block: BlockRef) => void;
   readonly onBlockGone: (block: BlockRef) => void;
   /**
    * Called when the node has processed all blocks that exist. What depends on the present state of the chain is done
@@ -34,13 +38,17 @@ export interface BlockHandlers {
 const MAX_ATTEMPTS = 10;
 /** A question for the node's state waits this long for a backend that hangs. */
 const TIP_PATIENCE_MS = 1_000;
+/** So many skipped blocks share a turn and its write to disk. After a crash they are read again. */
+const SKIPPED_PER_TURN = 200;
 
-/** Follows the chain from the last block on disk, one block a turn. */
+/** Follows the chain from the last block on disk. Each whole block has a turn of its own. */
 export class ChainFollower {
   readonly #options: ChainFollowerOptions;
   #stop: () => void = () => {};
   #isCurrent = false;
   #isStopped = false;
+  /** These skipped blocks wait for their turn. */
+  #skipped: ChainEvent[] = [];
   #askedTip: Promise<BlockRef | undefined> | undefined;
 
   constructor(options: ChainFollowerOptions) {
@@ -52,7 +60,7 @@ export class ChainFollower {
    * HTLCs that have expired since, and lose the money that it forwards for them.
    */
   async start(handlers: BlockHandlers): Promise<void> {
-    const { chain, startChain, dispatcher, feed } = this.#options;
+    const { chain, startChain, dispatcher, feed, watchedScripts } = this.#options;
     const tip = await startChain.tip();
     // A first start looks at no old blocks: the wallet has given out no address yet.
     const from = await dispatcher.inTurn(() => feed.startAt(tip));
@@ -68,7 +76,7 @@ export class ChainFollower {
         resolve();
         this.#becomeCurrent(handlers);
       };
-      this.#stop = chain.follow(from, (event) => this.#take(event, handlers), end, caughtUp);
+      this.#stop = chain.follow(from, (event) => this.#take(event, handlers), end, caughtUp, watchedScripts);
     });
   }
 
@@ -93,12 +101,26 @@ export class ChainFollower {
     this.#stop();
   }
 
-  async #take(event: ChainEvent, { onBlock, onBlockGone }: BlockHandlers): Promise<void> {
-    const { feed } = this.#options;
+  async #take(event: ChainEvent, handlers: BlockHandlers): Promise<void> {
+    const { chain, feed } = this.#options;
     this.#isCurrent = false;
+    if (chain.light !== undefined && isSkipped(event)) {
+      this.#skipped.push(event);
+      if (this.#skipped.length >= SKIPPED_PER_TURN || !feed.isIdle) await this.#takeSkipped(handlers);
+      return;
+    }
+    if (this.#skipped.length > 0) await this.#takeSkipped(handlers);
     await this.#inLastingTurn((turn) => feed.handle(event, turn));
-    if (event.type === 'blockConnected') onBlock(event.block);
-    else onBlockGone(event.block);
+    if (event.type === 'blockConnected') handlers.onBlock(event.block);
+    else handlers.onBlockGone(event.block);
+  }
+
+  async #takeSkipped({ onBlockSkipped }: BlockHandlers): Promise<void> {
+    const events = this.#skipped.splice(0);
+    await this.#inLastingTurn((turn) => {
+      for (const event of events) this.#options.feed.handle(event, turn);
+    });
+    for (const { block } of events) onBlockSkipped(block);
   }
 
   #becomeCurrent({ onCurrent }: BlockHandlers): void {
@@ -122,3 +144,6 @@ export class ChainFollower {
     }
   }
 }
+
+const isSkipped = (event: ChainEvent): boolean =>
+  event.type === 'blockConnected' && event.isBuried === true && event.block.transactions.length === 0;

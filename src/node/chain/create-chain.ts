@@ -21,6 +21,7 @@ import { Endings } from './endings.ts';
 import { Funding } from './funding.ts';
 import { penaltyScript } from './penalty-script.ts';
 import { TrustedFundings } from './trusted-fundings.ts';
+import { watchedScripts } from './watched-scripts.ts';
 
 /**
  * The parts of a node that work with its chain: they follow blocks, hold coins, and get transactions into blocks in
@@ -89,7 +90,14 @@ export function createChain(
     waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
   });
   const feed = new ChainFeed({ database, wallet, channels, streams });
-  const follower = new ChainFollower({ chain, startChain, clock, dispatcher, feed });
+  const follower = new ChainFollower({
+    chain,
+    startChain,
+    clock,
+    dispatcher,
+    feed,
+    watchedScripts: watchedScripts({ wallet, channels, streams }),
+  });
   const sweeper = new Sweeper({ database, chain, wallet, sign: claimSignerOf(signer), alarms, logger });
   const submit = (channelIndex: number, event: ExternalChannelEvent): void =>
     dispatcher.submit({ to: 'channel', channelIndex, event });
@@ -103,7 +111,7 @@ export function createChain(
     closingScript: new SpareScript(wallet),
     feed,
     follower,
-    funding: new Funding({ wallet, chain, alarms, logger, submit }),
+    funding: new Funding({ wallet, chain, channels, alarms, logger, submit }),
     trustedFundings: new TrustedFundings({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
     sweeper,
     endings: new Endings({

@@ -1,8 +1,10 @@
+import type { Transaction } from 'bitcoinjs-lib';
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { isStuck } from '../../../machines/channel/simple-closes.ts';
-import type { Claim } from '../../../machines/onchain/claim.ts';
+import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
+import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { isOpenOffer } from '../../../machines/onchain/spend.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -31,7 +33,7 @@ const LOOK_INTERVAL_MS = 30_000;
 export type UpstreamExpiries = (channelIndex: number, id: bigint) => number | undefined;
 
 export interface EndingsOptions {
-  readonly chain: Pick<Chain, 'mempoolSpends'>;
+  readonly chain: Pick<Chain, 'mempoolSpends' | 'light'>;
   readonly clock: Clock;
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
   readonly channels: ChannelManager;
@@ -142,12 +144,13 @@ export class Endings {
     const watched = this.#ending().flatMap(watchedInMempool);
     let mempool = new MempoolView();
     try {
-      if (watched.length > 0) mempool = await MempoolView.of(chain, watched);
+      const likely = chain.light === undefined ? [] : this.#ending().flatMap(({ rivalTxids }) => rivalTxids);
+      if (watched.length > 0) mempool = await MempoolView.of(chain, watched, likely);
     } catch (error) {
       if (!(error instanceof ChainUnavailableError))
         logger.warn(
           { err: error },
-          'the mempool could not be read, so a peer can pin claims: allow gettxspendingprevout in bitcoind',
+          `the mempool could not be read, so a peer can pin claims${chain.light ? '' : ': allow gettxspendingprevout in bitcoind'}`,
         );
     }
     if (this.#isStopped) return;
@@ -183,9 +186,7 @@ export class Endings {
           .claimsBeside(upstreamExpiryOf)
           .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
         claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
-        const waiting = mempool.fundingSpend(channel);
-        const isFull = waiting !== undefined && this.#options.sweeper.isFull(channelIndex, waiting.getId());
-        const bump = channel.bumpBeside(isFull ? undefined : waiting, upstreamExpiryOf);
+        const bump = this.#bump(channel, mempool.fundingSpends(channel), upstreamExpiryOf);
         if (bump !== undefined) bumps.push({ channelIndex, bump });
       } catch (error) {
         // A fault in one channel must not keep the others from their money.
@@ -193,6 +194,24 @@ export class Endings {
       }
     }
     return { height: this.#options.blockHeight(), claims: [...claims, ...this.#options.streamClaims()], bumps };
+  }
+
+  /** Returns the commitment to pay for, given the spends of the funding output that the mempool showed. */
+  #bump(channel: LiveChannel, spends: readonly Transaction[], expiryOf: UpstreamExpiryOf): CommitmentBump | undefined {
+    const { chain, sweeper, blockHeight } = this.#options;
+    if (chain.light === undefined) {
+      const [waiting] = spends;
+      const isFull = waiting !== undefined && sweeper.isFull(channel.index, waiting.getId());
+      return channel.bumpBeside(isFull ? undefined : waiting, expiryOf);
+    }
+    // A Bitcoin peer may show a commitment that no miner has, and nobody says whether the child of a real one is taken.
+    // So the peer's commitment and ours take turns, block by block, and each is offered together with its child.
+    const rivals = spends.length > 0 && blockHeight() % 2 === 0 ? channel.rivalTxids : [];
+    const bump = channel.bumpBeside(
+      spends.find((spend) => rivals.includes(spend.getId())),
+      expiryOf,
+    );
+    return bump && { ...bump, isInMempool: false };
   }
 
   #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {

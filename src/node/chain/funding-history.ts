@@ -18,10 +18,13 @@ export class FundingHistory {
   readonly #fundings: ReadonlySet<string>;
   /** The txids of the transactions that spend a funding output. */
   readonly #endings = new Set<string>();
+  readonly #scripts: Uint8Array[];
   #excerpts: Excerpt[] = [];
   #tip: BlockRef;
 
-  constructor(fundings: readonly Funding[], from: BlockRef) {
+  /** `scripts` are those of the funding outputs. */
+  constructor(fundings: readonly Funding[], scripts: readonly Uint8Array[], from: BlockRef) {
+    this.#scripts = [...scripts];
     this.#fundingTxids = new Set(fundings.map(({ txid }) => hexOf(txid)));
     this.#fundings = new Set(fundings.map(({ txid, outputIndex }) => `${hexOf(txid)}:${outputIndex}`));
     this.#tip = from;
@@ -30,6 +33,11 @@ export class FundingHistory {
   /** The last block that was read. */
   get tip(): BlockRef {
     return this.#tip;
+  }
+
+  /** Returns the scripts of the outputs that matter so far: see `Chain.follow`. */
+  get watchedScripts(): readonly Uint8Array[] {
+    return [...this.#scripts];
   }
 
   /** Returns the blocks that matter, in their order. The tip is always among them, since depths count from it. */
@@ -57,7 +65,10 @@ export class FundingHistory {
     for (const [place, transaction] of all.entries()) {
       const txid = hexOf(transaction.getHash());
       const spent = transaction.ins.map((input) => ({ txid: hexOf(input.hash), index: input.index }));
-      if (spent.some((each) => this.#fundings.has(`${each.txid}:${each.index}`))) this.#endings.add(txid);
+      if (spent.some((each) => this.#fundings.has(`${each.txid}:${each.index}`))) {
+        this.#endings.add(txid);
+        this.#scripts.push(...transaction.outs.map(({ script }) => Uint8Array.from(script)).filter(isScriptHash));
+      }
       if (this.#fundingTxids.has(txid) || [txid, ...spent.map((each) => each.txid)].some((id) => this.#endings.has(id)))
         transactions.set(place, transaction);
     }
@@ -65,3 +76,6 @@ export class FundingHistory {
     this.#tip = { height, hash };
   }
 }
+
+/** Channels claim only P2WSH outputs. Any other output of a close may be an address that is paid in every block. */
+const isScriptHash = (script: Uint8Array): boolean => script.length === 34 && script[0] === 0;

@@ -9,11 +9,14 @@ import { packageOf, packagesOf } from '../../bitcoin/chain/packages.ts';
 import { WalletError, type Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { UnconfirmedWatch } from './unconfirmed.ts';
+import { UnrelayedWatch } from './unrelayed.ts';
 
 export interface FundingOptions {
   readonly wallet: Wallet;
   readonly chain: Chain;
+  readonly channels: Pick<ChannelManager, 'all'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
@@ -49,12 +52,16 @@ export class Funding {
   readonly #options: FundingOptions;
   readonly #endings = new Map<string, Ending>();
   readonly #unconfirmed: UnconfirmedWatch;
+  /** Only a light chain has this. */
+  readonly #unrelayed: UnrelayedWatch | undefined;
   /** `watch` was called with this height, and no block has come since. */
   #watchedHeight: number | undefined;
 
   constructor(options: FundingOptions) {
     this.#options = options;
     this.#unconfirmed = new UnconfirmedWatch(options.alarms);
+    const { light } = options.chain;
+    this.#unrelayed = light && new UnrelayedWatch({ ...options, light });
   }
 
   /**
@@ -112,7 +119,8 @@ export class Funding {
     const transaction = Transaction.fromBuffer(raw);
     const { wallet, chain, logger } = this.#options;
     wallet.recordTransaction(transaction);
-    chain.broadcast(transaction).catch((error: unknown) => {
+    const announced = (): void => void this.#unrelayed?.check(transaction.getId(), true);
+    chain.broadcast(transaction).then(announced, (error: unknown) => {
       const fields = { txid: transaction.getId(), err: error };
       if (error instanceof ChainUnavailableError)
         logger.warn(fields, 'the chain is away: the funding transaction is offered again with the next block');
@@ -146,6 +154,7 @@ export class Funding {
    */
   async broadcast(transaction: Transaction): Promise<void> {
     await this.#submit(packageOf(transaction, this.#waiting()));
+    void this.#unrelayed?.check(transaction.getId(), true);
   }
 
   /**
@@ -162,7 +171,9 @@ export class Funding {
       if (ending.offersLeft === 0 || ending.transaction.ins.some((input) => spent.has(outpointOf(input))))
         this.#endings.delete(txid);
     }
-    for (const each of packagesOf(this.#waiting())) this.#offer(each, 'debug');
+    const waiting = this.#waiting();
+    this.#unrelayed?.keepOnly(new Set(waiting.map((transaction) => transaction.getId())));
+    for (const each of packagesOf(waiting)) this.#offer(each, 'debug');
   }
 
   /**
@@ -198,6 +209,7 @@ export class Funding {
     const txids = transactions.map((transaction) => transaction.getId());
     this.#submit(transactions).then(
       () => {
+        if (this.#unrelayed !== undefined) return this.#announced(transactions, this.#unrelayed, onTaken);
         this.#keep(txids);
         onTaken();
       },
@@ -214,6 +226,26 @@ export class Funding {
         );
       },
     );
+  }
+
+  /**
+   * A light chain refuses nothing, so only the channels tell whether an ending spends a funding that exists. An ending
+   * that is not relayed raises no alarm here, since it may have lost against the peer's.
+   */
+  #announced(transactions: readonly Transaction[], unrelayed: UnrelayedWatch, onTaken: () => void): void {
+    const fundings = [...this.#options.channels.all()].flatMap(({ isConfirmed, data: { funding, isOpener } }) =>
+      (isConfirmed || isOpener) && funding !== undefined
+        ? [outpointOf({ hash: funding.txid, index: funding.outputIndex })]
+        : [],
+    );
+    for (const transaction of transactions) {
+      const txid = transaction.getId();
+      if (transaction.ins.some((input) => fundings.includes(outpointOf(input)))) this.#keep([txid]);
+      else this.#doubt(txid);
+      const ending = this.#endings.get(txid);
+      if (ending?.isPayable === false) continue;
+      void unrelayed.check(txid, ending === undefined).then((isRelayed) => isRelayed && onTaken());
+    }
   }
 
   #keep(txids: readonly string[]): void {

@@ -15,10 +15,12 @@ import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 
 /** A funding may take this many blocks to reach the mempool of our backend. Its opener may broadcast it late. */
 const RELAY_BLOCKS = 3;
+/** A light node sees no mempool, so it trusts the peer's funding for this many blocks and then waits for a block. */
+const LIGHT_TRUST_BLOCKS = 12;
 
 export interface TrustedFundingsOptions {
   readonly channels: Pick<ChannelManager, 'all'>;
-  readonly chain: Pick<Chain, 'unspentOutput'>;
+  readonly chain: Pick<Chain, 'unspentOutput' | 'light'>;
   readonly wallet: Pick<Wallet, 'conflictHeight'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   /** No reorg removes a block with this many confirmations. */
@@ -52,13 +54,15 @@ export class TrustedFundings {
   changed(channel: LiveChannel): void {
     const { index, data, lifecycle, value } = channel;
     if (data.isZeroConf !== true) return;
-    const { alarms } = this.#options;
+    const { alarms, chain } = this.#options;
     const key = keyOf(channel);
     const isMissing = value.announcement === 'missing' && !channel.isEnded;
     if (!isMissing) alarms.clear('funding_missing', key);
     if (channel.isConfirmed || channel.isEnded) alarms.clear('unconfirmed', key);
     if (isMissing) {
-      const message = `channel ${nameOf(channel)}: its funding is in no block and not in the mempool, so it takes no payments`;
+      const mempool =
+        chain.light === undefined ? ' and not in the mempool' : ', and a light node cannot see the mempool';
+      const message = `channel ${nameOf(channel)}: its funding is in no block${mempool}, so it takes no payments`;
       alarms.raise('funding_missing', key, { message, channelIndex: index });
     }
     if (lifecycle === 'abandoned' && data.localReady && !data.isOpener && data.toLocalMsat > 0n) {
@@ -82,6 +86,11 @@ export class TrustedFundings {
     if (!data.isOpener && waited >= PATIENCE_BLOCKS) {
       const message = `channel ${nameOf(channel)}: no block has taken the peer's funding for ${waited} blocks`;
       alarms.raise('unconfirmed', keyOf(channel), { message, channelIndex: index });
+    }
+    if (chain.light !== undefined) {
+      const isTrusted = data.isOpener || waited < LIGHT_TRUST_BLOCKS;
+      submit(index, { type: isTrusted ? 'fundingSeen' : 'fundingMissing' });
+      return;
     }
     const output = await chain.unspentOutput(displayTxid(txid), outputIndex);
     const { scriptPubkey } = fundingOutput(data.local.fundingPubkey, negotiated(data).remote.fundingPubkey);

@@ -2,6 +2,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { EventHub } from '../../api/events.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { NeedsFullNodeError } from '../../bitcoin/chain/errors.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -307,7 +308,13 @@ export class Backups {
     const { chain, feed } = this.#options;
     const tip = await chain.tip();
     const before = Math.max(0, Math.min(height - 1, tip.height, feed.tip?.height ?? tip.height));
-    return chain.blockAt(before);
+    try {
+      return await chain.blockAt(before);
+    } catch (error) {
+      if (!(error instanceof NeedsFullNodeError)) throw error;
+      const what = `restore from block ${height}, which is below its checkpoint`;
+      throw new NeedsFullNodeError(`${what} (without a backup, --rescan-from may name a later block)`);
+    }
   }
 
   #isKnown(channel: KnownInBackup): boolean {

@@ -33,7 +33,7 @@ export interface StreamAccepterOptions {
   readonly streams: Streams;
   readonly channels: Pick<ChannelManager, 'takeIndex'>;
   readonly signer: Pick<StreamSigner, 'payeePoint'>;
-  readonly chain: Pick<Chain, 'unspentOutput'>;
+  readonly chain: Pick<Chain, 'unspentOutput' | 'light'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly clock: Clock;
   /** The last block that the node has processed. */
@@ -57,6 +57,13 @@ export class StreamAccepter {
 
   constructor(options: StreamAccepterOptions) {
     this.#options = options;
+  }
+
+  /** Says why this node takes no new channel at all, if that is so. A payer must hear it before it locks coins. */
+  get refusal(): StreamError | undefined {
+    if (this.#options.chain.light === undefined) return undefined;
+    const why = 'a light node accepts no stream channels, since it cannot check that their funding is unspent';
+    return new StreamError('stream_terms', `${why}: pay by invoice, or run the payee with --chain-backend bitcoind`);
   }
 
   /** Returns the channel, which may be known already. Rejects with `StreamError` and the errors of the chain. */
@@ -89,6 +96,8 @@ export class StreamAccepter {
     const known = streams.payeeOf(outpointKey(terms.outpoint));
     // With other keys, a payer could have the paywall believe signatures that are worth nothing on chain.
     if (known !== undefined && isSame(known.terms, terms)) return known;
+    const { refusal } = this;
+    if (refusal !== undefined) throw refusal;
     this.#check(terms, voucher, isServed);
     const { txid, outputIndex } = terms.outpoint;
     for (let attempt = 1; attempt <= TRIES; attempt++) {

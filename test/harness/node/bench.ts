@@ -89,7 +89,7 @@ export class Bench {
     });
     this.channels.start(this.#world());
     this.wallet = new Wallet({ database, signer: signer.onchain, network: 'regtest', gapLimit: 2 });
-    const streams = { blockConnected: () => {}, revertTo: () => {} };
+    const streams = { all: () => [], blockConnected: () => {}, revertTo: () => {} };
     this.feed = new ChainFeed({ database, wallet: this.wallet, channels: this.channels, streams });
     this.dispatcher = new Dispatcher({
       database: { reading: (work) => work(), transaction: (work) => this.#transaction(work) },

@@ -102,7 +102,8 @@ export class SweepRig {
   }
 
   #start(): Sweeper {
-    const backend: Pick<Chain, 'broadcast' | 'submitPackage' | 'feeratePerKw'> = {
+    const backend: Pick<Chain, 'broadcast' | 'submitPackage' | 'feeratePerKw' | 'floorFeeratePerKw'> = {
+      floorFeeratePerKw: () => this.#rpc.floorFeeratePerKw(),
       broadcast: async (transaction) => {
         this.#reach();
         this.onOffer([transaction]);

@@ -20,7 +20,7 @@ export const BUMP_TARGET_BLOCKS = 2;
 /** The parts of a node that are needed to raise the fee of a transaction. */
 export interface RaiseFeeParts extends EndingParts, BroadcastParts {
   readonly options: Pick<NodeOptions, 'channelPolicy' | 'logger' | 'clock' | 'events'> & {
-    readonly chain: Pick<Chain, 'feeratePerKw'>;
+    readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
   };
   readonly dispatcher: ReplaceCloseParts['dispatcher'];
   readonly sweeper: Pick<Sweeper, 'raiseFee' | 'status' | 'isPostponed'>;

@@ -39,7 +39,7 @@ export interface StreamsApiParts extends StreamViewParts, StreamRows {
   readonly peerPayer: Pick<PeerPayer, 'close'>;
   readonly payments: Pick<PaymentHub, 'allow'>;
   readonly streamFunder: Pick<StreamFunder, 'fund'>;
-  readonly streamAccepter: Pick<StreamAccepter, 'accept'>;
+  readonly streamAccepter: Pick<StreamAccepter, 'accept' | 'refusal'>;
   readonly streamReports: Pick<StreamReports, 'take' | 'close' | 'serverCloses'>;
   readonly options: Pick<NodeOptions, 'chainName' | 'signer'>;
 }
@@ -70,6 +70,8 @@ export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> 
       return { proof: formatStreamProof(options.chainName, terms, voucher) };
     },
     streamterms: async () => {
+      const { refusal } = node.streamAccepter;
+      if (refusal !== undefined) throw refusal;
       const { minCapacitySat, leastBlocks, mostBlocks, serviceEndsBlocks, confirmations } = node.streams.steps.margins;
       return {
         network: options.chainName,

@@ -23,7 +23,7 @@ export class NodeTerms {
     this.ready = this.#ask();
   }
 
-  /** Undefined if the node takes none: it may be older, or the token may lack the right. */
+  /** Undefined if the node takes none: it may be older or a light node, or the token may lack the right. */
   get latest(): StreamOffer | undefined {
     return this.#latest;
   }

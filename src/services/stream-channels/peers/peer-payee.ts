@@ -30,7 +30,7 @@ export interface PeerPayment {
 
 export interface PeerPayeeOptions {
   readonly streams: Streams;
-  readonly accepter: Pick<StreamAccepter, 'accept' | 'recover'>;
+  readonly accepter: Pick<StreamAccepter, 'accept' | 'recover' | 'refusal'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly signer: Pick<StreamSigner, 'payeePoint'>;
   readonly link: PeerLink;
@@ -65,8 +65,10 @@ export class PeerPayee {
   }
 
   tellTerms(nodeId: NodeId): void {
-    const { streams, signer, link, randomBytes } = this.#options;
+    const { streams, accepter, signer, link, randomBytes } = this.#options;
     if (!this.#questions.take(nodeId)) return link.refuse(nodeId, NO_CHANNEL, TOO_MANY_QUESTIONS);
+    const { refusal } = accepter;
+    if (refusal !== undefined) return link.refuse(nodeId, NO_CHANNEL, refusal.message);
     const { minCapacitySat: minCapacitySatoshis, leastBlocks, mostBlocks } = streams.steps.margins;
     const payeeSalt = randomBytes(SALT_BYTES);
     const payeeKey = derivePublicKey(signer.payeePoint, payeeSalt);

@@ -42,10 +42,12 @@ function setUp(stoppedAt: number | undefined, tip: number) {
     startChain: chain,
     clock: new VirtualClock(),
     feed: feed as ChainFeed,
+    watchedScripts: () => undefined,
     dispatcher: { inTurn: async (work: (turn: Turn) => unknown) => work({} as Turn) } as Dispatcher,
   });
   const handlersOfBlocks = {
     onBlock: () => {},
+    onBlockSkipped: () => {},
     onBlockGone: () => {},
     onCurrent: () => {},
     onEnd: (error: unknown) => log.push(`end: ${String(error)}`),

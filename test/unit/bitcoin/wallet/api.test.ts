@@ -33,7 +33,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     sweeper: { raiseFee: async () => undefined, status: () => undefined, isPostponed: () => false },
     funding: { broadcast },
     options: {
-      chain: { feeratePerKw },
+      chain: { floorFeeratePerKw: async () => 253, feeratePerKw },
       channelPolicy: defaultPolicy,
       clock,
       events: new EventHub(),

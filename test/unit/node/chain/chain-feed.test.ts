@@ -249,9 +249,11 @@ describe('the place in the chain', () => {
       clock,
       dispatcher: bench.dispatcher,
       feed: bench.feed,
+      watchedScripts: () => undefined,
     });
     const handlers = {
       onBlock: () => {},
+      onBlockSkipped: () => {},
       onBlockGone: () => {},
       onCurrent: () => {},
       onEnd: (error: unknown) => errors.push(error),

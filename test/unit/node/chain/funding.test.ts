@@ -45,7 +45,7 @@ function setUp(reserveSat?: () => bigint) {
   const { logger, lines } = noteLog();
   const alarms = new Alarms({ logger });
   const submit = (channelIndex: number, event: unknown): void => void events.push([channelIndex, event]);
-  const funding = new Funding({ wallet, chain, alarms, logger, submit });
+  const funding = new Funding({ wallet, chain, channels: { all: () => [].values() }, alarms, logger, submit });
   const block = (...transactions: Transaction[]): void => funding.blockConnected({ transactions } as unknown as Block);
   return { wallet, blocks, deposit, funding, events, offered, fate, lines, block, alarms };
 }

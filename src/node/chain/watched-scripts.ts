@@ -1,0 +1,56 @@
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { fundingOutput } from '../../../machines/commitment/funding.ts';
+import { p2wsh } from '../../../machines/commitment/scripts.ts';
+import { returnScript, streamScript } from '../../../machines/stream/script.ts';
+import type { StreamTerms } from '../../../machines/stream/terms.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { Streams } from '../../services/stream-channels/streams.ts';
+
+export interface WatchedScriptsOptions {
+  readonly wallet: Pick<Wallet, 'watchedScripts'>;
+  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly streams: Pick<Streams, 'all'>;
+}
+
+/**
+ * Makes the function that lists the node's output scripts for `Chain.follow`. A filter has the scripts that a block pays
+ * to and those that it spends from (BIP 158, "Contents"), so one script finds both the making and the spend of an
+ * output. The node's own transactions and their rivals spend these outputs too.
+ *
+ * The list follows from the present state alone, and spent outputs stay in it. So it is right after a reorg as well.
+ */
+export function watchedScripts({ wallet, channels, streams }: WatchedScriptsOptions): () => Uint8Array[] | undefined {
+  const ofChannel = remembered(scriptsOfChannel);
+  const ofStream = remembered(scriptsOfStream);
+  return () =>
+    wallet.watchedScripts()?.concat(
+      [...channels.all()].flatMap(({ data }) => ofChannel(data)),
+      streams.all().flatMap(({ terms }) => ofStream(terms)),
+    );
+}
+
+/** Returns the scripts of all outputs for which `BlockWatch` looks: the funding, and those of the channel's ending. */
+function scriptsOfChannel({ local, remote, outputs }: ChannelData): Uint8Array[] {
+  if (remote === undefined) return [];
+  return [
+    fundingOutput(local.fundingPubkey, remote.fundingPubkey).scriptPubkey,
+    ...outputs.flatMap(({ outpoint, witnessScript }) => (outpoint === undefined ? [] : [p2wsh(witnessScript)])),
+  ];
+}
+
+/** Returns the scripts of a stream channel's output, and of the output that pays the rest back. */
+export const scriptsOfStream = (terms: StreamTerms): Uint8Array[] => [
+  p2wsh(streamScript(terms)),
+  p2wsh(returnScript(terms.refundKey)),
+];
+
+/** Keeps the result for each immutable object, since the scripts are listed for each of thousands of blocks. */
+function remembered<Key extends object>(scriptsOf: (key: Key) => Uint8Array[]): (key: Key) => Uint8Array[] {
+  const known = new WeakMap<Key, Uint8Array[]>();
+  return (key) => {
+    const scripts = known.get(key) ?? scriptsOf(key);
+    known.set(key, scripts);
+    return scripts;
+  };
+}
