@@ -9,11 +9,16 @@ const START = WITNESS_COMMITMENT_PREFIX.length;
 const END = START + 32;
 
 /**
- * Returns the hash in the last output that has a commitment's form. bitcoinjs-lib finds none if a shorter output with
- * the same prefix follows, and so refuses a valid block.
+ * Returns the index of the last output that has a commitment's form, or -1. bitcoinjs-lib finds none if a shorter output
+ * with the same prefix follows, and so refuses a valid block.
  */
+export function witnessCommitmentIndex(coinbase: Transaction): number {
+  return coinbase.outs.findLastIndex(
+    ({ script }) => script.length >= END && equals(script.subarray(0, START), WITNESS_COMMITMENT_PREFIX),
+  );
+}
+
+/** Returns the hash to which the coinbase commits. */
 export function witnessCommitmentOf(coinbase: Transaction | undefined): Uint8Array | undefined {
-  const isCommitment = (script: Uint8Array): boolean =>
-    script.length >= END && equals(script.subarray(0, START), WITNESS_COMMITMENT_PREFIX);
-  return coinbase?.outs.findLast(({ script }) => isCommitment(script))?.script.subarray(START, END);
+  return coinbase?.outs[witnessCommitmentIndex(coinbase)]?.script.subarray(START, END);
 }

@@ -1,0 +1,57 @@
+import { hash256 } from '../crypto/hash.ts';
+import { displayHash } from '../hex.ts';
+import { WireError } from '../wire/errors.ts';
+
+export const HEADER_BYTES = 80;
+
+/** Holds a block's header. Hashes are hex in the usual (reversed) display order. */
+export interface Header {
+  readonly bytes: Uint8Array;
+  readonly hash: string;
+  readonly previousHash: string;
+  readonly version: number;
+  /** In Unix seconds. */
+  readonly time: number;
+  /** The target in compact form. */
+  readonly bits: number;
+}
+
+/** Reads exactly 80 bytes, or throws `WireError`. It copies them, since a view would keep a whole block in memory. */
+export function readHeader(source: Uint8Array): Header {
+  if (source.length !== HEADER_BYTES) {
+    const code = source.length < HEADER_BYTES ? 'wire_truncated' : 'wire_trailing_bytes';
+    throw new WireError(code, `expected a block header of ${HEADER_BYTES} bytes, but got ${source.length}`);
+  }
+  const bytes = new Uint8Array(source);
+  const view = new DataView(bytes.buffer);
+  return {
+    bytes,
+    hash: displayHash(hash256(bytes)),
+    previousHash: displayHash(bytes.subarray(4, 36)),
+    version: view.getInt32(0, true),
+    time: view.getUint32(68, true),
+    bits: view.getUint32(72, true),
+  };
+}
+
+/** The compact form has a length in bytes, this sign bit, and the 23 leading bits of the number. */
+const SIGN_BIT = 0x80_0000;
+
+/** Returns the number that a block's hash must not exceed, or 0 if the bits are negative or overflow 256 bits. */
+export function targetOf(bits: number): bigint {
+  const target = BigInt(bits & (SIGN_BIT - 1)) << BigInt(8 * ((bits >>> 24) - 3));
+  return (bits & SIGN_BIT) !== 0 || target >> 256n !== 0n ? 0n : target;
+}
+
+/** Returns the compact form of a target, which rounds it down. */
+export function bitsOf(target: bigint): number {
+  // The length has room for the sign bit.
+  const length = Math.floor(target.toString(2).length / 8) + 1;
+  return length * 2 ** 24 + Number(target >> BigInt(8 * (length - 3)));
+}
+
+/** Returns how many hashes a block with these bits takes on average. Invalid bits prove no work. */
+export function workOf(bits: number): bigint {
+  const target = targetOf(bits);
+  return target === 0n ? 0n : (1n << 256n) / (target + 1n);
+}
