@@ -5,12 +5,15 @@ import type { configSchema } from './config/schema.ts';
 
 type Config = z.output<typeof configSchema>;
 
+/** A light node runs on a laptop, which may sleep for days. It has a week to punish a revoked commitment. */
+const LIGHT_TO_SELF_DELAY = 1_008;
+
 /** Returns the options that say how a node behaves. Daemons and the nodes of a test mesh both get theirs here. */
-export function behaviourOf(config: Config) {
+export function behaviourOf(config: Config, { isLight = false } = {}) {
   const { followMinPpm, followMaxPpm } = config.policy;
   return {
     towerMinGainSat: config.tower.minGainSat,
-    channelPolicy: channelPolicy(config),
+    channelPolicy: channelPolicy(config, isLight),
     maxUnbackedSat: config.channel.maxUnbackedSat,
     zeroConfPeers: config.channel.zeroConfPeers,
     ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
@@ -33,7 +36,7 @@ export function behaviourOf(config: Config) {
   } satisfies Partial<NodeOptions>;
 }
 
-function channelPolicy({ channel }: Config): ChannelPolicy {
+function channelPolicy({ channel }: Config, isLight: boolean): ChannelPolicy {
   return {
     ...defaultPolicy,
     dustLimitSatoshis: channel.dustLimitSat,
@@ -41,7 +44,7 @@ function channelPolicy({ channel }: Config): ChannelPolicy {
     maxHtlcValueInFlightPpm: BigInt(channel.maxInFlightPpm),
     reservePpm: BigInt(channel.reservePpm),
     maxAcceptedHtlcs: channel.maxAcceptedHtlcs,
-    toSelfDelay: channel.toSelfDelay,
+    toSelfDelay: channel.toSelfDelay ?? (isLight ? LIGHT_TO_SELF_DELAY : defaultPolicy.toSelfDelay),
     minimumDepth: channel.minDepth,
     minFundingSatoshis: channel.minFundingSat,
     maxFundingSatoshis: channel.maxFundingSat,

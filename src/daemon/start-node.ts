@@ -116,7 +116,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       randomBytes: pooledRandomBytes(),
       logger,
       events,
-      ...behaviourOf(config),
+      ...behaviourOf(config, { isLight: connection.chain.light !== undefined }),
       profile: {
         alias: config.alias ?? hexOf(signer.node.nodeId).slice(0, 16),
         rgbColor: bytesOf(config.color.slice(1)),

@@ -231,8 +231,10 @@ export const configSchema = z.strictObject({
         .default(250_000n)
         .describe('Payments in flight that the node takes while its coins could not claim them on chain, in sat'),
       toSelfDelay: integer(6, 2_016)
-        .default(144)
-        .describe('Blocks that the peer must wait for its money after it force closes a channel (144 is a day)'),
+        .optional()
+        .describe(
+          'Blocks that the peer must wait for its money after it force closes (default: 144, a day; light node: 1008)',
+        ),
     })
     .describe('Terms of new channels'),
   stream: z

@@ -1,11 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { render } from '../../../../src/cli/render/render.ts';
+import { behaviourOf } from '../../../../src/daemon/behaviour.ts';
+import { configKeys } from '../../../../src/daemon/config/keys.ts';
+import { configSchema } from '../../../../src/daemon/config/schema.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/node/api/node-api.ts';
 import { makeLight } from '../../../harness/chain/as-light.ts';
-import { channelOf, quiet, usable } from '../../../harness/endings/endings.ts';
+import { channelOf, openBetween, quiet, usable } from '../../../harness/endings/endings.ts';
 import { mineAbove, mineOnly, statuses } from '../../../harness/mesh/adversity.ts';
 import { PeerPair } from '../../../harness/streams/peer-pair.ts';
+
+const NO_SETTINGS = Object.fromEntries(configKeys.flatMap(({ path }) => (path.length > 1 ? [[path[0], {}]] : [])));
 
 describe('a light node', () => {
   it('pays another light node through the one public node that both know', async () => {
@@ -51,6 +56,20 @@ describe('a light node', () => {
     expect(node.node.alarms.list()).toMatchObject([{ code: 'funding_missing' }]);
     await mineAbove(mesh);
     expect([channelOf(node, hub).isUsable, node.node.alarms.list()]).toEqual([true, []]);
+  });
+
+  it('asks for a delay of a week unless its owner names one, and a node at its defaults agrees', async () => {
+    const policyOf = (name: string, channel = {}) =>
+      behaviourOf(configSchema.parse({ ...NO_SETTINGS, channel }), { isLight: name === 'light' }).channelPolicy;
+    expect(policyOf('light', { toSelfDelay: 144 }).toSelfDelay).toBe(144);
+    const mesh = await Mesh.create({
+      seed: 'light delay',
+      nodes: ['light', 'hub'],
+      policyOf: (name) => ({ ...policyOf(name), minimumDepth: 1 }),
+    });
+    const [node, hub] = [mesh.named('light'), mesh.named('hub')];
+    await openBetween(mesh, node, hub, 1_000_000n, 0n);
+    expect(channelOf(hub, node).data).toMatchObject({ local: { toSelfDelay: 144 }, remote: { toSelfDelay: 1_008 } });
   });
 
   it('shows its backend and its Bitcoin peers', async () => {
