@@ -14,4 +14,6 @@ export function hostOf(address: string): string {
   return [...groups, ...zeros, ...after].slice(0, 4).join(':');
 }
 
-export const isThisMachine = (address: string): boolean => address === '::1' || hostOf(address).startsWith('127.');
+/** Whether a text is a loopback address. A host name such as `127.example` is none. */
+export const isThisMachine = (address: string): boolean =>
+  address === '::1' || /^127(?:\.\d{1,3}){3}$/.test(hostOf(address));
