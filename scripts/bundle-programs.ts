@@ -24,7 +24,7 @@ const WITH_BINARIES = ['libsql', 'secp256k1', 'tiny-secp256k1'];
 /** A process must share these with the app that it tests: bitcore-lib throws at a second copy, and vitest has state. */
 const ONCE_A_PROCESS = ['bitcore-lib', 'vitest'];
 /** In a bundle, `import()` of a package in CommonJS gives nothing but its default export. */
-const COMMON_JS_ON_DEMAND = ['yaml'];
+const COMMON_JS_ON_DEMAND = ['socks', 'yaml'];
 /** Only the build lays out charts, so an installed package has no ELK. */
 const BUILD_ONLY = ['elkjs'];
 

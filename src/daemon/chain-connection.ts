@@ -56,6 +56,7 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
     notices: zmqBlockNotices({
       rpc,
       rpcHost: options.host,
+      isLoopbackOnly: config.tor.mode === 'strict',
       clock,
       onChange: (problem) =>
         problem === undefined

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 /** A data folder has a database for its node, and another for its tower. */
 export const DATABASE_FILE = 'runnel.db';
 export const TOWER_DATABASE_FILE = 'tower.db';
+/** A tower may have no seed, so the key of its onion service is stored. */
+export const TOWER_ONION_KEY_FILE = 'tower-onion.key';
 
 /** Returns the flag with which the tower of a data folder runs, or undefined if the folder holds none. */
 export function towerFlagOf(dataDir: string): '--tower' | '--tower-only' | undefined {

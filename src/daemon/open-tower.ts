@@ -4,7 +4,9 @@ import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { bytesOf } from '../../protocols/hex.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
+import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { TcpTowerTransport } from '../adapters/tcp/tower-transport.ts';
+import type { TorWatch } from '../adapters/tor/tor-watch.ts';
 import type { TowerApi } from '../api/contract.ts';
 import { ApiError } from '../api/errors.ts';
 import { CHAIN_HASHES } from '../bitcoin/chain/chain-hashes.ts';
@@ -17,12 +19,15 @@ import type { Cashier } from '../services/watchtower/server/guests/cashier.ts';
 import { Tower } from '../services/watchtower/server/tower.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { TOWER_DATABASE_FILE } from './data-files.ts';
+import { towerOnion } from './tor.ts';
 import { towerApi } from './tower-api.ts';
 
 export interface TowerSurroundings {
   readonly chain: Chain;
   readonly logger: Logger;
   readonly alarms: Alarms;
+  readonly dialer: Dialer;
+  readonly tor: TorWatch | undefined;
   /** Undefined for a tower without a node. */
   readonly cashier?: Cashier;
   readonly onFatal: (error: unknown) => void;
@@ -39,9 +44,11 @@ export interface DaemonTower {
 }
 
 /** Opens the tower of a data folder, whose lock the caller holds. */
-export function openTower(config: Config, { chain, logger, alarms, cashier, onFatal }: TowerSurroundings): DaemonTower {
+export function openTower(config: Config, surroundings: TowerSurroundings): DaemonTower {
+  const { chain, logger, alarms, dialer, tor, cashier, onFatal } = surroundings;
   const listen = fromHostPort(config.tower.listen);
   if (listen === undefined) throw new ConfigError([`tower.listen: expected host:port, got ${config.tower.listen}`]);
+  const onion = tor && towerOnion(config, tor);
   const database = openDatabase({ path: join(config.dataDir, TOWER_DATABASE_FILE) });
   const log = logger.child({ component: 'tower' });
   try {
@@ -49,7 +56,7 @@ export function openTower(config: Config, { chain, logger, alarms, cashier, onFa
       database,
       chain,
       chainHash: bytesOf(CHAIN_HASHES[config.network]),
-      transport: new TcpTowerTransport(systemClock),
+      transport: new TcpTowerTransport(systemClock, dialer),
       listen,
       clock: systemClock,
       randomBytes: pooledRandomBytes(),
@@ -62,9 +69,10 @@ export function openTower(config: Config, { chain, logger, alarms, cashier, onFa
     });
     return {
       tower,
-      api: towerApi({ tower, alarms, announce: config.tower.announce }),
+      api: towerApi({ tower, alarms, announce: config.tower.announce, onion: onion?.address }),
       async start() {
         await tower.start().catch(withAdvice);
+        onion?.offer(tower.address);
         log.info({ port: tower.address.port }, 'the tower watches the chain; `runnel tower invite` makes an address');
       },
       close: () => database.close(),

@@ -11,8 +11,8 @@ import { ROOT_ANCHORS } from '../adapters/lightning-address/dns/trust-anchors.ts
 import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { packageVersion } from '../adapters/process/version.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
-import { Detours } from '../adapters/tcp/detours.ts';
 import { dialable } from '../adapters/tcp/dialable.ts';
+import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { joinNetworks } from '../adapters/tcp/joined-network.ts';
 import { TcpTowerTransport } from '../adapters/tcp/tower-transport.ts';
 import { SignaturePool } from '../adapters/threads/signature-pool.ts';
@@ -38,6 +38,7 @@ import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { openTower } from './open-tower.ts';
 import { runningStep, startStep } from './start-progress.ts';
+import { dialerOf, nodeOnion, watchTor } from './tor.ts';
 import { noTowerApi } from './tower-api.ts';
 
 /** A commit writes whole pages, and a turn changes a few bytes in each of some ten. Small pages halve what is written. */
@@ -47,6 +48,7 @@ const PAGE_BYTES = 1_024;
 export const startNode: StartNode = async (config, logger, signal, files = {}) => {
   let node: Node | undefined;
   if (!config.tower.enabled) mindTower(config, logger);
+  const dialer = dialerOf(config);
   // A configuration without a login ends the start here, before anything is written.
   const connection = connectChain(config, logger, () => node?.chainAlarms);
   const release: (() => void)[] = [];
@@ -66,9 +68,12 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     logCrypto(logger);
     const metrics = new NodeMetrics();
     const chainHash = bytesOf(CHAIN_HASHES[config.network]);
-    const detours = config.detoursFile === undefined ? undefined : new Detours(config.detoursFile);
+    const tor = watchTor(config, logger);
+    release.push(() => tor?.stop());
+    const onion = tor && nodeOnion(config, tor, signer.node.onionServiceKey());
     const mesh = createLibp2pNetwork({
-      detours,
+      dialer,
+      ...onion?.mesh,
       privateKey: signer.node.libp2pPrivateKey(),
       listen: config.listen,
       announce: config.announce,
@@ -82,7 +87,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
         nodeId: mesh.nodeId,
         key: { publicKey: signer.node.nodeId, ecdh: (publicKey) => signer.node.ecdh(publicKey) },
         listen: lightning.listen,
-        detours,
+        dialer,
         chainHash,
         findAddresses: (nodeId) => (node === undefined ? [] : announcedAddresses(node.gossip.store, nodeId)),
         limits: { gossipFlushMs: lightning.gossipFlushMs },
@@ -93,8 +98,8 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     const { promise: failed, reject: fail } = withResolvers<never>();
     // A caller need not wait for `failed`. Without this handler its rejection would end the process.
     failed.catch(() => {});
-    const addresses = addressResolver(config);
-    release.push(() => addresses?.close());
+    const addresses = addressResolver(config, dialer);
+    release.push(() => addresses.close());
     const started = (node = createNode({
       version: packageVersion(),
       loadScriptVerifier,
@@ -107,7 +112,8 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       chainName: config.network,
       chainHash,
       network,
-      towerTransport: new TcpTowerTransport(systemClock),
+      towerTransport: new TcpTowerTransport(systemClock, dialer),
+      tor: onion?.info,
       addresses,
       clock: systemClock,
       signatures: new SignaturePool({
@@ -133,12 +139,15 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       schedule: (run) => void setImmediate(() => metrics.timed(run)),
       onFatal: fail,
     }));
+    tor?.start(started.alarms);
     await started.load();
     const beside = config.tower.enabled
       ? openTower(config, {
           chain: connection.chain,
           logger,
           alarms: started.alarms,
+          dialer,
+          tor,
           cashier: nodeCashier(started.payments),
           onFatal: fail,
         })
@@ -148,6 +157,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       async join() {
         await beside?.start();
         await started.join();
+        onion?.offer(network.listenAddresses());
       },
       stop: async () => void (await Promise.all([started.stop(), beside?.tower.stop()])),
     };
@@ -188,8 +198,8 @@ function mindTower({ dataDir }: Config, logger: Logger): void {
     ]);
 }
 
-function addressResolver({ addresses }: Config): AddressResolver | undefined {
+function addressResolver({ addresses }: Config, dialer: Dialer): AddressResolver {
   const resolver = fromHostPort(addresses.resolver ?? '');
   const trustAnchors = addresses.trustAnchors.length === 0 ? ROOT_ANCHORS : addresses.trustAnchors;
-  return resolver && new AddressResolver({ ...addresses, resolver, trustAnchors, clock: systemClock });
+  return new AddressResolver({ ...addresses, resolver, dialer, trustAnchors, clock: systemClock });
 }

@@ -16,6 +16,7 @@ import { Metrics } from './metrics.ts';
 import { NodeLife } from './node-life.ts';
 import { openTower, type DaemonTower } from './open-tower.ts';
 import { towerStep } from './start-progress.ts';
+import { dialerOf, watchTor } from './tor.ts';
 import { towerMetrics } from './tower-metrics.ts';
 
 const refuse = (): Promise<never> =>
@@ -41,6 +42,8 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
       events.publish({ type: 'alarm', timeMs: Date.now(), code, message, raised }),
   });
   const chainAlarms = new ChainAlarms(alarms, 'tower');
+  const dialer = dialerOf(config);
+  const tor = watchTor(config, logger);
   const connection = connectChain(config, logger, () => chainAlarms);
   const { promise: failed, reject: fail } = withResolvers<never>();
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
@@ -48,12 +51,14 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
   const lock = lockDataFolder(config.dataDir);
   let opened: DaemonTower | undefined;
   const release = (): void => {
+    tor?.stop();
     connection.close();
     opened?.close();
     lock.release();
   };
   try {
-    opened = openTower(config, { chain: connection.chain, logger, alarms, onFatal: fail });
+    opened = openTower(config, { chain: connection.chain, logger, alarms, dialer, tor, onFatal: fail });
+    tor?.start(alarms);
   } catch (error) {
     release();
     throw error;

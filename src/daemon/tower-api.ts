@@ -16,6 +16,8 @@ export interface TowerApiParts {
   readonly tower: Tower;
   /** Clients reach the tower at this `host:port`, if that is not where it listens. */
   readonly announce: string | undefined;
+  /** The `host:port` of the tower's onion service, if it has one. */
+  readonly onion?: string | undefined;
   readonly alarms: Pick<Alarms, 'list'>;
 }
 
@@ -135,8 +137,9 @@ const breachView = ({ state, txid, height, amountSat, penaltyTxids }: Breach, vi
 });
 
 /** Returns each `host:port` of the tower, first those that another machine can reach. */
-function placesOf({ tower, announce }: TowerApiParts): string[] {
-  if (announce !== undefined) return [announce];
+function placesOf({ tower, announce, onion }: TowerApiParts): string[] {
+  const onions = onion === undefined ? [] : [onion];
+  if (announce !== undefined) return [announce, ...onions];
   const isLocal = (place: string): number => Number(isThisMachine(fromHostPort(place)?.host ?? ''));
-  return dialable(toHostPort(tower.address)).toSorted((a, b) => isLocal(a) - isLocal(b));
+  return [...onions, ...dialable(toHostPort(tower.address)).toSorted((a, b) => isLocal(a) - isLocal(b))];
 }

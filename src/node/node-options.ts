@@ -3,6 +3,7 @@ import type { UpdateRate } from '../../machines/forwarding/balance-fee.ts';
 import type { PeerShares } from '../../machines/forwarding/peer-share.ts';
 import type { PeerTiming } from '../../machines/peer/peer.machine.ts';
 import type { NodeId, Sat } from '../../protocols/units.ts';
+import type { TorInfo } from '../api/contract/node.ts';
 import type { EventHub } from '../api/events.ts';
 import type { Chain } from '../bitcoin/chain/chain.ts';
 import type { Signer } from '../bitcoin/keys/signer-api.ts';
@@ -47,6 +48,8 @@ export interface NodeOptions {
   readonly addresses?: Addresses | undefined;
   /** Turns an address to listen at, such as `0.0.0.0:9735`, into those that peers can dial. Default: itself. */
   readonly dialable?: (address: string) => string[];
+  /** Returns the state of Tor, if the node uses it. Its mode and addresses never change. */
+  readonly tor?: (() => TorInfo) | undefined;
   /** The version of Runnel, which audit files name. */
   readonly version: string;
   readonly clock: Clock;

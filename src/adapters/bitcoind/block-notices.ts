@@ -3,6 +3,7 @@ import type { ChainRpc } from '../../bitcoin/chain/chain.ts';
 import { ChainRpcError } from '../../bitcoin/chain/errors.ts';
 import type { BlockNotices } from '../../bitcoin/chain/follower.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import { subscribe } from './zmq.ts';
 
 const TOPIC = 'hashblock';
@@ -17,6 +18,8 @@ export interface ZmqNoticesOptions {
   readonly rpc: ChainRpc;
   /** The host of the RPC. It is used if the publisher listens on all addresses. */
   readonly rpcHost: string;
+  /** Whether only a publisher at a loopback address may be dialled, as in Tor's strict mode. */
+  readonly isLoopbackOnly?: boolean;
   readonly clock: Clock;
   /**
    * Called with undefined when notices begin to come, and with the reason when they do not. A reason is not repeated.
@@ -112,7 +115,7 @@ class Listener {
 
   /** Returns the address to subscribe to, or the reason why there is none. */
   async #findEndpoint(): Promise<Endpoint | string> {
-    const { rpc, rpcHost } = this.#options;
+    const { rpc, rpcHost, isLoopbackOnly = false } = this.#options;
     let addresses: string[];
     try {
       const notifications = await ask(rpc, answers.zmqNotifications, 'getzmqnotifications');
@@ -123,7 +126,9 @@ class Listener {
       addresses = [];
     }
     if (addresses.length === 0) return `bitcoind publishes no ${TOPIC} (zmqpub${TOPIC} in its configuration)`;
-    const endpoint = addresses.map((address) => endpointOf(address, rpcHost)).find((each) => each !== undefined);
+    const endpoint = addresses
+      .map((address) => endpointOf(address, rpcHost))
+      .find((each) => each !== undefined && (!isLoopbackOnly || isThisMachine(each.host)));
     return (
       endpoint ??
       `bitcoind publishes ${TOPIC} at ${addresses.join(', ')} only, which is not reachable over TCP from here`

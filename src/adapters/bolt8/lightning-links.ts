@@ -12,7 +12,7 @@ import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { NetworkHandlers } from '../../lightning/network/network.ts';
 import { Budget } from '../tcp/budget.ts';
 import { deadline } from '../tcp/deadline.ts';
-import type { Detours } from '../tcp/detours.ts';
+import type { Dialer } from '../tcp/dialer.ts';
 import { InboundRate } from '../tcp/inbound-rate.ts';
 import { PeerLink, type LinkEndCode } from '../tcp/peer-link.ts';
 import { makeRoom, type Guest } from '../tcp/places.ts';
@@ -25,7 +25,7 @@ export interface LightningLinksOptions {
   readonly key: StaticKey;
   readonly limits: NetworkLimits;
   readonly clock: Clock;
-  readonly detours?: Detours | undefined;
+  readonly dialer: Dialer;
   /** Whether connections from this peer are refused. */
   readonly isRefused: (nodeId: NodeId) => boolean;
   readonly handlers: Pick<NetworkHandlers, 'onPeerConnected' | 'onPeerDisconnected' | 'onMessage' | 'isKept'>;
@@ -127,17 +127,29 @@ export class LightningLinks {
 
   async #dial(nodeId: NodeId, text: string): Promise<void> {
     const address = fromHostPort(text);
-    if (address === undefined || address.type === 'tor_v3' || address.port === 0) {
+    if (address === undefined || address.port === 0) {
       throw new NetworkError('invalid_address', `expected host:port such as 203.0.113.5:9735, got "${text}"`, {
         address: text,
       });
     }
     const publicKey = publicKeyOf(nodeId);
-    const { key, limits, detours } = this.#options;
-    const socket = await this.#inTime(limits.connectTimeoutMs, (signal) =>
-      dial(nodeId, publicKey, address, { key, signal, detours }),
-    );
-    this.#take(socket, false, toHostPort(address));
+    const { key, limits, dialer } = this.#options;
+    // A dial through Tor may take so long that the peer has connected meanwhile. The peer would then give up its link
+    // for this connection, while this side keeps that link, and both would be lost.
+    const unlessLinked: Dialer['dial'] = async (target, options) => {
+      const socket = await dialer.dial(target, options);
+      if (!this.#links.has(nodeId)) return socket;
+      socket.destroy();
+      throw new Error('the peer has connected meanwhile');
+    };
+    try {
+      const socket = await this.#inTime(dialer.timeFor(address.host, limits.connectTimeoutMs), (signal) =>
+        dial(nodeId, publicKey, address, { key, signal, dialer: { dial: unlessLinked } }),
+      );
+      this.#take(socket, false, toHostPort(address));
+    } catch (error) {
+      if (!this.#links.has(nodeId)) throw error;
+    }
     if (!this.#links.has(nodeId))
       throw new NetworkError('stream_failed', `no link to ${nodeId}: it ended at once`, { nodeId });
   }

@@ -6,7 +6,7 @@ import { NetworkError } from '../../lightning/network/errors.ts';
 import { Liars } from '../../lightning/network/liars.ts';
 import { defaultNetworkLimits, type NetworkLimits } from '../../lightning/network/limits.ts';
 import type { GossipNews, Network, NetworkHandlers } from '../../lightning/network/network.ts';
-import type { Detours } from '../tcp/detours.ts';
+import { Dialer, TOR_HANDSHAKE_MS } from '../tcp/dialer.ts';
 import { LightningGossip } from './lightning-gossip.ts';
 import { LightningLinks } from './lightning-links.ts';
 
@@ -21,7 +21,8 @@ export interface LightningNetworkOptions {
   readonly findAddresses: (nodeId: NodeId) => readonly string[];
   readonly limits?: Partial<NetworkLimits>;
   readonly clock?: Clock;
-  readonly detours?: Detours | undefined;
+  /** Default: one that dials directly. */
+  readonly dialer?: Dialer;
 }
 
 interface Running {
@@ -62,16 +63,20 @@ export class LightningNetwork implements Network {
   async start(handlers: NetworkHandlers): Promise<void> {
     if (this.#started) throw new NetworkError('network_stopped', 'a network starts once');
     this.#started = true;
-    const { nodeId, key, chainHash } = this.#options;
+    const { nodeId, key, chainHash, dialer = new Dialer() } = this.#options;
     const clock = this.#clock;
-    const limits = { ...defaultNetworkLimits, ...this.#options.limits };
+    const limits = {
+      ...defaultNetworkLimits,
+      ...(dialer.hasTor && { handshakeTimeoutMs: TOR_HANDSHAKE_MS }),
+      ...this.#options.limits,
+    };
     const gossip = new LightningGossip({ self: nodeId, chainHash, clock, limits, liars: this.#liars, handlers });
     const links = new LightningLinks({
       nodeId,
       key,
       limits,
       clock,
-      detours: this.#options.detours,
+      dialer,
       isRefused: (peer) => this.#liars.isRefused(peer),
       handlers: {
         onPeerConnected: (peer, info) => handlers.onPeerConnected(peer, info),
@@ -106,15 +111,17 @@ export class LightningNetwork implements Network {
     if (links.isLinked(nodeId)) return;
     // A peer that this node dials is wanted for more than its gossip, so its lies no longer keep it out.
     this.#liars.refuse(nodeId, false);
-    let failure: unknown = new NetworkError('peer_unknown_address', `no address of ${nodeId} is known`, { nodeId });
+    let failure: unknown;
     for (const candidate of address === undefined ? this.#options.findAddresses(nodeId) : [address]) {
       try {
         return await links.connect(nodeId, candidate);
       } catch (error) {
-        failure = error;
+        // That this node has no Tor for an onion address matters only if the peer has no other.
+        if (failure === undefined || !(error instanceof NetworkError && error.code === 'invalid_address'))
+          failure = error;
       }
     }
-    throw failure;
+    throw failure ?? new NetworkError('peer_unknown_address', `no address of ${nodeId} is known`, { nodeId });
   }
 
   async disconnect(nodeId: NodeId, reason: string): Promise<void> {

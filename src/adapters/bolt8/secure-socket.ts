@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { connect as connectTcp, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { randomSecretKey } from '../../../protocols/crypto/secret-key.ts';
 import { toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
@@ -17,7 +16,7 @@ import {
 } from '../../../protocols/noise/handshake.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { messageOf, NetworkError } from '../../lightning/network/errors.ts';
-import type { Detours } from '../tcp/detours.ts';
+import { Dialer } from '../tcp/dialer.ts';
 import { SessionCodec } from './session-codec.ts';
 import { SocketPipe } from './socket-pipe.ts';
 
@@ -35,13 +34,13 @@ export interface HandshakeOptions {
 
 /**
  * Connects to a node at an address. Both sides prove who they are.
- * @throws NetworkError `peer_unreachable`, or `peer_identity_mismatch` if another node answers
+ * @throws NetworkError `invalid_address`, `peer_unreachable`, or `peer_identity_mismatch` if another node answers
  */
 export async function dial(
   nodeId: NodeId,
   publicKey: Uint8Array,
   address: NodeAddress,
-  { key, signal, detours }: HandshakeOptions & { readonly detours?: Detours | undefined },
+  { key, signal, dialer = new Dialer() }: HandshakeOptions & { readonly dialer?: Pick<Dialer, 'dial'> },
 ): Promise<SecureSocket> {
   const where = toHostPort(address);
   const unreachable = (error: unknown): NetworkError =>
@@ -53,11 +52,12 @@ export async function dial(
     );
   let socket: Socket;
   try {
-    const open = (host: string, port: number): Promise<Socket> => openSocket(host, port, signal);
-    socket = await (detours?.dial(address.host, address.port, open) ?? open(address.host, address.port));
+    // The sessions with a tower have keys of their own, and a shared circuit would show that they belong together.
+    socket = await dialer.dial(address, { signal, identity: `${hexOf(key.publicKey)} ${nodeId}` });
   } catch (error) {
-    throw unreachable(error);
+    throw error instanceof NetworkError && error.code === 'invalid_address' ? error : unreachable(error);
   }
+  socket.allowHalfOpen = true;
   try {
     const { actOne, readActTwo } = initiate(key, publicKey, newSecret());
     socket.write(actOne);
@@ -123,14 +123,6 @@ async function answerWithAny<Key extends StaticKey>(
 
 /** BOLT 8, "Handshake State": `generateKey` returns 32 bytes that are a valid secret key. */
 const newSecret = (): Uint8Array => randomSecretKey((size) => new Uint8Array(randomBytes(size)));
-
-async function openSocket(host: string, port: number, signal: AbortSignal): Promise<Socket> {
-  const socket = connectTcp({ host, port, allowHalfOpen: true, noDelay: true, signal });
-  // The error may come when nobody waits for it any more, and must not end the process.
-  socket.on('error', () => {});
-  await once(socket, 'connect', { signal });
-  return socket;
-}
 
 /**
  * Reads `length` bytes, or fewer if the peer ends the connection before.

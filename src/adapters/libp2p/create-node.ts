@@ -14,7 +14,7 @@ import { NetworkError } from '../../lightning/network/errors.ts';
 import type { Liars } from '../../lightning/network/liars.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import { Budget } from '../tcp/budget.ts';
-import type { Detours } from '../tcp/detours.ts';
+import { Dialer } from '../tcp/dialer.ts';
 import { InboundRate } from '../tcp/inbound-rate.ts';
 import { makeRoom, type Guest } from '../tcp/places.ts';
 import { dhtService } from './dht.ts';
@@ -23,11 +23,12 @@ import { abortConnection } from './hang-up.ts';
 import { nodeIdOf } from './node-ids.ts';
 import { noiseCrypto } from './noise-crypto.ts';
 import { guardConnection } from './patches/connection-guard.ts';
-import { detouredTcp } from './patches/detoured-tcp.ts';
+import { dialledTcp } from './patches/dialled-tcp.ts';
 import { wholeFrames } from './patches/fewer-writes.ts';
 import { patchKeySignatures } from './patches/key-signatures.ts';
 import { muxer } from './patches/muxer.ts';
 import { polyfillWithResolvers } from './patches/polyfill.ts';
+import { announceFilter, dnsaddrOutsideTor } from './tor-addresses.ts';
 
 export type NodeServices = {
   identify: Identify;
@@ -45,7 +46,8 @@ export interface Libp2pNodeOptions {
   readonly liars: Pick<Liars, 'isDistrusted' | 'isRefused'>;
   readonly isKept: (nodeId: NodeId) => boolean;
   readonly clock?: Clock;
-  readonly detours?: Detours | undefined;
+  readonly dialer?: Dialer | undefined;
+  readonly onion?: readonly string[] | undefined;
 }
 
 /**
@@ -65,7 +67,7 @@ const MAX_PENDING_INBOUND = 64;
  * @throws NetworkError `invalid_config`
  */
 export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<NodeServices>> {
-  const { limits, privateKey, liars, clock = systemClock } = options;
+  const { limits, privateKey, liars, clock = systemClock, dialer = new Dialer() } = options;
   polyfillWithResolvers();
   patchKeySignatures();
   const isRefused = (peer: PeerId): boolean => {
@@ -79,8 +81,12 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
     start: false,
     privateKey,
     nodeInfo: { name: 'runnel', userAgent: 'runnel' },
-    addresses: { listen: listen.map(String), announce: announce.map(String) },
-    transports: [detouredTcp(options.detours)],
+    addresses: {
+      listen: listen.map(String),
+      announce: announce.map(String),
+      announceFilter: announceFilter(dialer, options.onion ?? []),
+    },
+    transports: [dialledTcp(dialer)],
     connectionProtector: wholeFrames,
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [
@@ -101,6 +107,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
       addressDialTimeout: limits.connectTimeoutMs,
       // The peer's chart reconnects, and it is more patient than libp2p.
       reconnectRetries: 0,
+      resolvers: { dnsaddr: dnsaddrOutsideTor(dialer) },
     },
     connectionMonitor: {
       pingInterval: limits.pingIntervalMs,

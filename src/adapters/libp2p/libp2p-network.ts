@@ -12,7 +12,7 @@ import { defaultMeshLimits } from '../../lightning/network/limits.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { Network, NetworkHandlers } from '../../lightning/network/network.ts';
 import { deadline } from '../tcp/deadline.ts';
-import type { Detours } from '../tcp/detours.ts';
+import { TOR_EXTRA_MS, TOR_HANDSHAKE_MS, type Dialer } from '../tcp/dialer.ts';
 import { listenError } from '../tcp/listen-error.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';
@@ -37,7 +37,12 @@ export interface Libp2pNetworkOptions {
   readonly chainHash: Uint8Array;
   readonly limits?: Partial<NetworkLimits>;
   readonly clock?: Clock;
-  readonly detours?: Detours | undefined;
+  /** Default: one that dials directly. */
+  readonly dialer?: Dialer;
+  /** The multiaddrs of this node's onion service. They are announced with the others. */
+  readonly onion?: readonly string[];
+  /** Called with the multiaddr of each listener once it has its port, whatever is announced. */
+  readonly onListening?: (address: string) => void;
 }
 
 /** The interval at which lost bootstrap nodes are dialled again and lost gossip streams are opened again. */
@@ -47,6 +52,11 @@ const MAX_CHANNEL_STREAMS = 2;
 const MAX_SYNC_STREAMS_PER_PEER = 2;
 /** The number of attempts within one connect, if the connection ends before the link is up. */
 const MAX_LINK_ATTEMPTS = 3;
+/** libp2p has one limit of time for all addresses, so a node with Tor gives all of them more. */
+const TOR_LIMITS = {
+  connectTimeoutMs: defaultMeshLimits.connectTimeoutMs + TOR_EXTRA_MS,
+  handshakeTimeoutMs: TOR_HANDSHAKE_MS,
+};
 
 /**
  * Makes the mesh over libp2p. Its peer ids are the node ids, and its channel streams carry BOLT messages.
@@ -83,7 +93,7 @@ class Libp2pNetwork implements Network {
     this.#options = options;
     this.#privateKey = nodeKey(options.privateKey);
     this.nodeId = hexOf(this.#privateKey.publicKey.raw);
-    this.#limits = { ...defaultMeshLimits, ...options.limits };
+    this.#limits = { ...defaultMeshLimits, ...(options.dialer?.hasTor === true && TOR_LIMITS), ...options.limits };
     this.#clock = options.clock ?? systemClock;
     // The call is deferred, since handlers never run inside a call to the network.
     this.#liars = new Liars({
@@ -113,7 +123,11 @@ class Libp2pNetwork implements Network {
       liars: this.#liars,
       isKept,
       clock: this.#clock,
-      detours: this.#options.detours,
+      dialer: this.#options.dialer,
+      onion: this.#options.onion,
+    });
+    node.addEventListener('transport:listening', ({ detail }) => {
+      for (const address of detail.getAddrs()) this.#options.onListening?.(address.toString());
     });
     const links = new LinkTable({
       nodeId: this.nodeId,

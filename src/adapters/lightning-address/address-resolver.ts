@@ -1,22 +1,27 @@
 import type { NodeAddress } from '../../../protocols/gossip/node-address.ts';
+import { isOnionHost } from '../../../protocols/gossip/onion-address.ts';
 import { WireError } from '../../../protocols/wire/errors.ts';
 import { codeIn, kindOf } from '../../common/input/payment-code.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Addresses, Resolved, Wish } from '../../lightning/payments/addresses/addresses.ts';
+import { noResolver, type Addresses, type Resolved, type Wish } from '../../lightning/payments/addresses/addresses.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
+import { Dialer, TOR_EXTRA_MS } from '../tcp/dialer.ts';
 import { paymentLinkOf } from './bip353.ts';
 import { askResolver } from './dns/resolver-client.ts';
 import { anchorData } from './dns/trust-anchors.ts';
 import { Validator } from './dns/validator.ts';
 import { fetchInvoice, lnurlOf } from './lnurl-pay.ts';
-import { urlOf, type WebOptions } from './web-client.ts';
+import { webUrlOf, type WebOptions } from './web-client.ts';
 
-/** A look-up takes at most this long, with all its questions and requests. */
+/** A look-up takes at most this long, with all its questions and requests. A node with Tor gives it more. */
 export const LOOK_UP_MS = 20_000;
 export const MAX_LOOK_UPS = 16;
 
 export interface AddressResolverOptions extends Pick<WebOptions, 'privateHosts' | 'authorities' | 'httpsPort'> {
-  readonly resolver: NodeAddress;
+  /** Without a resolver, only the servers that Tor looks up are reached. */
+  readonly resolver: NodeAddress | undefined;
+  /** Default: one that dials directly. */
+  readonly dialer?: Dialer;
   readonly trustAnchors: readonly string[];
   readonly clock: Clock;
 }
@@ -36,7 +41,8 @@ export class AddressResolver implements Addresses {
     }
     const lookUp = new AbortController();
     this.#underWay.add(lookUp);
-    const cancelTimer = this.#options.clock.setTimer(LOOK_UP_MS, () => lookUp.abort());
+    const { clock, dialer } = this.#options;
+    const cancelTimer = clock.setTimer(LOOK_UP_MS + (dialer?.hasTor === true ? TOR_EXTRA_MS : 0), () => lookUp.abort());
     try {
       return await this.#resolve(code, wish, lookUp.signal);
     } catch (cause) {
@@ -54,18 +60,23 @@ export class AddressResolver implements Addresses {
   }
 
   async #resolve(code: string, wish: Wish, signal: AbortSignal): Promise<Resolved> {
-    const { resolver, trustAnchors, clock, ...web } = this.#options;
-    const ask = askResolver(resolver, signal);
+    const { resolver, trustAnchors, clock, dialer = new Dialer(), ...web } = this.#options;
+    const ask = resolver === undefined ? noResolver : askResolver(resolver, dialer, signal);
     const byLnurl = async (url: URL): Promise<Resolved> => {
+      if (resolver === undefined && !dialer.needsTor(url.hostname)) return noResolver();
       // A stranger's server must not send the node on to one of the owner's private hosts.
       const privateHosts = web.privateHosts.includes(url.hostname) ? web.privateHosts : [];
-      return { invoice: await fetchInvoice(url, wish, { ...web, privateHosts, ask, signal }) };
+      return { invoice: await fetchInvoice(url, wish, { ...web, privateHosts, dialer, ask, signal }) };
     };
     if (kindOf(code) === 'lnurl') return byLnurl(lnurlOf(code));
 
     const [name = '', domain = ''] = code.replace('₿', '').split('@');
-    // LUD-16. Making the URL first keeps the name of an onion service out of the DNS.
-    const url = urlOf(`https://${domain}/.well-known/lnurlp/${name}`);
+    // LUD-16.
+    const url = webUrlOf(`${domain}/.well-known/lnurlp/${name}`);
+    if (isOnionHost(domain)) {
+      if (!code.startsWith('₿')) return byLnurl(url);
+      throw new AddressError('address_unusable', 'an onion service has no record of BIP 353: leave out the ₿');
+    }
     const validator = new Validator(ask, trustAnchors.map(anchorData), clock.now());
     // An invoice request cannot carry a name with `+`, and the DNS has none with an empty label.
     const isDnsName = /^[\w-]+(?:\.[\w-]+)*$/.test(name);

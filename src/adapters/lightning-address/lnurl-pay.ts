@@ -9,11 +9,11 @@ import { formatMsat } from '../../common/amounts.ts';
 /** Gets an invoice from a web server by LNURL-pay (LUD-06). */
 import type { Wish } from '../../lightning/payments/addresses/addresses.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
-import { getJson, urlOf, type WebOptions } from './web-client.ts';
+import { getJson, urlOf, webUrlOf, type WebOptions } from './web-client.ts';
 
 /** Returns the URL in `lnurl1…` (LUD-01) or `lnurlp://…` (LUD-17). */
 export function lnurlOf(code: string): URL {
-  if (code.startsWith('lnurlp:')) return urlOf(code.replace('lnurlp', 'https'));
+  if (code.startsWith('lnurlp:')) return webUrlOf(code.replace(/^lnurlp:\/*/, ''));
   const words = bech32.decodeUnsafe(code, false)?.words;
   const bytes = words && bech32.fromWordsUnsafe(words);
   if (!bytes) throw new AddressError('address_unusable', 'the LNURL is cut off or mistyped: its checksum is wrong');

@@ -1,10 +1,13 @@
 /** Fetches JSON from URLs that strangers choose. */
-import type { IncomingMessage } from 'node:http';
-import { get } from 'node:https';
-import { isIP } from 'node:net';
+import { get, type IncomingMessage } from 'node:http';
+import { isIP, type LookupFunction, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { isOnionHost } from '../../../protocols/gossip/onion-address.ts';
 import { harmless } from '../../../protocols/harmless-text.ts';
 import { hexOf } from '../../../protocols/hex.ts';
+import { NetworkError } from '../../lightning/network/errors.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
+import type { Dialer } from '../tcp/dialer.ts';
 import { followAliases } from './dns/aliases.ts';
 import { TYPES, type Ask } from './dns/message.ts';
 import { nameOf } from './dns/names.ts';
@@ -19,6 +22,7 @@ const MAX_ADDRESSES = 4;
 
 export interface WebOptions {
   readonly ask: Ask;
+  readonly dialer: Dialer;
   readonly signal: AbortSignal;
   /** These hosts may have any IP address. */
   readonly privateHosts: readonly string[];
@@ -49,33 +53,43 @@ export async function getJson(start: URL, options: WebOptions): Promise<unknown>
 /** Reads a URL that this node may fetch. */
 export function urlOf(text: string, base?: URL): URL {
   const url = text.length <= MAX_URL_LENGTH && URL.canParse(text, base?.href) ? new URL(text, base) : undefined;
-  if (url !== undefined && /\.onion\.?$/.test(url.hostname)) {
-    throw new AddressError('address_unusable', 'the payee is reached through Tor, which this node does not dial');
-  }
-  if (url?.protocol === 'https:' && url.username === '' && url.password === '') return url;
+  // LUD-01: an onion service needs no TLS, since its name is its key.
+  const isSecure = url?.protocol === 'https:' || (url?.protocol === 'http:' && isOnionHost(url.hostname));
+  if (isSecure && url.username === '' && url.password === '') return url;
   const message = `the address leads to "${harmless(text.slice(0, 100))}", which is not a plain https URL`;
   throw new AddressError('address_unusable', message);
 }
 
+/** Reads a URL without its scheme, which is `http` for an onion service and else `https` (LUD-16, LUD-17). */
+export function webUrlOf(text: string): URL {
+  const url = urlOf(`https://${text}`);
+  return isOnionHost(url.hostname) ? urlOf(`http://${text}`) : url;
+}
+
 async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: number; location?: string; body: string }> {
   const host = url.hostname.replaceAll(/^\[|\]$|\.$/g, '');
-  const addresses = await addressesOf(host, options);
-  const { signal, authorities, httpsPort = 443 } = options;
+  const { signal, authorities, dialer, httpsPort = 443 } = options;
+  // Tor looks up the name itself, and connects to no private address.
+  const addresses = dialer.needsTor(host) && !isIP(host) ? [] : await addressesOf(host, options);
+  const isPlain = url.protocol === 'http:';
+  const port = url.port === '' ? (isPlain ? 80 : httpsPort) : Number(url.port);
   try {
+    // A direct connection goes to the addresses that were checked. A second look-up could give others.
+    const found = addresses.map((address) => ({ address, family: isIP(address) }));
+    const lookup: LookupFunction = (_, __, done) => process.nextTick(done, null, found);
+    const socket = await dialer.dial({ host, port }, { signal, direct: { lookup, autoSelectFamily: true } });
+    const tls = { socket, host, ...(!isIP(host) && { servername: host }), ca: authorities };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const request = {
         host,
-        port: url.port === '' ? httpsPort : Number(url.port),
+        port,
+        defaultPort: isPlain ? 80 : 443,
         path: url.pathname + url.search,
         headers: { accept: 'application/json', 'user-agent': 'Runnel' },
-        agent: false,
-        autoSelectFamily: true,
         signal,
-        ...(authorities !== undefined && { ca: authorities }),
+        createConnection: (): Socket => (isPlain ? socket : connectTls(tls)),
       };
-      // The connection goes to the addresses that were checked. A second look-up could give others.
-      const found = addresses.map((address) => ({ address, family: isIP(address) }));
-      get({ ...request, lookup: (_, __, done) => process.nextTick(done, null, found) }, resolve)
+      get(request, resolve)
         .on('error', reject)
         // After status 101, Node.js gives neither a response nor an error, and no longer hears the signal.
         .on('close', () => reject(new Error('it closed the connection')));
@@ -87,6 +101,7 @@ async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: numbe
     return { status, location: headers.location, body: '' };
   } catch (cause) {
     if (cause instanceof AddressError) throw cause;
+    if (cause instanceof NetworkError) throw new AddressError('address_unusable', harmless(cause.message.slice(-300)));
     const { code, message } = cause as NodeJS.ErrnoException;
     const reason = signal.aborted ? 'the time is over' : harmless((message || String(code)).slice(0, 200));
     throw new AddressError('address_unreachable', `${url.host} does not answer: ${reason}`, { cause });

@@ -19,25 +19,28 @@ import { Strangers } from '../bolt8/strangers.ts';
 import { addressOf, listenAt } from '../bolt8/tcp-server.ts';
 import { Budget } from './budget.ts';
 import { deadline } from './deadline.ts';
+import { Dialer, TOR_HANDSHAKE_MS } from './dialer.ts';
 import { InboundRate } from './inbound-rate.ts';
 import { PeerLink, type PeerLinkOptions } from './peer-link.ts';
 
 /** Connects towers and their clients by BOLT 8 over TCP. Strangers meet the same limits as at a node's port. */
 export class TcpTowerTransport implements TowerTransport {
   readonly #clock: Clock;
+  readonly #dialer: Dialer;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, dialer: Dialer = new Dialer()) {
     this.#clock = clock;
+    this.#dialer = dialer;
   }
 
   async dial(address: TowerAddress, key: StaticKey, signal: AbortSignal, take: ConnectionTaker): Promise<void> {
-    // The signal of a socket can end it for as long as it lives, so the socket gets one that ends with the handshake.
-    const limit = deadline(this.#clock, limits.connectTimeoutMs, signal);
+    const dialer = this.#dialer;
+    const limit = deadline(this.#clock, dialer.timeFor(address.host, limits.connectTimeoutMs), signal);
     try {
       const { publicKey } = address;
-      connect(await dial(hexOf(publicKey), publicKey, address, { key, signal: limit.signal }), take);
+      connect(await dial(hexOf(publicKey), publicKey, address, { key, signal: limit.signal, dialer }), take);
     } catch (error) {
-      if (!(error instanceof NetworkError)) throw error;
+      if (!(error instanceof NetworkError) || error.code === 'invalid_address') throw error;
       const where = toHostPort(address);
       const reason =
         error.code === 'peer_identity_mismatch'
@@ -55,10 +58,11 @@ export class TcpTowerTransport implements TowerTransport {
     setMaxListeners(0, stopping.signal);
     const shared = { budget: new Budget(), inbound: true };
     const connections = new Set<TowerConnection>();
+    const handshakeTimeoutMs = this.#dialer.hasTor ? TOR_HANDSHAKE_MS : limits.handshakeTimeoutMs;
     const admit = async (socket: Socket): Promise<void> => {
       socket.on('error', () => {});
       if (!strangers.comes(socket, socket.remoteAddress ?? '')) return void socket.destroy();
-      const limit = deadline(this.#clock, limits.handshakeTimeoutMs, stopping.signal);
+      const limit = deadline(this.#clock, handshakeTimeoutMs, stopping.signal);
       // BOLT 8: a client that fails the handshake gets no answer.
       const secure = await acceptWithAny(socket, options.keys(), limit.signal).catch(() => undefined);
       limit.clear();

@@ -22,6 +22,16 @@ const bitcoinPeer = z.object({
   hasFilters: z.boolean().meta({ description: 'Whether it serves compact block filters (BIP 157)' }),
 });
 
+const torInfo = z.object({
+  mode: z.enum(['onion', 'strict']).meta({ description: 'What goes through Tor: onion addresses, or everything' }),
+  state: z.enum(['connecting', 'ready', 'down']),
+  problem: z.string().optional().meta({ description: 'Why Tor is not ready' }),
+  onionAddresses: z.array(z.string()).meta({
+    description: "Addresses of the node's onion service, for Lightning and the mesh; none without tor.control",
+  }),
+});
+export type TorInfo = z.output<typeof torInfo>;
+
 const nodeInfo = z
   .object({
     nodeId,
@@ -43,6 +53,7 @@ const nodeInfo = z
     addresses: z
       .array(z.string())
       .meta({ description: 'Addresses that peers can connect to: multiaddrs (mesh) and host:port (Lightning)' }),
+    tor: torInfo.optional().meta({ description: 'The state of Tor; absent if the node does not use it' }),
     numPeers: count,
     numActiveChannels: count.meta({ description: 'Open channels whose peer is online' }),
     numInactiveChannels: count.meta({ description: 'Open channels whose peer is offline' }),

@@ -11,6 +11,7 @@ import { ExtendedKey } from './extended-key.ts';
  *     m/9735'/coin'/3'/0'            the key from which those of stream channels that pay this node derive
  *     m/9735'/coin'/3'/1'/channel'   the key to which a stream channel of this node pays back
  *     m/9735'/coin'/3'/2'/channel'   the key that signs its payments
+ *     m/9735'/coin'/4'               the Ed25519 secret key of the node's onion service
  *     m/9735'/coin'/12'              the secret from which the keys of BOLT 12 derive
  *
  * 9735 is the port that IANA gave Lightning; coin is 0 on mainnet and 1 elsewhere (SLIP-44). These paths must never
@@ -21,6 +22,7 @@ const NODE_BRANCH = 0;
 const CHANNEL_BRANCH = 1;
 const BACKUP_BRANCH = 2;
 const STREAM_BRANCH = 3;
+const ONION_SERVICE_BRANCH = 4;
 const OFFER_BRANCH = 12;
 const STREAM_KEYS = { payee: 0, refund: 1, payer: 2 } as const;
 
@@ -50,6 +52,8 @@ export interface StreamSecrets {
 export interface KeyTree {
   readonly nodeKey: Uint8Array;
   readonly backupKey: Uint8Array;
+  /** Returns the secret key of the node's onion service. */
+  onionServiceKey(): Uint8Array;
   /** The secret from which the keys of offers and invoice requests derive. */
   readonly offerSecret: Uint8Array;
   /** The secret key from which those of the stream channels that pay this node derive. */
@@ -74,6 +78,7 @@ export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
   return {
     nodeKey: lightning.hardened(NODE_BRANCH).secretKey,
     backupKey: lightning.hardened(BACKUP_BRANCH).secretKey,
+    onionServiceKey: () => lightning.hardened(ONION_SERVICE_BRANCH).secretKey,
     offerSecret: lightning.hardened(OFFER_BRANCH).secretKey,
     streamPayeeKey: streams.hardened(STREAM_KEYS.payee).secretKey,
     streamRefundPath(channelIndex) {

@@ -30,7 +30,7 @@ export type {
 export function createSigner(seed: Uint8Array, network: string): Signer {
   const tree = keyTree(seed, network === 'main');
   return {
-    node: nodeSigner(tree.nodeKey),
+    node: nodeSigner(tree),
     onchain: onchainSigner(tree.account),
     backup: backupCipher(tree.backupKey),
     streams: streamSigner(tree),
@@ -39,7 +39,7 @@ export function createSigner(seed: Uint8Array, network: string): Signer {
   };
 }
 
-function nodeSigner(nodeKey: Uint8Array): NodeSigner {
+function nodeSigner({ nodeKey, onionServiceKey }: KeyTree): NodeSigner {
   const messagePathKey = hmacSha256(fromString('runnel message path'), nodeKey);
   return {
     nodeId: secp256k1.publicKey(nodeKey),
@@ -50,6 +50,7 @@ function nodeSigner(nodeKey: Uint8Array): NodeSigner {
     ecdh: (publicKey) => secp256k1.ecdh(publicKey, nodeKey),
     authenticateMessagePath: (data) => hmacSha256(messagePathKey, data),
     libp2pPrivateKey: () => Uint8Array.from(nodeKey),
+    onionServiceKey,
   };
 }
 

@@ -72,6 +72,9 @@ const renderers: Renderers = {
       'for Lightning': info.addresses
         .filter((address) => !isMultiaddr(address))
         .map((address) => `${info.nodeId}@${address}`),
+      Tor:
+        info.tor &&
+        `${info.tor.state}, in the ${info.tor.mode} mode${info.tor.problem === undefined ? '' : `: ${info.tor.problem}`}`,
       peers: info.numPeers,
       'active channels': info.numActiveChannels,
       'inactive channels': info.numInactiveChannels,

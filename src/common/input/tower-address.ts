@@ -21,8 +21,6 @@ export function readTowerAddress(text: string): TowerAddress {
     throw invalid(
       `expected a host and a port after the @, such as 203.0.113.5:${TOWER_PORT} or [2001:db8::1]:${TOWER_PORT}`,
     );
-  if (address.type === 'tor_v3')
-    throw invalid('Runnel does not dial Tor addresses: ask for another address of the tower');
   return { ...address, publicKey };
 }
 

@@ -15,6 +15,7 @@ import { configKeys, type ConfigKey } from './keys.ts';
 import { readPassphrase, type Passphrase } from './passphrase.ts';
 import { configSchema } from './schema.ts';
 import { parseToml, tomlFault } from './toml.ts';
+import { torContradictions, withTorDefaults } from './tor-rules.ts';
 
 /** The complete and valid configuration. Amounts are bigint, and paths absolute. */
 export type Config = z.output<typeof configSchema> &
@@ -92,8 +93,9 @@ export function loadConfig(sources: {
     told.add(place);
   }
   if (result.data === undefined || problems.length > 0) throw new ConfigError(problems);
-  const config = result.data;
-  problems.push(...contradictions(config));
+  const isSet = (name: string): boolean => entries.has(name);
+  const config = withTorDefaults(result.data, isSet);
+  problems.push(...contradictions(config), ...torContradictions(config, isSet));
   const warnings = unknownVariables(environment);
   const passphrase = readPassphrase(config.passphraseFile, environment.RUNNEL_PASSPHRASE, { problems, warnings });
   if (problems.length > 0) throw new ConfigError(problems);

@@ -12,6 +12,7 @@ import { logLevel } from '../../api/contract/node.ts';
 import { nodeId } from '../../api/fields.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
 import { defaultNetworkLimits } from '../../lightning/network/limits.ts';
+import { torSettings } from './tor-settings.ts';
 import {
   integer,
   amount,
@@ -84,6 +85,7 @@ export const configSchema = z.strictObject({
         .describe('Milliseconds between two batches of gossip to Lightning peers'),
     })
     .describe('Lightning peers'),
+  tor: torSettings,
   legacyClose: toggle.describe(
     'Do not offer option_simple_close: the opener of a channel pays for its cooperative close',
   ),

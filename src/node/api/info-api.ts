@@ -16,7 +16,7 @@ import type { RaisedAlarms } from './reads.ts';
 /** The parts of a node that `getinfo` uses. */
 export interface InfoApiParts extends RaisedAlarms {
   readonly nodeId: NodeId;
-  readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'isChainOld' | 'dialable'> & {
+  readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'isChainOld' | 'dialable' | 'tor'> & {
     readonly network: Pick<Network, 'listenAddresses'>;
     readonly chain: Pick<Chain, 'light'>;
   };
@@ -32,6 +32,11 @@ export const infoApi = (node: InfoApiParts): Pick<NodeApi, 'getinfo'> => ({ geti
 async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
   const { network, chainName, chainHash, profile, isChainOld, dialable = (address) => [address] } = node.options;
   const { light } = node.options.chain;
+  const tor = node.options.tor?.();
+  // In the strict mode the node listens on loopback, for Tor alone.
+  const listened = network
+    .listenAddresses()
+    .filter((address) => tor?.mode !== 'strict' || address.startsWith('/onion3/'));
   const tip = node.feed.tip;
   const channels = [...node.channels.all()];
   const best = await node.follower.tip();
@@ -49,7 +54,8 @@ async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
     syncedToChain: tip !== undefined && tip.hash === best?.hash && isChainOld?.() !== true,
     chainBackend: light === undefined ? 'bitcoind' : 'p2p',
     ...(light && { bitcoinPeers: light.peers().map(({ address, hasFilters }) => ({ address, hasFilters })) }),
-    addresses: [...new Set([...profile.announce, ...network.listenAddresses().flatMap(dialable)])],
+    addresses: [...new Set([...profile.announce, ...listened.flatMap(dialable), ...(tor?.onionAddresses ?? [])])],
+    ...(tor && { tor }),
     numPeers: node.peers.list().filter(({ isConnected }) => isConnected).length,
     numActiveChannels: active.length,
     numInactiveChannels: normal.length - active.length,

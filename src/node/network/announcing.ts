@@ -9,7 +9,7 @@ import { nodeFeatures, asChosen } from './features.ts';
 
 export interface AnnouncingOptions extends Pick<
   NodeOptions,
-  'chainHash' | 'clock' | 'signer' | 'profile' | 'network' | 'announcerTimes' | 'channelPolicy' | 'legacyClose'
+  'chainHash' | 'clock' | 'signer' | 'profile' | 'network' | 'announcerTimes' | 'channelPolicy' | 'legacyClose' | 'tor'
 > {
   readonly self: NodeId;
   readonly gossip: GossipService;
@@ -35,7 +35,9 @@ export function createAnnouncer(options: AnnouncingOptions): Announcer {
     profile: () => {
       const { alias, rgbColor, announce, isUnlisted = false } = profile;
       // A `node_announcement` lists only addresses where the node speaks BOLT 8.
-      const addresses = (announce.length > 0 ? announce : network.listenAddresses()).flatMap(
+      const tor = options.tor?.();
+      const own = announce.length > 0 || tor?.mode === 'strict' ? announce : network.listenAddresses();
+      const addresses = [...new Set([...own, ...(tor?.onionAddresses ?? [])])].flatMap(
         (text) => fromHostPort(text) ?? [],
       );
       return {

@@ -9,6 +9,7 @@ const topics = [
   'Stream channels',
   'Watchtowers',
   'The chain backend',
+  'Tor',
 ] as const;
 
 interface Entry {
@@ -137,6 +138,12 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     topic: 'Watchtowers',
     meaning: 'The node has not reached one of its watchtowers for 5 minutes.',
     see: towers,
+  },
+  tor_away: {
+    topic: 'Tor',
+    meaning:
+      'Tor does not answer, refuses the login or an onion service, or has had no circuit for 2 minutes. Connections that are meant for Tor fail, and in the strict mode these are all.',
+    see: '[Tor](../operating/tor.md#when-tor-is-down)',
   },
   tower_behind: {
     topic: 'Watchtowers',

@@ -36,7 +36,11 @@ describe('a bitcoind that gives no answer', () => {
     await once(silent, 'listening');
     const place = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    const config = { network: 'regtest', chain: { rpcUrl: `http://${place}`, pollIntervalMs: 1_000, ...login } };
+    const config = {
+      network: 'regtest',
+      tor: { mode: 'off' },
+      chain: { rpcUrl: `http://${place}`, pollIntervalMs: 1_000, ...login },
+    };
     const connection = connectChain(config as Config, noteLog().logger, () => undefined);
     const stop = new AbortController();
     const onWaiting = vi.fn<() => void>();

@@ -1,7 +1,7 @@
-import { connect } from 'node:net';
 import { toHostPort, type NodeAddress } from '../../../../protocols/gossip/node-address.ts';
 import { u16Bytes, encode } from '../../../../protocols/wire/codec.ts';
 import { AddressError } from '../../../lightning/payments/addresses/errors.ts';
+import type { Dialer } from '../../tcp/dialer.ts';
 import { decodeAnswer, encodeQuestion, type Ask } from './message.ts';
 import { fits, showName } from './names.ts';
 
@@ -11,14 +11,14 @@ const NO_SUCH_NAME = 3;
 const MAX_QUESTIONS = 64;
 
 /** Returns the function by which one look-up asks the resolver. It uses TCP, since signed answers are large. */
-export function askResolver(resolver: NodeAddress, signal: AbortSignal): Ask {
+export function askResolver(resolver: NodeAddress, dialer: Dialer, signal: AbortSignal): Ask {
   let questions = 0;
   return async (name, type) => {
     if (!fits(name)) return [];
     if (++questions > MAX_QUESTIONS) {
       throw new AddressError('address_bad_answer', `the look-up takes more than ${MAX_QUESTIONS} questions to the DNS`);
     }
-    const message = await exchange(resolver, encodeQuestion(name, type), signal).catch((cause: Error) => {
+    const message = await exchange(resolver, dialer, encodeQuestion(name, type), signal).catch((cause: Error) => {
       const reason = signal.aborted ? 'the time is over' : cause.message;
       const text = `the resolver ${toHostPort(resolver)} (addresses.resolver) does not answer over TCP: ${reason}`;
       throw new AddressError('address_unreachable', text, { cause });
@@ -30,9 +30,13 @@ export function askResolver(resolver: NodeAddress, signal: AbortSignal): Ask {
 }
 
 /** Each message stands after its length, so an answer has at most 65535 bytes (RFC 1035, 4.2.2). */
-async function exchange({ host, port }: NodeAddress, question: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-  signal.throwIfAborted();
-  const socket = connect({ host, port });
+async function exchange(
+  resolver: NodeAddress,
+  dialer: Dialer,
+  question: Uint8Array,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  const socket = await dialer.dial(resolver, { signal });
   const abort = (): void => void socket.destroy(new Error('aborted'));
   signal.addEventListener('abort', abort);
   try {

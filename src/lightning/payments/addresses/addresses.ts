@@ -19,9 +19,10 @@ export interface Addresses {
 }
 
 /** A node without a resolver looks up nothing. */
-export const noAddresses: Addresses = {
-  resolve: () =>
-    Promise.reject(
-      new AddressError('address_no_resolver', 'this node looks up no addresses: addresses.resolver is not set'),
-    ),
-};
+export const noAddresses: Addresses = { resolve: noResolver };
+
+export function noResolver(): Promise<never> {
+  return Promise.reject(
+    new AddressError('address_no_resolver', 'this node looks up no addresses: addresses.resolver is not set'),
+  );
+}

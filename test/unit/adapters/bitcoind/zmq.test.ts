@@ -216,7 +216,7 @@ describe('notices of blocks', () => {
     expect(endpoint && `${endpoint.host}:${endpoint.port}`).toBe(expected);
   });
 
-  function listening(answer: () => unknown) {
+  function listening(answer: () => unknown, isLoopbackOnly = false) {
     const clock = new VirtualClock();
     const seen = { asked: 0, changes: [] as (string | undefined)[], listening: [] as boolean[], blocks: 0 };
     const rpc: ChainRpc = {
@@ -230,6 +230,7 @@ describe('notices of blocks', () => {
     const notices = zmqBlockNotices({
       rpc,
       rpcHost: '127.0.0.1',
+      isLoopbackOnly,
       clock,
       onChange: (problem) => seen.changes.push(problem),
     });
@@ -239,6 +240,12 @@ describe('notices of blocks', () => {
     );
     return { clock, seen, stop };
   }
+
+  it("are not fetched from a host name in Tor's strict mode", async () => {
+    const { seen, stop } = listening(() => [{ type: 'pubhashblock', address: 'tcp://localhost:1' }], true);
+    await expect.poll(() => seen.changes).toEqual([expect.stringContaining('is not reachable over TCP from here')]);
+    stop();
+  });
 
   it('are looked for again where bitcoind has none, or is away', async () => {
     let answer: unknown = new ChainUnavailableError('away');

@@ -1,9 +1,12 @@
 /** Gets invoices from a web server on loopback. Every URL here leads to that server, also those that are refused. */
-import type { ServerResponse } from 'node:http';
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { bech32 } from '@scure/base';
-import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
+import { onionHostOf } from '../../../../protocols/gossip/onion-address.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { encodeInvoice } from '../../../../protocols/invoice/encode.ts';
 import {
@@ -11,11 +14,13 @@ import {
   type AddressResolverOptions,
 } from '../../../../src/adapters/lightning-address/address-resolver.ts';
 import { isPublicAddress } from '../../../../src/adapters/lightning-address/public-address.ts';
+import { Dialer } from '../../../../src/adapters/tcp/dialer.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
 import type { Wish } from '../../../../src/lightning/payments/addresses/addresses.ts';
 import type { AddressError } from '../../../../src/lightning/payments/addresses/errors.ts';
 import { answerTo, startResolver, startWeb } from '../../../harness/addresses/servers.ts';
 import { txt, unsigned, wireName, recordName } from '../../../harness/addresses/signed-zones.ts';
+import { FakeTor } from '../../../harness/tor/fake-tor.ts';
 
 const METADATA = '[["text/plain","Tips for Bob ☕"],["text/identifier","bob@shop.test"]]';
 const KEY = new Uint8Array(32).fill(1);
@@ -185,7 +190,7 @@ describe('no request is made', () => {
     ['lnurlp://[::ffff:127.0.0.1]/', 'address_forbidden'],
     ['₿bob@shop.test', 'has no record of BIP 353'],
     ['bob@nowhere.test', 'the DNS knows no host nowhere.test'],
-    ['bob@shop.onion', 'through Tor'],
+    ['bob@shop.onion', 'start this node with --tor-mode onion'],
     ['bob@nameless.test', "does not match certificate's altnames"],
     [lnurl('https://shop.test/?tag=login&k1=00'), 'not for paying'],
     [lnurl('https://shop.test/').slice(0, -1), 'its checksum is wrong'],
@@ -219,4 +224,47 @@ it('tells public IP addresses from others, without touching any', () => {
   ];
   const open = ['9.9.10.1', '172.32.0.1', '2a00:2::1'];
   expect([...others, ...open].filter((address) => isPublicAddress(address, own))).toEqual(open);
+});
+
+describe('through Tor', () => {
+  const ONION = onionHostOf(KEY);
+  async function withTor(isStrict: boolean): Promise<{ tor: FakeTor; dialer: Dialer }> {
+    const tor = await new FakeTor().start();
+    onTestFinished(() => tor.stop());
+    return { tor, dialer: new Dialer({ tor: { socks: tor.socks, isStrict } }) };
+  }
+
+  it.each([`bob@${ONION}`, `lnurlp://${ONION}/bob`, lnurl(`http://${ONION}/bob`)])(
+    'an onion service gives an invoice over plain HTTP, without a resolver, for %s',
+    async (code) => {
+      const { tor, dialer } = await withTor(false);
+      const hosts: unknown[] = [];
+      const server = createServer(({ url = '', headers }, response) => {
+        hosts.push(headers.host);
+        const terms = { ...TERMS, callback: `http://${ONION}/invoice` };
+        response.end(JSON.stringify(url.startsWith('/invoice') ? { pr: invoiceOf(2_000n) } : terms));
+      });
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      onTestFinished(() => void server.close());
+      tor.routes.set(`${ONION}:80`, (server.address() as AddressInfo).port);
+      expect(await outcome(code, undefined, { dialer, resolver: undefined })).toBe(2_000n);
+      expect(hosts).toEqual([ONION, ONION]);
+      expect(await outcome('bob@shop.test', undefined, { dialer, resolver: undefined })).toContain(
+        'address_no_resolver',
+      );
+    },
+  );
+
+  it('the strict mode asks the resolver and the server, and still checks certificates and IP addresses', async () => {
+    const { tor, dialer } = await withTor(true);
+    const servers = ['shop.test', 'pay.shop.test', 'nameless.test'].map((name) => `${name}:${web.port}`);
+    for (const server of servers) tor.routes.set(server, web.port);
+    tor.routes.set(`127.0.0.1:${dns.port}`, dns.port);
+    expect(await outcome(undefined, undefined, { dialer })).toBe(2_000n);
+    expect(tor.requests.map(({ target }) => target)).toEqual([`127.0.0.1:${dns.port}`, servers[0], servers[1]]);
+    expect(await outcome('bob@nameless.test', undefined, { dialer })).toContain(
+      "does not match certificate's altnames",
+    );
+    expect(await outcome('lnurlp://127.0.0.1/', undefined, { dialer })).toContain('address_forbidden');
+  });
 });

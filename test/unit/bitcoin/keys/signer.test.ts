@@ -40,6 +40,7 @@ describe('derivation', () => {
 
   it('keeps to the documented paths, on which the funds of channels hang', () => {
     expect(signer.node.libp2pPrivateKey()).toEqual(at("m/9735'/1'/0'"));
+    expect(signer.node.onionServiceKey()).toEqual(at("m/9735'/1'/4'"));
     const { publicKeys } = signer.channel(5);
     const names = [
       'fundingPubkey',

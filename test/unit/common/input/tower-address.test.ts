@@ -11,6 +11,7 @@ describe('the address of a tower', () => {
     [`${KEY.slice(0, 40)}\n  ${KEY.slice(40)} @ 203.0.113.5:9912`, '203.0.113.5:9912'],
     [`${KEY}@203.0.113.5`, '203.0.113.5:9911'],
     [`${KEY}@[2001:db8::1]`, '[2001:db8::1]:9911'],
+    [`${KEY}@${'A'.repeat(56)}.onion`, `${'a'.repeat(56)}.onion:9911`],
   ])('is read from %j', (text, place) => {
     expect(towerAddressText(readTowerAddress(text))).toBe(`${KEY}@${place}`);
   });
@@ -20,7 +21,6 @@ describe('the address of a tower', () => {
     [`${KEY.slice(1)}@attic`, 'got 65 characters'],
     [`04${KEY.slice(2)}@attic`, 'no public key'],
     [`${KEY}@attic:99999`, 'expected a host and a port'],
-    [`${KEY}@${'a'.repeat(56)}.onion:9911`, 'does not dial Tor'],
   ])('is refused with the cause: %s', (text, cause) => {
     expect(() => readTowerAddress(text)).toThrow(cause);
   });

@@ -88,7 +88,10 @@ describe('the configuration', () => {
 
   it('gives every key a variable of its own, and a flag unless it is a secret', () => {
     expect(new Set(configKeys.map((key) => key.environment)).size).toBe(configKeys.length);
-    expect(configKeys.filter((key) => key.flag === undefined).map((key) => key.name)).toEqual(['chain.rpc_password']);
+    expect(configKeys.filter((key) => key.flag === undefined).map((key) => key.name)).toEqual([
+      'tor.password',
+      'chain.rpc_password',
+    ]);
     expect(configKeys.every((key) => key.help.length > 0)).toBe(true);
     expect(configKeys.find((key) => key.name === 'chain.rpc_url')).toMatchObject({
       environment: 'RUNNEL_CHAIN_RPC_URL',
