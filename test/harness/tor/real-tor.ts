@@ -16,12 +16,12 @@ export function describeWithTor(title: string, tests: () => void): void {
   else describe.skip(`${title} (skipped: no Tor; run ./scripts/install-tor)`, tests);
 }
 
-/** Runs Tor to its end for one of its small jobs, and returns the last line that it prints. */
+/** Runs Tor to its end for one of its small jobs, and returns the last line that it prints. It reads no torrc. */
 export const askTor = (...args: readonly string[]): string =>
   execFileSync(
     program!,
-    ['--quiet', '--defaults-torrc', '/dev/null', '-f', '/dev/null', '--DisableNetwork', '1', ...args],
-    { encoding: 'utf8' },
+    ['--quiet', '--defaults-torrc', join(import.meta.dirname, 'none'), '-f', '-', '--DisableNetwork', '1', ...args],
+    { encoding: 'utf8', input: '' },
   )
     .trim()
     .split('\n')
