@@ -1,0 +1,110 @@
+/** The messages of Bitcoin's P2P protocol that a light client needs. The limits on lists are Bitcoin Core's. */
+import { blob, bytes, compactSize, hash, list, port, rest, struct, uint, uint64 } from './fields.ts';
+import type { Field, ValueOf } from './fields.ts';
+
+/** The version that introduced BIP 339. */
+export const PROTOCOL_VERSION = 70_016;
+export const MAX_HEADERS = 2_000;
+/** BIP 157 limits a request to this many filters, and this many of their hashes. */
+export const [MAX_FILTERS, MAX_FILTER_HASHES] = [1_000, 2_000];
+/** BIP 158 defines only this type of filter. */
+export const BASIC_FILTER = 0;
+/** As a `stopHash` of `getheaders`, this asks for as many headers as fit. */
+export const NO_HASH = '0'.repeat(64);
+
+/** The bits of `services`. */
+export const SERVICES = {
+  /** The node has all blocks. */
+  network: 1n,
+  /** BIP 144 */
+  witness: 8n,
+  /** BIP 157 */
+  compactFilters: 64n,
+  /** BIP 159: the node has at least the newest 288 blocks. */
+  networkLimited: 1_024n,
+} as const;
+
+/** The values of an inventory's `type`. Those with witnesses (BIP 144) appear only in `getdata` and `notfound`. */
+export const INVENTORY = { tx: 1, block: 2, wtx: 5, witnessTx: 0x4000_0001, witnessBlock: 0x4000_0002 } as const;
+
+/** BIP 155 numbers the networks of `addrv2` so. */
+export const ADDRESS_NETWORKS = { ipv4: 1, ipv6: 2, torV3: 4 } as const;
+
+const [uint8, uint32] = [uint(1), uint(4)];
+const nothing = struct({});
+const item = struct({ type: uint32, hash });
+const inventory = struct({ items: list(item, 50_000) });
+const nonce = struct({ nonce: uint64 });
+/** `ip` is an IPv6 address, or an IPv4 address that is mapped into one. */
+const endpoint = { services: uint64, ip: bytes(16), port };
+const filterRange = struct({ filterType: uint8, startHeight: uint32, stopHash: hash });
+
+/** In `headers`, each header is followed by a count of transactions, which is always 0. */
+const header: Field<Uint8Array> = {
+  read: (reader) => reader.bytes(81).subarray(0, 80),
+  write(writer, value) {
+    writer.bytes(value);
+    writer.uint(0, 1);
+  },
+};
+
+/** BIP 37 added this flag to the end of `version`. If it is missing, it is true. */
+const relay: Field<boolean> = {
+  read: (reader) => reader.remaining === 0 || reader.uint(1) !== 0,
+  write: (writer, value) => writer.uint(Number(value), 1),
+};
+
+export const MESSAGES = {
+  version: struct({
+    version: uint32,
+    services: uint64,
+    /** Unix seconds */
+    time: uint64,
+    receiver: struct(endpoint),
+    sender: struct(endpoint),
+    nonce: uint64,
+    userAgent: blob(256),
+    height: uint32,
+    relay,
+  }),
+  verack: nothing,
+  /** BIP 339 */
+  wtxidrelay: nothing,
+  /** BIP 130 */
+  sendheaders: nothing,
+  /** BIP 155 */
+  sendaddrv2: nothing,
+  getaddr: nothing,
+  addr: struct({ addresses: list(struct({ time: uint32, ...endpoint }), 1_000) }),
+  /** BIP 155 */
+  addrv2: struct({
+    addresses: list(struct({ time: uint32, services: compactSize, network: uint8, address: blob(512), port }), 1_000),
+  }),
+  /** BIP 31 */
+  ping: nonce,
+  pong: nonce,
+  /** BIP 133 */
+  feefilter: struct({ satPerKvb: uint64 }),
+  inv: inventory,
+  getdata: inventory,
+  notfound: inventory,
+  getheaders: struct({ version: uint32, locator: list(hash, 101), stopHash: hash }),
+  headers: struct({ headers: list(header, MAX_HEADERS) }),
+  block: struct({ bytes: rest }),
+  tx: struct({ bytes: rest }),
+  /** BIP 157 */
+  getcfheaders: filterRange,
+  cfheaders: struct({
+    filterType: uint8,
+    stopHash: hash,
+    previousHeader: hash,
+    filterHashes: list(hash, MAX_FILTER_HASHES),
+  }),
+  getcfilters: filterRange,
+  cfilter: struct({ filterType: uint8, blockHash: hash, filter: blob(4_000_000) }),
+} as const;
+
+export type Command = keyof typeof MESSAGES;
+export type InventoryItem = ValueOf<typeof item>;
+export type MessageOf<C extends Command> = { readonly command: C } & ValueOf<(typeof MESSAGES)[C]>;
+export type BitcoinMessage = { [C in Command]: MessageOf<C> }[Command];
