@@ -3,6 +3,7 @@ import { channelState } from '../api/contract/channel-state.ts';
 import { alarmAdvice } from '../common/alarms/alarm-advice.ts';
 import type { ChannelStore } from '../lightning/channels/channel-store.ts';
 import type { GossipService } from '../lightning/gossip/gossip-service.ts';
+import type { Network } from '../lightning/network/network.ts';
 import type { Messenger } from '../lightning/onion-messages/messenger.ts';
 import type { Sales } from '../lightning/payments/http-records/sales.ts';
 import type { PaymentHub } from '../lightning/payments/hub.ts';
@@ -15,6 +16,7 @@ type Facts = ReturnType<typeof factsOf>;
 
 /** The metrics read these parts of a node. */
 export interface Measurable extends OverviewApiParts {
+  readonly options: OverviewApiParts['options'] & { readonly network: Pick<Network, 'reachability'> };
   readonly channelStore: Pick<ChannelStore, 'indexes' | 'load' | 'journal' | 'journalHead'>;
   readonly graph: Pick<ChannelGraph, 'nodeCount' | 'channelCount'>;
   readonly gossip: OverviewApiParts['gossip'] & Pick<GossipService, 'tally'>;
@@ -35,6 +37,7 @@ export function factsOf(node: Measurable) {
     numHtlcs: { offered: count('offered'), received: count('received') },
     journalEntries: all.reduce((sum, index) => sum + (node.channelStore.journalHead(index)?.length ?? 0), 0),
     graph: { nodes: node.graph.nodeCount, channels: node.graph.channelCount },
+    reachability: node.options.network.reachability?.(),
     gossip: node.gossip.tally,
     onionMessages: node.messenger.counts,
     lanes: node.payments.laneCounts,
@@ -52,6 +55,36 @@ export const metrics: readonly Metric<Facts>[] = [
     read: ({ overview }) => overview.blockHeight,
   },
   { name: 'runnel_peers', help: 'Connected peers', type: 'gauge', read: ({ overview }) => overview.numPeers },
+  {
+    name: 'runnel_relays',
+    help: 'Relays through which this node can be dialled',
+    type: 'gauge',
+    read: ({ reachability }) => reachability?.relays.length ?? 0,
+  },
+  {
+    name: 'runnel_relay_reservations',
+    help: 'Peers that can be dialled through this node',
+    type: 'gauge',
+    read: ({ reachability }) => reachability?.relaying.reservations ?? 0,
+  },
+  {
+    name: 'runnel_relay_circuits',
+    help: 'Connections that this node relays',
+    type: 'gauge',
+    read: ({ reachability }) => reachability?.relaying.circuits ?? 0,
+  },
+  {
+    name: 'runnel_relay_bytes_total',
+    help: 'Bytes that this node has relayed',
+    type: 'counter',
+    read: ({ reachability }) => reachability?.relaying.bytes ?? 0,
+  },
+  {
+    name: 'runnel_relay_refusals_total',
+    help: 'Reservations and connections that this node has refused as a relay',
+    type: 'counter',
+    read: ({ reachability }) => reachability?.relaying.refusals ?? 0,
+  },
   {
     name: 'runnel_graph_nodes',
     help: 'Public nodes that the node knows from gossip',

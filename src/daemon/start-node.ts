@@ -78,6 +78,8 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       listen: config.listen,
       announce: config.announce,
       bootstrap: config.bootstrap,
+      relay: config.relay,
+      limits: { relayBytesPerSecond: config.relay.bytesPerSecond },
       chainHash,
     });
     const { lightning } = config;

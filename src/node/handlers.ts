@@ -219,6 +219,7 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
     onPeerConnected: (nodeId, info) => peers.linkUp(nodeId, info),
     onPeerAddress: (nodeId, address) => peers.addressSaid(nodeId, address),
     onPeerDisconnected: (nodeId, reason) => peers.linkDown(nodeId, reason),
+    onPeerMayBeBack: (nodeId) => peers.mayBeBack(nodeId),
     onMessage(nodeId, bytes) {
       peers.message(nodeId, bytes);
       const pause = backlog.waitFor(nodeId);

@@ -1,8 +1,8 @@
 import { noise } from '@chainsafe/libp2p-noise';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { GossipSub } from '@libp2p/gossipsub';
-import { identify, type Identify } from '@libp2p/identify';
-import type { Libp2p, PeerId, PrivateKey } from '@libp2p/interface';
+import { identify, identifyPush, type Identify, type IdentifyPush } from '@libp2p/identify';
+import type { Connection, Libp2p, PeerId, PrivateKey } from '@libp2p/interface';
 import type { KadDHT } from '@libp2p/kad-dht';
 import { ping, type Ping } from '@libp2p/ping';
 import { CODE_UNIX, multiaddr, type Multiaddr } from '@multiformats/multiaddr';
@@ -20,6 +20,7 @@ import { makeRoom, type Guest } from '../tcp/places.ts';
 import { dhtService } from './dht.ts';
 import { gossipService } from './gossip-topic.ts';
 import { abortConnection } from './hang-up.ts';
+import { isRelayed, sourceOf, withoutPeer } from './multiaddrs.ts';
 import { nodeIdOf } from './node-ids.ts';
 import { noiseCrypto } from './noise-crypto.ts';
 import { guardConnection } from './patches/connection-guard.ts';
@@ -28,14 +29,24 @@ import { wholeFrames } from './patches/fewer-writes.ts';
 import { patchKeySignatures } from './patches/key-signatures.ts';
 import { muxer } from './patches/muxer.ts';
 import { polyfillWithResolvers } from './patches/polyfill.ts';
+import { webSocketTransport } from './patches/websockets.ts';
+import { circuitTransport } from './relay/circuit-transport.ts';
 import { announceFilter, dnsaddrOutsideTor } from './tor-addresses.ts';
 
 export type NodeServices = {
   identify: Identify;
+  identifyPush: IdentifyPush;
+  transports: Transports;
   ping: Ping;
   dht: KadDHT;
   pubsub: GossipSub;
 };
+
+/** What libp2p's transports do, beneath its queue of dials and its choice of addresses. */
+interface Transports {
+  dial(address: Multiaddr, options: { readonly signal: AbortSignal }): Promise<Connection>;
+  getAddrs(): Multiaddr[];
+}
 
 export interface Libp2pNodeOptions {
   readonly privateKey: PrivateKey;
@@ -45,6 +56,8 @@ export interface Libp2pNodeOptions {
   readonly limits: NetworkLimits;
   readonly liars: Pick<Liars, 'isDistrusted' | 'isRefused'>;
   readonly isKept: (nodeId: NodeId) => boolean;
+  /** This node's addresses at relays, and the peers that may bring it circuits. */
+  readonly reservations?: () => { readonly addresses: readonly Multiaddr[]; isRelay(nodeId: NodeId): boolean };
   readonly clock?: Clock;
   readonly dialer?: Dialer | undefined;
   readonly onion?: readonly string[] | undefined;
@@ -60,10 +73,12 @@ const MAX_STREAMS_PER_CONNECTION = 256;
 /** The connection monitor's pings share this limit. A peer that is slow to answer has several open at once. */
 const MAX_PING_STREAMS = 8;
 const MAX_PENDING_INBOUND = 64;
+/** Changes of this node's addresses within this time are told to the peers together. */
+const PUSH_DELAY_MS = 10;
 
 /**
- * Makes a libp2p node whose peer id is the node id, with TCP, noise, yamux, gossipsub and kad-dht. The caller starts
- * it.
+ * Makes a libp2p node whose peer id is the node id, with TCP, WebSockets, circuits through relays, noise, yamux,
+ * gossipsub and kad-dht. The caller starts it.
  * @throws NetworkError `invalid_config`
  */
 export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<NodeServices>> {
@@ -74,19 +89,23 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
     const nodeId = nodeIdOf(peer.toString());
     return nodeId === undefined || liars.isRefused(nodeId);
   };
+  const tcp = dialledTcp(dialer);
+  const withTor = announceFilter(dialer, options.onion ?? []);
   const rate = new InboundRate(clock, limits);
-  const listen = options.listen.map(configuredAddress);
+  const listen = options.listen.map(listenAddress);
   const announce = options.announce.map(configuredAddress);
+  // libp2p would hide a public address that it listens on until AutoNAT, which Runnel lacks, has confirmed it.
+  const ownAddresses = (): Multiaddr[] =>
+    [
+      ...(announce.length > 0 ? announce : node.services.transports.getAddrs()),
+      ...(options.reservations?.().addresses ?? []),
+    ].map((address) => withoutPeer(address).encapsulate(`/p2p/${node.peerId.toString()}`));
   const node: Libp2p<NodeServices> = await createLibp2p({
     start: false,
     privateKey,
     nodeInfo: { name: 'runnel', userAgent: 'runnel' },
-    addresses: {
-      listen: listen.map(String),
-      announce: announce.map(String),
-      announceFilter: announceFilter(dialer, options.onion ?? []),
-    },
-    transports: [dialledTcp(dialer)],
+    addresses: { listen: listen.map(String), announceFilter: () => withTor(ownAddresses()) },
+    transports: [tcp, webSocketTransport(tcp, limits), circuitTransport(limits.maxCircuitsPerPeer)],
     connectionProtector: wholeFrames,
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [
@@ -116,8 +135,12 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
     connectionGater: {
       denyDialPeer: isRefused,
       // The transport would open Unix sockets of this machine, and a peer can claim any address.
-      denyDialMultiaddr: (address) => address.getComponents().some(({ code }) => code === CODE_UNIX),
-      denyInboundConnection: ({ remoteAddr }) => !rate.admits(ipOf(remoteAddr)),
+      // Only `dialPeer` dials through a relay. The DHT's visits would take up the circuits that links need.
+      denyDialMultiaddr: (address) =>
+        isRelayed(address) || address.getComponents().some(({ code }) => code === CODE_UNIX),
+      denyInboundRelayedConnection: (relay) =>
+        options.reservations?.().isRelay(nodeIdOf(relay.toString()) ?? '') !== true,
+      denyInboundConnection: ({ remoteAddr }) => !rate.admits(sourceOf(remoteAddr)),
       // Nodes have secp256k1 keys. No single node may use up all connections.
       denyInboundEncryptedConnection: (peerId, { remoteAddr }) =>
         isRefused(peerId) ||
@@ -126,6 +149,11 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
     },
     services: {
       identify: identify(),
+      identifyPush: identifyPush({ runOnSelfUpdate: false, debounce: PUSH_DELAY_MS }),
+      transports: ({ transportManager }: { readonly transportManager: Transports }): Transports => ({
+        dial: (address, dialOptions) => transportManager.dial(address, dialOptions),
+        getAddrs: () => transportManager.getAddrs(),
+      }),
       ping: ping({ maxInboundStreams: MAX_PING_STREAMS, maxOutboundStreams: MAX_PING_STREAMS }),
       dht: dhtService,
       pubsub: gossipService(options.topic, liars, limits),
@@ -163,7 +191,7 @@ function hasPlace(node: Libp2p, peerId: PeerId, remoteAddr: Multiaddr, { limits,
   if (connections.length < limits.maxConnections) return true;
   const guestOf = (peer: PeerId, address: Multiaddr): Guest => ({
     nodeId: nodeIdOf(peer.toString()) ?? '',
-    host: hostOf(ipOf(address)),
+    host: hostOf(sourceOf(address)),
   });
   const inbound = connections.filter(({ direction }) => direction === 'inbound');
   const guests = inbound.map((connection) => guestOf(connection.remotePeer, connection.remoteAddr));
@@ -173,8 +201,6 @@ function hasPlace(node: Libp2p, peerId: PeerId, remoteAddr: Multiaddr, { limits,
   }
   return isAdmitted;
 }
-
-const ipOf = (address: Multiaddr): string => address.getComponents()[0]?.value ?? '';
 
 /**
  * Returns the node key in libp2p's form.
@@ -188,6 +214,18 @@ export function nodeKey(bytes: Uint8Array): PrivateKey {
     // The error below says what is wrong, and leaves out the secret bytes.
   }
   throw new NetworkError('invalid_config', `expected a secp256k1 private key of 32 bytes, got ${bytes.length} bytes`);
+}
+
+/** @throws NetworkError `invalid_config` */
+function listenAddress(text: string): Multiaddr {
+  const address = configuredAddress(text);
+  const refuse = (advice: string): never => {
+    throw new NetworkError('invalid_config', `cannot listen on ${text}: ${advice}`, { address: text });
+  };
+  if (isRelayed(address)) refuse('name the relay with --relay-via <node id>@<multiaddr>');
+  if (address.getComponents().some(({ name }) => name === 'tls' || name === 'wss'))
+    refuse('listen on /ws behind a proxy that has the certificate, such as nginx, and announce the address with /wss');
+  return address;
 }
 
 /** @throws NetworkError `invalid_config` */

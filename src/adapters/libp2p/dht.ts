@@ -26,18 +26,23 @@ export function dhtService(components: KadDHTComponents): KadDHT {
 }
 
 /**
- * Asks other nodes for a peer's addresses, and leaves out this node's own memory. Returns an empty list if none is
- * found.
+ * Asks other nodes for a peer's addresses, and leaves out this node's own memory. Yields each node's answer, since
+ * the first one may be out of date.
  */
-export async function findAddresses(dht: KadDHT, peerId: PeerId, signal: AbortSignal): Promise<readonly Multiaddr[]> {
+export async function* findAddresses(
+  dht: KadDHT,
+  peerId: PeerId,
+  signal: AbortSignal,
+): AsyncIterable<readonly Multiaddr[]> {
+  // Any other query waits for the node's first one for itself, which waits for peers behind NATs that never answer.
+  const options = { signal, useCache: false, isSelfQuery: true };
   try {
-    for await (const event of dht.findPeer(peerId, { signal, useCache: false })) {
-      if (event.name === 'FINAL_PEER') return event.peer.multiaddrs;
+    for await (const event of dht.findPeer(peerId, options)) {
+      if (event.name === 'FINAL_PEER') yield event.peer.multiaddrs;
     }
   } catch {
-    // The peer was not found, or not in time. Either way there is no address to try.
+    // The peer was not found, or not in time. Either way there is no other address to try.
   }
-  return [];
 }
 
 /**

@@ -6,10 +6,18 @@ import { NetworkError, messageOf } from '../../lightning/network/errors.ts';
 import { deadline } from '../tcp/deadline.ts';
 import type { NodeServices } from './create-node.ts';
 import { findAddresses } from './dht.ts';
+import { firstToConnect, type Attempt } from './first-to-connect.ts';
+import { abortConnection } from './hang-up.ts';
+import { isRelayed, relayOf, withoutPeer, type Relay } from './multiaddrs.ts';
+
+/** The addresses at relays that one connect tries. Any node of the DHT can name any number of them. */
+const MAX_CIRCUIT_ATTEMPTS = 16;
 
 export interface DialOptions {
   /** The address to dial. If left out, the peer's earlier addresses are tried, and then those that the DHT finds. */
   readonly address?: string | undefined;
+  /** The peer id of a relay that is tried after the others. */
+  readonly lastRelay?: string | undefined;
   readonly signal: AbortSignal;
   readonly lookupTimeoutMs: number;
   readonly clock: Clock;
@@ -24,25 +32,61 @@ export async function dialPeer(node: Libp2p<NodeServices>, peerId: PeerId, optio
   const given = address === undefined ? undefined : addressOf(peerId, address);
   const standing = node.getConnections(peerId).find(({ status }) => status === 'open');
   if (standing !== undefined) return standing;
-  if (given !== undefined) return dial(node, peerId, [given], signal);
+  // A peer may have left the relay that an address names, so its other addresses are tried as well.
+  if (given !== undefined && !isRelayed(given)) return dial(node, peerId, [given], signal);
+  const connection = await firstToConnect(
+    (search) => attempts(node, peerId, given, { ...options, signal: search }),
+    options,
+  );
+  if (connection !== undefined) return connection;
+  throw new NetworkError('peer_unknown_address', `no address of the node is known (peer id ${peerId.toString()})`);
+}
 
-  const known = await knownAddresses(node, peerId);
-  let failure: unknown;
-  if (known.length > 0) {
-    try {
-      return await dial(node, peerId, known, signal);
-    } catch (error) {
-      // The peer may have moved, and the DHT may know its new address.
-      failure = error;
+/** Yields the ways to a peer: the given one, the known ones, and those that the DHT finds. Direct ones come first. */
+async function* attempts(
+  node: Libp2p<NodeServices>,
+  peerId: PeerId,
+  given: Multiaddr | undefined,
+  { signal, clock, lookupTimeoutMs, lastRelay }: DialOptions,
+): AsyncIterable<Attempt> {
+  const tried = new Set<string>();
+  const isNew = (address: Multiaddr): boolean =>
+    !tried.has(address.toString()) && Boolean(tried.add(address.toString()));
+  const isSuspect = (address: Multiaddr): number => Number(relayOf(address)?.peerId === lastRelay);
+  const isUsable = (address: Multiaddr): boolean =>
+    ![undefined, node.peerId.toString()].includes(relayOf(address)?.peerId);
+  let circuitsLeft = MAX_CIRCUIT_ATTEMPTS;
+  function* among(addresses: readonly Multiaddr[]): Iterable<Attempt> {
+    const untried = addresses.map(withoutPeer).filter(isNew);
+    const direct = untried.filter((address) => !isRelayed(address));
+    if (direct.length > 0) yield (attempt) => dial(node, peerId, direct, attempt);
+    for (const circuit of untried.filter(isUsable).toSorted((a, b) => isSuspect(a) - isSuspect(b))) {
+      if (circuitsLeft-- > 0) yield (attempt) => dial(node, peerId, [circuit], attempt);
     }
   }
-  const found = await lookUp(node, peerId, options);
-  const untried = found.filter((candidate) => !known.some((tried) => tried.equals(candidate)));
-  if (untried.length > 0) return dial(node, peerId, untried, signal);
-  throw (
-    failure ??
-    new NetworkError('peer_unknown_address', `no address of the node is known (peer id ${peerId.toString()})`)
-  );
+  const known = await knownAddresses(node, peerId);
+  if (given !== undefined) yield* among([given, ...known.filter(isRelayed)]);
+  yield* among(known);
+  const limit = deadline(clock, lookupTimeoutMs, signal);
+  try {
+    for await (const found of findAddresses(node.services.dht, peerId, limit.signal)) yield* among(found);
+  } finally {
+    limit.clear();
+  }
+}
+
+/** Dials beneath libp2p's queue, where an attempt would wait for the DHT's dials to the peer's private addresses. */
+async function dialThrough(
+  relay: Relay,
+  node: Libp2p<NodeServices>,
+  address: Multiaddr,
+  signal: AbortSignal,
+): Promise<Connection> {
+  await node.dial(relay.address.encapsulate(`/p2p/${relay.peerId}`), { signal });
+  const connection = await node.services.transports.dial(address, { signal });
+  if (connection.limits === undefined) return connection;
+  abortConnection(connection, 'it is limited');
+  throw new Error('the relay would cut the connection after some time or bytes');
 }
 
 async function dial(
@@ -52,10 +96,10 @@ async function dial(
   signal: AbortSignal,
 ): Promise<Connection> {
   try {
-    return await node.dial(
-      addresses.map((address) => withPeerId(address, peerId)),
-      { signal },
-    );
+    const targets = addresses.map((address) => withPeerId(address, peerId));
+    const [first] = targets;
+    const relay = first && relayOf(first);
+    return await (first && relay ? dialThrough(relay, node, first, signal) : node.dial(targets, { signal }));
   } catch (error) {
     const errors: readonly unknown[] = error instanceof AggregateError ? error.errors : [error];
     const where = addresses.join(', ');
@@ -69,16 +113,7 @@ async function dial(
   }
 }
 
-async function lookUp(node: Libp2p<NodeServices>, peerId: PeerId, options: DialOptions): Promise<readonly Multiaddr[]> {
-  const limit = deadline(options.clock, options.lookupTimeoutMs, options.signal);
-  try {
-    return await findAddresses(node.services.dht, peerId, limit.signal);
-  } finally {
-    limit.clear();
-  }
-}
-
-async function knownAddresses(node: Libp2p<NodeServices>, peerId: PeerId): Promise<readonly Multiaddr[]> {
+export async function knownAddresses(node: Libp2p, peerId: PeerId): Promise<readonly Multiaddr[]> {
   try {
     const peer = await node.peerStore.get(peerId);
     return peer.addresses.map(({ multiaddr: address }) => address);
@@ -97,7 +132,13 @@ function addressOf(peerId: PeerId, address: string): Multiaddr {
     const message = `expected a multiaddr such as ${example}, got "${address}"`;
     throw new NetworkError('invalid_address', message, { address }, { cause: error });
   }
-  const named = parsed.getComponents().findLast(({ code }) => code === CODE_P2P)?.value;
+  if (isRelayed(parsed) && relayOf(parsed) === undefined) {
+    const message = `expected <address of the relay>/p2p/<peer id of the relay>/p2p-circuit, got "${address}"`;
+    throw new NetworkError('invalid_address', message, { address });
+  }
+  // An earlier peer id is that of a relay.
+  const last = parsed.getComponents().at(-1);
+  const named = last?.code === CODE_P2P ? last.value : undefined;
   if (named !== undefined && named !== peerId.toString()) {
     const message = `the address names ${named}, not ${peerId.toString()}`;
     throw new NetworkError('peer_identity_mismatch', message, { address });
@@ -106,7 +147,7 @@ function addressOf(peerId: PeerId, address: string): Multiaddr {
 }
 
 function withPeerId(address: Multiaddr, peerId: PeerId): Multiaddr {
-  return address.decapsulateCode(CODE_P2P).encapsulate(`/p2p/${peerId.toString()}`);
+  return withoutPeer(address).encapsulate(`/p2p/${peerId.toString()}`);
 }
 
 /**

@@ -1,4 +1,6 @@
-import type { Connection } from '@libp2p/interface';
+import type { Connection, Libp2p } from '@libp2p/interface';
+import type { NodeId } from '../../../protocols/units.ts';
+import { peerIdOf } from './node-ids.ts';
 
 const CLOSE_TIMEOUT_MS = 1_000;
 
@@ -17,7 +19,7 @@ export function abortConnection(connection: Connection, reason: string): void {
 }
 
 /** Ends connections after everything that was sent on them has left, or after a while. Never throws. */
-export async function closeConnections(connections: readonly Connection[]): Promise<void> {
+async function closeConnections(connections: readonly Connection[]): Promise<void> {
   await Promise.allSettled(
     connections.map(async (connection) => {
       try {
@@ -27,4 +29,11 @@ export async function closeConnections(connections: readonly Connection[]): Prom
       }
     }),
   );
+}
+
+/** Ends all connections to a peer. If `gently`, what was sent leaves first. */
+export async function hangUp(node: Libp2p, nodeId: NodeId, gently: boolean): Promise<void> {
+  const connections = node.getConnections(peerIdOf(nodeId));
+  if (gently) await closeConnections(connections);
+  else for (const connection of connections) abortConnection(connection, 'hung up');
 }

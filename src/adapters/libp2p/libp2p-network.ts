@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import type { Connection, IdentifyResult, Libp2p, PeerId, PrivateKey, Stream } from '@libp2p/interface';
-import { CODE_P2P } from '@multiformats/multiaddr';
+import type { Connection, IdentifyResult, Libp2p, PrivateKey, Stream } from '@libp2p/interface';
 import { hexOf } from '../../../protocols/hex.ts';
 import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL, gossipTopic } from '../../../protocols/ids.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -10,17 +9,20 @@ import { NetworkError } from '../../lightning/network/errors.ts';
 import { Liars } from '../../lightning/network/liars.ts';
 import { defaultMeshLimits } from '../../lightning/network/limits.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
-import type { Network, NetworkHandlers } from '../../lightning/network/network.ts';
+import type { Network, NetworkHandlers, Reachability } from '../../lightning/network/network.ts';
 import { deadline } from '../tcp/deadline.ts';
 import { TOR_EXTRA_MS, TOR_HANDSHAKE_MS, type Dialer } from '../tcp/dialer.ts';
 import { listenError } from '../tcp/listen-error.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';
 import { dialPeer } from './dial-peer.ts';
-import { GOSSIP_PROTOCOL_PREFIX, GossipTopic } from './gossip-topic.ts';
-import { abortConnection, closeConnections } from './hang-up.ts';
+import { GossipTopic } from './gossip-topic.ts';
+import { hangUp } from './hang-up.ts';
 import { LinkTable } from './link-table.ts';
+import { withoutPeer } from './multiaddrs.ts';
 import { nodeIdOf, peerIdOf } from './node-ids.ts';
+import { Relays, type KnownPeer, type RelaySettings } from './relay/relays.ts';
+import { restoreGossip } from './restore-gossip.ts';
 import { saidAddress } from './said-address.ts';
 import { answerSync, requestSync } from './sync-stream.ts';
 
@@ -32,7 +34,8 @@ export interface Libp2pNetworkOptions {
   /** The multiaddrs that other nodes are told, instead of those listened on. */
   readonly announce?: readonly string[];
   /** The nodes through which this one finds the others. */
-  readonly bootstrap?: readonly { readonly nodeId: NodeId; readonly address: string }[];
+  readonly bootstrap?: readonly KnownPeer[];
+  readonly relay?: RelaySettings;
   /** The chain whose gossip is shared, as in BOLT 7. */
   readonly chainHash: Uint8Array;
   readonly limits?: Partial<NetworkLimits>;
@@ -71,6 +74,7 @@ interface Running {
   readonly node: Libp2p<NodeServices>;
   readonly links: LinkTable;
   readonly gossip: GossipTopic;
+  readonly relays: Relays;
   readonly handlers: NetworkHandlers;
 }
 
@@ -106,7 +110,7 @@ class Libp2pNetwork implements Network {
   async start(handlers: NetworkHandlers): Promise<void> {
     if (this.#started) throw new NetworkError('network_stopped', 'a network starts once');
     this.#started = true;
-    for (const { nodeId, address } of this.#options.bootstrap ?? []) {
+    for (const { nodeId, address } of this.#named) {
       peerIdOf(nodeId, 'invalid_config');
       configuredAddress(address);
     }
@@ -114,7 +118,7 @@ class Libp2pNetwork implements Network {
     const limits = this.#limits;
     const topic = gossipTopic(chainHash);
     const isKept = (nodeId: NodeId): boolean => handlers.isKept(nodeId);
-    const node = await createNode({
+    const node: Libp2p<NodeServices> = await createNode({
       privateKey: this.#privateKey,
       listen,
       announce,
@@ -122,6 +126,7 @@ class Libp2pNetwork implements Network {
       limits,
       liars: this.#liars,
       isKept,
+      reservations: () => relays.reservations,
       clock: this.#clock,
       dialer: this.#options.dialer,
       onion: this.#options.onion,
@@ -129,6 +134,17 @@ class Libp2pNetwork implements Network {
     node.addEventListener('transport:listening', ({ detail }) => {
       for (const address of detail.getAddrs()) this.#options.onListening?.(address.toString());
     });
+    const relays: Relays = new Relays(node, {
+      // In Tor's strict mode a node tells no address but its onion service's.
+      settings: this.#options.dialer?.isStrict === true ? { disabled: true, count: 0 } : (this.#options.relay ?? {}),
+      limits,
+      clock: this.#clock,
+      handlers,
+      isAnnouncing: announce.length > 0,
+      named: this.#named,
+      dialNamed: (peer) => this.#dialNamed(running, peer),
+    });
+    await relays.serve();
     const links = new LinkTable({
       nodeId: this.nodeId,
       handlers: {
@@ -150,7 +166,7 @@ class Libp2pNetwork implements Network {
       isKept,
       onGossip: (message, from) => handlers.onGossip(message, from),
     });
-    const running: Running = { node, links, gossip, handlers };
+    const running: Running = { node, links, gossip, relays, handlers };
     // The peer's address may come before the link or after it.
     node.addEventListener('peer:identify', ({ detail }: CustomEvent<IdentifyResult>) => {
       const [nodeId, address] = [nodeIdOf(detail.peerId.toString()), saidAddress(detail)];
@@ -179,6 +195,7 @@ class Libp2pNetwork implements Network {
       throw new NetworkError('network_stopped', 'the network was stopped while it started');
     }
     gossip.start();
+    relays.reservations.start();
     this.#upkeep(running);
   }
 
@@ -188,17 +205,23 @@ class Libp2pNetwork implements Network {
     if (running === undefined) return;
     this.#running = undefined;
     this.#cancelUpkeep();
+    running.relays.reservations.stop();
     await running.links.stop();
     await running.node.stop();
   }
 
   listenAddresses(): readonly string[] {
     const addresses = this.#running?.node.getMultiaddrs() ?? [];
-    return addresses.map((address) => address.decapsulateCode(CODE_P2P).toString());
+    return [...new Set(addresses.map((address) => withoutPeer(address).toString()))];
+  }
+
+  reachability(): Reachability | undefined {
+    return this.#running?.relays.reachability();
   }
 
   async connect(nodeId: NodeId, address?: string): Promise<void> {
-    const { node, links } = this.#require();
+    const running = this.#require();
+    const { node, links } = running;
     if (nodeId === this.nodeId) throw new NetworkError('peer_is_self', `${nodeId} is this node itself`);
     const peerId = peerIdOf(nodeId);
     if (links.connection(nodeId) !== undefined) return;
@@ -208,7 +231,7 @@ class Libp2pNetwork implements Network {
       for (let attempt = 1; ; attempt++) {
         // The list is copied, since libp2p adds new connections to its own.
         const standing = [...node.getConnections(peerId)];
-        const connection = await this.#dial(node, peerId, address, signal);
+        const connection = await this.#dial(running, nodeId, address, signal);
         try {
           return await links.open(nodeId, connection, signal);
         } catch (error) {
@@ -286,15 +309,23 @@ class Libp2pNetwork implements Network {
   }
 
   #upkeep(running: Running): void {
-    const { node, links } = running;
-    for (const { nodeId, address } of this.#options.bootstrap ?? []) {
-      if (nodeId === this.nodeId) continue;
-      void this.#inTime((signal) => this.#dial(node, peerIdOf(nodeId), address, signal)).catch(() => {
-        // The next round tries again.
-      });
-    }
+    const { node, links, relays } = running;
+    for (const peer of this.#named) this.#dialNamed(running, peer);
+    relays.upkeep();
     for (const nodeId of links.linked()) void restoreGossip(node, nodeId);
     this.#cancelUpkeep = this.#clock.setTimer(UPKEEP_INTERVAL_MS, () => this.#upkeep(running));
+  }
+
+  /** The nodes that the owner has named with their addresses. This node stays connected to them. */
+  get #named(): KnownPeer[] {
+    return [...(this.#options.bootstrap ?? []), ...(this.#options.relay?.via ?? [])];
+  }
+
+  #dialNamed(running: Running, { nodeId, address }: KnownPeer): void {
+    if (nodeId === this.nodeId) return;
+    void this.#inTime((signal) => this.#dial(running, nodeId, address, signal)).catch(() => {
+      // The next round tries again.
+    });
   }
 
   /** Reports where a peer that dialled us can be dialled itself, once the peer has a link and has said so. */
@@ -313,9 +344,27 @@ class Libp2pNetwork implements Network {
     else void links.close(nodeId, 'its gossip is false');
   }
 
-  #dial(node: Libp2p<NodeServices>, peerId: PeerId, address: string | undefined, signal: AbortSignal) {
+  async #dial(
+    { node, relays }: Running,
+    nodeId: NodeId,
+    address: string | undefined,
+    signal: AbortSignal,
+  ): Promise<Connection> {
     const { lookupTimeoutMs } = this.#limits;
-    return dialPeer(node, peerId, { address, signal, lookupTimeoutMs, clock: this.#clock });
+    const lastRelay = relays.lastRelayTo(nodeId);
+    try {
+      return await dialPeer(node, peerIdOf(nodeId), {
+        address,
+        lastRelay,
+        signal,
+        lookupTimeoutMs,
+        clock: this.#clock,
+      });
+    } catch (error) {
+      const isUnreachable = error instanceof NetworkError && error.code === 'peer_unreachable';
+      if (isUnreachable && address !== undefined) relays.reservations.noteUnreachable(nodeId, address);
+      throw error;
+    }
   }
 
   /** Runs an action that needs a connection. It ends when the time for a connect is over, or when the network stops. */
@@ -327,28 +376,4 @@ class Libp2pNetwork implements Network {
       limit.clear();
     }
   }
-}
-
-/**
- * Opens a lost gossip stream again. gossipsub keeps one stream to a peer. If that one is lost while the peer stays
- * connected, gossipsub opens another only when the peer is identified again.
- */
-async function restoreGossip(node: Libp2p<NodeServices>, nodeId: NodeId): Promise<void> {
-  const connections = node.getConnections(peerIdOf(nodeId)).filter(({ status }) => status === 'open');
-  const gossips = connections.some(({ streams }) =>
-    streams.some(({ direction, protocol }) => direction === 'outbound' && protocol.startsWith(GOSSIP_PROTOCOL_PREFIX)),
-  );
-  const [connection] = connections;
-  if (gossips || connection === undefined) return;
-  try {
-    await node.services.identify.identify(connection);
-  } catch {
-    // The connection may be about to end. If not, the next round tries again.
-  }
-}
-
-async function hangUp(node: Libp2p<NodeServices>, nodeId: NodeId, gently: boolean): Promise<void> {
-  const connections = node.getConnections(peerIdOf(nodeId));
-  if (gently) await closeConnections(connections);
-  else for (const connection of connections) abortConnection(connection, 'hung up');
 }

@@ -1,5 +1,4 @@
 import type { Connection, Stream } from '@libp2p/interface';
-import { CODE_P2P } from '@multiformats/multiaddr';
 import { CHANNEL_PROTOCOL } from '../../../protocols/ids.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -12,6 +11,8 @@ import { FrameCodec } from '../tcp/framing.ts';
 import { decodeAnswer, decodeHello, encodeAnswer, encodeHello } from '../tcp/link-handshake.ts';
 import { PeerLink } from '../tcp/peer-link.ts';
 import { abortConnection } from './hang-up.ts';
+import { relayOf, withoutPeer } from './multiaddrs.ts';
+import { nodeIdOf } from './node-ids.ts';
 import { StreamPipe } from './stream-pipe.ts';
 
 export interface LinkTableOptions {
@@ -230,8 +231,14 @@ export class LinkTable {
     link.onMessage = (message) => handlers.onMessage(nodeId, message);
     link.onEnd = (code, detail) => this.#onLinkEnd(nodeId, peer, established, code, detail);
     for (const waiting of peer.waiting) waiting.resolve();
-    const address = connection.remoteAddr.decapsulateCode(CODE_P2P).toString();
-    handlers.onPeerConnected(nodeId, { inbound: connection.direction === 'inbound', address });
+    const address = withoutPeer(connection.remoteAddr).toString();
+    const through = relayOf(connection.remoteAddr);
+    const relay = through && nodeIdOf(through.peerId);
+    handlers.onPeerConnected(nodeId, {
+      inbound: connection.direction === 'inbound',
+      address,
+      ...(relay !== undefined && { relay }),
+    });
   }
 
   #onLinkEnd(nodeId: NodeId, peer: Peer, established: Established, code: string, detail: string): void {

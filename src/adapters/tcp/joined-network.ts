@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
-import type { GossipNews, Network, NetworkHandlers } from '../../lightning/network/network.ts';
+import type { GossipNews, Network, NetworkHandlers, Reachability } from '../../lightning/network/network.ts';
 
 /**
  * Joins the mesh and the Lightning Network into one network. A peer has one link, over either of the two. Gossip that
@@ -43,6 +43,10 @@ class JoinedNetwork implements Network {
 
   listenAddresses(): readonly string[] {
     return [...this.#mesh.listenAddresses(), ...this.#lightning.listenAddresses()];
+  }
+
+  reachability(): Reachability | undefined {
+    return this.#mesh.reachability?.();
   }
 
   async connect(nodeId: NodeId, address?: string): Promise<void> {

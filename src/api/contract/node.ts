@@ -54,6 +54,16 @@ const nodeInfo = z
       .array(z.string())
       .meta({ description: 'Addresses that peers can connect to: multiaddrs (mesh) and host:port (Lightning)' }),
     tor: torInfo.optional().meta({ description: 'The state of Tor; absent if the node does not use it' }),
+    reachability: z
+      .object({
+        status: z.enum(['direct', 'relayed', 'onion', 'local']).meta({
+          description:
+            'direct: at a public address; relayed: through relays; onion: only through Tor; local: only from its own network',
+        }),
+        relays: z.array(nodeId).meta({ description: 'The nodes that pass connections on to this one' }),
+      })
+      .optional()
+      .meta({ description: 'How other nodes of the mesh can dial this one' }),
     numPeers: count,
     numActiveChannels: count.meta({ description: 'Open channels whose peer is online' }),
     numInactiveChannels: count.meta({ description: 'Open channels whose peer is offline' }),

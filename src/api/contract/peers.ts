@@ -15,6 +15,9 @@ const peer = z
       .meta({ description: 'Address of the present or last connection: host:port (Lightning) or a multiaddr (mesh)' }),
     connected: z.boolean(),
     inbound: z.boolean().optional().meta({ description: 'Whether the peer opened the connection' }),
+    relay: nodeId
+      .optional()
+      .meta({ description: 'The node through which the connection goes; absent if it is direct' }),
     ...withIso({ connectedAt: unixSeconds.optional() }),
     features: hex.optional().meta({ description: "The peer's feature bits, in hex, from its init message" }),
     numChannels: count,

@@ -56,6 +56,14 @@ const renderBitcoinPeers = (peers: NonNullable<Output<'getinfo'>['bitcoinPeers']
     ? ['none']
     : peers.map(({ address, hasFilters }) => (hasFilters ? address : `${address} (no filters)`));
 
+function renderReachability({ reachability }: Output<'getinfo'>): string[] | undefined {
+  if (reachability === undefined) return undefined;
+  const { status, relays } = reachability;
+  if (status === 'onion') return ['only through Tor'];
+  if (status === 'local') return ['only from its own network: it has no public address and no relay'];
+  return [...(status === 'direct' ? ['directly'] : []), ...relays.map((relay) => `through the relay ${relay}`)];
+}
+
 const renderers: Renderers = {
   getinfo: (info) => {
     const facts = list({
@@ -75,6 +83,7 @@ const renderers: Renderers = {
       Tor:
         info.tor &&
         `${info.tor.state}, in the ${info.tor.mode} mode${info.tor.problem === undefined ? '' : `: ${info.tor.problem}`}`,
+      reachable: renderReachability(info),
       peers: info.numPeers,
       'active channels': info.numActiveChannels,
       'inactive channels': info.numInactiveChannels,
@@ -119,7 +128,7 @@ const renderers: Renderers = {
               : 'outbound'
             : 'offline',
         peer.numChannels,
-        peer.address,
+        peer.relay === undefined ? peer.address : `through the relay ${peer.relay}`,
       ]),
       'No peers; `runnel connect <node id>@<host>:<port>` connects to one.',
     ),

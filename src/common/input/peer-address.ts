@@ -1,6 +1,8 @@
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 
-const MULTIADDR = /^(\/[a-z0-9-]{1,32}\/[^/\s]{1,128}){1,8}$/;
+/** Most parts of a multiaddr are a name and a value. Those for WebSockets and relays have no value. */
+const PAIR = '/[a-z0-9-]{1,32}/[^/\\s]{1,128}';
+const MULTIADDR = new RegExp(`^${PAIR}(${PAIR}|/(ws|wss|tls|p2p-circuit)){0,7}$`);
 
 /**
  * Tells whether a text is an address to connect to: a multiaddr (mesh), or `host:port` or `[ipv6]:port` (Lightning).

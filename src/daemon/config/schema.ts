@@ -11,7 +11,7 @@ import { TOWER_PORT } from '../../../protocols/watchtower/tower-address.ts';
 import { logLevel } from '../../api/contract/node.ts';
 import { nodeId } from '../../api/fields.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
-import { defaultNetworkLimits } from '../../lightning/network/limits.ts';
+import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
 import { torSettings } from './tor-settings.ts';
 import {
   integer,
@@ -86,6 +86,23 @@ export const configSchema = z.strictObject({
     })
     .describe('Lightning peers'),
   tor: torSettings,
+  relay: z
+    .strictObject({
+      disabled: toggle.describe('Relay for nobody (default: for the peers of confirmed channels that ask for it)'),
+      for: list(nodeId, defaultNetworkLimits.maxReservations, '<node id>')
+        .default([])
+        .describe('Node ids of peers without a channel for which this node relays too'),
+      bytesPerSecond: integer(100_000, 10_000_000_000)
+        .default(defaultNetworkLimits.relayBytesPerSecond)
+        .describe('Bytes that this node relays in a second, at most; the connections to one peer get half of it'),
+      count: integer(0, 4)
+        .default(DEFAULT_RELAY_COUNT)
+        .describe('Relays through which this node is reached while it has no public address; 0 uses none'),
+      via: list(peer, 4, `<node id>@${MESH_EXAMPLE}`)
+        .default([])
+        .describe('Relays to ask even in a private network, or if this node seems public: <node id>@<multiaddr>'),
+    })
+    .describe('Relays, which pass connections on to nodes behind a NAT'),
   legacyClose: toggle.describe(
     'Do not offer option_simple_close: the opener of a channel pays for its cooperative close',
   ),

@@ -57,7 +57,21 @@ export interface NetworkLimits {
   readonly syncTimeoutMs: number;
   readonly syncIdleTimeoutMs: number;
   readonly maxSyncBytes: number;
+  /** The peers for which a node relays, and the circuits to each of them. */
+  readonly maxReservations: number;
+  readonly maxCircuitsPerPeer: number;
+  /**
+   * New circuits to one peer: from one host, and from all strangers. The second stays below `inboundPerHost`, which the
+   * peer applies to all that come through one relay.
+   */
+  readonly circuitsPerHost: Rate;
+  readonly circuitsOfStrangers: Rate;
+  /** The bytes that a relay passes on, in both directions together. The circuits to one peer get at most half. */
+  readonly relayBytesPerSecond: number;
 }
+
+/** The number of relays at which a node without a public address reserves. */
+export const DEFAULT_RELAY_COUNT = 2;
 
 export const defaultNetworkLimits: NetworkLimits = {
   maxConnections: 300,
@@ -83,6 +97,11 @@ export const defaultNetworkLimits: NetworkLimits = {
   syncTimeoutMs: 300_000,
   syncIdleTimeoutMs: 15_000,
   maxSyncBytes: 256 * 1024 * 1024,
+  maxReservations: 128,
+  maxCircuitsPerPeer: 32,
+  circuitsPerHost: { burst: 16, perSecond: 1 },
+  circuitsOfStrangers: { burst: 32, perSecond: 4 },
+  relayBytesPerSecond: 8_000_000,
 };
 
 /**

@@ -32,11 +32,37 @@ export interface GossipNews {
   introduction(): Introduction | undefined;
 }
 
+export interface LinkInfo {
+  /** Whether the peer dialled. */
+  readonly inbound: boolean;
+  readonly address: string;
+  /** The node through which the link goes, unless it is direct. */
+  readonly relay?: NodeId;
+}
+
+/** What this node does as a relay for others. */
+export interface RelayUse {
+  readonly reservations: number;
+  readonly circuits: number;
+  /** The bytes passed on and the requests refused, since the start. */
+  readonly bytes: number;
+  readonly refusals: number;
+}
+
+/** How other nodes of the mesh can dial this one: at a public address, through relays, through Tor, or only nearby. */
+export interface Reachability {
+  readonly status: 'direct' | 'relayed' | 'onion' | 'local';
+  readonly relays: readonly NodeId[];
+  readonly relaying: RelayUse;
+}
+
 /** The network's reports to the node. All calls that concern one peer come in the order of the events. */
 export interface NetworkHandlers {
-  /** The pair's one link for channel messages is up. `inbound` is true if the peer dialled. */
-  onPeerConnected(nodeId: NodeId, info: { readonly inbound: boolean; readonly address: string }): void;
+  /** The pair's one link for channel messages is up. */
+  onPeerConnected(nodeId: NodeId, info: LinkInfo): void;
   onPeerDisconnected(nodeId: NodeId, reason: string): void;
+  /** A peer is worth dialling now: it is a relay that this node lacks, or it was linked through a relay. */
+  onPeerMayBeBack?(nodeId: NodeId): void;
   /**
    * A linked peer that dialled us has said where it can be dialled. Nobody has checked the address. The call may be
    * repeated.
@@ -75,6 +101,8 @@ export interface Network {
   stop(): Promise<void>;
   /** Returns the addresses that others can dial: multiaddrs without the peer id, or `host:port` for Lightning. */
   listenAddresses(): readonly string[];
+  /** Only a running mesh over libp2p has an answer. */
+  reachability?(): Reachability | undefined;
   /**
    * Dials a peer at the address, or at addresses that the network finds if none is given. Resolves once the link for
    * channel messages is up. Throws `NetworkError`.

@@ -10,6 +10,7 @@ import {
   WireError,
   type Message,
 } from '../../../protocols/wire/messages.ts';
+import type { LinkInfo } from '../network/network.ts';
 import type { PeerLog } from './peer-log.ts';
 import { Peer, type PeerHandlers, type PeerInfo, type PeerOptions } from './peer.ts';
 
@@ -142,7 +143,7 @@ export class PeerManager {
 
   // The network's handlers call the methods from here on.
 
-  linkUp(nodeId: NodeId, info: { readonly inbound: boolean; readonly address: string }): void {
+  linkUp(nodeId: NodeId, info: LinkInfo): void {
     if (!this.#stopping) this.#peer(nodeId).linkUp(info);
   }
 
@@ -152,6 +153,11 @@ export class PeerManager {
    */
   addressSaid(nodeId: NodeId, address: string): void {
     this.#peers.get(nodeId)?.addressSaid(address);
+  }
+
+  /** Ends the wait for the next attempt to connect, if there is one. */
+  mayBeBack(nodeId: NodeId): void {
+    if (!this.#stopping) this.#peers.get(nodeId)?.mayBeBack();
   }
 
   linkDown(nodeId: NodeId, reason: string): void {

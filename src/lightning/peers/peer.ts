@@ -5,7 +5,7 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Network } from '../network/network.ts';
+import type { LinkInfo, Network } from '../network/network.ts';
 import { Callers } from './callers.ts';
 import { PeerError } from './errors.ts';
 import { PeerAddresses } from './peer-addresses.ts';
@@ -47,6 +47,8 @@ export interface PeerInfo {
   readonly isApart: boolean;
   readonly inbound: boolean;
   readonly address: string | undefined;
+  /** The node through which the present link goes. */
+  readonly relay?: NodeId | undefined;
   readonly features: Uint8Array;
 }
 
@@ -66,6 +68,7 @@ export class Peer {
   /** Resolves when the last connection that the peer's chart closed has ended. */
   #hangingUp: Promise<void> = Promise.resolve();
   #inbound = false;
+  #relay: NodeId | undefined;
   #isForgotten = false;
 
   constructor(nodeId: NodeId, options: PeerOptions, owner: PeerOwner) {
@@ -111,6 +114,7 @@ export class Peer {
       isApart: this.#actor.getSnapshot().value.link === 'apart',
       inbound: this.#inbound,
       address: this.addresses.reached,
+      relay: this.#relay,
       features: this.features,
     };
   }
@@ -161,7 +165,8 @@ export class Peer {
     this.#send({ type: 'admit' });
   }
 
-  linkUp({ inbound, address }: { readonly inbound: boolean; readonly address: string }): void {
+  linkUp({ inbound, address, relay }: LinkInfo): void {
+    this.#relay = relay;
     this.#inbound = inbound;
     if (!inbound) {
       this.addresses.reached = address;
@@ -170,7 +175,12 @@ export class Peer {
     this.#send({ type: 'linkUp' });
   }
 
+  mayBeBack(): void {
+    this.#send({ type: 'mayBeBack' });
+  }
+
   linkDown(reason: string): void {
+    this.#relay = undefined;
     this.#callers.rejectAll(new PeerError('peer_refused', `${this.nodeId} closed the connection: ${reason}`));
     this.#send({ type: 'linkDown' });
   }

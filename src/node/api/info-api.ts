@@ -17,7 +17,7 @@ import type { RaisedAlarms } from './reads.ts';
 export interface InfoApiParts extends RaisedAlarms {
   readonly nodeId: NodeId;
   readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'isChainOld' | 'dialable' | 'tor'> & {
-    readonly network: Pick<Network, 'listenAddresses'>;
+    readonly network: Pick<Network, 'listenAddresses' | 'reachability'>;
     readonly chain: Pick<Chain, 'light'>;
   };
   readonly feed: Pick<ChainFeed, 'tip' | 'height'>;
@@ -39,6 +39,7 @@ async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
     .filter((address) => tor?.mode !== 'strict' || address.startsWith('/onion3/'));
   const tip = node.feed.tip;
   const channels = [...node.channels.all()];
+  const reachability = network.reachability?.();
   const best = await node.follower.tip();
   const normal = channels.filter(({ lifecycle }) => lifecycle === 'normal');
   const active = normal.filter(({ isUsable }) => isUsable);
@@ -56,6 +57,7 @@ async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
     ...(light && { bitcoinPeers: light.peers().map(({ address, hasFilters }) => ({ address, hasFilters })) }),
     addresses: [...new Set([...profile.announce, ...listened.flatMap(dialable), ...(tor?.onionAddresses ?? [])])],
     ...(tor && { tor }),
+    ...(reachability && { reachability: { status: reachability.status, relays: [...reachability.relays] } }),
     numPeers: node.peers.list().filter(({ isConnected }) => isConnected).length,
     numActiveChannels: active.length,
     numInactiveChannels: normal.length - active.length,

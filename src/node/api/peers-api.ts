@@ -27,6 +27,7 @@ export function peersApi(node: PeersApiParts): PeerMethods {
       ...(peer?.address !== undefined && { address: peer.address }),
       connected: peer?.isConnected ?? false,
       ...(peer && { inbound: peer.inbound, features: hexOf(peer.features) }),
+      ...(peer?.relay !== undefined && { relay: peer.relay }),
       numChannels: node.channels.ofPeer(nodeId).length,
       ...(peer?.isApart === true && { heldApart: true }),
     };

@@ -3,11 +3,13 @@
  * any number of answers to its pings, and the protocols above it read their streams without ever pausing them.
  */
 import type { Connection, MessageStream, Stream } from '@libp2p/interface';
+import { HOP_PROTOCOL, STOP_PROTOCOL } from '../../../../protocols/circuit-relay.ts';
 import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL } from '../../../../protocols/ids.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Budget, Spender } from '../../tcp/budget.ts';
 import { GOSSIP_PROTOCOL_PREFIX } from '../gossip-topic.ts';
 import { abortConnection } from '../hang-up.ts';
+import { StreamPipe } from '../stream-pipe.ts';
 
 export const MAX_CONNECTION_BYTES = 16 * 1024 * 1024;
 /** Each piece of a buffer takes about this much memory besides its bytes. */
@@ -15,6 +17,8 @@ const PIECE_BYTES = 256;
 /** A stream that the peer opens leaves about this much memory behind, until the timers of its opening have ended. */
 const STREAM_BYTES = 8 * 1024;
 const STREAM_TIMERS_MS = 10_000;
+/** A stream to or from a relay is reset beyond this, unless it has become a circuit. Its bytes may be a stranger's. */
+const MAX_BYTES_BEFORE_CIRCUIT = 128 * 1024;
 /** The flag of a frame that opens a stream (yamux, "Flag Field"). */
 const SYN = 1;
 
@@ -40,8 +44,9 @@ interface InsideMuxer {
   handleFrame(frame: Frame): void;
 }
 interface InsideConnection {
-  /** The TCP connection. */
-  readonly maConn: MessageStream & Pick<Stream, 'readStatus'>;
+  /** The transport's connection. One through a relay has the stream that carries it. */
+  readonly maConn: MessageStream &
+    Pick<Stream, 'readStatus'> & { readonly stream?: Stream; sendPause(): void; sendResume(): void };
   readonly muxer: InsideMuxer;
 }
 
@@ -54,6 +59,19 @@ export interface GuardOptions {
 /** Reads a connection no faster than the budget allows, and ends it if it holds too much. */
 export function guardConnection(connection: Connection, options: GuardOptions): void {
   new Guard(connection, options).start();
+}
+
+/** The streams that carry circuits, each with a function to call when more has arrived on it. */
+const circuits = new WeakMap<Stream, () => void>();
+
+/** Takes what a stream holds off the account of its connection, since it is the traffic of another peer. */
+export function chargeElsewhere(stream: Stream, onData: () => void): void {
+  circuits.set(stream, onData);
+}
+
+export function bufferedBytes(stream: Stream): number {
+  const { readBuffer, writeBuffer } = stream as InsideStream;
+  return sizeOf(readBuffer) + sizeOf(writeBuffer);
 }
 
 class Guard implements Spender {
@@ -74,7 +92,14 @@ class Guard implements Spender {
   }
 
   start(): void {
-    const { muxer } = this.#inside;
+    const { muxer, maConn } = this.#inside;
+    if (maConn.stream !== undefined) {
+      chargeElsewhere(maConn.stream, () => this.#check());
+      // libp2p's own two methods throw if the stream has ended meanwhile.
+      const carrier = new StreamPipe(maConn.stream);
+      maConn.sendPause = () => carrier.pause();
+      maConn.sendResume = () => carrier.resume();
+    }
     const handle = muxer.handleFrame.bind(muxer);
     muxer.handleFrame = (frame) => {
       if (this.#isEnded) return;
@@ -88,9 +113,11 @@ class Guard implements Spender {
   }
 
   heldBytes(): number {
-    const { muxer } = this.#inside;
+    const { muxer, maConn } = this.#inside;
     let bytes = sizeOf(muxer.decoder.buffer) + sizeOf(muxer.maConn.writeBuffer) + this.#opened.count * STREAM_BYTES;
+    if (maConn.stream !== undefined) bytes += bufferedBytes(maConn.stream);
     for (const stream of muxer.streams) {
+      if (circuits.has(stream)) continue;
       bytes += sizeOf(stream.readBuffer);
       // A link counts what it sends. The readers of Runnel's own streams pause them.
       if (stream.protocol !== CHANNEL_PROTOCOL) bytes += sizeOf(stream.writeBuffer);
@@ -117,9 +144,14 @@ class Guard implements Spender {
     if (data === undefined) return;
     const stream = this.#inside.muxer.streams.find(({ streamId }) => streamId === header.streamID);
     if (stream === undefined || isOwn(stream)) return;
+    const onCircuitData = circuits.get(stream);
+    if (onCircuitData !== undefined) return onCircuitData();
     const taken = this.#taken.get(stream) ?? new Taken();
     this.#taken.set(stream, taken);
     for (const piece of data.bufs) taken.push(piece);
+    const isOfRelay = stream.protocol === HOP_PROTOCOL || stream.protocol === STOP_PROTOCOL;
+    if (isOfRelay && taken.heldBy(stream) > MAX_BYTES_BEFORE_CIRCUIT)
+      stream.abort(new Error('too much before a circuit'));
   }
 
   #pauseUntil(pause: Promise<void>): void {

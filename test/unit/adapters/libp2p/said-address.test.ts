@@ -28,13 +28,28 @@ describe('where a peer says that it is', () => {
   });
 
   it.each([
+    '/dns4/x.example/tcp/443/wss',
+    '/ip4/203.0.113.5/tcp/9738/ws',
+    `/ip4/198.51.100.1/tcp/9736/p2p/${SOMEBODY}/p2p-circuit`,
+  ])('may be %s', (address) => {
+    expect(said('/ip4/203.0.113.5/tcp/50000', ['/ip4/10.0.0.5/tcp/9736', address])).toBe(address);
+  });
+
+  it('is not the host of the relay that it comes through', () => {
+    const circuit = `/ip4/203.0.113.5/tcp/9736/p2p/${SOMEBODY}/p2p-circuit`;
+    expect(said(circuit, ['/ip4/203.0.113.5/tcp/22', circuit])).toBe(circuit);
+  });
+
+  it.each([
     '/unix/%2Frun%2Fx.sock',
     `/unix/%2Frun%2Fx.sock/p2p/${SOMEBODY}/tcp/1`,
     '/memory/x/tcp/1',
     '/udp/1/tcp/2',
     '/dnsaddr/x.example/tcp/1',
-    '/dns4/x.example/tcp/1/ws',
-    `/dns4/x.example/tcp/1/p2p/${SOMEBODY}/p2p-circuit`,
+    '/ip4/10.0.0.5/tcp/1/ws',
+    `/ip4/10.0.0.5/tcp/1/p2p/${SOMEBODY}/p2p-circuit`,
+    `/unix/%2Frun%2Fx.sock/p2p/${SOMEBODY}/p2p-circuit`,
+    '/dns4/x.example/tcp/1/p2p-circuit',
     `/p2p/${SOMEBODY}/dns4/x.example/tcp/1`,
     `/dns4/x.example/p2p/${SOMEBODY}/tcp/1`,
     '/dns4/x.example/udp/1',

@@ -1,0 +1,122 @@
+import type { Stream } from '@libp2p/interface';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Budget, Spender } from '../../tcp/budget.ts';
+import { bufferedBytes, chargeElsewhere } from '../patches/connection-guard.ts';
+import { StreamPipe } from '../stream-pipe.ts';
+
+/** After one end has hung up, the other one has this long to take what is left. */
+const CLOSE_TIMEOUT_MS = 5_000;
+
+/** A limit of bytes per second, of which one second's worth may be saved up. */
+export class Pace {
+  readonly #clock: Clock;
+  readonly #bytesPerSecond: number;
+  #saved: number;
+  #savedAtMs: number;
+
+  constructor(clock: Clock, bytesPerSecond: number) {
+    this.#clock = clock;
+    this.#saved = this.#bytesPerSecond = bytesPerSecond;
+    this.#savedAtMs = clock.now();
+  }
+
+  /** Counts bytes that have passed, and returns how many milliseconds their sender has to wait. */
+  spend(bytes: number): number {
+    const now = this.#clock.now();
+    const earned = (Math.max(0, now - this.#savedAtMs) / 1_000) * this.#bytesPerSecond;
+    this.#saved = Math.min(this.#bytesPerSecond, this.#saved + earned) - bytes;
+    this.#savedAtMs = now;
+    return Math.max(0, (-this.#saved / this.#bytesPerSecond) * 1_000);
+  }
+}
+
+export interface CircuitOptions {
+  readonly clock: Clock;
+  readonly budget: Budget;
+  readonly isKept: () => boolean;
+  /** Counts bytes like `Pace.spend`. */
+  readonly spend: (bytes: number) => number;
+  readonly onEnd: () => void;
+}
+
+/**
+ * Joins two streams at a relay. Each is read no faster than the limits allow and the other one takes its bytes. What
+ * waits is charged to the circuit, so that a stranger cannot make the relay drop its connection to a channel's peer.
+ */
+export class Circuit implements Spender {
+  readonly isKept: () => boolean;
+  readonly #streams: readonly [Stream, Stream];
+  readonly #options: CircuitOptions;
+  #isEnded = false;
+
+  constructor(one: Stream, other: Stream, options: CircuitOptions) {
+    this.isKept = options.isKept;
+    this.#streams = [one, other];
+    this.#options = options;
+  }
+
+  start(): void {
+    const [one, other] = this.#streams;
+    if (one.status !== 'open' || other.status !== 'open') return this.drop('one end has left');
+    this.#pass(one, other);
+    this.#pass(other, one);
+  }
+
+  heldBytes(): number {
+    return this.#isEnded ? 0 : bufferedBytes(this.#streams[0]) + bufferedBytes(this.#streams[1]);
+  }
+
+  drop(detail: string): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#options.budget.release(this);
+    this.#options.onEnd();
+    // This is deferred for the reason that `abortConnection` gives.
+    queueMicrotask(() => this.#streams.forEach((stream) => stream.abort(new Error(detail))));
+  }
+
+  #pass(from: Stream, to: Stream): void {
+    const { clock, budget, spend } = this.#options;
+    const reader = new StreamPipe(from);
+    let cancelWait: (() => void) | undefined;
+    const regulate = (): void => {
+      if (this.#isEnded) return;
+      if (cancelWait !== undefined || to.writeBufferLength > 0) reader.pause();
+      else reader.resume();
+    };
+    const count = (bytes: number): void => {
+      const waitMs = spend(bytes);
+      if (waitMs > 0) {
+        cancelWait = clock.setTimer(waitMs, () => {
+          cancelWait = undefined;
+          regulate();
+        });
+      }
+      regulate();
+    };
+    chargeElsewhere(from, () => budget.hold(this));
+    from.addEventListener('message', ({ data }) => {
+      try {
+        to.send(data);
+      } catch {
+        return this.drop('one end has left');
+      }
+      count(data.byteLength);
+    });
+    // A stream cannot be written to inside this event.
+    to.addEventListener('idle', () => from.readStatus === 'paused' && queueMicrotask(regulate));
+    // An end that hangs up in order has its last words delivered.
+    from.addEventListener('end', () => {
+      const signal = AbortSignal.timeout(CLOSE_TIMEOUT_MS);
+      const end = (): void => this.drop('one end has hung up');
+      signal.addEventListener('abort', end);
+      to.close({ signal }).catch(end);
+    });
+    from.addEventListener('close', ({ error }) => {
+      if (error === undefined && to.status !== 'closed') return;
+      cancelWait?.();
+      this.drop('one end has left');
+    });
+    count(0);
+  }
+}
