@@ -9,12 +9,12 @@ import type { BlockRef, Chain, ChainEvent, ChainRpc, UnspentOutput } from './cha
 import { BroadcastRejectedError, ChainAnswerError, ChainRpcError, FeeEstimateUnavailableError } from './errors.ts';
 import { followChain, type BlockNotices } from './follower.ts';
 
-const DEFAULT_MAX_FEERATE_PER_KW = 250_000;
+export const DEFAULT_MAX_FEERATE_PER_KW = 250_000;
 const DEFAULT_POLL_INTERVAL_MS = 500;
 /**
  * Regtest uses this feerate of 4 sat/vB. Nobody competes for blocks there, so the next block confirms the transaction.
  */
-const REGTEST_FALLBACK_FEERATE_PER_KW = 1_000;
+export const REGTEST_FALLBACK_FEERATE_PER_KW = 1_000;
 const REMEMBERED_BLOCKS = 64;
 
 /** These are bitcoind's codes for "not there", "out of range", "rejected" and "already confirmed". */

@@ -7,9 +7,9 @@ const MINUTE_MS = 60_000;
 /**
  * Two blocks are this far apart once in three years. If the tip is older, bitcoind has almost certainly missed a block.
  */
-const OLDEST_TIP_MS = 120 * MINUTE_MS;
+export const OLDEST_TIP_MS = 120 * MINUTE_MS;
 /** A shorter limit applies if bitcoind has no connections, or does not answer this node. */
-const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
+export const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
 const LOOK_INTERVAL_MS = MINUTE_MS;
 
 export interface TipAgeOptions {

@@ -1,0 +1,103 @@
+import { Block as RawBlock } from 'bitcoinjs-lib';
+import { HEADER_BYTES, readHeader } from '../../../protocols/bitcoin/header.ts';
+import { INVENTORY } from '../../../protocols/bitcoin/messages.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { hasItsRoots } from '../chain/block-roots.ts';
+import type { Block, BlockRef } from '../chain/chain.ts';
+import { ChainUnavailableError } from '../chain/errors.ts';
+import { witnessCommitmentOf } from '../chain/witness-commitment.ts';
+import type { HeaderStore } from './header-store.ts';
+import type { BitcoinNetwork } from './networks.ts';
+import { PeerLie, type Peer } from './peer.ts';
+import { hasSignetSolution } from './signet.ts';
+
+/** If a block has not come after this time, the next peer is asked as well. */
+const PATIENCE_MS = 5_000;
+
+/** Tells whether a peer has shown that it has the block of this height on our chain. */
+export const hasHeight = ({ best }: Peer, store: HeaderStore, height: number): boolean =>
+  best !== undefined && best.height >= height && store.heightOf(best.hash) !== undefined;
+
+/** Fetches a block from one peer, and proves that nothing in it is missing or changed. */
+export function askForBlock(peer: Peer, network: BitcoinNetwork, { height, hash }: BlockRef): Promise<Block> {
+  return peer.ask({ command: 'getdata', items: [{ type: INVENTORY.witnessBlock, hash }] }, (message) => {
+    if (message.command !== 'block') return undefined;
+    const header = readHeader(message.bytes.subarray(0, HEADER_BYTES));
+    if (header.hash !== hash) return undefined;
+    const block = RawBlock.fromBuffer(message.bytes);
+    const { transactions = [] } = block;
+    // A block without its witnesses has its header's root too, but would hide the preimages in them.
+    const isStripped = transactions[0]?.hasWitnesses() === false && witnessCommitmentOf(transactions[0]) !== undefined;
+    if (isStripped || !hasItsRoots(block, message.bytes)) throw new PeerLie(`its block ${hash} is not that block`);
+    const { signetChallenge } = network;
+    if (signetChallenge !== undefined && !hasSignetSolution(signetChallenge, header, transactions))
+      throw new PeerLie(`its block ${hash} lacks the signet's signature`);
+    return { value: { height, hash, previousHash: header.previousHash, transactions } };
+  });
+}
+
+export interface BlockSourceOptions {
+  readonly network: BitcoinNetwork;
+  readonly store: HeaderStore;
+  readonly clock: Clock;
+  readonly peers: () => readonly Peer[];
+}
+
+/** Fetches blocks of the best chain from whichever peer gives them. */
+export class BlockSource {
+  readonly #options: BlockSourceOptions;
+  readonly #fetching = new Map<string, Promise<Block>>();
+  /** Peers that let a block wait are asked last. */
+  readonly #slow = new WeakSet<Peer>();
+  #turn = 0;
+
+  constructor(options: BlockSourceOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects with `ChainUnavailableError` if no peer gives the block. */
+  fetch(ref: BlockRef): Promise<Block> {
+    const fetching = this.#fetching.get(ref.hash) ?? this.#race(ref).finally(() => this.#fetching.delete(ref.hash));
+    this.#fetching.set(ref.hash, fetching);
+    return fetching;
+  }
+
+  #race(ref: BlockRef): Promise<Block> {
+    const { network, store, clock, peers } = this.#options;
+    const able = peers().filter((peer) => hasHeight(peer, store, ref.height) && peer.keeps(ref.height));
+    // Peers take turns, so that none learns of all the blocks that concern this node.
+    const at = this.#turn++ % Math.max(able.length, 1);
+    const waiting = [...able.slice(at), ...able.slice(0, at)].toSorted(
+      (a, b) => Number(this.#slow.has(a)) - Number(this.#slow.has(b)),
+    );
+    return new Promise((resolve, reject) => {
+      let open = 0;
+      let cancel = (): void => {};
+      const askNext = (): void => {
+        cancel();
+        const peer = waiting.shift();
+        if (peer === undefined) {
+          if (open === 0) reject(new ChainUnavailableError(`no Bitcoin peer has given block ${ref.height}`));
+          return;
+        }
+        open++;
+        cancel = clock.setTimer(PATIENCE_MS, () => {
+          this.#slow.add(peer);
+          askNext();
+        });
+        askForBlock(peer, network, ref).then(
+          (block) => {
+            cancel();
+            waiting.length = 0;
+            resolve(block);
+          },
+          () => {
+            open--;
+            askNext();
+          },
+        );
+      };
+      askNext();
+    });
+  }
+}

@@ -1,0 +1,139 @@
+import { filterHasAll, filterMatches } from '../../../protocols/bitcoin/block-filter.ts';
+import { BASIC_FILTER } from '../../../protocols/bitcoin/messages.ts';
+import { hash256 } from '../../../protocols/crypto/hash.ts';
+import { displayHash } from '../../../protocols/hex.ts';
+import type { Block } from '../chain/chain.ts';
+import { hasHeight } from './blocks.ts';
+import type { HeaderStore } from './header-store.ts';
+import { PeerLie, type Peer } from './peer.ts';
+
+/** So many filters are fetched at once. They take some 5 MB on mainnet. */
+const BATCH_BLOCKS = 250;
+/** A peer may promise and send this much for one batch. */
+const MAX_BATCH_BYTES = 32_000_000;
+/** One peer's word is not enough to skip a block. */
+const LEAST_WITNESSES = 2;
+
+/** The hash of each filter in a range, as one peer gives them. */
+interface Claim {
+  readonly peer: Peer;
+  readonly filterHashes: readonly string[];
+}
+
+/**
+ * The compact filters of some blocks in a row (BIP 157). Every peer that has them is asked for their hashes. A block is
+ * skipped only if all agree on its filter, so a single honest peer among them is enough.
+ */
+export class FilterBatch {
+  readonly #startHeight: number;
+  readonly #blockHashes: readonly string[];
+  #claims: readonly Claim[] = [];
+  #filters: readonly Uint8Array[] = [];
+  /** The hashes of `#filters`. */
+  #filterHashes: readonly string[] = [];
+
+  private constructor(startHeight: number, blockHashes: readonly string[]) {
+    this.#startHeight = startHeight;
+    this.#blockHashes = blockHashes;
+  }
+
+  /** Never rejects. If the filters cannot be had, the batch skips no block. */
+  static async fetch(peers: readonly Peer[], store: HeaderStore, from: number, upTo: number): Promise<FilterBatch> {
+    const to = Math.min(upTo, from + BATCH_BLOCKS - 1);
+    const batch = new FilterBatch(from, store.hashes(from, to));
+    // Bitcoin Core disconnects whoever asks for the filter of a block that it lacks.
+    const able = peers.filter((peer) => peer.hasFilters && hasHeight(peer, store, to));
+    if (able.length >= LEAST_WITNESSES) await batch.#load(able);
+    return batch;
+  }
+
+  covers(height: number, hash: string): boolean {
+    return this.#blockHashes[height - this.#startHeight] === hash;
+  }
+
+  /** Tells whether a block that this batch covers surely has none of these scripts. */
+  maySkip(height: number, scripts: readonly Uint8Array[]): boolean {
+    const i = height - this.#startHeight;
+    const [filter, hash] = [this.#filters[i], this.#blockHashes[i]];
+    if (filter === undefined || hash === undefined) return false;
+    if (this.#claims.length < LEAST_WITNESSES || this.#isDisputed(i)) return false;
+    try {
+      return !filterMatches(filter, hash, scripts);
+    } catch {
+      return false;
+    }
+  }
+
+  /**
+   * If peers disagree on a block's filter, bans those whose filter lacks one of its outputs. A missing spend cannot be
+   * proved, and a minority may be right, so other peers stay.
+   */
+  async judge({ height, hash, transactions }: Block): Promise<void> {
+    const i = height - this.#startHeight;
+    if (!this.#isDisputed(i)) return;
+    const scripts = transactions.flatMap(({ outs }) => outs.map(({ script }) => script));
+    const liars = new Set<Claim>();
+    const check = async (claim: Claim): Promise<void> => {
+      const [filter] = await this.#askFilters(claim, i, i + 1).catch(() => []);
+      if (filter === undefined || hasAll(filter, hash, scripts)) return;
+      liars.add(claim);
+      claim.peer.end(`its filter of block ${height} is false`, true);
+    };
+    await Promise.all(this.#claims.map(check));
+    if (liars.size === 0) return;
+    this.#claims = this.#claims.filter((claim) => !liars.has(claim));
+    await this.#loadFilters();
+  }
+
+  #isDisputed(i: number): boolean {
+    return this.#claims.some(({ filterHashes }) => filterHashes[i] !== this.#filterHashes[i]);
+  }
+
+  async #load(peers: readonly Peer[]): Promise<void> {
+    const range = this.#range(0, this.#blockHashes.length);
+    const ask = (peer: Peer): Promise<Claim[]> =>
+      peer.ask({ command: 'getcfheaders', ...range }, (message) => {
+        if (message.command !== 'cfheaders' || message.stopHash !== range.stopHash) return undefined;
+        if (message.filterHashes.length !== this.#blockHashes.length) throw new PeerLie('it left out filters');
+        return { value: [{ peer, filterHashes: message.filterHashes }] };
+      });
+    this.#claims = (await Promise.all(peers.map((peer) => ask(peer).catch(() => [])))).flat();
+    await this.#loadFilters();
+  }
+
+  async #loadFilters(): Promise<void> {
+    if (this.#claims.length < LEAST_WITNESSES) return;
+    for (const claim of this.#claims) {
+      const filters = await this.#askFilters(claim, 0, this.#blockHashes.length).catch(() => undefined);
+      if (filters === undefined) continue;
+      [this.#filters, this.#filterHashes] = [filters, claim.filterHashes];
+      return;
+    }
+  }
+
+  #askFilters({ peer, filterHashes }: Claim, start: number, end: number): Promise<Uint8Array[]> {
+    const filters: Uint8Array[] = [];
+    let bytes = 0;
+    return peer.ask({ command: 'getcfilters', ...this.#range(start, end) }, (message) => {
+      const i = start + filters.length;
+      if (message.command !== 'cfilter' || message.blockHash !== this.#blockHashes[i]) return undefined;
+      if (displayHash(hash256(message.filter)) !== filterHashes[i])
+        throw new PeerLie('its filter is not the one whose hash it gave');
+      if ((bytes += message.filter.length) > MAX_BATCH_BYTES) throw new Error('its filters are too large');
+      return start + filters.push(message.filter) === end ? { value: filters } : 'more';
+    });
+  }
+
+  #range(start: number, end: number): { filterType: number; startHeight: number; stopHash: string } {
+    const stopHash = this.#blockHashes[end - 1] ?? '';
+    return { filterType: BASIC_FILTER, startHeight: this.#startHeight + start, stopHash };
+  }
+}
+
+function hasAll(filter: Uint8Array, blockHash: string, scripts: readonly Uint8Array[]): boolean {
+  try {
+    return filterHasAll(filter, blockHash, scripts);
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,284 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import type { Header } from '../../../protocols/bitcoin/header.ts';
+import { INVENTORY, type BitcoinMessage } from '../../../protocols/bitcoin/messages.ts';
+import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import type { DisplayTxid } from '../../../protocols/units.ts';
+import { localTime } from '../../common/local-time.ts';
+import { withResolvers } from '../../common/runtime/with-resolvers.ts';
+import type { Block, BlockRef, Chain, ChainEvent, LightBackend } from '../chain/chain.ts';
+import { ChainRpcError, ChainUnavailableError, FeeEstimateUnavailableError, NeedsFullNodeError } from '../chain/errors.ts';
+import { DEFAULT_MAX_FEERATE_PER_KW, REGTEST_FALLBACK_FEERATE_PER_KW } from '../chain/rpc-chain.ts';
+import { OLDEST_TIP_APART_MS, OLDEST_TIP_MS } from '../chain/tip-age.ts';
+import { BlockSource } from './blocks.ts';
+import { estimateFeeratePerKw, NEEDED_BLOCKS, sampleOf } from './fee-estimator.ts';
+import { HeaderStore } from './header-store.ts';
+import { HeaderSync } from './header-sync.ts';
+import { LightFollower } from './light-follower.ts';
+import { PeerPool, type PeerPoolOptions } from './peer-pool.ts';
+import type { Peer } from './peer.ts';
+import { Relay } from './relay.ts';
+import { lightChainMigrations } from './schema.ts';
+
+const LOOK_INTERVAL_MS = 1_000;
+/** Peers announce new blocks. They are also asked at this interval, in case an announcement was lost. */
+const ASK_INTERVAL_MS = 60_000;
+/** Once one peer has told its headers, the others get this long to tell theirs. */
+const QUORUM_PATIENCE_MS = 10_000;
+/** Bitcoin Core gives a `feefilter` of about 0.1 BTC/kvB while it downloads the chain. That is no mempool's floor. */
+const MAX_FLOOR_SAT_PER_KVB = 1_000_000n;
+/** This is bitcoind's code for a height that it does not have. */
+const INVALID_PARAMETER = -8;
+
+/** Implements `Chain` over Bitcoin's P2P protocol. It trusts the miners' work, and no peer. */
+export class LightChain implements Chain {
+  readonly light: LightBackend = {
+    fateOf: (txid) => this.#relay.fateOf(txid),
+    peers: () =>
+      this.#pool.ready.map(({ name, hasFilters, clockOffsetSeconds }) => ({ address: name, hasFilters, clockOffsetSeconds })),
+  };
+  readonly #options: PeerPoolOptions;
+  readonly #store: HeaderStore;
+  readonly #pool: PeerPool;
+  readonly #sync: HeaderSync;
+  readonly #blocks: BlockSource;
+  readonly #relay: Relay;
+  readonly #followers = new Set<LightFollower>();
+  #change = withResolvers<void>();
+  /** Since this time some peer has told its headers. */
+  #heardSinceMs: number | undefined;
+  #isKnown = false;
+  #isStopped = false;
+  #askedAtMs = 0;
+  #cancelTimer: () => void = () => {};
+
+  constructor(options: PeerPoolOptions) {
+    const { database, network, clock } = (this.#options = options);
+    database.migrate('light-chain', lightChainMigrations);
+    const store = (this.#store = new HeaderStore(database, network));
+    const peers = (): Peer[] => this.#pool.ready;
+    this.#sync = new HeaderSync({ network, store, clock, onChange: () => this.#wake() });
+    this.#blocks = new BlockSource({ network, store, clock, peers });
+    this.#relay = new Relay(clock, peers);
+    this.#pool = new PeerPool(options, {
+      onReady: (peer) => {
+        this.#relay.greet(peer);
+        this.#sync.poke(peer);
+      },
+      onMessage: (peer, message) => this.#take(peer, message),
+      onEnd: () => this.#wake(),
+    });
+  }
+
+  start(): void {
+    this.#pool.start();
+    this.#look();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTimer();
+    for (const follower of this.#followers) follower.stop();
+    this.#pool.stop();
+    this.#wake();
+  }
+
+  /** Resolves when `lack` is undefined. Rejects with the signal's reason. */
+  async ready(signal?: AbortSignal): Promise<void> {
+    for (; this.lack !== undefined; await this.#change.promise) {
+      signal?.throwIfAborted();
+      if (this.#isStopped) throw new ChainUnavailableError('the light chain was stopped');
+    }
+  }
+
+  /** The height of the best header. */
+  get height(): number {
+    return this.#store.tip.height;
+  }
+
+  /** Says why the tip cannot be trusted yet, such as `header 2000 of 90000`. */
+  get lack(): string | undefined {
+    if (this.#pool.ready.length === 0) return this.absence;
+    if (this.#isKnown) return this.staleness;
+    const claimed = median(this.#pool.ready.map(({ claimedHeight }) => claimedHeight)) ?? 0;
+    return `header ${this.height} of ${Math.max(this.height, claimed)}`;
+  }
+
+  /** Says why no blocks can come now. */
+  get absence(): string | undefined {
+    if (this.#pool.ready.length > 0) return [...this.#followers].find(({ problem }) => problem !== undefined)?.problem;
+    const { lastProblem } = this.#pool;
+    return `no Bitcoin peer is connected${lastProblem === undefined ? ' yet' : ` (${lastProblem})`}`;
+  }
+
+  /** Says why there must be later blocks than the tip. On regtest blocks come only when somebody wants one. */
+  get staleness(): string | undefined {
+    const { clock, network } = this.#options;
+    if (network.name === 'regtest') return undefined;
+    const timeMs = this.#headerAt(this.height).time * 1_000;
+    const isAlone = this.#pool.ready.length === 0;
+    if (clock.now() - timeMs <= (isAlone ? OLDEST_TIP_APART_MS : OLDEST_TIP_MS)) return undefined;
+    const why = isAlone ? 'no Bitcoin peer is connected' : 'no Bitcoin peer has told of another';
+    return `the last block is of ${localTime(timeMs)}, and ${why}`;
+  }
+
+  /** Says why the tip may not be the best one, although it looks new. */
+  get doubt(): string | undefined {
+    const { earlyHeader } = this.#sync;
+    return earlyHeader && `a block was refused, so check this machine's clock: ${earlyHeader}`;
+  }
+
+  async network(): Promise<string> {
+    return this.#options.network.name;
+  }
+
+  async tip(): Promise<BlockRef> {
+    if (!this.#isKnown) throw new ChainUnavailableError(`the chain is not known yet: ${this.lack}`);
+    return this.#store.tip;
+  }
+
+  async blockAt(height: number): Promise<BlockRef> {
+    return { height, hash: this.#headerAt(height).hash };
+  }
+
+  async blockTime(height: number): Promise<number> {
+    return this.#headerAt(height).time;
+  }
+
+  follow(
+    from: BlockRef | undefined,
+    onEvent: (event: ChainEvent) => Promise<void>,
+    onError: (error: Error) => void,
+    onCaughtUp: () => void = () => {},
+    watchedScripts: () => readonly Uint8Array[] | undefined = () => undefined,
+  ): () => void {
+    const follower = new LightFollower(
+      {
+        store: this.#store,
+        peers: () => this.#pool.ready,
+        fetch: (ref) => this.#fetch(ref),
+        isKnown: () => this.#isKnown,
+        changed: () => this.#change.promise,
+        onEvent,
+        onCaughtUp,
+        watchedScripts,
+      },
+      from,
+    );
+    const end = (): void => {
+      follower.stop();
+      this.#followers.delete(follower);
+    };
+    this.#followers.add(follower);
+    Promise.resolve()
+      .then(() => (from !== undefined && from.height < this.#store.firstHeight ? this.blockAt(from.height) : undefined))
+      .then(() => follower.run())
+      .catch((error: unknown) => {
+        if (this.#followers.has(follower)) onError(error instanceof Error ? error : new Error(String(error)));
+        end();
+      });
+    return end;
+  }
+
+  async broadcast(transaction: Transaction): Promise<void> {
+    this.#relay.send([transaction]);
+  }
+
+  async submitPackage(transactions: readonly Transaction[]): Promise<void> {
+    if (transactions.length > 0) this.#relay.send(transactions);
+  }
+
+  async outputAt(): Promise<never> {
+    throw new NeedsFullNodeError('look up an output by its place in a block');
+  }
+
+  async unspentOutput(): Promise<never> {
+    throw new NeedsFullNodeError('tell whether an output is unspent');
+  }
+
+  async mempoolSpends(
+    outputs: readonly { readonly txid: DisplayTxid; readonly outputIndex: number }[],
+    likely: readonly DisplayTxid[] = [],
+  ): Promise<Transaction[]> {
+    const outpoints = outputs.map(({ txid, outputIndex }) => `${txid}:${outputIndex}`);
+    return outpoints.length === 0 ? [] : this.#relay.spendsOf(outpoints, likely);
+  }
+
+  async feeratePerKw(targetBlocks: number): Promise<number> {
+    const floor = await this.floorFeeratePerKw();
+    const { name } = this.#options.network;
+    // Nobody competes for the blocks of regtest.
+    const least = name === 'regtest' ? Math.max(floor, REGTEST_FALLBACK_FEERATE_PER_KW) : floor;
+    await this.#sampleNewest();
+    const estimate = estimateFeeratePerKw(this.#store.samples(), targetBlocks, floor);
+    if (estimate === undefined && name === 'main') throw new FeeEstimateUnavailableError(targetBlocks);
+    return Math.min(Math.max(estimate ?? least, least), DEFAULT_MAX_FEERATE_PER_KW);
+  }
+
+  /** Returns the median of the peers' floors, and of two the lower, so that no single peer can raise it. */
+  async floorFeeratePerKw(): Promise<number> {
+    const floors = this.#pool.ready.flatMap(({ floorSatPerKvb: floor }) =>
+      floor === undefined || floor > MAX_FLOOR_SAT_PER_KVB ? [] : [Math.ceil(Number(floor) / 4)],
+    );
+    return Math.max(FLOOR_FEERATE_PER_KW, median(floors) ?? 0);
+  }
+
+  /** Fetches those of the newest blocks that no follower has read, as after a first start. */
+  async #sampleNewest(): Promise<void> {
+    const store = this.#store;
+    const sampled = new Set(store.samples().map(({ height }) => height));
+    const from = Math.max(store.firstHeight + 1, this.height - NEEDED_BLOCKS + 1);
+    for (const [i, hash] of store.hashes(from, this.height).entries()) {
+      if (!sampled.has(from + i)) await this.#fetch({ height: from + i, hash });
+    }
+  }
+
+  async #fetch(ref: BlockRef): Promise<Block> {
+    const block = await this.#blocks.fetch(ref);
+    if (this.#isStopped) throw new ChainUnavailableError('the light chain was stopped');
+    if (ref.height > this.height - NEEDED_BLOCKS && this.#store.heightOf(ref.hash) !== undefined) {
+      this.#store.addSample(sampleOf(this.#options.network, block));
+      this.#relay.confirm(block);
+    }
+    return block;
+  }
+
+  #headerAt(height: number): Header {
+    const { firstHeight } = this.#store;
+    if (height < firstHeight) throw new NeedsFullNodeError(`read blocks below its checkpoint, which is ${firstHeight}`);
+    const header = this.#store.at(height);
+    if (header === undefined) throw new ChainRpcError(INVALID_PARAMETER, 'Block height out of range');
+    return header;
+  }
+
+  #take(peer: Peer, message: BitcoinMessage): void {
+    // Peers are not asked to announce by headers (BIP 130), so that every message `headers` answers a question.
+    const isNews = message.command === 'inv' && message.items.some(({ type }) => type === INVENTORY.block);
+    if (isNews) this.#sync.poke(peer);
+    this.#relay.take(peer, message);
+  }
+
+  #look(): void {
+    const { clock } = this.#options;
+    this.#cancelTimer = clock.setTimer(LOOK_INTERVAL_MS, () => this.#look());
+    if (clock.now() - this.#askedAtMs >= ASK_INTERVAL_MS) {
+      this.#askedAtMs = clock.now();
+      for (const peer of this.#pool.ready) this.#sync.poke(peer);
+    }
+    this.#wake();
+  }
+
+  #wake(): void {
+    if (!this.#isKnown) {
+      const nowMs = this.#options.clock.now();
+      const heard = this.#pool.ready.filter((peer) => this.#sync.hasHeard(peer)).length;
+      this.#heardSinceMs = heard === 0 ? undefined : (this.#heardSinceMs ?? nowMs);
+      const hasWaited = nowMs - (this.#heardSinceMs ?? nowMs) >= QUORUM_PATIENCE_MS;
+      this.#isKnown = hasWaited || heard >= this.#pool.quorum;
+    }
+    this.#change.resolve();
+    this.#change = withResolvers<void>();
+  }
+}
+
+const median = (values: readonly number[]): number | undefined =>
+  values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) / 2)];

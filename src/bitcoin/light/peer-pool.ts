@@ -1,0 +1,173 @@
+import type { BitcoinMessage } from '../../../protocols/bitcoin/messages.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import type { Database } from '../../common/storage/database.ts';
+import { AddressBook, addressesIn, addressText, groupOf } from './address-book.ts';
+import type { BitcoinNetwork } from './networks.ts';
+import { Peer } from './peer.ts';
+import type { BitcoinAddress, BitcoinTransport } from './transport.ts';
+
+const WANTED_PEERS = 8;
+/** Most addresses are dead, so more are dialled than are needed. */
+const SPARE_DIALS = 4;
+const UPKEEP_MS = 1_000;
+const [FIRST_RETRY_MS, LAST_RETRY_MS] = [1_000, 60_000];
+/** A peer that has lied is not dialled again for this long. */
+const BAN_MS = 3_600_000;
+/** The stored addresses get this long before the DNS seeds are asked, and the seeds are asked no more often. */
+const SEED_INTERVAL_MS = 30_000;
+
+export interface PeerPoolOptions {
+  readonly network: BitcoinNetwork;
+  readonly transport: BitcoinTransport;
+  readonly database: Database;
+  readonly clock: Clock;
+  readonly randomBytes: RandomBytes;
+  readonly logger: Logger;
+  /** If any are named, only these are dialled. */
+  readonly peers: readonly BitcoinAddress[];
+  /** Tells whether a host that a peer or a DNS seed names may be dialled. By default every host may. */
+  readonly mayDial?: (host: string) => boolean;
+}
+
+export interface PeerEvents {
+  onReady(peer: Peer): void;
+  onMessage(peer: Peer, message: BitcoinMessage): void;
+  onEnd(peer: Peer): void;
+}
+
+/** Keeps connections to the named Bitcoin nodes, or else to eight in different networks. */
+export class PeerPool {
+  /** Says why the last connection ended. */
+  lastProblem: string | undefined;
+  readonly #options: PeerPoolOptions;
+  readonly #events: PeerEvents;
+  readonly #book: AddressBook;
+  readonly #peers = new Map<string, Peer>();
+  readonly #retries = new Map<string, { readonly atMs: number; readonly delayMs: number }>();
+  #seedsDueMs = 0;
+  #isStopped = false;
+  #cancelTimer: () => void = () => {};
+
+  constructor(options: PeerPoolOptions, events: PeerEvents) {
+    this.#options = options;
+    this.#events = events;
+    this.#book = new AddressBook(options.database);
+  }
+
+  get ready(): Peer[] {
+    return [...this.#peers.values()].filter((peer) => peer.isReady);
+  }
+
+  /** So many peers should be heard before the chain counts as known. */
+  get quorum(): number {
+    return this.#options.peers.length === 0 ? 3 : this.#options.peers.length;
+  }
+
+  start(): void {
+    this.#seedsDueMs = this.#book.all(false).length === 0 ? 0 : this.#options.clock.now() + SEED_INTERVAL_MS;
+    this.#upkeep();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTimer();
+    for (const peer of this.#peers.values()) peer.end('this node stops');
+  }
+
+  #upkeep(): void {
+    const { clock, peers } = this.#options;
+    this.#cancelTimer = clock.setTimer(UPKEEP_MS, () => this.#upkeep());
+    for (const address of peers) if (this.#isDue(address)) this.#dial(address);
+    if (peers.length > 0 || this.ready.length >= WANTED_PEERS) return;
+    if (this.ready.length < this.quorum && clock.now() >= this.#seedsDueMs) this.#askSeeds();
+    while (this.#peers.size < WANTED_PEERS + SPARE_DIALS) {
+      const address = this.#pick(this.#peers.size % 2 === 0) ?? this.#pick(false);
+      if (address === undefined) return;
+      this.#dial(address);
+    }
+  }
+
+  #isDue(address: BitcoinAddress): boolean {
+    const name = addressText(address);
+    return !this.#peers.has(name) && (this.#retries.get(name)?.atMs ?? 0) <= this.#options.clock.now();
+  }
+
+  #pick(onlyAnswered: boolean): BitcoinAddress | undefined {
+    const taken = new Set([...this.#peers.values()].map(({ address }) => groupOf(address.host)));
+    const free = this.#book.all(onlyAnswered).filter((each) => this.#isDue(each) && !taken.has(groupOf(each.host)));
+    return free[Number.parseInt(hexOf(this.#options.randomBytes(4)), 16) % free.length];
+  }
+
+  #askSeeds(): void {
+    const { network, transport, clock } = this.#options;
+    this.#seedsDueMs = clock.now() + SEED_INTERVAL_MS;
+    for (const seed of network.seeds) {
+      transport
+        .askSeed(seed)
+        .then((hosts) => {
+          const addresses = hosts.map((host) => ({ host, port: network.port }));
+          this.#learn(addresses, seed);
+        })
+        .catch((error: unknown) => {
+          this.lastProblem = `the DNS seed ${seed} did not answer (${error instanceof Error ? error.message : 'no reason'})`;
+        });
+    }
+  }
+
+  #learn(addresses: readonly BitcoinAddress[], source: string): void {
+    const { mayDial = () => true, network } = this.#options;
+    // Another port could be that of any service, to which a peer wants us to send bytes.
+    const usable = addresses.filter(({ host, port }) => port === network.port && mayDial(host));
+    if (!this.#isStopped) this.#book.add(usable, source);
+  }
+
+  #dial(address: BitcoinAddress): void {
+    const { network, transport, clock, randomBytes, peers, logger } = this.#options;
+    const isNamed = peers.length > 0;
+    let readyAtMs: number | undefined;
+    let wantsAddresses = !isNamed;
+    const peer = new Peer({
+      address,
+      transport,
+      clock,
+      magic: network.magic,
+      nonce: BigInt(`0x${hexOf(randomBytes(8))}`),
+      onReady: () => {
+        readyAtMs = clock.now();
+        if (!isNamed) {
+          this.#book.answered(address);
+          if (this.ready.length > WANTED_PEERS) return peer.end('there are enough peers');
+          peer.send({ command: 'getaddr' });
+        }
+        logger.debug({ peer: peer.name }, 'connected to a Bitcoin peer');
+        this.#events.onReady(peer);
+      },
+      onMessage: (_, message) => {
+        if (message.command !== 'addrv2') return this.#events.onMessage(peer, message);
+        // Only the answer to `getaddr` is read. Single addresses are relayed all the time.
+        if (!wantsAddresses || message.addresses.length <= 10) return;
+        wantsAddresses = false;
+        this.#learn(addressesIn(message), groupOf(address.host));
+      },
+      onEnd: (_, reason, hasLied) => {
+        this.#peers.delete(peer.name);
+        if (this.#isStopped) return;
+        this.lastProblem = `${peer.name}: ${reason}`;
+        logger[hasLied ? 'warn' : 'debug']({ peer: peer.name, reason }, 'a Bitcoin peer is gone');
+        const hasLasted = readyAtMs !== undefined && clock.now() - readyAtMs > LAST_RETRY_MS;
+        const beforeMs = hasLasted ? 0 : (this.#retries.get(peer.name)?.delayMs ?? 0);
+        const delayMs = Math.min(Math.max(beforeMs * 2, FIRST_RETRY_MS), LAST_RETRY_MS);
+        this.#retries.set(peer.name, { delayMs, atMs: clock.now() + (hasLied ? BAN_MS : delayMs) });
+        // While no peer answers, the fault may be this machine's, and the addresses are kept.
+        if (!isNamed && (hasLied || (readyAtMs === undefined && this.ready.length > 0))) {
+          this.#book.forget(address);
+          if (!hasLied) this.#retries.delete(peer.name);
+        }
+        this.#events.onEnd(peer);
+      },
+    });
+    this.#peers.set(peer.name, peer);
+  }
+}

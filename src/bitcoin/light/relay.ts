@@ -1,0 +1,173 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { INVENTORY, type BitcoinMessage, type InventoryItem } from '../../../protocols/bitcoin/messages.ts';
+import { displayHash } from '../../../protocols/hex.ts';
+import { MAX_SATOSHIS, type DisplayTxid } from '../../../protocols/units.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { withResolvers } from '../../common/runtime/with-resolvers.ts';
+import type { Block } from '../chain/chain.ts';
+import { ChainUnavailableError } from '../chain/errors.ts';
+import type { Peer } from './peer.ts';
+
+const CHECK_INTERVAL_MS = 3_000;
+/** After so many checks a transaction goes to all peers but one, and after twice as many its fate is unknown. */
+const CHECKS_PER_ROUND = 8;
+/** A transaction is served, and an output is watched, for this long after the node last spoke of it. */
+const KEEP_MS = 3_600_000;
+/** `mempoolSpends` waits this long for the transactions that it asks for. */
+const LIKELY_MS = 1_000;
+/** Following a peer's mempool costs hundreds of megabytes a day, so only so many are followed. */
+const FOLLOWED_PEERS = 2;
+
+interface Outgoing {
+  readonly transaction: Transaction;
+  readonly wtxid: string;
+  readonly sentAtMs: number;
+  /** The peers that were told of it. */
+  readonly told: Set<Peer>;
+  readonly fate: PromiseWithResolvers<'relayed' | 'unknown'>;
+}
+
+interface Watched {
+  askedAtMs: number;
+  /** The last spend that each peer showed, by the peer's name. So a liar cannot push out an honest peer's. */
+  readonly spends: Map<string, Transaction>;
+}
+
+const outpointsOf = ({ ins }: Transaction): string[] => ins.map(({ hash, index }) => `${displayHash(hash)}:${index}`);
+const wtxidOf = (transaction: Transaction): string => displayHash(transaction.getHash(true));
+
+/** Sends the node's transactions to its peers, and looks into their mempools. */
+export class Relay {
+  readonly #clock: Clock;
+  readonly #peers: () => readonly Peer[];
+  readonly #outgoing = new Map<DisplayTxid, Outgoing>();
+  readonly #watched = new Map<string, Watched>();
+  readonly #followed = new Set<Peer>();
+  #turn = 0;
+
+  constructor(clock: Clock, peers: () => readonly Peer[]) {
+    this.#clock = clock;
+    this.#peers = () => peers().filter((peer) => peer.takesTransactions);
+  }
+
+  /** Tells a new peer to announce no transactions (BIP 133), unless its mempool is needed. */
+  greet(peer: Peer): void {
+    peer.send({ command: 'feefilter', satPerKvb: MAX_SATOSHIS });
+    this.#chooseFollowed();
+  }
+
+  /** Announces transactions, parents first, to half of the peers. The others show whether they were relayed. */
+  send(transactions: readonly Transaction[]): void {
+    const peers = this.#peers();
+    if (peers.length === 0) throw new ChainUnavailableError('no Bitcoin peer is connected that takes transactions');
+    const at = this.#turn++ % peers.length;
+    const order = [...peers.slice(at), ...peers.slice(0, at)];
+    const told = new Set<Peer>();
+    const entries = transactions.map((transaction): Outgoing => {
+      const fate = withResolvers<'relayed' | 'unknown'>();
+      const entry = { transaction, wtxid: wtxidOf(transaction), sentAtMs: this.#clock.now(), told, fate };
+      // Whoever waits for the fate of an earlier attempt gets that of this one.
+      this.#outgoing.get(transaction.getId())?.fate.resolve(fate.promise);
+      this.#outgoing.set(transaction.getId(), entry);
+      return entry;
+    });
+    const announce = (count: number): void => {
+      for (const peer of order.slice(0, count).filter((each) => !told.has(each))) {
+        told.add(peer);
+        // A parent below the peer's floor is refused at first. The peer asks for it again when it has the child, and
+        // then judges the two together.
+        peer.send({ command: 'inv', items: entries.map(({ wtxid }) => ({ type: INVENTORY.wtx, hash: wtxid })) });
+      }
+    };
+    announce(Math.ceil(order.length / 2));
+    const open = new Set(entries);
+    for (const entry of entries) void entry.fate.promise.then(() => open.delete(entry));
+    const check = (count: number): void => {
+      for (const entry of open) if (this.#outgoing.get(entry.transaction.getId()) !== entry) open.delete(entry);
+      if (open.size === 0) return;
+      if (count > 2 * CHECKS_PER_ROUND) return open.forEach(({ fate }) => fate.resolve('unknown'));
+      if (count === CHECKS_PER_ROUND) announce(order.length - 1);
+      const items = [...open].map(({ wtxid }) => ({ type: INVENTORY.wtx, hash: wtxid }));
+      for (const peer of this.#witnesses(told)) peer.send({ command: 'getdata', items });
+      this.#clock.setTimer(CHECK_INTERVAL_MS, () => check(count + 1));
+    };
+    this.#clock.setTimer(CHECK_INTERVAL_MS, () => check(1));
+  }
+
+  fateOf(txid: DisplayTxid): Promise<'relayed' | 'unknown'> {
+    return this.#outgoing.get(txid)?.fate.promise ?? Promise.resolve('unknown');
+  }
+
+  /** Returns the spends of these outputs (`txid:index`) that peers have shown, and watches for more. */
+  async spendsOf(outpoints: readonly string[], likely: readonly DisplayTxid[]): Promise<Transaction[]> {
+    const watched = outpoints.map((outpoint) => {
+      const entry = this.#watched.get(outpoint) ?? { askedAtMs: 0, spends: new Map() };
+      entry.askedAtMs = this.#clock.now();
+      this.#watched.set(outpoint, entry);
+      return entry;
+    });
+    this.#chooseFollowed();
+    if (likely.length > 0) {
+      const items = likely.map((hash) => ({ type: INVENTORY.witnessTx, hash }));
+      for (const peer of this.#followed) peer.send({ command: 'getdata', items });
+      await new Promise<void>((resolve) => this.#clock.setTimer(LIKELY_MS, resolve));
+    }
+    return [...new Map(watched.flatMap(({ spends }) => [...spends.values()].map((each) => [wtxidOf(each), each]))).values()];
+  }
+
+  take(peer: Peer, message: BitcoinMessage): void {
+    if (message.command === 'getdata') this.#serve(peer, message.items);
+    else if (message.command === 'tx') this.#see(peer, Transaction.fromBuffer(message.bytes));
+    else if (message.command === 'inv' && this.#followed.has(peer)) {
+      const items = message.items.filter(({ type }) => type === INVENTORY.wtx);
+      if (items.length > 0) peer.send({ command: 'getdata', items });
+    }
+  }
+
+  /** Notes what a new block has confirmed, and forgets what is old. */
+  confirm({ transactions }: Block): void {
+    const oldMs = this.#clock.now() - KEEP_MS;
+    for (const [txid, { sentAtMs }] of this.#outgoing) if (sentAtMs < oldMs) this.#outgoing.delete(txid);
+    for (const [outpoint, { askedAtMs }] of this.#watched) if (askedAtMs < oldMs) this.#watched.delete(outpoint);
+    if (this.#outgoing.size + this.#watched.size > 0) {
+      for (const transaction of transactions) {
+        this.#outgoing.get(transaction.getId())?.fate.resolve('relayed');
+        for (const outpoint of outpointsOf(transaction)) this.#watched.delete(outpoint);
+      }
+    }
+    this.#chooseFollowed();
+  }
+
+  /** Returns the peers whose word shows that a transaction was relayed. If there is no other, those that were told do. */
+  #witnesses(told: ReadonlySet<Peer>): readonly Peer[] {
+    const others = this.#peers().filter((peer) => !told.has(peer));
+    return others.length > 0 ? others : this.#peers();
+  }
+
+  #serve(peer: Peer, items: readonly InventoryItem[]): void {
+    const asked = new Set(items.map(({ hash }) => hash));
+    for (const [txid, { transaction, wtxid, told }] of this.#outgoing) {
+      if (told.has(peer) && (asked.has(txid) || asked.has(wtxid)))
+        peer.send({ command: 'tx', bytes: transaction.toBuffer() });
+    }
+  }
+
+  #see(peer: Peer, transaction: Transaction): void {
+    const own = this.#outgoing.get(transaction.getId());
+    if (own !== undefined && this.#witnesses(own.told).includes(peer)) own.fate.resolve('relayed');
+    for (const outpoint of outpointsOf(transaction)) this.#watched.get(outpoint)?.spends.set(peer.name, transaction);
+  }
+
+  #chooseFollowed(): void {
+    const wanted = this.#watched.size === 0 ? [] : this.#peers().slice(0, FOLLOWED_PEERS);
+    for (const peer of this.#followed) {
+      if (wanted.includes(peer)) continue;
+      this.#followed.delete(peer);
+      peer.send({ command: 'feefilter', satPerKvb: MAX_SATOSHIS });
+    }
+    for (const peer of wanted.filter((each) => !this.#followed.has(each))) {
+      this.#followed.add(peer);
+      peer.send({ command: 'feefilter', satPerKvb: 0n });
+    }
+  }
+}
