@@ -44,7 +44,7 @@ export class FrameReader {
    */
   push(chunk: Uint8Array): BitcoinMessage[] {
     const messages: BitcoinMessage[] = [];
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const target = this.#payload ?? this.#head;
       const part = chunk.subarray(at, at + target.length - this.#filled);
       target.set(part, this.#filled);

@@ -20,13 +20,13 @@ import { ConfigError, type Config } from './config/config.ts';
  */
 const FIRST_ANSWER_MS = 3_000;
 
-/** The connection to the bitcoind that the configuration names. */
+/** The connection to the chain backend that the configuration names. */
 export interface ChainConnection {
   readonly chain: Chain;
   /** The same chain over separate connections, for gossip. */
   readonly gossipChain: Chain;
-  /** Whether bitcoind must be missing blocks. */
-  readonly isOld: () => boolean;
+  /** Whether a node that has read the chain up to this height must be missing blocks. */
+  readonly isOld: (readHeight: number) => boolean;
   /** Asks bitcoind once, for a short time: see `checkBeforeSeed`. */
   checkBeforeSeed(): Promise<void>;
   /**

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 /** A data folder has a database for its node, and another for its tower. */
 export const DATABASE_FILE = 'runnel.db';
 export const TOWER_DATABASE_FILE = 'tower.db';
+/** The P2P backend keeps block headers and the addresses of Bitcoin nodes here. */
+export const LIGHT_CHAIN_FILE = 'chain.db';
 /** A tower may have no seed, so the key of its onion service is stored. */
 export const TOWER_ONION_KEY_FILE = 'tower-onion.key';
 

@@ -32,6 +32,7 @@ import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
 import { eventLog } from './event-log.ts';
 import type { StartNode } from './facade.ts';
+import { connectLightChain } from './light-connection.ts';
 import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
 import { NodeLife } from './node-life.ts';
@@ -50,7 +51,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
   if (!config.tower.enabled) mindTower(config, logger);
   const dialer = dialerOf(config);
   // A configuration without a login ends the start here, before anything is written.
-  const connection = connectChain(config, logger, () => node?.chainAlarms);
+  const bitcoind = config.chain.backend === 'p2p' ? undefined : connectChain(config, logger, () => node?.chainAlarms);
   const release: (() => void)[] = [];
   const releaseAll = (): void => {
     for (const undo of release.splice(0).reverse()) undo();
@@ -60,6 +61,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
     release.push(() => lock.release());
     const database = openDatabase({ path: join(config.dataDir, DATABASE_FILE), pageBytes: PAGE_BYTES });
     release.push(() => database.close());
+    const connection = bitcoind ?? connectLightChain(config, logger, () => node?.chainAlarms, dialer);
     release.push(() => connection.close());
     const backup = files.backup === undefined ? undefined : readBackupFile(files.backup);
     const loaded = await loadSigner(config, files, logger, () => connection.checkBeforeSeed());
@@ -110,7 +112,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       signer,
       chain: connection.chain,
       gossipChain: connection.gossipChain,
-      isChainOld: connection.isOld,
+      isChainOld: () => connection.isOld(node?.feed.height ?? 0),
       chainName: config.network,
       chainHash,
       network,

@@ -12,6 +12,7 @@ import { ConfigError } from './config/config.ts';
 import { DATABASE_FILE } from './data-files.ts';
 import type { StartNode } from './facade.ts';
 import { noLimitedTokens } from './http/guard.ts';
+import { connectLightChain } from './light-connection.ts';
 import { Metrics } from './metrics.ts';
 import { NodeLife } from './node-life.ts';
 import { openTower, type DaemonTower } from './open-tower.ts';
@@ -44,11 +45,12 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
   const chainAlarms = new ChainAlarms(alarms, 'tower');
   const dialer = dialerOf(config);
   const tor = watchTor(config, logger);
-  const connection = connectChain(config, logger, () => chainAlarms);
+  const bitcoind = config.chain.backend === 'p2p' ? undefined : connectChain(config, logger, () => chainAlarms);
   const { promise: failed, reject: fail } = withResolvers<never>();
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
   failed.catch(() => {});
   const lock = lockDataFolder(config.dataDir);
+  const connection = bitcoind ?? connectLightChain(config, logger, () => chainAlarms, dialer);
   let opened: DaemonTower | undefined;
   const release = (): void => {
     tor?.stop();

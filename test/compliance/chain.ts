@@ -42,8 +42,15 @@ export function follow(chain: Chain, from: BlockRef | undefined, onEvent?: (even
   };
 }
 
-/** Declares the tests. `create` is called once, and they share its chain. */
-export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnderTest>): void {
+/**
+ * Declares the tests. `create` is called once, and they share its chain. A light chain knows no unspent outputs, hears
+ * no refusals, and cannot learn that its peer has gone back to a chain with less work.
+ */
+export function chainCompliance(
+  create: () => ChainUnderTest | Promise<ChainUnderTest>,
+  { isLight = false } = {},
+): void {
+  const [withFullNode, withoutFullNode] = [it.skipIf(isLight), it.runIf(isLight)];
   describe('complies with Chain', () => {
     let chain: Chain;
     let node: ChainRpc;
@@ -51,6 +58,11 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
     const coins: Spendable[] = [];
     const coin = (): Spendable => coins.pop()!;
     const mempool = () => node.call('getrawmempool');
+    /** Waits until the mempool has these, which a light chain sends after its call has ended. */
+    const arrival = async (...transactions: Transaction[]): Promise<void> => {
+      const expected = expect.arrayContaining(transactions.map((each) => each.getId()));
+      if (isLight) await until(async () => expect(await mempool()).toEqual(expected));
+    };
     const plus = ({ height, hash }: BlockRef): string => `+${height} ${hash}`;
     const minus = ({ height, hash }: BlockRef): string => `-${height} ${hash}`;
     // A block that replaces another one must differ from it, so each call pays another key.
@@ -87,7 +99,7 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
       expect([await chain.feeratePerKw(6), await chain.floorFeeratePerKw()]).toEqual([1_000, 253]);
     });
 
-    it('finds an unspent output by its place or its txid, and what spends it in the mempool', async () => {
+    withFullNode('finds an unspent output by its place or its txid, and what spends it in the mempool', async () => {
       const transaction = spend([coin()], { outputs: [{ script: stranger.script, value: 12_345_678n }] });
       const [txid, found] = [transaction.getId(), { amountSat: 12_345_678n, script: stranger.script }];
       await chain.broadcast(transaction);
@@ -111,7 +123,13 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
       expect(await chain.outputAt(height, 1, 0)).toBe(undefined);
     });
 
-    it('finds many outputs at once', async () => {
+    withoutFullNode('refuses questions about outputs, with the reason', async () => {
+      const refusal = { code: 'chain_needs_full_node', message: expect.stringContaining('needs a bitcoind') };
+      await expect(chain.outputAt(1, 0, 0)).rejects.toMatchObject(refusal);
+      await expect(chain.unspentOutput(coins[0]!.txid, 0)).rejects.toMatchObject(refusal);
+    });
+
+    withFullNode('finds many outputs at once', async () => {
       const { height: tip } = await chain.tip();
       const places = Array.from({ length: 150 }, (_, i) => [start + 21 + i, 0, i % 3] as const);
       const found = await Promise.all(places.map((place) => chain.outputAt(...place)));
@@ -120,7 +138,7 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
       );
     });
 
-    it('does not mix up two blocks at one height', async () => {
+    withFullNode('does not mix up two blocks at one height', async () => {
       const [{ height, hash }] = (await mine()) as [BlockRef];
       const first = await chain.outputAt(height, 0, 0);
       await node.call('invalidateblock', [hash]);
@@ -132,12 +150,13 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
       const transaction = spend([coin()]);
       await chain.broadcast(transaction);
       await chain.broadcast(transaction);
+      await arrival(transaction);
       expect(await mempool()).toEqual([transaction.getId()]);
       await mine();
       await chain.broadcast(transaction);
     });
 
-    it('says why a transaction is refused', async () => {
+    withFullNode('says why a transaction is refused', async () => {
       const unspent = coin();
       await expect(chain.broadcast(spend([unspent], { feeSat: 0n }))).rejects.toMatchObject({
         code: 'broadcast_rejected',
@@ -155,21 +174,24 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
       const child = spend([output(parent, 0, miner)], { feeSat: 10_000n });
       await chain.submitPackage([parent, child]);
       await chain.submitPackage([parent, child]);
+      await arrival(parent, child);
       expect(await mempool()).toEqual(expect.arrayContaining([parent.getId(), child.getId()]));
       await mine();
       await chain.submitPackage([parent, child]);
 
       const alone = spend([coin()]);
       await chain.submitPackage([alone]);
+      await arrival(alone);
       await mine();
       const next = spend([output(alone, 0, miner)]);
       await chain.submitPackage([alone, next]);
+      await arrival(next);
       expect(await mempool()).toEqual([next.getId()]);
       await mine();
       await chain.submitPackage([alone, next]);
     });
 
-    it('says which transaction of a package is refused, and why', async () => {
+    withFullNode('says which transaction of a package is refused, and why', async () => {
       const refusal = (...transactions: Transaction[]) => expect(chain.submitPackage(transactions)).rejects;
       const because = (text: RegExp) => ({ code: 'broadcast_rejected', reason: expect.stringMatching(text) });
       const parent = spend([coin()], { feeSat: 0n });
@@ -196,6 +218,7 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
       const alone = spend([coin()], { feeSat });
       await expect(node.call('sendrawtransaction', [alone.toHex()])).rejects.toMatchObject({ rpcCode: -25 });
       await chain.broadcast(alone);
+      await arrival(commitment, child, alone);
       expect(await mempool()).toEqual(expect.arrayContaining([commitment, child, alone].map((each) => each.getId())));
     });
 
@@ -206,6 +229,7 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
       await follower.caughtUp();
       const transaction = spend([coin()]);
       await chain.broadcast(transaction);
+      await arrival(transaction);
       await follower.tells(...(await mine(2)).map(plus));
       const [event] = events;
       if (event?.type !== 'blockConnected') throw new Error('expected a block');
@@ -225,7 +249,7 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
       await follow(chain, old[2]).tells(...reorg);
     });
 
-    it('tells of blocks that only went, and of their return', async () => {
+    withFullNode('tells of blocks that only went, and of their return', async () => {
       const [tip] = (await mine()) as [BlockRef];
       const follower = follow(chain, tip);
       await node.call('invalidateblock', [tip.hash]);
@@ -240,11 +264,11 @@ export function chainCompliance(create: () => ChainUnderTest | Promise<ChainUnde
       const follower = follow(chain, from, async ({ type, block }) => {
         if (type !== 'blockConnected' || block.hash !== c.hash) return;
         await node.call('invalidateblock', [b.hash]);
-        replacing = await mine(3);
+        replacing = await mine(isLight ? 5 : 3);
       });
       await follower.caughtUp();
       await follower.tells(plus(a), plus(b), plus(c), minus(c), minus(b), ...replacing.map(plus));
-      expect(replacing).toHaveLength(3);
+      expect(replacing).toHaveLength(isLight ? 5 : 3);
     });
 
     it('ends a follower that comes from another chain', async () => {

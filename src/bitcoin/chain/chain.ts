@@ -52,6 +52,8 @@ export interface BitcoinPeerInfo {
   readonly address: string;
   /** Whether it serves compact block filters (BIP 157). */
   readonly hasFilters: boolean;
+  /** How far its clock was ahead of ours when it connected. */
+  readonly clockOffsetSeconds?: number;
 }
 
 /** What only a backend has that reads the chain from Bitcoin's P2P network. */

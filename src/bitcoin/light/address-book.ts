@@ -31,14 +31,15 @@ export function addressesIn({ addresses }: MessageOf<'addrv2'>): BitcoinAddress[
     if ((services & WANTED_SERVICES) !== WANTED_SERVICES || ADDRESS_BYTES[network] !== address.length) return [];
     const host = network === ADDRESS_NETWORKS.torV3 ? onionBytes(address) : address;
     // BOLT 7 gives these three networks the same numbers.
-    return decodeAddresses(concat([[network], host, [port >> 8, port & 0xff]])).addresses;
+    return decodeAddresses(concat([Uint8Array.of(network), host, Uint8Array.of(port >> 8, port & 0xff)])).addresses;
   });
 }
 
 /** An onion address is the key, a checksum and the version (BIP 155, Appendix B). */
 function onionBytes(key: Uint8Array): Uint8Array {
-  const checksum = sha3_256(concat([new TextEncoder().encode('.onion checksum'), key, [3]]));
-  return concat([key, checksum.subarray(0, 2), [3]]);
+  const version = Uint8Array.of(3);
+  const checksum = sha3_256(concat([new TextEncoder().encode('.onion checksum'), key, version]));
+  return concat([key, checksum.subarray(0, 2), version]);
 }
 
 /** Keeps the addresses of Bitcoin nodes on disk. */

@@ -6,7 +6,12 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 import { localTime } from '../../common/local-time.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { Block, BlockRef, Chain, ChainEvent, LightBackend } from '../chain/chain.ts';
-import { ChainRpcError, ChainUnavailableError, FeeEstimateUnavailableError, NeedsFullNodeError } from '../chain/errors.ts';
+import {
+  ChainRpcError,
+  ChainUnavailableError,
+  FeeEstimateUnavailableError,
+  NeedsFullNodeError,
+} from '../chain/errors.ts';
 import { DEFAULT_MAX_FEERATE_PER_KW, REGTEST_FALLBACK_FEERATE_PER_KW } from '../chain/rpc-chain.ts';
 import { OLDEST_TIP_APART_MS, OLDEST_TIP_MS } from '../chain/tip-age.ts';
 import { BlockSource } from './blocks.ts';
@@ -34,7 +39,11 @@ export class LightChain implements Chain {
   readonly light: LightBackend = {
     fateOf: (txid) => this.#relay.fateOf(txid),
     peers: () =>
-      this.#pool.ready.map(({ name, hasFilters, clockOffsetSeconds }) => ({ address: name, hasFilters, clockOffsetSeconds })),
+      this.#pool.ready.map(({ name, hasFilters, clockOffsetSeconds }) => ({
+        address: name,
+        hasFilters,
+        clockOffsetSeconds,
+      })),
   };
   readonly #options: PeerPoolOptions;
   readonly #store: HeaderStore;

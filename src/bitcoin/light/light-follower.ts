@@ -103,7 +103,8 @@ export class LightFollower {
       scripts = watchedScripts();
     }
     const filters = this.#filters;
-    if (scripts !== undefined && filters.maySkip(ref.height, scripts)) return { ...ref, previousHash, transactions: [] };
+    if (scripts !== undefined && filters.maySkip(ref.height, scripts))
+      return { ...ref, previousHash, transactions: [] };
     const block = await fetch(ref);
     // Peers that stall in this must not hold up the block.
     void filters.judge(block);

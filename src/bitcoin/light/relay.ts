@@ -112,7 +112,9 @@ export class Relay {
       for (const peer of this.#followed) peer.send({ command: 'getdata', items });
       await new Promise<void>((resolve) => this.#clock.setTimer(LIKELY_MS, resolve));
     }
-    return [...new Map(watched.flatMap(({ spends }) => [...spends.values()].map((each) => [wtxidOf(each), each]))).values()];
+    return [
+      ...new Map(watched.flatMap(({ spends }) => [...spends.values()].map((each) => [wtxidOf(each), each]))).values(),
+    ];
   }
 
   take(peer: Peer, message: BitcoinMessage): void {

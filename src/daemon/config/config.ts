@@ -21,7 +21,7 @@ import { torContradictions, withTorDefaults } from './tor-rules.ts';
 export type Config = z.output<typeof configSchema> &
   Passphrase & {
     readonly dataDir: string;
-    readonly chain: { readonly rpcUrl: string };
+    readonly chain: { readonly rpcUrl: string; readonly backend: 'p2p' | 'bitcoind' };
   };
 
 export interface LoadedConfig {
@@ -101,9 +101,16 @@ export function loadConfig(sources: {
   if (problems.length > 0) throw new ConfigError(problems);
   const rpcUrl = config.chain.rpcUrl ?? `http://127.0.0.1:${usualRpcPort[config.network]}`;
   return {
-    config: { ...config, ...passphrase, chain: { ...config.chain, rpcUrl }, dataDir },
+    config: { ...config, ...passphrase, chain: { ...config.chain, rpcUrl, backend: backendOf(config) }, dataDir },
     warnings,
   };
+}
+
+/** Whoever has configured a bitcoind keeps it. */
+function backendOf({ chain, network }: z.output<typeof configSchema>): Config['chain']['backend'] {
+  if (chain.backend !== undefined) return chain.backend;
+  if ((chain.rpcUrl ?? chain.rpcCookieFile ?? chain.rpcUser) !== undefined) return 'bitcoind';
+  return chain.peers.length > 0 || network === 'signet' || network === 'main' ? 'p2p' : 'bitcoind';
 }
 
 function readConfigFile(path: string, problems: string[]): Map<string, Entry> {
@@ -210,6 +217,14 @@ function contradictions(config: z.output<typeof configSchema>): string[] {
   }
   if ((chain.rpcUser === undefined) !== (chain.rpcPassword === undefined)) {
     problems.push('chain.rpc_user and chain.rpc_password: expected both or neither, got one');
+  }
+  if (chain.backend === 'p2p' && config.network === 'regtest' && chain.peers.length === 0) {
+    problems.push(
+      'chain.peers: regtest has no DNS seeds, so name a Bitcoin node, such as --chain-peers 127.0.0.1:18444',
+    );
+  }
+  if (chain.peers.length > 0 && backendOf(config) === 'bitcoind') {
+    problems.push('chain.peers: only the p2p backend uses them, so remove them or set chain.backend to p2p');
   }
   if ((remote.certificateFile === undefined) !== (remote.keyFile === undefined)) {
     problems.push('remote.certificate_file and remote.key_file: expected both or neither, got one');

@@ -131,6 +131,16 @@ export const configSchema = z.strictObject({
   passphraseFile: file.optional().describe('File whose first line is the passphrase that encrypts the seed'),
   chain: z
     .strictObject({
+      backend: z
+        .enum(['p2p', 'bitcoind'], { error: 'expected p2p or bitcoind' })
+        .optional()
+        .describe(
+          "Source of the chain: p2p for Bitcoin's network, or bitcoind (default: p2p with chain.peers, and on signet " +
+            'and mainnet if no bitcoind is configured)',
+        ),
+      peers: list(hostPort, 32, '192.168.1.5:8333')
+        .default([])
+        .describe('Bitcoin nodes that the p2p backend uses, and no others, as host:port (default: it finds eight)'),
       rpcUrl: z
         .url({ protocol: /^http$/, error: 'expected an http URL such as http://127.0.0.1:18443' })
         .optional()

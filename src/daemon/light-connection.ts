@@ -1,0 +1,80 @@
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { fromHostPort } from '../../protocols/gossip/node-address.ts';
+import { TcpBitcoinTransport } from '../adapters/bitcoin-p2p/tcp-transport.ts';
+import { isPublicAddress } from '../adapters/lightning-address/public-address.ts';
+import { pooledRandomBytes } from '../adapters/process/random.ts';
+import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
+import type { Dialer } from '../adapters/tcp/dialer.ts';
+import { LightChain } from '../bitcoin/light/light-chain.ts';
+import { BITCOIN_NETWORKS } from '../bitcoin/light/networks.ts';
+import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
+import type { Logger } from '../common/logging.ts';
+import { systemClock } from '../common/runtime/clock.ts';
+import type { ChainConnection } from './chain-connection.ts';
+import type { Config } from './config/config.ts';
+import { LIGHT_CHAIN_FILE } from './data-files.ts';
+
+const LOOK_INTERVAL_MS = 3_000;
+/** A node that has this many blocks more to read takes HTLCs for good that may have expired. */
+const MAX_UNREAD_BLOCKS = 3;
+
+/** Opens the light chain of a data folder that is locked. It dials no peer before `ready`. */
+export function connectLightChain(
+  config: Config,
+  logger: Logger,
+  alarms: () => ChainAlarms | undefined,
+  dialer: Dialer,
+): ChainConnection {
+  const log = logger.child({ component: 'chain' });
+  const network = BITCOIN_NETWORKS[config.network];
+  const database = openDatabase({ path: join(config.dataDir, LIGHT_CHAIN_FILE) });
+  const chain = new LightChain({
+    network,
+    database,
+    transport: new TcpBitcoinTransport(dialer),
+    clock: systemClock,
+    randomBytes: pooledRandomBytes(),
+    logger: log,
+    peers: config.chain.peers.flatMap((text) => fromHostPort(text) ?? []),
+    // A stranger must not make the node dial into its own network.
+    mayDial: (host) => (isIP(host) === 0 ? dialer.hasTor : isPublicAddress(host)),
+  });
+  let timer: NodeJS.Timeout | undefined;
+  let isClosed = false;
+  const look = (each: () => void): void => {
+    clearInterval(timer);
+    if (!isClosed) timer = setInterval(each, LOOK_INTERVAL_MS);
+  };
+  return {
+    chain,
+    gossipChain: chain,
+    isOld: (readHeight) => chain.staleness !== undefined || chain.height - readHeight > MAX_UNREAD_BLOCKS,
+    checkBeforeSeed: async () => {},
+    async ready(signal, onWaiting) {
+      let said: string | undefined;
+      look(() => {
+        const { lack } = chain;
+        if (lack !== undefined && said === undefined) log.info(`waiting for the chain: ${(said = lack)}`);
+        alarms()?.waiting(chain.absence ?? chain.doubt);
+        onWaiting();
+      });
+      chain.start();
+      await chain.ready(signal);
+      alarms()?.waiting(undefined);
+      look(() => {
+        alarms()?.away(chain.absence ?? chain.doubt);
+        alarms()?.old(chain.staleness);
+      });
+    },
+    get lack() {
+      return isClosed ? undefined : chain.lack;
+    },
+    close() {
+      isClosed = true;
+      clearInterval(timer);
+      chain.stop();
+      database.close();
+    },
+  };
+}
