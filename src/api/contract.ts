@@ -9,6 +9,7 @@ import { backupMethods } from './contract/backup.ts';
 import { booksMethods } from './contract/books.ts';
 import { channelsMethods } from './contract/channels.ts';
 import { decodeMethods } from './contract/decode.ts';
+import { doctorMethods } from './contract/doctor.ts';
 import { feeEstimatesMethods } from './contract/fee-estimates.ts';
 import { forwardsMethods } from './contract/forwards.ts';
 import { graphMethods } from './contract/graph.ts';
@@ -48,6 +49,7 @@ import type { Token } from './tokens/token.ts';
 export const contract = {
   ...nodeMethods,
   ...overviewMethods,
+  ...doctorMethods,
   ...walletMethods,
   ...peersMethods,
   ...channelsMethods,
@@ -118,8 +120,8 @@ export type TowerApi = Pick<Api, keyof typeof towerMethods>;
  *
  * `pay`, `keysend`, `refund`, `rebalance` and `probe` may resolve as soon as the payment or probe is on disk and in
  * flight. The server holds the request until a `payment` or `probe` event reports the end. The daemon around the node
- * answers `stop` and `debuglevel`, and completes `getinfo`.
+ * answers `stop`, `debuglevel` and `doctor`, and completes `getinfo`.
  */
-export type NodeApi = Omit<Api, 'stop' | 'debuglevel' | 'getinfo' | keyof TowerApi> & {
+export type NodeApi = Omit<Api, 'stop' | 'debuglevel' | 'doctor' | 'getinfo' | keyof TowerApi> & {
   getinfo(input: Input<'getinfo'>, caller?: Token): Promise<Omit<Output<'getinfo'>, 'version' | 'apiPort' | 'remote'>>;
 };

@@ -1,18 +1,22 @@
 import { createInterface } from 'node:readline';
 
-/** Asks for a line. Resolves with an empty one on Ctrl+C, Ctrl+D and the end of the input. */
+/** Asks for a line. Resolves with undefined on Ctrl+C, Ctrl+D and the end of the input. */
 export function ask(
   question: string,
   { input, output }: { readonly input: NodeJS.ReadableStream; readonly output: NodeJS.WritableStream },
-): Promise<string> {
+): Promise<string | undefined> {
   const reader = createInterface({ input, output });
   return new Promise((resolve) => {
-    reader.once('close', () => resolve(''));
+    const giveUp = (): void => {
+      output.write('\n');
+      resolve(undefined);
+    };
+    reader.once('close', giveUp);
     reader.question(question, (answer) => {
       resolve(answer);
-      reader.close();
+      reader.off('close', giveUp).close();
     });
   });
 }
 
-export const isYes = (answer: string): boolean => /^y(es)?$/i.test(answer.trim());
+export const isYes = (answer = ''): boolean => /^y(es)?$/i.test(answer.trim());

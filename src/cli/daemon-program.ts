@@ -36,7 +36,8 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
   }
   try {
     const { dataDir, flags, recovery } = readFlags();
-    const { config, warnings } = loadConfig({ dataDir, flags, environment: process.env });
+    const { config: loaded, warnings } = loadConfig({ dataDir, flags, environment: process.env });
+    const config = await withTypedPassphrase(loaded);
     // These modules are loaded only when flags and configuration are right, so that help and errors come at once.
     const [{ runDaemon }, startNode] = await Promise.all([import('./daemon.ts'), starterFor(config)]);
     const logger = createLogger(config.log);
@@ -61,6 +62,22 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
     complain(error);
     return isWrongSetting(error) ? exitStatus.config : exitStatus.failed;
   }
+}
+
+/** Asks for the passphrase of an encrypted seed, if none is set and somebody sits at the terminal. */
+async function withTypedPassphrase(config: Config): Promise<Config> {
+  if (config.passphrase !== undefined || config.tower.only || !process.stdin.isTTY || !process.stderr.isTTY)
+    return config;
+  const [{ seedFileState }, { askSecret }] = await Promise.all([
+    import('../adapters/files/seed-file.ts'),
+    import('./ask-secret.ts'),
+  ]);
+  if (seedFileState(config.dataDir) !== 'encrypted') return config;
+  const passphrase = await askSecret('Passphrase of the seed: ', {
+    input: process.stdin,
+    output: process.stderr,
+  }).catch(() => undefined);
+  return { ...config, passphrase };
 }
 
 /** A daemon that is only a tower loads nothing of a node, which keeps it small. */

@@ -22,8 +22,8 @@ export interface Surroundings {
   err(text: string): void;
   /** The terminal that shows progress, if there is one. */
   readonly terminal?: { write(text: string): void; readonly columns: number };
-  /** Asks a person for a line. Undefined if nobody can answer. */
-  readonly ask?: (question: string) => Promise<string>;
+  /** Asks a person for a line, and resolves with undefined if the person gives up. Undefined if nobody can answer. */
+  readonly ask?: (question: string) => Promise<string | undefined>;
   /** Asks a person for a line that stays hidden. Undefined if nobody can answer. */
   readonly askSecret?: (question: string) => Promise<string>;
 }
@@ -45,11 +45,12 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
     const dataDir = dataDirectory(datadir, environment);
     // --datadir sets aside a node elsewhere that the variables name, with its token. A token without a host is meant for
     // this node: its limits must hold.
-    const isElsewhere = datadir !== undefined && Boolean(environment.RUNNEL_HOST);
-    const place = { dataDir, flags, environment: isElsewhere ? {} : environment };
+    const isSetAside = datadir !== undefined && Boolean(environment.RUNNEL_HOST);
+    const place = { dataDir, flags, environment: isSetAside ? {} : environment };
     // A node elsewhere has no folder here.
     const namedDataDir = flags.host === undefined ? datadir : undefined;
-    return { json, dataDir, namedDataDir, findNode: () => findNode(place), surroundings };
+    const isElsewhere = flags.host !== undefined || Boolean(place.environment.RUNNEL_HOST);
+    return { json, dataDir, namedDataDir, isElsewhere, findNode: () => findNode(place), surroundings };
   };
   const run = async (call: VerbCall): Promise<void> => {
     // The client is loaded only when it is needed, so that help answers at once.
@@ -85,7 +86,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
     .exitOverride()
     .addHelpText(
       'after',
-      `${exitStatusHelp}\n\nExamples:\n  $ runnel getinfo\n  $ runnel help open      # how to open a channel`,
+      `${exitStatusHelp}\n\nExamples:\n  $ runnel init           # make a node\n  $ runnel getinfo\n  $ runnel help open      # how to open a channel`,
     );
   addConnectionOptions(program);
   const localVerbs = createLocalVerbs((verb, call) => verb.run({ ...call, ...settings() }));

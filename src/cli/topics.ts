@@ -1,7 +1,7 @@
 /** Groups the verbs of `runnel` by what people want to do. Help and documentation show them in this order. */
 export const topics: readonly (readonly [topic: string, verbs: readonly string[]])[] = [
-  ['To start', ['daemon', 'cluster', 'chain', 'demo shop', 'demo radio']],
-  ['The node', ['getinfo', 'overview', 'search', 'dashboard', 'debuglevel', 'stop', 'passphrase', 'service']],
+  ['To start', ['init', 'daemon', 'cluster', 'chain', 'demo shop', 'demo radio']],
+  ['The node', ['getinfo', 'overview', 'doctor', 'search', 'dashboard', 'debuglevel', 'stop', 'passphrase', 'service']],
   [
     'The wallet',
     ['newaddress', 'balance', 'utxos', 'transactions', 'withdraw', 'consolidate', 'bumpfee', 'estimatefee', 'labeltx'],

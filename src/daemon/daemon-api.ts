@@ -3,6 +3,7 @@ import { methodNames, type Api, type MethodName, type Output } from '../api/cont
 import type { Token } from '../api/tokens/token.ts';
 import type { Logger } from '../common/logging.ts';
 import type { Config } from './config/config.ts';
+import { examine } from './doctor/examine.ts';
 import type { RunningNode } from './facade.ts';
 
 /** The ports and addresses at which the API answers. */
@@ -10,20 +11,21 @@ export type Place = Pick<Output<'getinfo'>, 'apiPort' | 'remote'>;
 
 /** Returns the node's methods, together with those that the daemon itself answers. */
 export function apiOf(
-  node: Pick<RunningNode, 'api' | 'startup' | 'sync'>,
+  node: Pick<RunningNode, 'api' | 'startup' | 'sync' | 'premises'>,
   daemon: { readonly version: string; readonly logger: Logger; place(): Place; stop(): void },
 ): Api {
   const withSync = async <Answer extends object>(answer: Promise<Answer>): Promise<Answer> => {
     const [plain, sync] = await Promise.all([answer, node.sync?.()]);
     return sync === undefined ? plain : { ...plain, sync };
   };
-  const own: Pick<Api, 'getinfo' | 'overview' | 'towerguests' | 'stop' | 'debuglevel'> = {
+  const own: Pick<Api, 'getinfo' | 'overview' | 'towerguests' | 'doctor' | 'stop' | 'debuglevel'> = {
     getinfo: async (input) => {
       const [info, startup] = await Promise.all([withSync(node.api.getinfo(input)), node.startup()]);
       return { ...info, version: daemon.version, ...daemon.place(), startup };
     },
     overview: (input, caller) => withSync(node.api.overview(input, caller)),
     towerguests: (input, caller) => withSync(node.api.towerguests(input, caller)),
+    doctor: async () => ({ checks: await examine(node) }),
     stop: async () => {
       const startup = await node.startup();
       // The answer must leave first, since closing the server waits for it.

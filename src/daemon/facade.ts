@@ -1,6 +1,7 @@
 import type { NodeApi, TowerApi } from '../api/contract.ts';
 import type { Sync } from '../api/contract/sync.ts';
 import type { NodeEvents } from '../api/events.ts';
+import type { LightBackend } from '../bitcoin/chain/chain.ts';
 import type { Logger } from '../common/logging.ts';
 /** Describes what the daemon uses of a node: the daemon starts one and serves its API, events and metrics. */
 import type { Config } from './config/config.ts';
@@ -27,6 +28,8 @@ export interface RunningNode {
   startup(): Promise<string | undefined>;
   /** Says how far the node has come while it lacks blocks, also after it is up. */
   sync?(): Promise<Sync | undefined>;
+  /** What `doctor` needs beside the API. A node in a simulation has none of it. */
+  readonly premises?: { readonly config: Config; readonly light: LightBackend | undefined };
   /**
    * Resolves when everything begun is on disk, and links, chain and store are closed. May be called more than once.
    * After it is called, the API's functions reject with an `ApiError` of kind `unavailable`.

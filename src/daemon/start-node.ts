@@ -29,7 +29,7 @@ import { behaviourOf } from './behaviour.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { logCrypto } from './crypto-notice.ts';
-import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
+import { DATABASE_FILE, PAGE_BYTES, towerFlagOf } from './data-files.ts';
 import { eventLog } from './event-log.ts';
 import type { StartNode } from './facade.ts';
 import { connectLightChain } from './light-connection.ts';
@@ -41,9 +41,6 @@ import { openTower } from './open-tower.ts';
 import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
 import { noTowerApi } from './tower-api.ts';
-
-/** A commit writes whole pages, and a turn changes a few bytes in each of some ten. Small pages halve what is written. */
-const PAGE_BYTES = 1_024;
 
 /** Starts a node on a data folder, with a real chain and real networks: see `StartNode`. */
 export const startNode: StartNode = async (config, logger, signal, files = {}) => {
@@ -182,6 +179,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       up: life.up,
       startup: () => life.startup(),
       sync: () => life.sync(),
+      premises: { config, light: connection.chain.light },
       failed,
       stop: () => life.stop(),
     };

@@ -84,6 +84,7 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
     up: life.up,
     startup: () => life.startup(),
     sync: () => life.sync(),
+    premises: { config, light: connection.chain.light },
     failed,
     stop: () => life.stop(),
   };

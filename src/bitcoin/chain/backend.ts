@@ -75,7 +75,7 @@ export async function checkBeforeSeed(rpc: ChainRpc, network: string): Promise<v
 }
 
 /** Returns how far the backend has come. Rejects if it does not answer, is on another network or too old. */
-async function checkBackend(rpc: ChainRpc, network: string): Promise<z.infer<typeof answers.progress>> {
+export async function checkBackend(rpc: ChainRpc, network: string): Promise<z.infer<typeof answers.progress>> {
   const { version } = await ask(rpc, answers.networkInfo, 'getnetworkinfo');
   if (version < LEAST_VERSION) throw new BackendTooOldError(version, LEAST_VERSION);
   const progress = await ask(rpc, answers.progress, 'getblockchaininfo');

@@ -8,7 +8,9 @@ import { auditViewVerb } from './audit-page.ts';
 import { reportVerb } from './audit-report.ts';
 import { auditCompareVerb, auditVerifyVerb } from './audit.ts';
 import { dashboardVerb } from './dashboard.ts';
+import { doctorVerb } from './doctor.ts';
 import { fetchVerb } from './fetch.ts';
+import { initVerb } from './init.ts';
 import { passphraseVerb } from './passphrase.ts';
 import { proxyVerb } from './proxy.ts';
 import { serviceVerb } from './service.ts';
@@ -40,6 +42,10 @@ export interface LocalVerb {
     call: LocalCall & {
       readonly json: boolean;
       readonly dataDir: string;
+      /** The data folder as the user named it on the command line. */
+      readonly namedDataDir: string | undefined;
+      /** Whether the node is named by its address, and so has no folder here. */
+      readonly isElsewhere: boolean;
       readonly findNode: () => Promise<ClientOptions>;
       readonly surroundings: Surroundings;
     },
@@ -47,6 +53,8 @@ export interface LocalVerb {
 }
 
 const localVerbs: readonly LocalVerb[] = [
+  initVerb,
+  doctorVerb,
   completionVerb,
   statechartVerb,
   simulateVerb,

@@ -37,7 +37,8 @@ export const passphraseVerb: LocalVerb = {
     ]);
     const state = seedFileState(dataDir);
     if (state === 'absent') {
-      const hint = 'the first start of `runneld` makes one, encrypted if RUNNEL_PASSPHRASE or --passphrase-file is set';
+      const hint =
+        '`runnel init` makes one, and so does the first start of `runneld`, encrypted if RUNNEL_PASSPHRASE or --passphrase-file is set';
       throw new NotDoneError(exitStatus.failed, 'seed_missing', `there is no seed in ${dataDir}`, hint);
     }
     requireOwner(join(dataDir, 'seed'));

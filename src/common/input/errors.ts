@@ -4,6 +4,7 @@ export type InputErrorCode =
   /** The bytes are not text in UTF-8, nor in UTF-16 with a byte-order mark. */
   | 'invalid_encoding'
   | 'invalid_amount'
+  | 'invalid_answer'
   | 'invalid_tower_address'
   | 'file_unreadable'
   | 'file_too_large'

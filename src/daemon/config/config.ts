@@ -47,7 +47,7 @@ const MAX_SHOWN_CHARACTERS = 300;
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-const usualRpcPort = { regtest: 18_443, signet: 38_332, testnet4: 48_332, test: 18_332, main: 8_332 };
+export const usualRpcPort = { regtest: 18_443, signet: 38_332, testnet4: 48_332, test: 18_332, main: 8_332 };
 
 const SWITCH_WORDS: ReadonlyMap<string, boolean> = new Map([
   ...['true', 'yes', 'on', '1'].map((word) => [word, true] as const),

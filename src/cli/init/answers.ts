@@ -1,0 +1,72 @@
+/** Reads the answers to `runnel init` as people type them. Each function throws `InputError` with what it expected. */
+import type { z } from 'zod';
+import { userPath } from '../../adapters/files/paths.ts';
+import { pastedWord, trimmed, withoutInvisible } from '../../common/input/clean.ts';
+import { InputError } from '../../common/input/errors.ts';
+import { configSchema, type networks } from '../../daemon/config/schema.ts';
+
+export type Network = (typeof networks)[number];
+
+const wrong = (message: string): InputError => new InputError('invalid_answer', message);
+
+/** Leaves out case, quotes and the marks of a list, as in `2)` or `Signet.` */
+const plain = (text: string): string => trimmed(pastedWord(text.normalize('NFKC')), '.()[]').toLowerCase();
+
+/** The names of each choice. The number is its place in the question. */
+const NETWORK_NAMES: Readonly<Record<Network, RegExp>> = {
+  signet: /^(1|sig ?net)$/,
+  main: /^(2|main[ -]?(net)?|bitcoin)$/,
+  regtest: /^(3|reg[ -]?test)$/,
+  testnet4: /^test ?net ?4$/,
+  test: /^test( ?net ?3)?$/,
+};
+
+function choose<Choice extends string>(names: Readonly<Record<Choice, RegExp>>, text: string): Choice {
+  const choices = Object.keys(names) as Choice[];
+  const found = choices.find((choice) => names[choice].test(plain(text)));
+  if (found === undefined) throw wrong(`expected one of ${choices.join(', ')}`);
+  return found;
+}
+
+export function readNetwork(text: string): Network {
+  if (plain(text) === 'testnet') throw wrong('there are two testnets: expected testnet4, or test for testnet3');
+  return choose(NETWORK_NAMES, text);
+}
+
+function checked<Value>(schema: z.ZodType<Value>, value: unknown): Value {
+  const result = schema.safeParse(value);
+  if (result.success) return result.data;
+  throw wrong(result.error.issues[0]?.message ?? 'expected something else');
+}
+
+/** Takes away the quotes that a terminal or a person puts around a whole answer, and leaves other quotes alone. */
+const unquoted = (text: string): string => text.trim().replace(/^["'“„‘](.*)["'”“’]$/, '$1');
+
+/** Returns undefined for no name. The node then announces the first characters of its id. */
+export function readAlias(text: string): string | undefined {
+  const alias = unquoted(text.normalize('NFC'));
+  if (/[\p{Cc}\ufffd]/u.test(alias)) throw wrong('expected a name in UTF-8, without control characters');
+  return checked(configSchema.shape.alias, alias) || undefined;
+}
+
+export function readRpcUrl(text: string): string {
+  const word = pastedWord(text.normalize('NFKC'));
+  if (word.includes('@')) throw wrong('expected an address without a login in it');
+  const url = word.includes('://') ? word : `http://${word}`;
+  checked(configSchema.shape.chain.shape.rpcUrl, url);
+  if (!/:[0-9]+(\/|$)/.test(url)) throw wrong('expected an address with its port, such as 127.0.0.1:8332');
+  return url;
+}
+
+/** Returns an absolute path, since the daemon may be started in any folder. */
+export function readPath(text: string): string {
+  const path = unquoted(withoutInvisible(text));
+  if (path === '') throw wrong('expected a path');
+  return userPath(path);
+}
+
+/** Takes a word also with its number before it, and by its first four letters, which BIP 39 makes unique. */
+export function isWord(text: string, word: string): boolean {
+  const typed = plain(text).replace(/^[0-9]+[\s.:)-]*/, '');
+  return typed === word || typed === word.slice(0, 4);
+}

@@ -1,0 +1,202 @@
+/** Runs `runnel init`. It writes nothing before the last answer. */
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { stringify } from 'smol-toml';
+import { hexOf } from '../../../protocols/hex.ts';
+import { userPath } from '../../adapters/files/paths.ts';
+import { shellWord } from '../../adapters/process/shell.ts';
+import { generateMnemonic } from '../../bitcoin/keys/mnemonic.ts';
+import { json, list } from '../../common/text.ts';
+import { CONFIG_FILE, loadConfig, type Config } from '../../daemon/config/config.ts';
+import { fileOfNode, makeNode, type NewNode } from '../../daemon/make-node.ts';
+import { exitStatus, NotDoneError } from '../exit.ts';
+import type { LocalVerb } from '../local/local-verbs.ts';
+import { UsageError } from '../verbs.ts';
+import { missingFlags, SCRIPT_EXAMPLE, type Person } from './interview.ts';
+import { askPassphrase, confirmWords } from './secrets.ts';
+import { askSettings, SETTING_FLAGS, withVariables, type Given, type Settings } from './settings.ts';
+
+type Call = Parameters<LocalVerb['run']>[0];
+
+interface Options {
+  readonly restore?: boolean;
+  /** False with `--no-passphrase`. */
+  readonly passphrase?: boolean;
+  readonly passphraseFile?: string;
+  readonly wordsOut?: string;
+}
+
+const HEADER = '# `runneld --help` lists all settings.\n';
+
+export async function runInit(call: Call): Promise<void> {
+  const { dataDir, surroundings } = call;
+  const { environment, ask, askSecret, err } = surroundings;
+  const options: Options = call.options;
+  const person = call.json || ask === undefined || askSecret === undefined ? undefined : { ask, askSecret, err };
+  const flags = settingFlags(call);
+  const configFile = join(dataDir, CONFIG_FILE);
+  const isConfigured = existsSync(configFile);
+  const wordsFile = options.wordsOut === undefined ? undefined : userPath(options.wordsOut);
+  const passphraseFile = options.passphraseFile === undefined ? undefined : userPath(options.passphraseFile);
+  refuseToOverwrite(call, wordsFile, isConfigured && (passphraseFile !== undefined || Object.keys(flags).length > 0));
+  const given = withVariables(flags, environment);
+  if (person === undefined) requireFlags(options, given, isConfigured, environment);
+  else person.err(welcome(dataDir, options.restore === true, isConfigured));
+
+  const settings = isConfigured ? undefined : await askSettings(given, environment, person);
+  const config = checkedConfig(call, settings, passphraseFile);
+  const seed = options.restore === true ? undefined : await chooseSeed(config, options, wordsFile, person);
+  const text =
+    settings && `${HEADER}${stringify({ ...(passphraseFile && { passphrase_file: passphraseFile }), ...settings })}`;
+  const nodeId = uninterrupted(() => makeNode({ dataDir, network: config.network, settings: text, seed }));
+
+  const made = {
+    dataDir,
+    network: config.network,
+    nodeId: nodeId && hexOf(nodeId),
+    encrypted: seed && seed.passphrase !== undefined,
+    wordsFile,
+  };
+  if (call.json) return surroundings.out(`${json(made)}\n`);
+  const facts = list({
+    'node id': made.nodeId,
+    network: made.network,
+    settings: configFile,
+    seed: seed && `${join(dataDir, 'seed')}, ${made.encrypted ? 'encrypted' : 'not encrypted'}`,
+    'its 24 words': wordsFile && `${wordsFile}: write them down, and delete this file`,
+  });
+  surroundings.out(`${person === undefined ? '' : '\n'}${facts}\n\n${nextSteps(call, config, seed)}\n`);
+}
+
+function settingFlags({ options }: Call): Given {
+  const attributeOf = (flag: string): string =>
+    flag.slice(2).replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+  return Object.fromEntries(
+    SETTING_FLAGS.map((flag) => [flag, options[attributeOf(flag)]]).filter(([, text]) => text !== undefined),
+  ) as Given;
+}
+
+function refuseToOverwrite({ dataDir }: Call, wordsFile: string | undefined, changesSettings: boolean): void {
+  const refusal = (code: string, path: string, hint: string): NotDoneError =>
+    new NotDoneError(exitStatus.failed, code, `${path} exists, and is never overwritten`, hint);
+  const used = fileOfNode(dataDir);
+  if (used !== undefined)
+    throw refusal(
+      'node_exists',
+      used,
+      'this folder has a node, which `runnel doctor` checks; for another one, name an empty folder with --datadir',
+    );
+  if (changesSettings)
+    throw refusal(
+      'config_exists',
+      join(dataDir, CONFIG_FILE),
+      'edit that file and leave out the flags for settings, or move it away',
+    );
+  if (wordsFile !== undefined && existsSync(wordsFile))
+    throw refusal('file_exists', wordsFile, 'name a new file with --words-out');
+}
+
+/** A script must choose what has no safe default. It hears of all missing flags at once. */
+function requireFlags(
+  options: Options,
+  given: Given,
+  isConfigured: boolean,
+  environment: Call['surroundings']['environment'],
+): void {
+  const hasChosen =
+    options.passphrase === false || options.passphraseFile !== undefined || Boolean(environment.RUNNEL_PASSPHRASE);
+  const isNew = options.restore !== true;
+  const missing = [
+    ...(isConfigured || given['--network'] !== undefined ? [] : ['--network']),
+    ...(isNew && !hasChosen && !isConfigured ? [PASSPHRASE_FLAGS] : []),
+    ...(isNew && options.wordsOut === undefined ? ['--words-out <file> for the 24 words'] : []),
+  ];
+  if (missing.length > 0) throw missingFlags(missing);
+}
+
+const PASSPHRASE_FLAGS = '--passphrase-file or --no-passphrase (or set RUNNEL_PASSPHRASE)';
+
+function welcome(dataDir: string, isRestore: boolean, isConfigured: boolean): string {
+  return [
+    `This ${isRestore ? 'prepares the restore of a' : 'makes a new'} Lightning node in ${dataDir}.\n`,
+    'Enter takes the answer in brackets. Ctrl+C ends this, and leaves nothing behind.\n',
+    isRestore ? '' : 'If you have the 24 words of a node already, run `runnel init --restore` instead.\n',
+    isConfigured ? `The settings in ${CONFIG_FILE} stay as they are.\n` : '',
+  ].join('');
+}
+
+/** Loads the configuration as the daemon will, before anything is written. Throws `ConfigError`. */
+function checkedConfig(
+  { dataDir, surroundings }: Call,
+  settings: Settings | undefined,
+  passphraseFile: string | undefined,
+): Config {
+  const { chain = {}, ...general } = settings ?? {};
+  const { rpc_password: password, ...others } = chain as Settings['chain'];
+  const flags = {
+    ...general,
+    ...Object.fromEntries(Object.entries(others).map(([key, value]) => [`chain.${key}`, String(value)])),
+    ...(passphraseFile !== undefined && { passphrase_file: passphraseFile }),
+  };
+  const environment = {
+    ...surroundings.environment,
+    ...(password !== undefined && { RUNNEL_CHAIN_RPC_PASSWORD: String(password) }),
+  };
+  const { config, warnings } = loadConfig({ dataDir, flags, environment });
+  for (const warning of warnings) surroundings.err(`Warning: ${warning}.\n`);
+  return config;
+}
+
+async function chooseSeed(
+  config: Config,
+  options: Options,
+  wordsFile: string | undefined,
+  person: Person | undefined,
+): Promise<NewNode['seed']> {
+  let { passphrase } = config;
+  if (options.passphrase === false && passphrase !== undefined)
+    throw new UsageError(
+      '--no-passphrase: RUNNEL_PASSPHRASE or passphrase_file gives one, which the daemon would use',
+      SCRIPT_EXAMPLE,
+    );
+  if (options.passphrase !== false && passphrase === undefined) {
+    if (person === undefined) throw missingFlags([PASSPHRASE_FLAGS]);
+    passphrase = await askPassphrase(person);
+  }
+  const mnemonic = generateMnemonic((size) => new Uint8Array(randomBytes(size)));
+  if (wordsFile === undefined && person !== undefined) await confirmWords(person, mnemonic);
+  return { mnemonic, passphrase, wordsFile };
+}
+
+/** While a signal has a listener, Node.js does not let it end the process in the middle of `write`. */
+function uninterrupted<Result>(write: () => Result): Result {
+  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+  const ignore = (): void => {};
+  for (const signal of signals) process.on(signal, ignore);
+  try {
+    return write();
+  } finally {
+    for (const signal of signals) process.off(signal, ignore);
+  }
+}
+
+function nextSteps({ namedDataDir }: Call, config: Config, seed: NewNode['seed']): string {
+  const folder = namedDataDir === undefined ? '' : ` --datadir ${shellWord(namedDataDir)}`;
+  if (seed === undefined) {
+    const encrypt = config.passphrase === undefined ? ' `runnel passphrase` encrypts the seed afterwards.' : '';
+    return (
+      'Next, write the 24 words into a file, and start the node with it and your last channel backup:\n' +
+      `  runneld${folder} --restore-seed words.txt --restore-backup channel.backup\n\n` +
+      'A restore closes all channels, and the old node must never run again. Without a backup, leave that flag out,\n' +
+      `and connect to a peer of your channels. Delete the file with the words once the node runs.${encrypt}`
+    );
+  }
+  const asks = seed.passphrase !== undefined && config.passphrase === undefined;
+  const steps = list({
+    [`  runneld${folder}`]: `starts the node${asks ? ', and asks for the passphrase' : ''}; leave it running`,
+    [`  runnel${folder} doctor`]: 'checks it, from another terminal, and says what to do next',
+    [`  runnel${folder} newaddress`]: 'gives an address for your first coins',
+  });
+  return `Next:\n${steps}`;
+}

@@ -1,0 +1,82 @@
+/** `runnel doctor` shows the checks of a daemon, or what keeps it from answering. */
+import { Option } from 'commander';
+import type { Check } from '../../api/contract/doctor.ts';
+import { ConnectionError } from '../../api/errors.ts';
+import { harmless, json } from '../../common/text.ts';
+import { checksOf, failed } from '../../daemon/doctor/finding.ts';
+import { exitStatus, forDataDir, noApiError, NotDoneError } from '../exit.ts';
+import type { LocalVerb } from './local-verbs.ts';
+
+type Call = Parameters<LocalVerb['run']>[0];
+
+/** A monitor must get an answer also if the daemon hangs. */
+const PATIENCE_MS = 20_000;
+
+export const doctorVerb: LocalVerb = {
+  words: 'doctor',
+  summary: 'Check the node, and say what to do about each problem',
+  description:
+    'It checks chain, clock, reachability, fee reserve, backup, towers, disk and liquidity. If the node does not run, ' +
+    'it looks for what keeps it from starting. It changes nothing, and asks no public service.\n\n' +
+    'The exit status is 0 if no check has failed, 1 if one has, and 3 if no node answers.',
+  example: 'runnel doctor',
+  args: [],
+  options: [new Option('--strict', 'End with status 1 after a warning too')],
+  async run(call) {
+    const { checks, isAnswered } = await examine(call);
+    const status = (['failed', 'warning'] as const).find((bad) => checks.some((check) => check.status === bad)) ?? 'ok';
+    const text = call.json
+      ? json({ status, checks })
+      : checks.map((check) => lineOf(check, call.namedDataDir)).join('\n');
+    call.surroundings.out(`${text}\n`);
+    if (!isAnswered) throw new NotDoneError(exitStatus.unreachable, 'unreachable', 'no node answers');
+    const bad = checks.filter(
+      (check) => check.status === 'failed' || (check.status === 'warning' && call.options.strict === true),
+    );
+    if (bad.length > 0)
+      throw new NotDoneError(exitStatus.failed, 'checks_failed', `not in order: ${bad.map(titleOf).join(', ')}`);
+  },
+};
+
+async function examine(call: Call): Promise<{ readonly checks: readonly Check[]; readonly isAnswered: boolean }> {
+  const { createClient } = await import('../../sdk/client/client.ts');
+  const patience = AbortSignal.timeout(PATIENCE_MS);
+  try {
+    return { ...(await createClient(await call.findNode()).doctor({}, patience)), isAnswered: true };
+  } catch (error) {
+    const isAway = (error instanceof ConnectionError || error instanceof NotDoneError) && error.code === 'unreachable';
+    if (!isAway && !patience.aborted) throw error;
+    const cause = patience.aborted
+      ? `the node has not answered within ${PATIENCE_MS / 1_000} s`
+      : (error as Error).message;
+    return { checks: await examineSilent(call, cause, patience.aborted), isAnswered: false };
+  }
+}
+
+async function examineSilent(
+  { dataDir, isElsewhere, surroundings }: Call,
+  cause: string,
+  hangs: boolean,
+): Promise<Check[]> {
+  const silent = (message: string, advice: string): Check[] =>
+    checksOf({ node: failed(message, advice) }, 'the node does not answer');
+  if (isElsewhere) return silent(cause, "run `runnel doctor` on the node's own machine");
+  if (hangs) return silent(cause, 'look into its log, and restart it');
+  const { lockHolder } = await import('../../adapters/files/lock.ts');
+  if (lockHolder(dataDir) !== undefined) {
+    const { message, hint = '' } = await noApiError(dataDir);
+    return silent(message, hint);
+  }
+  const { examineStopped } = await import('../../daemon/doctor/examine-stopped.ts');
+  return examineStopped(dataDir, surroundings.environment);
+}
+
+const titleOf = ({ name }: Check): string => (name === 'feeReserve' ? 'fee reserve' : name);
+
+function lineOf(check: Check, namedDataDir: string | undefined): string {
+  const { status, message, advice } = check;
+  const todo = advice === undefined ? '' : ` → ${forDataDir(advice, namedDataDir)}`;
+  return harmless(
+    `${(status === 'failed' ? 'FAILED' : status).padEnd(9)}${titleOf(check).padEnd(14)}${message}${todo}`,
+  );
+}

@@ -1,0 +1,125 @@
+/** Makes the checks of `runnel doctor` for a data folder whose daemon does not run: what would keep it from starting? */
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
+import { readSeed } from '../../adapters/files/open-seed.ts';
+import { seedFileState } from '../../adapters/files/seed-file.ts';
+import { shellWord } from '../../adapters/process/shell.ts';
+import type { Check } from '../../api/contract/doctor.ts';
+import { checkBackend } from '../../bitcoin/chain/backend.ts';
+import { CONFIG_FILE, ConfigError, loadConfig, type Config } from '../config/config.ts';
+import { DATABASE_FILE, towerFlagOf } from '../data-files.ts';
+import { askBitcoind, clockByBitcoind } from './clock-check.ts';
+import { checkDisk } from './disk-check.ts';
+import { checksOf, failed, ok, warning, type Finding, type Findings } from './finding.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+const NOT_RUNNING = 'the node does not run';
+
+/** Reads the settings as the daemon would, from the file and the environment. It cannot know the flags of a start. */
+export async function examineStopped(dataDir: string, environment: Environment): Promise<Check[]> {
+  const towerFlag = towerFlagOf(dataDir);
+  const has = (file: string): boolean => existsSync(join(dataDir, file));
+  if (towerFlag === undefined && !['seed', CONFIG_FILE, DATABASE_FILE].some(has)) {
+    const advice = 'make one with `runnel init`, or name another data folder with --datadir or RUNNEL_DIR';
+    return checksOf({ node: failed(`there is no node in ${dataDir}`, advice) }, 'there is no node');
+  }
+  const disk = await checkDisk(dataDir);
+  let config: Config;
+  try {
+    ({ config } = loadConfig({ dataDir, environment }));
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    const message = `the node cannot start: ${error.message.replaceAll('\n', '; ')}`;
+    return checksOf({ node: failed(message, 'correct that setting; `runneld --help` lists all'), disk }, NOT_RUNNING);
+  }
+  const isTowerOnly = config.tower.only || towerFlag === '--tower-only';
+  const start = `start it with \`runneld --datadir ${shellWord(dataDir)}${towerFlag === undefined ? '' : ` ${towerFlag}`}\``;
+  const obstacle = (isTowerOnly ? undefined : seedObstacle(config)) ?? (await portObstacle(config, isTowerOnly));
+  const isLocked =
+    obstacle === undefined && !isTowerOnly && config.passphrase === undefined && seedFileState(dataDir) === 'encrypted';
+  const notRunning = isTowerOnly ? 'the tower does not run' : NOT_RUNNING;
+  const node = obstacle ?? failed(notRunning, isLocked ? `${start}, which needs the passphrase of the seed` : start);
+  return checksOf({ node, ...(await checkBackendOf(config)), disk }, notRunning);
+}
+
+function seedObstacle(config: Config): Finding | undefined {
+  try {
+    const state = seedFileState(config.dataDir);
+    if (state === 'absent' && existsSync(join(config.dataDir, DATABASE_FILE)))
+      return failed(
+        `the file \`seed\` is missing in ${config.dataDir}`,
+        'put a copy of it back, or start with --restore-seed and its 24 words',
+      );
+    if (state === 'plain' || (state === 'encrypted' && config.passphrase !== undefined)) readSeed(config);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof RunnelError)) throw error;
+    return failed(
+      `the node cannot start: ${error.message}`,
+      'correct the passphrase, or restore the node from its 24 words',
+    );
+  }
+}
+
+async function portObstacle(config: Config, isTowerOnly: boolean): Promise<Finding | undefined> {
+  const mesh = config.listen.map((address) => address.replace(/^\/ip4\/([^/]+)\/tcp\/([0-9]+).*/, '$1:$2'));
+  const places = {
+    api_port: [`127.0.0.1:${config.apiPort}`],
+    ...(!isTowerOnly && { listen: mesh, 'lightning.listen': config.lightning.listen }),
+    ...((isTowerOnly || config.tower.enabled) && { 'tower.listen': [config.tower.listen] }),
+  };
+  for (const [setting, addresses] of Object.entries(places)) {
+    for (const address of addresses) {
+      if (await isInUse(address))
+        return failed(
+          `the node cannot start: ${address} is in use`,
+          `stop the program that listens there, or choose another port with the setting ${setting}`,
+        );
+    }
+  }
+  return undefined;
+}
+
+async function isInUse(address: string): Promise<boolean> {
+  const place = fromHostPort(address);
+  if (place === undefined || place.port === 0 || (place.type !== 'ipv4' && place.type !== 'ipv6')) return false;
+  const server = createServer((socket) => socket.destroy());
+  try {
+    await once(server.listen(place.port, place.host), 'listening');
+    await once(server.close(), 'close');
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EADDRINUSE';
+  }
+}
+
+/** Asks the owner's bitcoind. */
+async function checkBackendOf(config: Config): Promise<Findings> {
+  try {
+    return await askBitcoind(config, async (rpc) => {
+      const { blocks, headers, initialblockdownload } = await checkBackend(rpc, config.network);
+      const chain =
+        initialblockdownload && config.network !== 'regtest'
+          ? warning(
+              `bitcoind still downloads the chain: block ${blocks} of ${headers}`,
+              'keep it running: the node waits for it',
+            )
+          : ok(`bitcoind is at block ${blocks} of ${config.network}`);
+      return { chain, clock: await clockByBitcoind(rpc) };
+    });
+  } catch (error) {
+    if (!(error instanceof RunnelError)) throw error;
+    const [cause = ''] = error.message.split('\n');
+    return {
+      chain: failed(
+        cause,
+        `check bitcoind, and \`network\` and [chain] in ${CONFIG_FILE}; flags of runneld are not seen here`,
+      ),
+    };
+  }
+}

@@ -1,0 +1,136 @@
+/** Makes the checks of `runnel doctor` in a daemon that runs. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
+import { BACKUP_FILE, readBackupFile } from '../../adapters/files/backup-file.ts';
+import type { Check } from '../../api/contract/doctor.ts';
+import type { Sync } from '../../api/contract/sync.ts';
+import { isThisMachine } from '../../common/runtime/ip-address.ts';
+import type { RunningNode } from '../facade.ts';
+import { askBitcoind, clockByBitcoind } from './clock-check.ts';
+import { checkDisk } from './disk-check.ts';
+import {
+  alarmFindings,
+  checksOf,
+  counted,
+  failed,
+  ok,
+  skipped,
+  warning,
+  type Alarm,
+  type Finding,
+  type Findings,
+} from './finding.ts';
+import {
+  checkChain,
+  checkCopies,
+  checkFeeReserve,
+  checkLiquidity,
+  checkReachability,
+  checkTowers,
+} from './node-checks.ts';
+
+export type Examined = Pick<RunningNode, 'api' | 'startup' | 'sync' | 'premises'>;
+
+export async function examine(daemon: Examined): Promise<Check[]> {
+  const [startup, sync, machine] = await Promise.all([daemon.startup(), daemon.sync?.(), checkMachine(daemon)]);
+  const isUp = startup === undefined;
+  const isTowerOnly = daemon.premises?.config.tower.only === true;
+  const { findings, alarms } = await (isTowerOnly ? examineTower(daemon, isUp) : examineNode(daemon, isUp));
+  const subject = isTowerOnly ? 'the tower' : 'the node';
+  const node = isUp
+    ? ok(`${subject} is up`)
+    : warning(`${subject} is not up yet`, 'it goes on by itself once it has its chain');
+  const all = { node, ...machine, ...findings, ...alarmFindings(alarms) };
+  const chain = sync === undefined ? undefined : checkSync(subject, sync, all.chain);
+  const otherwise = isTowerOnly && isUp ? 'a tower has no wallet and no channels' : `${subject} is not up yet`;
+  return checksOf({ ...all, chain: chain ?? all.chain }, otherwise);
+}
+
+/** A daemon that counts blocks raises an alarm as one that waits in vain does, but it only needs time. */
+function checkSync(subject: string, { text, height, percent, secondsLeft }: Sync, found: Finding | undefined): Finding {
+  const isStalled = percent !== undefined && secondsLeft === undefined;
+  const advice = found?.advice ?? "check this machine's connection, and look into the log";
+  if (isStalled) return failed(`${subject} ${text}`, advice);
+  if (height === undefined && found?.status === 'failed') return found;
+  return warning(`${subject} ${text}`, 'wait, and keep it running');
+}
+
+/** A node in a simulation has no machine of its own. */
+async function checkMachine({ premises }: Examined): Promise<Findings> {
+  if (premises === undefined) return { clock: skipped('it is simulated'), disk: skipped('it is simulated') };
+  const { config, light } = premises;
+  const [clock, disk] = await Promise.all([
+    light === undefined ? askBitcoind(config, clockByBitcoind) : skipped('there is no bitcoind to compare it with'),
+    checkDisk(config.dataDir),
+  ]);
+  return { clock, disk };
+}
+
+interface Examination {
+  readonly findings: Findings;
+  readonly alarms: readonly Alarm[];
+}
+
+async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination> {
+  const [info, overview] = await Promise.all([daemon.api.getinfo({}), daemon.api.overview({})]);
+  // A node that has not read all blocks knows neither its coins nor its channels.
+  if (!isUp) return { findings: {}, alarms: info.alarms };
+  const findings = {
+    chain: checkChain(info),
+    reachability: checkReachability(info),
+    feeReserve: checkFeeReserve(overview),
+    backup: await checkBackup(daemon),
+    towers: checkTowers(overview),
+    liquidity: checkLiquidity(overview),
+  };
+  return { findings, alarms: info.alarms };
+}
+
+/** Reads the files that a restore needs as they are on disk, and not as the node remembers them. */
+async function checkBackup({ api, premises }: Examined): Promise<Finding> {
+  if (premises !== undefined) {
+    const { dataDir } = premises.config;
+    if (!existsSync(join(dataDir, 'seed')))
+      return failed(
+        `the file \`seed\` is missing in ${dataDir}`,
+        'put a copy of it back, or add --restore-seed with its 24 words to the next start',
+      );
+    try {
+      await api.verifybackup({ backup: readBackupFile(join(dataDir, BACKUP_FILE)) });
+    } catch (error) {
+      if (!(error instanceof RunnelError)) throw error;
+      return failed(
+        `${BACKUP_FILE} is of no use: ${error.message}`,
+        `write it again: \`runnel backup export --out ${join(dataDir, BACKUP_FILE)}\``,
+      );
+    }
+  }
+  const [copies, { numChannels }] = await Promise.all([api.peerbackups({}), api.exportbackup({})]);
+  return checkCopies(copies, numChannels);
+}
+
+async function examineTower({ api, premises }: Examined, isUp: boolean): Promise<Examination> {
+  const { listen, blockHeight, invitations, ownNodes, alarms } = await api.towerguests({});
+  if (!isUp || premises === undefined) return { findings: {}, alarms };
+  const { network, tower } = premises.config;
+  const isLoopback =
+    isThisMachine(fromHostPort(listen)?.host ?? '') && tower.announce === undefined && network !== 'regtest';
+  const numGuests = invitations.filter(({ account }) => (account?.numSessions ?? 0) > 0).length;
+  const bitcoinPeers = premises.light?.peers();
+  const findings = {
+    chain: checkChain({ blockHeight, network, ...(bitcoinPeers && { bitcoinPeers: [...bitcoinPeers] }) }),
+    reachability: isLoopback
+      ? warning(
+          `the tower listens at ${listen}, which no other machine reaches`,
+          'set tower.listen to 0.0.0.0 and a port',
+        )
+      : ok(`the tower listens at ${listen}; a firewall may still block it`),
+    towers:
+      ownNodes.length + numGuests === 0
+        ? warning('the tower watches for nobody', 'give a node the address from `runnel tower invite --own`')
+        : ok(`the tower watches for ${counted(ownNodes.length, 'own node')} and ${counted(numGuests, 'guest')}`),
+  };
+  return { findings, alarms };
+}

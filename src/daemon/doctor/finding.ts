@@ -1,0 +1,46 @@
+/** Makes the results of the checks of `runnel doctor`. */
+import type { Output } from '../../api/contract.ts';
+import { checkNames, type Check } from '../../api/contract/doctor.ts';
+
+export type Finding = Omit<Check, 'name'>;
+export type Findings = Partial<Record<Check['name'], Finding | undefined>>;
+export type Alarm = Output<'overview'>['alarms'][number];
+
+export const ok = (message: string): Finding => ({ status: 'ok', message });
+export const skipped = (message: string): Finding => ({ status: 'skipped', message });
+export const warning = (message: string, advice: string): Finding => ({ status: 'warning', message, advice });
+export const failed = (message: string, advice: string): Finding => ({ status: 'failed', message, advice });
+
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+/** Returns all checks in their order. One without a finding is skipped, for the reason `otherwise`. */
+export const checksOf = (findings: Findings, otherwise: string): Check[] =>
+  checkNames.map((name) => ({ name, ...(findings[name] ?? skipped(otherwise)) }));
+
+/** Each of these alarms fails its check. Any other alarm fails the check `node`. */
+const CHECK_OF_ALARM: Readonly<Record<string, Check['name']>> = {
+  chain_away: 'chain',
+  chain_old: 'chain',
+  tor_away: 'reachability',
+  fee_reserve_low: 'feeReserve',
+  no_fee_coins: 'feeReserve',
+  backup_outdated: 'backup',
+  restore_failed: 'backup',
+  tower_away: 'towers',
+  tower_behind: 'towers',
+  tower_refused: 'towers',
+  tower_check_failed: 'towers',
+  breach_found: 'towers',
+};
+
+/** Returns the oldest alarm of each check that has some. */
+export function alarmFindings(alarms: readonly Alarm[]): Findings {
+  const checkOf = ({ code }: Alarm): Check['name'] => CHECK_OF_ALARM[code] ?? 'node';
+  return Object.fromEntries(
+    checkNames.flatMap((name) => {
+      const [first, ...others] = alarms.filter((alarm) => checkOf(alarm) === name);
+      const more = others.length === 0 ? '' : ` (and ${counted(others.length, 'more alarm')})`;
+      return first === undefined ? [] : [[name, failed(`${first.message}${more}`, first.advice)]];
+    }),
+  );
+}

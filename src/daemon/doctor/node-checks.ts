@@ -1,0 +1,117 @@
+/** Judges a running node by what its API shows. Alarms come before these findings: see `alarmFindings`. */
+import { isIP } from 'node:net';
+import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
+import { toSatFloor } from '../../../protocols/units.ts';
+import { isPublicAddress } from '../../adapters/lightning-address/public-address.ts';
+import type { Output } from '../../api/contract.ts';
+import { counted, failed, ok, warning, type Finding } from './finding.ts';
+
+type Info = Omit<Output<'getinfo'>, 'version' | 'apiPort'>;
+type Overview = Output<'overview'>;
+
+const numChannelsIn = ({ numChannels: { opening, normal, closing } }: Overview): number => opening + normal + closing;
+
+export function checkChain({
+  blockHeight,
+  network,
+  bitcoinPeers,
+}: Pick<Info, 'blockHeight' | 'network' | 'bitcoinPeers'>): Finding {
+  const at = `at block ${blockHeight} of ${network}`;
+  if (bitcoinPeers === undefined) return ok(`${at}, from bitcoind`);
+  const advice = "check this machine's connection, and the setting chain.peers if you have set it";
+  if (bitcoinPeers.length === 0) return failed(`${at}, but without a Bitcoin peer`, advice);
+  const message = `${at}, from ${counted(bitcoinPeers.length, 'Bitcoin peer')}`;
+  if (bitcoinPeers.length > 1 || network === 'regtest') return ok(message);
+  return warning(`${message}, which could hide blocks`, `unless that peer is your own, ${advice}`);
+}
+
+/** Tells whether a multiaddr or `host:port` names a host on the Internet, or an onion service. */
+function isPublic(address: string): boolean {
+  const host = (address.startsWith('/') ? address.split('/')[2] : fromHostPort(address)?.host) ?? '';
+  return isIP(host) === 0 ? host !== '' && host !== 'localhost' : isPublicAddress(host, []);
+}
+
+export function checkReachability({ network, addresses, numActiveChannels, numInactiveChannels }: Info): Finding {
+  if (numInactiveChannels > 0 && numActiveChannels === 0) {
+    const advice = "check this machine's connection; `runnel connect <peer>` tries again, and says why it fails";
+    return warning('the node is connected to no peer of its channels', advice);
+  }
+  const isRelayed = (address: string): boolean => address.includes('/p2p-circuit');
+  const direct = addresses.find((address) => !isRelayed(address) && isPublic(address));
+  if (direct !== undefined) return ok(`the node has the public address ${direct}, which was not tried from outside`);
+  if (addresses.some(isRelayed)) return ok('others reach the node through a relay');
+  const message = 'the node can dial others, but only its own network can dial it';
+  if (network === 'regtest') return ok(`${message}, which is enough on regtest`);
+  return warning(
+    message,
+    'it can pay and be paid all the same; to let others open channels to it, forward its ports, and set `announce` and `lightning.announce`',
+  );
+}
+
+export function checkFeeReserve({ onchain }: Overview): Finding {
+  if (onchain.warning !== undefined) {
+    const deposit = 'send coins to an address of `runnel newaddress`';
+    if (onchain.unconfirmedSat === 0n) return failed(onchain.warning, deposit);
+    return warning(
+      onchain.warning,
+      `wait until the unconfirmed ${onchain.unconfirmedSat} sat are in a block, or ${deposit}`,
+    );
+  }
+  if (onchain.reservedForFeesSat === 0n) return ok('no channel needs one');
+  return ok(`the wallet keeps ${onchain.reservedForFeesSat} sat for the fees of force closes`);
+}
+
+/** Judges the copies at peers. The node cannot know what its owner has copied elsewhere. */
+export function checkCopies({ copies, awaitsCopy }: Output<'peerbackups'>, numChannels: number): Finding {
+  if (awaitsCopy)
+    return warning(
+      'the seed is not new, and no channel of it is known',
+      'if it had channels, `runnel connect` to one of their peers, which may store a backup',
+    );
+  if (numChannels === 0) return ok('there is no channel yet, so the 24 words are enough');
+  const numCurrent = copies.filter(({ state }) => state === 'current').length;
+  const has = `the backup has ${counted(numChannels, 'channel')}`;
+  if (numCurrent > 0) return ok(`${has}, and was sent to ${counted(numCurrent, 'peer')}; keep a copy elsewhere too`);
+  return warning(
+    `${has}, but no peer stores it`,
+    'keep a copy on another machine: `runnel backup export --out <file>`',
+  );
+}
+
+export function checkTowers(overview: Overview): Finding {
+  const { cover } = overview;
+  if (cover?.covered === true) return ok(cover.text.replace(/^C/, 'c'));
+  if (cover?.streams !== undefined)
+    return warning(
+      `no tower can take the ${cover.streams.earnedSat} sat earned in stream channels`,
+      `be online from block ${cover.streams.onlineFromHeight} on; \`runnel towers\` shows the other channels`,
+    );
+  if (numChannelsIn(overview) === 0) return ok('no channel needs one');
+  const numUncovered = cover?.uncovered.numChannels ?? 0;
+  if (numUncovered === 0) return ok('no channel has an old state yet that a peer could cheat with');
+  return warning(
+    `no tower watches ${counted(numUncovered, 'channel')}`,
+    'keep the node online, or add a watchtower with `runnel tower add`',
+  );
+}
+
+export function checkLiquidity({ numChannels, liquidity, onchain, spendableMsat, receivableMsat }: Overview): Finding {
+  if (numChannels.normal === 0) {
+    const message = 'the node has no channel that it can use';
+    if (numChannels.opening > 0) return warning(message, 'wait for the one that is opening: see `runnel pending`');
+    if (onchain.confirmedSat > 0n) return warning(message, 'open one with `runnel connect` and `runnel open`');
+    return warning(message, 'send coins to an address of `runnel newaddress`, and open one with `runnel open`');
+  }
+  const message = `the node can send ${toSatFloor(spendableMsat)} sat and receive ${toSatFloor(receivableMsat)} sat`;
+  const numOffline = liquidity.filter(({ state, connection }) => state === 'normal' && connection !== 'online').length;
+  if (numOffline > 0)
+    return warning(
+      `${message}, with ${counted(numOffline, 'channel')} offline`,
+      '`runnel channels` shows the peers; close a channel whose peer stays away',
+    );
+  if (toSatFloor(spendableMsat) === 0n)
+    return warning(message, 'to pay, open a channel with `runnel open`, or be paid first');
+  if (toSatFloor(receivableMsat) === 0n)
+    return warning(message, 'to be paid, spend from a channel, or ask a peer to open one to this node');
+  return ok(message);
+}
