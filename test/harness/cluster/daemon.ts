@@ -10,13 +10,21 @@ import type { Bitcoind } from '../chain/bitcoind.ts';
 
 const TIMEOUT_MS = 60_000;
 
+/** A bitcoind, or the Bitcoin peers of a light node. */
+type Backend = Bitcoind | { host: string; port: number }[];
+
+const chainFlags = (chain: Backend): string[] =>
+  Array.isArray(chain)
+    ? ['--chain-backend', 'p2p', '--chain-peers', chain.map(({ host, port }) => `${host}:${port}`).join(',')]
+    : ['--chain-rpc-url', chain.url, '--chain-rpc-cookie-file', chain.cookieFile, '--chain-poll-interval-ms', '50'];
+
 /** Data folders and the processes on them, which end with the test file. */
 export class Daemons {
   readonly #folder = mkdtempSync(join(tmpdir(), 'runnel-daemons-'));
   readonly #group = new ProcessGroup(() => {});
 
   /** Starts the daemon of that name, again with what it had where it was started before. */
-  start(name: string, chain: Bitcoind, ...flags: readonly string[]): Daemon {
+  start(name: string, chain: Backend, ...flags: readonly string[]): Daemon {
     const dataDir = join(this.#folder, name);
     mkdirSync(dataDir, { recursive: true });
     // One that was killed leaves its own.
@@ -34,12 +42,7 @@ export class Daemons {
       '127.0.0.1:0',
       '--api-port',
       '0',
-      '--chain-rpc-url',
-      chain.url,
-      '--chain-rpc-cookie-file',
-      chain.cookieFile,
-      '--chain-poll-interval-ms',
-      '50',
+      ...chainFlags(chain),
       ...flags,
     ];
     return new Daemon(dataDir, this.#group.start({ name, program: 'runneld', args, logPath }));
