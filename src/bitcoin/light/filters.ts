@@ -40,10 +40,12 @@ export class FilterBatch {
   /** Never rejects. If the filters cannot be had, the batch skips no block. */
   static async fetch(peers: readonly Peer[], store: HeaderStore, from: number, upTo: number): Promise<FilterBatch> {
     const to = Math.min(upTo, from + BATCH_BLOCKS - 1);
-    const batch = new FilterBatch(from, store.hashes(from, to));
     // Bitcoin Core disconnects whoever asks for the filter of a block that it lacks.
     const able = peers.filter((peer) => peer.hasFilters && hasHeight(peer, store, to));
-    if (able.length >= LEAST_WITNESSES) await batch.#load(able);
+    // More peers may be there when the next block is read.
+    if (able.length < LEAST_WITNESSES) return new FilterBatch(from, []);
+    const batch = new FilterBatch(from, store.hashes(from, to));
+    await batch.#load(able);
     return batch;
   }
 

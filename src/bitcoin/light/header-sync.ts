@@ -91,9 +91,9 @@ export class HeaderSync {
       } else if (tip === undefined) branch = undefined;
       peer.best = { height, hash };
       onChange();
-      if (count < MAX_HEADERS) return;
-      if (height <= reachedHeight || height > store.tip.height + MAX_WEAK_LEAD)
-        return peer.end('its chain has less work than ours');
+      // A peer that is far behind gives the same headers again, which we have.
+      if (count < MAX_HEADERS || height <= reachedHeight) return;
+      if (height > store.tip.height + MAX_WEAK_LEAD) return peer.end('its chain has less work than ours');
       reachedHeight = height;
     }
   }

@@ -107,8 +107,8 @@ export class LightChain implements Chain {
   /** Says why the tip cannot be trusted yet, such as `header 2000 of 90000`. */
   get lack(): string | undefined {
     if (this.#pool.ready.length === 0) return this.absence;
-    if (this.#isKnown) return this.staleness;
     const claimed = median(this.#pool.ready.map(({ claimedHeight }) => claimedHeight)) ?? 0;
+    if (this.#isKnown && (claimed <= this.height || this.staleness === undefined)) return this.staleness;
     return `header ${this.height} of ${Math.max(this.height, claimed)}`;
   }
 

@@ -131,6 +131,25 @@ describe('the configuration', () => {
     expect(loadConfig({ dataDir, flags: { network: 'signet' } }).config.chain.rpcUrl).toBe('http://127.0.0.1:38332');
   });
 
+  it.each([
+    [{}, 'bitcoind'],
+    [{ network: 'testnet4' }, 'bitcoind'],
+    [{ network: 'signet' }, 'p2p'],
+    [{ network: 'main' }, 'p2p'],
+    [{ network: 'main', 'chain.rpc_cookie_file': '/cookie' }, 'bitcoind'],
+    [{ network: 'main', 'chain.rpc_url': 'http://127.0.0.1:1' }, 'bitcoind'],
+    [{ network: 'main', 'chain.rpc_cookie_file': '/cookie', 'chain.backend': 'p2p' }, 'p2p'],
+    [{ 'chain.peers': '127.0.0.1:18444' }, 'p2p'],
+  ])('chooses the chain backend for %j', (flags, backend) => {
+    expect(loadConfig({ dataDir, flags }).config.chain.backend).toBe(backend);
+  });
+
+  it('refuses a light node on regtest without peers, and peers that nothing would use', () => {
+    expect(problems({ flags: { 'chain.backend': 'p2p' } })).toEqual([expect.stringContaining('no DNS seeds')]);
+    const flags = { 'chain.backend': 'bitcoind', 'chain.peers': '127.0.0.1:18444' };
+    expect(problems({ flags })).toEqual([expect.stringContaining('only the p2p backend')]);
+  });
+
   it('names key, source, expectation and value of everything that is wrong, at once', () => {
     toml('alias = 7\ncolour = "#fff"\n[channel]\ndust_limit_sat = 1\n[chain]\nrpc_port = 1\n');
     const found = problems({
@@ -141,7 +160,7 @@ describe('the configuration', () => {
     const line = (start: string): string | undefined => found.find((problem) => problem.startsWith(start));
     expect(line('alias')).toMatch(/runneld\.toml\): expected text in quotes, got 7/);
     expect(line('colour')).toMatch(/there is no such key; expected one of alias, color/);
-    expect(line('chain.rpc_port')).toMatch(/there is no such key; expected one of chain\.rpc_url/);
+    expect(line('chain.rpc_port')).toMatch(/there is no such key; expected one of chain\.backend, .*chain\.rpc_url/);
     expect(line('api_port')).toBe('api_port (from RUNNEL_API_PORT): expected at most 65535, got 70000');
     expect(line('log.level')).toMatch(/\(from --log-level\).*got "loud"/);
     expect(line('listen')).toMatch(/\(from --listen\): expected a multiaddr .*, got "nowhere"/);
