@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { Transaction } from 'bitcoinjs-lib';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TcpBitcoinTransport } from '../../src/adapters/bitcoin-p2p/tcp-transport.ts';
 import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
 import { Dialer } from '../../src/adapters/tcp/dialer.ts';
@@ -87,6 +87,36 @@ describe.skipIf(bitcoind === undefined)('the light chain with two bitcoinds', { 
     expect(blocks).toHaveLength(300);
     const whole = blocks.filter(({ transactions }) => transactions.length > 0).map(({ height }) => height);
     expect(whole).toEqual([11, 112, 295, 296, 297, 298, 299, 300]);
+  });
+
+  it('finds eight peers in different networks by DNS seeds, and later without them', async () => {
+    const database = openDatabase({ path: ':memory:' });
+    const tcp = new TcpBitcoinTransport(new Dialer());
+    const hosts = Array.from({ length: 40 }, (_, i) => `10.${i % 10}.0.${i}`);
+    const asked: string[] = [];
+    for (const expected of [['x49.seed.test', 'seed.test'], []]) {
+      const chain = new LightChain({
+        network: { ...BITCOIN_NETWORKS.regtest, seeds: ['seed.test'] },
+        // Every address leads to the first bitcoind.
+        transport: {
+          connect: (_, events) => tcp.connect(made.addresses[0]!, events),
+          askSeed: async (name) => (asked.push(name), hosts),
+        },
+        database,
+        clock: systemClock,
+        randomBytes,
+        logger: noteLog().logger,
+        peers: [],
+      });
+      onTestFinished(() => chain.stop());
+      chain.start();
+      await chain.ready();
+      expect(await chain.tip()).toEqual(await made.chain.tip());
+      await until(() => expect(chain.light.peers()).toHaveLength(8));
+      expect(new Set(chain.light.peers().map(({ address }) => address.split('.')[1])).size).toBe(8);
+      expect(asked.splice(0)).toEqual(expected);
+      chain.stop();
+    }
   });
 
   it('hears from the other peer that a transaction was relayed', async () => {

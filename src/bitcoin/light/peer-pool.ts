@@ -17,6 +17,8 @@ const [FIRST_RETRY_MS, LAST_RETRY_MS] = [1_000, 60_000];
 const BAN_MS = 3_600_000;
 /** The stored addresses get this long before the DNS seeds are asked, and the seeds are asked no more often. */
 const SEED_INTERVAL_MS = 30_000;
+/** Under this subdomain, most seeds name only nodes with the service bits 0x49: all blocks, witnesses and filters. */
+const WITH_FILTERS = 'x49';
 
 export interface PeerPoolOptions {
   readonly network: BitcoinNetwork;
@@ -103,7 +105,7 @@ export class PeerPool {
   #askSeeds(): void {
     const { network, transport, clock } = this.#options;
     this.#seedsDueMs = clock.now() + SEED_INTERVAL_MS;
-    for (const seed of network.seeds) {
+    for (const seed of network.seeds.flatMap((name) => [`${WITH_FILTERS}.${name}`, name])) {
       transport
         .askSeed(seed)
         .then((hosts) => {

@@ -58,7 +58,7 @@ export interface BackupsOptions {
   /** Undefined if no file is kept, as in a simulation. */
   readonly file: BackupFile | undefined;
   readonly signer: Signer;
-  readonly chain: Pick<Chain, 'tip' | 'blockAt'>;
+  readonly chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>;
   readonly chainName: string;
   readonly chainHash: Uint8Array;
   readonly clock: Clock;
@@ -133,12 +133,12 @@ export class Backups {
    * the chain and joins the mesh. Throws `BackupError` before anything has changed.
    */
   async start({ backup, scanFromHeight, addressGap, seed }: Recovery): Promise<void> {
-    const { logger, feed, wallet, chainName } = this.#options;
+    const { logger, feed, wallet, chain, chainName } = this.#options;
     const gap = addressGap ?? this.#options.addressGap ?? RESTORE_GAP;
     const isFirstStart = feed.tip === undefined;
     if (backup !== undefined) await this.#restore(decodeBackup(backup, this.owner), scanFromHeight, gap);
     else if (scanFromHeight !== undefined || addressGap !== undefined || (isFirstStart && seed === 'restored'))
-      await this.#beginAnew(scanFromHeight ?? birthdayOf(chainName), gap);
+      await this.#beginAnew(scanFromHeight ?? birthdayOf(chainName, chain.light !== undefined), gap);
     else if (isFirstStart && seed === 'found') await this.#beginAnew(undefined, gap);
     const neededGap = wallet.widerGapNeeded();
     if (neededGap !== undefined)

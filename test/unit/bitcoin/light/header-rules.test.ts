@@ -28,7 +28,7 @@ describe('checkpoints', () => {
       expect(BigInt(`0x${hash}`)).toBeLessThanOrEqual(targetOf(bits));
       expect(checkpoint.height % 2016).toBe(0);
       expect(hash === displayHash(bytesOf(CHAIN_HASHES[name]))).toBe(checkpoint.height === 0);
-      expect(checkpoint.height > birthdayOf(name)).toBe(name === 'signet');
+      expect(checkpoint.height).toBeLessThanOrEqual(birthdayOf(name, true));
     },
   );
 });
