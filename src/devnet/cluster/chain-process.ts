@@ -26,6 +26,8 @@ export interface ChainOptions {
   readonly logPath: string;
   /** True for a bitcoind that also serves nodes of other implementations. */
   readonly isShared?: boolean;
+  /** The embedded chain answers Bitcoin's P2P protocol on this port. */
+  readonly p2pPort?: number | undefined;
 }
 
 interface Endpoint {
@@ -72,6 +74,11 @@ export class ChainProcess {
 
   get process(): ManagedProcess {
     return this.#process;
+  }
+
+  /** See `ChainOptions.p2pPort`. */
+  get p2pPort(): number | undefined {
+    return this.#launch?.options.p2pPort;
   }
 
   /** The clocks of the chain and of all nodes are so far ahead of the machine's. */
@@ -128,11 +135,12 @@ type Ports = Readonly<Record<'rpcPort' | 'zmqPort', number>>;
 const mockTimeS = (warpedSeconds: number): number => Math.floor(Date.now() / 1_000) + warpedSeconds;
 
 async function startEmbedded(launch: Launch, { rpcPort }: Ports): Promise<ChainProcess> {
-  const { kind, folder, logPath } = launch.options;
+  const { kind, folder, logPath, p2pPort } = launch.options;
   const portFile = join(folder, 'rpcport');
   // A process that was killed has left its file, although nobody answers.
   rmSync(portFile, { force: true });
   const args = ['--datadir', folder, '--rpcport', String(rpcPort)];
+  if (p2pPort !== undefined) args.push('--p2p-port', String(p2pPort));
   const process = launch.group.start({ name: 'chain', program: 'chain', args, logPath });
   await waitUntil('the chain answers', START_TIMEOUT_MS, () => {
     process.assertRunning();

@@ -70,7 +70,9 @@ export async function startCluster({
   const listed = layoutOf(settings).nodes;
   const foreign = implementationsOf(listed);
   const isMixed = foreign.length > 0;
+  const [p2pPort] = await freePorts(1);
   const chain = await ChainProcess.start(group, {
+    p2pPort,
     kind: chainFor(foreign, settings.chain),
     isShared: isMixed,
     folder: state.chain,

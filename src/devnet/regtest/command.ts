@@ -12,6 +12,11 @@ export function createChainCommand(program: string): Command {
     .requiredOption('--datadir <folder>', 'Folder that keeps the chain')
     .option('--rpcport <port>', 'Port to listen on; 0 takes any free port', integer(0, 65_535), 0)
     .option(
+      '--p2p-port <port>',
+      "Port for light nodes, which speak Bitcoin's P2P protocol; 0 takes any free port (default: none)",
+      integer(0, 65_535),
+    )
+    .option(
       '--block-interval <seconds>',
       'Seconds from one block to the next (default: no blocks by itself)',
       integer(1, 86_400),

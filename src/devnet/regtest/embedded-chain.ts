@@ -69,6 +69,8 @@ export class EmbeddedChain {
    * The answer of `estimatesmartfee`, set by tests with `setmockfees`, since regtest has no traffic for an estimate.
    */
   feeEstimateSatPerKvb: bigint | undefined;
+  /** These are called when the tip, the mempool or its floor may have changed. */
+  readonly changeListeners = new Set<() => void>();
   readonly #acceptance: MempoolAcceptance;
   readonly #packages: PackageAcceptance;
   readonly #log: ChainLog | undefined;
@@ -110,7 +112,7 @@ export class EmbeddedChain {
    * `RejectedError`.
    */
   accept(transaction: ChainTransaction, options?: AcceptOptions): Accepted {
-    return this.#acceptance.accept(transaction, this.nowS, options);
+    return this.#told(this.#acceptance.accept(transaction, this.nowS, options));
   }
 
   testPackage(transactions: readonly ChainTransaction[]): PackageResult {
@@ -118,7 +120,12 @@ export class EmbeddedChain {
   }
 
   submitPackage(transactions: readonly ChainTransaction[], maxFeerateSatPerKvb: bigint | undefined): PackageResult {
-    return this.#packages.submit(transactions, this.nowS, maxFeerateSatPerKvb);
+    return this.#told(this.#packages.submit(transactions, this.nowS, maxFeerateSatPerKvb));
+  }
+
+  /** See `MempoolFloor.set`. */
+  setFloor(satPerKvb: bigint): void {
+    this.#told(this.floor.set(satPerKvb));
   }
 
   /** Mines `count` blocks from the mempool onto the active chain, and returns them. They pay to `script`. */
@@ -198,6 +205,12 @@ export class EmbeddedChain {
       }
     }
     return loaded;
+  }
+
+  /** Tells the listeners of the change that had this result. */
+  #told<T>(result: T): T {
+    for (const listener of this.changeListeners) listener();
+    return result;
   }
 
   #add(block: ChainBlock): BlockNode {
@@ -302,6 +315,7 @@ export class EmbeddedChain {
     try {
       const outcome = attempt(change);
       this.#log?.sync();
+      this.#told(outcome);
       if (outcome instanceof RejectedError) throw outcome;
       return outcome;
     } catch (error) {

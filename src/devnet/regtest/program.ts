@@ -4,6 +4,8 @@ import { systemClock } from '../../common/runtime/clock.ts';
 import { ChainFolder } from './chain-folder.ts';
 import { createChainLog } from './chain-log.ts';
 import { type ChainBrokenError, EmbeddedChain } from './embedded-chain.ts';
+import { P2pNode } from './p2p/p2p-node.ts';
+import { startP2pServer } from './p2p/tcp-server.ts';
 import { startChainServer } from './server.ts';
 
 /** Blocks that are mined at an interval pay to this script, OP_RETURN, which nobody can spend. */
@@ -14,6 +16,7 @@ const log = createChainLog(process.stdout);
 export interface ChainProgramOptions {
   readonly datadir: string;
   readonly rpcport: number;
+  readonly p2pPort?: number;
   readonly blockInterval?: number;
   readonly maxmempool?: number;
 }
@@ -23,7 +26,7 @@ export async function runChainProgram(options: ChainProgramOptions): Promise<voi
   await start(options).catch(fail);
 }
 
-async function start({ datadir, rpcport, blockInterval, maxmempool }: ChainProgramOptions): Promise<void> {
+async function start({ datadir, rpcport, p2pPort, blockInterval, maxmempool }: ChainProgramOptions): Promise<void> {
   const folder = new ChainFolder(datadir);
   const { repairedBytes } = folder;
   if (repairedBytes > 0) log.warn({ repairedBytes }, 'removed an incomplete record from the end of the chain file');
@@ -38,6 +41,8 @@ async function start({ datadir, rpcport, blockInterval, maxmempool }: ChainProgr
     stopping = true;
     end(reason).catch((error: unknown) => fail(error));
   };
+  // Whoever finds the file `rpcport` may dial both ports.
+  const p2p = p2pPort === undefined ? undefined : await startP2pServer(new P2pNode(chain), p2pPort, datadir);
   const server = await startChainServer({
     chain,
     clock: systemClock,
@@ -47,7 +52,7 @@ async function start({ datadir, rpcport, blockInterval, maxmempool }: ChainProgr
   });
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => stop(signal));
   const mining = blockInterval === undefined ? undefined : setInterval(() => mine(), blockInterval * 1_000);
-  log.info({ port: server.port, height: chain.state.tip.height, transactions, datadir }, 'ready');
+  log.info({ port: server.port, p2pPort: p2p?.port, height: chain.state.tip.height, transactions, datadir }, 'ready');
 
   function onBroken(error: ChainBrokenError): void {
     broken = true;
@@ -68,7 +73,7 @@ async function start({ datadir, rpcport, blockInterval, maxmempool }: ChainProgr
   async function end(reason: string): Promise<void> {
     log.info({ reason }, 'stopping');
     clearInterval(mining);
-    await server.close();
+    await Promise.all([server.close(), p2p?.close()]);
     if (!broken) folder.saveMempool(chain.dumpMempool());
     folder.close();
     log.info('stopped');

@@ -1,7 +1,7 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { type IncomingMessage, type Server, type ServerResponse, createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type IncomingMessage, type ServerResponse, createServer } from 'node:http';
+import type { AddressInfo, Server } from 'node:net';
 import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -124,13 +124,14 @@ function reply(response: ServerResponse, status: number, text: string): void {
 }
 
 /** Replaces a file in one step, so that readers never see half of it. */
-function replaceFile(path: string, text: string): void {
+export function replaceFile(path: string, text: string): void {
   rmSync(`${path}.tmp`, { force: true });
   writeFileSync(`${path}.tmp`, text, { mode: 0o600, flag: 'wx' });
   renameSync(`${path}.tmp`, path);
 }
 
-function listen(server: Server, port: number): Promise<void> {
+/** Rejects with `ChainPortInUseError`. */
+export function listen(server: Server, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (cause: NodeJS.ErrnoException) => {
       reject(cause.code === 'EADDRINUSE' ? new ChainPortInUseError(port, cause) : cause);

@@ -110,7 +110,7 @@ function estimateSmartFee(chain: EmbeddedChain, given: Arguments): Json {
  * and 0 removes it.
  */
 function setMockFees(chain: EmbeddedChain, given: Arguments): null {
-  if (given.has(0)) chain.floor.set(given.amountSat(0, 0n));
+  if (given.has(0)) chain.setFloor(given.amountSat(0, 0n));
   if (given.has(1)) {
     const estimate = given.amountSat(1, 0n);
     chain.feeEstimateSatPerKvb = estimate === 0n ? undefined : estimate;

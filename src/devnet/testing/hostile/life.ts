@@ -229,7 +229,7 @@ class Life {
 
   #noteWeather(askedPerKw: number): void {
     const market = this.#market;
-    this.#mesh.chain.embedded.floor.set(4n * BigInt(market.floorPerKw));
+    this.#mesh.chain.embedded.setFloor(4n * BigInt(market.floorPerKw));
     const estimate = (target: number): number => Math.max(market.estimatePerKw(target) ?? 2_500, market.floorPerKw);
     const weather = { askedPerKw, soonPerKw: estimate(6), latePerKw: estimate(100), coinsSat: this.#coinsSat };
     this.#weather.set(this.#blocks.height, weather);
@@ -247,7 +247,7 @@ class Life {
         this.#chronicle.block(FLOOR_FEERATE_PER_KW, 0, this.#blocks.mine(0));
         for (const each of this.#tactics) each.blockMined();
       }
-      chain.embedded.floor.set(0n);
+      chain.embedded.setFloor(0n);
       await this.#mesh.runFor(BLOCK_MS);
     }
   }

@@ -70,7 +70,7 @@ export class MeshChain {
     if (image === undefined) return;
     this.#fundedHeight = image.fundedHeight;
     this.#chain.loadMempool(image.mempool);
-    this.#chain.floor.set(image.floorSatPerKvb);
+    this.#chain.setFloor(image.floorSatPerKvb);
     this.#chain.feeEstimateSatPerKvb = image.estimateSatPerKvb;
   }
 

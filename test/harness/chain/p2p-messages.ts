@@ -1,0 +1,24 @@
+/** Messages with which a test speaks Bitcoin's P2P protocol by hand. */
+import { NO_HASH, PROTOCOL_VERSION, type MessageOf } from '../../../protocols/bitcoin/messages.ts';
+
+const nowhere = { services: 0n, ip: new Uint8Array(16), port: 0 };
+
+export const VERSION: MessageOf<'version'> = {
+  command: 'version',
+  version: PROTOCOL_VERSION,
+  services: 8n,
+  time: 0n,
+  receiver: nowhere,
+  sender: nowhere,
+  nonce: 7n,
+  userAgent: new Uint8Array(),
+  height: 0,
+  relay: true,
+};
+
+export const getheaders = (...locator: string[]): MessageOf<'getheaders'> => ({
+  command: 'getheaders',
+  version: PROTOCOL_VERSION,
+  locator,
+  stopHash: NO_HASH,
+});
