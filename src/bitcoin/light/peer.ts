@@ -146,6 +146,12 @@ export class Peer {
     });
   }
 
+  /** Resolves when the peer has answered, or is gone. */
+  async ping(): Promise<void> {
+    const isPong = (message: BitcoinMessage) => (message.command === 'pong' ? { value: true } : undefined);
+    await this.ask({ command: 'ping', nonce: this.#options.nonce }, isPong).catch(() => {});
+  }
+
   end(reason: string, hasLied = false): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
@@ -193,11 +199,9 @@ export class Peer {
 
   /** A connection that died while the machine slept shows no other sign of that. */
   #pingLater(): void {
-    const { clock, nonce } = this.#options;
-    this.#cancelTimer = clock.setTimer(PING_INTERVAL_MS, () => {
+    this.#cancelTimer = this.#options.clock.setTimer(PING_INTERVAL_MS, () => {
       this.#pingLater();
-      const isPong = (message: BitcoinMessage) => (message.command === 'pong' ? { value: true } : undefined);
-      this.ask({ command: 'ping', nonce }, isPong).catch(() => {});
+      void this.ping();
     });
   }
 }

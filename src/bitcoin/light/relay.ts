@@ -13,7 +13,7 @@ const CHECK_INTERVAL_MS = 3_000;
 const CHECKS_PER_ROUND = 8;
 /** A transaction is served, and an output is watched, for this long after the node last spoke of it. */
 const KEEP_MS = 3_600_000;
-/** `mempoolSpends` waits this long for the transactions that it asks for. */
+/** `mempoolSpends` waits at most this long for the transactions that it asks for. */
 const LIKELY_MS = 1_000;
 /** Following a peer's mempool costs hundreds of megabytes a day, so only so many are followed. */
 const FOLLOWED_PEERS = 2;
@@ -109,8 +109,13 @@ export class Relay {
     this.#chooseFollowed();
     if (likely.length > 0) {
       const items = likely.map((hash) => ({ type: INVENTORY.witnessTx, hash }));
-      for (const peer of this.#followed) peer.send({ command: 'getdata', items });
-      await new Promise<void>((resolve) => this.#clock.setTimer(LIKELY_MS, resolve));
+      const answers = [...this.#followed].map((peer) => {
+        peer.send({ command: 'getdata', items });
+        // A node answers in order, so its pong comes after the transactions.
+        return peer.ping();
+      });
+      const late = new Promise<void>((resolve) => this.#clock.setTimer(LIKELY_MS, resolve));
+      await Promise.race([Promise.all(answers), late]);
     }
     return [
       ...new Map(watched.flatMap(({ spends }) => [...spends.values()].map((each) => [wtxidOf(each), each]))).values(),
