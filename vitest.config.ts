@@ -12,10 +12,11 @@ export default defineConfig({
     hookTimeout: 60_000,
     // `expect.poll` gives up after a second by default, which a busy machine may need for a single answer.
     expect: { poll: { timeout: 20_000 } },
-    // The second has the same tests on a real bitcoind: see there.
+    // The others have the same tests on a real bitcoind, or with light nodes: see there.
     setupFiles: [
       'test/harness/property-seed.ts',
       ...(process.env.RUNNEL_CHAIN === 'bitcoind' ? ['test/harness/chain/on-bitcoind.ts'] : []),
+      ...(process.env.RUNNEL_CHAIN === 'p2p' ? ['test/harness/chain/on-p2p.ts'] : []),
     ],
     // Transformed files are kept for the next run, which spares a single test file most of its time.
     experimental: { fsModuleCache: true },

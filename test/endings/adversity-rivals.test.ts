@@ -158,7 +158,7 @@ describe('a reorg', () => {
       const [payer, forwarder, payee] = [mesh.named('payer'), mesh.named('forwarder'), mesh.named('payee')];
       await mesh.outcome(mesh.openChannel(payer, forwarder, 1_000_000n));
       await mesh.outcome(mesh.openChannel(forwarder, payee, 1_000_000n));
-      await mesh.until('the fundings are broadcast', () => mesh.chain.hasUnconfirmed);
+      await mesh.until('the fundings are broadcast', () => mesh.chain.embedded.mempool.size === 2);
       await mesh.mine(6);
       await mesh.runFor(10_000);
       const before = channelOf(forwarder, payee).data.shortChannelId;

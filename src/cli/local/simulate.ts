@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { Argument, Option } from 'commander';
 import { shellWord } from '../../adapters/process/shell.ts';
 import { json, table } from '../../common/text.ts';
+import { chainBackends, type ChainBackend } from '../../devnet/cluster/choices.ts';
 import type { Outcome } from '../../devnet/testing/scenarios/play.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { createProgress } from '../follow.ts';
@@ -35,6 +36,9 @@ export const simulateVerb: LocalVerb = {
     new Option('--jobs <count>', 'Number of cores to use (default: 1)'),
     new Option('--keep-going', 'Play all seeds even if some fail, and name each of those at once'),
     new Option('--processes', 'Play on real processes in real time; names the faults that these cannot have'),
+    new Option('--chain-backend <kind>', 'With p2p, the node of the scenario hostile is a light node').choices(
+      chainBackends,
+    ),
     new Option('--jamming <node>', 'Play one seed with and without its holders, and show what they cost this node'),
     new Option('--max-accepted-htlcs <n>', 'With --jamming: also show the node with this lower setting'),
   ],
@@ -46,7 +50,7 @@ export const simulateVerb: LocalVerb = {
       return surroundings.out(`${await jammingReport(name, terms, progressOf(surroundings))}\n`);
     }
     const settings = settingsOf(options);
-    const { first, count, only, processes, isReplay } = settings;
+    const { first, count, only, processes, isReplay, chainBackend } = settings;
     const { loadScenario } = await import('../../devnet/testing/scenarios/load.ts');
     const { planOf } = await import('../../devnet/testing/scenarios/plan.ts');
     const { play } = await import('../../devnet/testing/scenarios/play.ts');
@@ -55,19 +59,27 @@ export const simulateVerb: LocalVerb = {
     const scenario = await loadScenario(name);
     if (processes && scenario.world !== undefined)
       throw new UsageError(`${name} plays only in one process: leave out --processes`, example);
+    if (chainBackend === 'p2p' && scenario.world === undefined)
+      throw new UsageError(`${name} plays only with full nodes: leave out --chain-backend, or play hostile`, example);
     const numPlanned = planOf(scenario, first).steps.length;
     if (only?.some((number) => number > numPlanned))
       throw new UsageError(`--steps: seed ${first} has ${numPlanned} steps; has the scenario changed?`, example);
     let story: string | undefined;
     const here = {
       play: async (seed: number) => {
-        const outcome = await play(scenario, planOf(scenario, seed), { only, processes, tellsStory: isReplay });
+        const outcome = await play(scenario, planOf(scenario, seed), {
+          only,
+          processes,
+          chainBackend,
+          tellsStory: isReplay,
+        });
         if (isReplay) story = outcome.story;
         return outcome;
       },
     };
     const jobs = Math.min(settings.jobs, count, availableParallelism());
-    const players = jobs === 1 ? [here] : Array.from({ length: jobs }, () => searching.forkedPlayer(name));
+    const players =
+      jobs === 1 ? [here] : Array.from({ length: jobs }, () => searching.forkedPlayer(name, chainBackend));
     const progress = progressOf(surroundings);
     const startMs = performance.now();
     const failedSeeds: number[] = [];
@@ -89,12 +101,16 @@ export const simulateVerb: LocalVerb = {
       failed &&
       (processes || only !== undefined
         ? searching.failureOf(scenario, failed, only)
-        : await searching.shrunk(scenario, failed, (numSteps) =>
-            progress.show(`seed ${failed.seed} fails, also with ${numSteps} steps`),
+        : await searching.shrunk(
+            scenario,
+            failed,
+            (numSteps) => progress.show(`seed ${failed.seed} fails, also with ${numSteps} steps`),
+            chainBackend,
           ));
     progress.clear();
     const chosen = failure && (processes ? '--processes' : `--steps ${report.stepsOption(failure)}`);
-    const replay = `runnel simulate ${shellWord(name)} --seed ${failure?.seed} ${chosen}`;
+    const backend = chainBackend === 'p2p' ? ' --chain-backend p2p' : '';
+    const replay = `runnel simulate ${shellWord(name)}${backend} --seed ${failure?.seed} ${chosen}`;
     const simulatedSecondsPerSecond = Math.round((10 * totals.simulatedMs) / elapsedMs) / 10;
     const summary = {
       ...totals,
@@ -138,6 +154,7 @@ function settingsOf(options: Readonly<Record<string, unknown>>) {
     only: numbers?.map((number) => wholeNumber('--steps', number)),
     jobs: wholeNumber('--jobs', jobs),
     processes,
+    chainBackend: options['chainBackend'] as ChainBackend | undefined,
     isReplay,
   };
 }
@@ -147,6 +164,8 @@ function jammingOf(options: Readonly<Record<string, unknown>>) {
   const usage = 'runnel simulate jam-slots --jamming bob --max-accepted-htlcs 300';
   if (node === undefined) throw new UsageError('--max-accepted-htlcs needs --jamming', usage);
   const other = ['seeds', 'steps', 'jobs', 'processes'].find((option) => options[option] !== undefined);
+  if (options['chainBackend'] === 'p2p')
+    throw new UsageError('--jamming plays only with full nodes: leave out --chain-backend', usage);
   if (other !== undefined)
     throw new UsageError(`--jamming plays one whole seed in this process: leave out --${other}`, usage);
   return {

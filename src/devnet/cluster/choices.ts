@@ -3,6 +3,10 @@
 export const chainKinds = ['embedded', 'bitcoind'] as const;
 export type ChainKind = (typeof chainKinds)[number];
 
+/** Nodes read the chain by bitcoind's RPC, or as light nodes by Bitcoin's P2P protocol. */
+export const chainBackends = ['bitcoind', 'p2p'] as const;
+export type ChainBackend = (typeof chainBackends)[number];
+
 /** The largest number of random payments in a second. */
 export const MAX_PER_SECOND = 100;
 

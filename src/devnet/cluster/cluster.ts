@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { flagsOf } from '../topology/node-settings.ts';
 import type { TopologyNode } from '../topology/topology.ts';
 import { ChainProcess } from './chain-process.ts';
+import type { ChainBackend } from './choices.ts';
 import { labelOf } from './choices.ts';
 import type { DaemonProcess } from './daemon-process.ts';
 import { MIXED_FLAGS, chainFor, implementationsOf, inStartOrder, notMixed } from './foreign/mixed.ts';
@@ -56,6 +57,8 @@ export interface ClusterStart {
   readonly apiPorts?: readonly number[];
   /** Further flags for the nodes' daemons. */
   readonly flags?: readonly string[];
+  /** With `p2p`, all daemons are light nodes. This needs the embedded chain. */
+  readonly chainBackend?: ChainBackend | undefined;
   readonly onStarted?: (name: string) => void;
 }
 
@@ -65,6 +68,7 @@ export async function startCluster({
   settings,
   apiPorts = [],
   flags = [],
+  chainBackend,
   onStarted,
 }: ClusterStart): Promise<StartedCluster> {
   const listed = layoutOf(settings).nodes;
@@ -87,6 +91,7 @@ export async function startCluster({
     logPath: state.logPath(name),
     apiPort,
     chain,
+    chainBackend,
     chainPollMs: chainPollMs(listed.length),
   });
   const announced = <Daemon extends DaemonProcess>(daemon: Daemon): Daemon => {

@@ -5,7 +5,7 @@ import { createActor, waitFor, type ActorRefFrom } from 'xstate';
 import { API_FILE, removeApiFile } from '../../adapters/files/access.ts';
 import { createClient, findApi, type Client } from '../../sdk/client/client.ts';
 import type { ChainProcess } from './chain-process.ts';
-import type { Implementation } from './choices.ts';
+import type { ChainBackend, Implementation } from './choices.ts';
 import { nodeLifeMachine, nodeStateOf, type NodeLifeEvent, type NodeState } from './node-life.ts';
 import { ProcessFailedError, type ManagedProcess, type ProcessGroup } from './process.ts';
 import { waitUntil, WaitTimeoutError } from './wait.ts';
@@ -28,6 +28,7 @@ export interface DaemonOptions {
   /** The port of the API. With 0, any free port is used. */
   readonly apiPort: number;
   readonly chain: ChainProcess;
+  readonly chainBackend?: ChainBackend | undefined;
   /** The interval at which the daemon asks the chain for blocks. */
   readonly chainPollMs?: number;
   /** With this, the process is an adapter that runs another implementation and answers Runnel's API for it. */
@@ -159,18 +160,24 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
 
 function spawnDaemon(
   group: ProcessGroup,
-  { name, dataDir, logPath, apiPort, chain, chainPollMs = CHAIN_POLL_MS, implementation }: DaemonOptions,
+  { name, dataDir, logPath, apiPort, chain, chainBackend, chainPollMs = CHAIN_POLL_MS, implementation }: DaemonOptions,
   flags: readonly string[],
 ): ManagedProcess {
   // A daemon that was killed has left its file, which could be mistaken for the new one's.
   removeApiFile(dataDir);
+  const backend =
+    chainBackend !== 'p2p'
+      ? {
+          '--chain-rpc-url': chain.url,
+          '--chain-rpc-cookie-file': chain.cookieFile,
+          '--chain-poll-interval-ms': chainPollMs,
+        }
+      : { '--chain-backend': 'p2p', '--chain-peers': `127.0.0.1:${chain.p2pPort}` };
   const config = {
     '--datadir': dataDir,
     '--network': 'regtest',
     '--api-port': apiPort,
-    '--chain-rpc-url': chain.url,
-    '--chain-rpc-cookie-file': chain.cookieFile,
-    '--chain-poll-interval-ms': chainPollMs,
+    ...backend,
   };
   const args = Object.entries(config).flatMap(([flag, value]) => [flag, String(value)]);
   const program = implementation === undefined ? 'runneld' : 'adapter';

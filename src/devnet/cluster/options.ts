@@ -1,7 +1,14 @@
 import { resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { profileNames, type LinkProfile } from '../link-shaping/shape.ts';
-import { MAX_PER_SECOND, chainKinds, type ChainKind, type Implementation } from './choices.ts';
+import {
+  MAX_PER_SECOND,
+  chainBackends,
+  chainKinds,
+  type ChainBackend,
+  type ChainKind,
+  type Implementation,
+} from './choices.ts';
 import { implementationList } from './foreign/option.ts';
 import { topologies, type TopologyKind } from './topology.ts';
 
@@ -16,6 +23,7 @@ export interface ClusterOptions {
   readonly from?: string;
   readonly seed: string;
   readonly chain: ChainKind;
+  readonly chainBackend?: ChainBackend;
   readonly payments: number;
   /** The folder that keeps the state. Without it, the state is deleted at the end. */
   readonly keep?: string;
@@ -104,6 +112,12 @@ export function createClusterCommand(program: string): Command {
       )
         .choices(chainKinds)
         .default('embedded'),
+    )
+    .addOption(
+      new Option(
+        '--chain-backend <kind>',
+        "How nodes read the chain: by bitcoind's RPC (default), or as light nodes of the built-in chain",
+      ).choices(chainBackends),
     )
     .option('--payments <n>', 'Number of payments to make at the start, over one to four hops', integer(0, 100_000), 16)
     .option(

@@ -88,6 +88,10 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       throw new StateError('other_cluster', `${state.path} has a cluster already: ${advice}`);
     }
     const settings = await chooseSettings({ ...options, chain }, state, given);
+    if (options.chainBackend === 'p2p' && settings.chain !== 'embedded') {
+      const message = '--chain-backend p2p needs the built-in chain: leave out --chain bitcoind and --with';
+      throw new RunnelError('needs_embedded_chain', message);
+    }
     if (saved !== undefined) await unpack(saved, { group, state, kind: settings.chain });
     const edges = edgesOf(layoutOf(settings));
     running = await bringUp({ options, settings, edges, group, state, progress, flags });
@@ -180,6 +184,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     settings,
     apiPorts: apiPortsOf(options, count + 1),
     flags,
+    chainBackend: options.chainBackend,
     onStarted: (name) => progress.say(`${name} is up`),
   });
   await shapeLinks(cluster, options);

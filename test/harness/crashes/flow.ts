@@ -193,7 +193,8 @@ function outcomeOf({ mesh, ends: [a], isCheat }: Scene): Record<string, unknown>
 /** Every transaction that is given to the chain from now on, by its id. */
 export function noteTransactions(mesh: Mesh): Map<string, Transaction> {
   const noted = new Map<string, Transaction>();
-  const { rpc } = mesh.chain;
+  const { rpc, broadcastListeners } = mesh.chain;
+  broadcastListeners.add((transactions) => transactions.forEach((each) => noted.set(each.getId(), each)));
   const call = rpc.call.bind(rpc);
   rpc.call = (method, parameters) => {
     if (method === 'sendrawtransaction' || method === 'submitpackage') {

@@ -38,7 +38,9 @@ export class StreamPair {
   }
 
   static async create(seed: string, streamMargins: Partial<StreamMargins> = {}): Promise<StreamPair> {
-    return new StreamPair(await Mesh.create({ seed, nodes: ['payer', 'payee'], streamMargins }));
+    // A light node accepts no stream channels.
+    const fullNodes = ['payee'];
+    return new StreamPair(await Mesh.create({ seed, nodes: ['payer', 'payee'], fullNodes, streamMargins }));
   }
 
   /** Calls a method of a node's API, and lets time pass until it has answered. */

@@ -75,10 +75,11 @@ export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly ala
   protected launch(process: MeshProcess) {
     const surroundings = this.surroundings(process);
     const alarms = new Alarms(surroundings);
+    const database = process.database(this.database);
     const tower = new Tower({
       ...surroundings,
-      database: process.database(this.database),
-      chain: this.chainOf(process),
+      database,
+      chain: this.chainOf(process, database),
       chainHash: REGTEST_CHAIN_HASH,
       transport: this.world.towers.transport(process),
       listen: { type: 'dns', host: this.name, port: 9911 },

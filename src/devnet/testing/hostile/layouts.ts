@@ -65,7 +65,8 @@ export function openingOf(layout: number): Promise<Opening> {
 }
 
 async function open(layout: number): Promise<Opening> {
-  const mesh = new Mesh({ seed: `layout ${layout}`, nodes: [VICTIM, ...NEIGHBOURS], hasBlockNotices: true });
+  const nodes = [VICTIM, ...NEIGHBOURS];
+  const mesh = new Mesh({ seed: `layout ${layout}`, nodes, chainBackend: 'bitcoind', hasBlockNotices: true });
   try {
     const victim = mesh.named(VICTIM);
     for (const node of mesh.nodes) withDefaults(node).start();

@@ -53,6 +53,7 @@ export async function playLife(seed: number, options: PlayOptions): Promise<Outc
     nodes: [VICTIM],
     chain,
     startMs,
+    chainBackend: options.chainBackend,
     isStrict: false,
     hasBlockNotices: true,
   });

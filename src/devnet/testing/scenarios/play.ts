@@ -1,5 +1,6 @@
 /** Plays the steps of one seed, brings the mesh to rest, and judges it. */
 import { RunnelError } from '../../../../protocols/errors.ts';
+import type { ChainBackend } from '../../cluster/choices.ts';
 import { MeshError } from '../mesh-error.ts';
 import { journalFaults, journalHashes } from '../simulated/invariants.ts';
 import { ProcessEnded } from '../simulated/process.ts';
@@ -15,6 +16,8 @@ export interface PlayOptions {
   /** Only the steps of these numbers are done, counted from 1. The pauses of the others still pass. */
   readonly only?: readonly number[] | undefined;
   readonly processes?: boolean | undefined;
+  /** With `p2p`, the node of a scenario with a world of its own is a light node. */
+  readonly chainBackend?: ChainBackend | undefined;
   /** A run that passes has a story only if this is set. */
   readonly tellsStory?: boolean;
   /** Called with the mesh before the first step. */

@@ -1,5 +1,6 @@
 /** Plays seed after seed until one fails, and makes that one small. */
 import { fork } from 'node:child_process';
+import type { ChainBackend } from '../../cluster/choices.ts';
 import { programPath } from '../../cluster/programs.ts';
 import { planOf } from './plan.ts';
 import { play, type Outcome } from './play.ts';
@@ -35,8 +36,8 @@ export interface Failure {
 }
 
 /** Returns a player in a process of its own, which loads the scenario by its name. */
-export function forkedPlayer(name: string): Player {
-  const child = fork(programPath('simulator'), [name], { stdio: ['ignore', 2, 2, 'ipc'] });
+export function forkedPlayer(name: string, chainBackend: ChainBackend = 'bitcoind'): Player {
+  const child = fork(programPath('simulator'), [name, chainBackend], { stdio: ['ignore', 2, 2, 'ipc'] });
   return {
     play: (seed) =>
       new Promise((resolve, reject) => {
@@ -104,6 +105,7 @@ export async function shrunk(
   scenario: Scenario,
   failed: Outcome,
   onProgress: (numSteps: number) => void = () => {},
+  chainBackend?: ChainBackend,
 ): Promise<Failure> {
   const plan = planOf(scenario, failed.seed);
   const nodes = plan.topology.nodes.map(({ name }) => name);
@@ -111,7 +113,7 @@ export async function shrunk(
   let smallest = failed;
   const numbers = plan.steps.map((_, index) => index + 1);
   const only = await shrink(numbers, async (rest) => {
-    const outcome = await play(scenario, plan, { only: rest });
+    const outcome = await play(scenario, plan, { only: rest, chainBackend });
     if (!outcome.faults.some((fault) => faultKind(fault, nodes) === kind)) return false;
     smallest = outcome;
     onProgress(rest.length);

@@ -48,6 +48,8 @@ export class MeshChain {
   readonly rpc: ChainRpc;
   /** These are called when the chain has another tip. */
   readonly tipListeners = new Set<() => void>();
+  /** These are called with what a light node broadcasts, which does not pass `rpc`. */
+  readonly broadcastListeners = new Set<(transactions: readonly Transaction[]) => void>();
   /**
    * Answers `estimatesmartfee` for each target, in sat per 1,000 weight units. The chain then passes for a signet, since
    * on regtest a node makes up an estimate that is missing.

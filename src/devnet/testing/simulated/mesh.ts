@@ -3,12 +3,14 @@ import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import type { HoldTerms } from '../../../lightning/payments/invoice-maker.ts';
 import type { StreamMargins } from '../../../services/stream-channels/margins.ts';
+import type { ChainBackend } from '../../cluster/choices.ts';
 import { createMemoryHub, type MemoryHub } from '../network/memory-network.ts';
 import { Seeded } from '../seeded.ts';
 import { MeshChain, START_MS, type ChainImage } from './chain.ts';
 import { MeshClock } from './clock.ts';
 import { DatabaseLoans } from './databases.ts';
 import { isHardship } from './hardships.ts';
+import { bitcoinPeersOf } from './light-backend.ts';
 import { MeshLinks } from './links.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
 import type { MeshProgram } from './program.ts';
@@ -38,6 +40,10 @@ export interface MeshOptions {
   readonly startMs?: number;
   /** The chain begins in this state. */
   readonly chain?: ChainImage | undefined;
+  /** With `p2p`, all programs are light nodes (default `Mesh.usualChainBackend`). */
+  readonly chainBackend?: ChainBackend | undefined;
+  /** `create` keeps these nodes on bitcoind's RPC, whatever `chainBackend` is. */
+  readonly fullNodes?: readonly string[];
   /** See `ProgramWorld.isStrict` (default true). */
   readonly isStrict?: boolean;
   /** See `ProgramWorld.hasBlockNotices` (default false). */
@@ -67,6 +73,8 @@ const MAX_TIMERS = 100_000;
 
 /** Runs whole nodes in one process on virtual time, over links in memory and one embedded chain. */
 export class Mesh {
+  /** A run of the tests may change this for all its meshes. */
+  static usualChainBackend: ChainBackend = 'bitcoind';
   readonly clock: MeshClock;
   readonly random: Seeded;
   readonly hub: MemoryHub;
@@ -93,6 +101,7 @@ export class Mesh {
     streamMargins = {},
     startMs = START_MS,
     chain,
+    chainBackend = Mesh.usualChainBackend,
     isStrict = true,
     hasBlockNotices = false,
     watchesConduct = false,
@@ -114,6 +123,7 @@ export class Mesh {
       clock: this.clock,
       hub: this.hub,
       chain: this.chain,
+      bitcoinPeers: chainBackend === 'p2p' ? bitcoinPeersOf(this.chain, this.clock.forWork) : undefined,
       towers: new TowerHub(this.clock),
       databases: new DatabaseLoans(),
       signatures: sharedSignatures(),
@@ -139,6 +149,7 @@ export class Mesh {
       mesh.named(name).zeroConfPeers = trusted.map((peer) => mesh.named(peer).nodeId);
     for (const node of mesh.nodes) {
       node.legacyClose = options.legacyClose === true;
+      node.isFullNode = options.fullNodes?.includes(node.name) === true;
       node.start();
     }
     await mesh.runFor(100);

@@ -132,13 +132,14 @@ export class MeshNode extends MeshProgram<Node> {
   #make(process: MeshProcess): Node {
     const { hub, towers, signatures, problem, isStrict } = this.#world;
     const { name } = this;
+    const database = this.#databaseIn(process);
     const node: Node = createNode({
       version: VERSION,
       loadScriptVerifier,
       ...this.surroundings(process),
-      database: this.#databaseIn(process),
+      database,
       signer: this.#signer,
-      chain: this.chainOf(process, (reason) => node.chainAlarms.away(reason?.message)),
+      chain: this.chainOf(process, database, (reason) => node.chainAlarms.away(reason?.message)),
       chainName: 'regtest',
       chainHash: Buffer.from(CHAIN_HASHES.regtest, 'hex'),
       network: process.network(this.#traced(hub.network(this.nodeId))),

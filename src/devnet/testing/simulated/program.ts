@@ -1,12 +1,15 @@
 import { Transaction } from 'bitcoinjs-lib';
-import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
+import type { Chain, ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import { ChainUnavailableError } from '../../../bitcoin/chain/errors.ts';
 import type { BlockNotices } from '../../../bitcoin/chain/follower.ts';
 import { RpcChain } from '../../../bitcoin/chain/rpc-chain.ts';
 import type { Logger } from '../../../common/logging.ts';
+import type { Database } from '../../../common/storage/database.ts';
+import type { BitcoinPeers } from '../network/bitcoin-peers.ts';
 import type { Seeded } from '../seeded.ts';
 import type { MeshChain } from './chain.ts';
 import type { MeshClock } from './clock.ts';
+import { lightChainIn, watchAbsence } from './light-backend.ts';
 import { MeshProcess } from './process.ts';
 import type { TowerHub } from './tower-hub.ts';
 
@@ -14,6 +17,8 @@ import type { TowerHub } from './tower-hub.ts';
 export interface ProgramWorld {
   readonly clock: MeshClock;
   readonly chain: MeshChain;
+  /** If present, programs are light nodes, and read the chain from these peers. */
+  readonly bitcoinPeers: BitcoinPeers | undefined;
   readonly towers: TowerHub;
   /** Notes what happens, for whoever must find out why a seed fails. */
   readonly trace: (line: () => string) => void;
@@ -45,6 +50,8 @@ export abstract class MeshProgram<Running> {
   readonly name: string;
   /** The program has given the transactions with these ids to the chain. */
   readonly broadcasts = new Set<string>();
+  /** If true, the next process uses bitcoind's RPC, also in a mesh of light nodes. */
+  isFullNode = false;
   /** If true, the program's chain backend does not answer. */
   isChainAway = false;
   /** These are called when the present process ends, and are forgotten then. */
@@ -58,6 +65,8 @@ export abstract class MeshProgram<Running> {
   protected readonly world: ProgramWorld;
   readonly #random: Seeded;
   #stopping: MeshProcess | undefined;
+  /** A light chain must have its peers before the program starts. */
+  #startChain: (() => Promise<void>) | undefined;
   #lives = 0;
   #crashes = 0;
   #failedCommits = 0;
@@ -116,7 +125,7 @@ export abstract class MeshProgram<Running> {
     process.run(() => {
       const launched = this.launch(process);
       const current = (this.#life = { process, launched, isReady: false as boolean });
-      launched.start().then(
+      (this.#startChain?.().then(() => launched.start()) ?? launched.start()).then(
         () => void (current.isReady = true),
         (error: unknown) => {
           // A daemon whose commit fails while it starts ends, and one may be stopped before it is up.
@@ -217,7 +226,39 @@ export abstract class MeshProgram<Running> {
     };
   }
 
-  protected chainOf(process: MeshProcess, onAvailability: (reason: Error | undefined) => void = () => {}): RpcChain {
+  /** `database` is the program's own, as the process sees it. */
+  protected chainOf(
+    process: MeshProcess,
+    database: Database,
+    onAvailability: (reason: Error | undefined) => void = () => {},
+  ): Chain {
+    const { chain, bitcoinPeers: peers } = this.world;
+    const full = this.#rpcChain(process, onAvailability);
+    this.#startChain = undefined;
+    if (peers === undefined || this.isFullNode) return full;
+    const random = this.#random.fork(`light chain ${this.#lives}`);
+    const light = lightChainIn({
+      ...this.surroundings(process),
+      randomBytes: (size) => random.bytes(size),
+      process,
+      peers,
+      database,
+      isAway: () => this.isChainAway,
+      endListeners: this.endListeners,
+      onBroadcast: (transactions) => {
+        for (const transaction of transactions) this.broadcasts.add(transaction.getId());
+        for (const listener of chain.broadcastListeners) listener(transactions);
+      },
+      estimatePerKw: (targetBlocks) => full.feeratePerKw(targetBlocks),
+    });
+    this.#startChain = () => {
+      light.start();
+      return light.ready().then(() => watchAbsence(light, process.clock(this.world.clock), onAvailability));
+    };
+    return light;
+  }
+
+  #rpcChain(process: MeshProcess, onAvailability: (reason: Error | undefined) => void): RpcChain {
     const { chain, hasBlockNotices } = this.world;
     const clock = process.clock(this.world.clock);
     const notices: BlockNotices = (onBlock, onListening) => {
