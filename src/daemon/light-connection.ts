@@ -49,7 +49,8 @@ export function connectLightChain(
   return {
     chain,
     gossipChain: chain,
-    isOld: (readHeight) => chain.staleness !== undefined || chain.height - readHeight > MAX_UNREAD_BLOCKS,
+    isOld: (readHeight) =>
+      (chain.staleness ?? chain.doubt) !== undefined || chain.height - readHeight > MAX_UNREAD_BLOCKS,
     checkBeforeSeed: async () => {},
     async ready(signal, onWaiting) {
       let said: string | undefined;

@@ -13,6 +13,8 @@ import { hasSignetSolution } from './signet.ts';
 
 /** If a block has not come after this time, the next peer is asked as well. */
 const PATIENCE_MS = 5_000;
+/** More copies of a block at once would choke a slow line. */
+const MAX_OPEN_REQUESTS = 3;
 
 /** Tells whether a peer has shown that it has the block of this height on our chain. */
 export const hasHeight = ({ best }: Peer, store: HeaderStore, height: number): boolean =>
@@ -28,7 +30,10 @@ export function askForBlock(peer: Peer, network: BitcoinNetwork, { height, hash 
     const { transactions = [] } = block;
     // A block without its witnesses has its header's root too, but would hide the preimages in them.
     const isStripped = transactions[0]?.hasWitnesses() === false && witnessCommitmentOf(transactions[0]) !== undefined;
-    if (isStripped || !hasItsRoots(block, message.bytes)) throw new PeerLie(`its block ${hash} is not that block`);
+    // The two hashes below a Merkle root may read as one transaction of 64 bytes, but never as a coinbase.
+    const hasCoinbase = transactions[0]?.isCoinbase() === true;
+    if (isStripped || !hasCoinbase || !hasItsRoots(block, message.bytes))
+      throw new PeerLie(`its block ${hash} is not that block`);
     const { signetChallenge } = network;
     if (signetChallenge !== undefined && !hasSignetSolution(signetChallenge, header, transactions))
       throw new PeerLie(`its block ${hash} lacks the signet's signature`);
@@ -63,41 +68,46 @@ export class BlockSource {
   }
 
   #race(ref: BlockRef): Promise<Block> {
-    const { network, store, clock, peers } = this.#options;
-    const able = peers().filter((peer) => hasHeight(peer, store, ref.height) && peer.keeps(ref.height));
-    // Peers take turns, so that none learns of all the blocks that concern this node.
-    const at = this.#turn++ % Math.max(able.length, 1);
-    const waiting = [...able.slice(at), ...able.slice(0, at)].toSorted(
-      (a, b) => Number(this.#slow.has(a)) - Number(this.#slow.has(b)),
-    );
+    const { network, clock } = this.#options;
+    const [asked, open] = [new Set<Peer>(), new Set<Peer>()];
     return new Promise((resolve, reject) => {
-      let open = 0;
       let cancel = (): void => {};
+      let isDone = false;
       const askNext = (): void => {
         cancel();
-        const peer = waiting.shift();
-        if (peer === undefined) {
-          if (open === 0) reject(new ChainUnavailableError(`no Bitcoin peer has given block ${ref.height}`));
-          return;
-        }
-        open++;
+        if (isDone) return;
+        const peer = open.size < MAX_OPEN_REQUESTS ? this.#choose(ref.height, asked) : undefined;
+        if (peer === undefined && open.size === 0)
+          return reject(new ChainUnavailableError(`no Bitcoin peer has given block ${ref.height}`));
         cancel = clock.setTimer(PATIENCE_MS, () => {
-          this.#slow.add(peer);
+          for (const each of open) this.#slow.add(each);
           askNext();
         });
+        if (peer === undefined) return;
+        asked.add(peer);
+        open.add(peer);
         askForBlock(peer, network, ref).then(
           (block) => {
             cancel();
-            waiting.length = 0;
+            isDone = true;
             resolve(block);
           },
           () => {
-            open--;
+            open.delete(peer);
             askNext();
           },
         );
       };
       askNext();
     });
+  }
+
+  /** Peers take turns, so that none learns of all the blocks that concern this node. */
+  #choose(height: number, asked: ReadonlySet<Peer>): Peer | undefined {
+    const { store, peers } = this.#options;
+    const able = peers().filter((peer) => !asked.has(peer) && hasHeight(peer, store, height) && peer.keeps(height));
+    const quick = able.filter((peer) => !this.#slow.has(peer));
+    const choice = quick.length > 0 ? quick : able;
+    return choice[this.#turn++ % choice.length];
   }
 }

@@ -31,6 +31,7 @@ export class FilterBatch {
   #filters: readonly Uint8Array[] = [];
   /** The hashes of `#filters`. */
   #filterHashes: readonly string[] = [];
+  #isJudging = false;
 
   private constructor(startHeight: number, blockHashes: readonly string[]) {
     this.#startHeight = startHeight;
@@ -72,7 +73,9 @@ export class FilterBatch {
    */
   async judge({ height, hash, transactions }: Block): Promise<void> {
     const i = height - this.#startHeight;
-    if (!this.#isDisputed(i)) return;
+    // Trials must not pile up behind a peer that stalls.
+    if (!this.#isDisputed(i) || this.#isJudging) return;
+    this.#isJudging = true;
     const scripts = transactions.flatMap(({ outs }) => outs.map(({ script }) => script));
     const liars = new Set<Claim>();
     const check = async (claim: Claim): Promise<void> => {
@@ -82,6 +85,7 @@ export class FilterBatch {
       claim.peer.end(`its filter of block ${height} is false`, true);
     };
     await Promise.all(this.#claims.map(check));
+    this.#isJudging = false;
     if (liars.size === 0) return;
     this.#claims = this.#claims.filter((claim) => !liars.has(claim));
     await this.#loadFilters();

@@ -60,8 +60,11 @@ export class HeaderStore {
     return [...heights, this.firstHeight].flatMap((height) => this.hashes(height, height));
   }
 
-  workAbove(height: number): bigint {
-    return this.#above(height).reduce((sum, { bits }) => sum + workOf(bits), 0n);
+  /** Tells whether our headers above a height have at least this much work. It reads only as many as that takes. */
+  hasWorkAbove(height: number, work: bigint): boolean {
+    let sum = 0n;
+    for (let at = this.#tip.height; at > height && sum < work; at--) sum += workOf(this.at(at)?.bits ?? 0);
+    return sum >= work;
   }
 
   /** Puts these headers in the place of all above a height. */

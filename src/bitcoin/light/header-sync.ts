@@ -142,7 +142,7 @@ export class HeaderSync {
   }
 
   #isBetter({ baseHeight, headers }: Branch): boolean {
-    if (headers.length === 0) return false;
-    return headers.reduce((sum, { bits }) => sum + workOf(bits), 0n) > this.#options.store.workAbove(baseHeight);
+    const work = headers.reduce((sum, { bits }) => sum + workOf(bits), 0n);
+    return !this.#options.store.hasWorkAbove(baseHeight, work);
   }
 }

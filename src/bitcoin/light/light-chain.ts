@@ -31,6 +31,9 @@ const ASK_INTERVAL_MS = 60_000;
 const QUORUM_PATIENCE_MS = 10_000;
 /** Bitcoin Core gives a `feefilter` of about 0.1 BTC/kvB while it downloads the chain. That is no mempool's floor. */
 const MAX_FLOOR_SAT_PER_KVB = 1_000_000n;
+const SLOW_CLOCK_SECONDS = 600;
+/** If a timer comes this late, the machine has slept, and its connections are dead. */
+const SLEEP_MS = 60_000;
 /** This is bitcoind's code for a height that it does not have. */
 const INVALID_PARAMETER = -8;
 
@@ -133,7 +136,10 @@ export class LightChain implements Chain {
   /** Says why the tip may not be the best one, although it looks new. */
   get doubt(): string | undefined {
     const { earlyHeader } = this.#sync;
-    return earlyHeader && `a block was refused, so check this machine's clock: ${earlyHeader}`;
+    // Where work is cheap, one peer can make an early header. Most peers' clocks then agree with ours.
+    const behindSeconds = median(this.#pool.ready.map(({ clockOffsetSeconds }) => clockOffsetSeconds)) ?? 0;
+    if (earlyHeader === undefined || behindSeconds < SLOW_CLOCK_SECONDS) return undefined;
+    return `a block was refused, so check this machine's clock: ${earlyHeader}`;
   }
 
   async network(): Promise<string> {
@@ -228,7 +234,8 @@ export class LightChain implements Chain {
     const floors = this.#pool.ready.flatMap(({ floorSatPerKvb: floor }) =>
       floor === undefined || floor > MAX_FLOOR_SAT_PER_KVB ? [] : [Math.ceil(Number(floor) / 4)],
     );
-    return Math.max(FLOOR_FEERATE_PER_KW, median(floors) ?? 0);
+    const isTrusted = floors.length >= Math.min(2, this.#pool.wanted);
+    return Math.max(FLOOR_FEERATE_PER_KW, (isTrusted ? median(floors) : undefined) ?? 0);
   }
 
   /** Fetches those of the newest blocks that no follower has read, as after a first start. */
@@ -268,7 +275,11 @@ export class LightChain implements Chain {
 
   #look(): void {
     const { clock } = this.#options;
-    this.#cancelTimer = clock.setTimer(LOOK_INTERVAL_MS, () => this.#look());
+    const sinceMs = clock.now();
+    this.#cancelTimer = clock.setTimer(LOOK_INTERVAL_MS, () => {
+      if (clock.now() - sinceMs > SLEEP_MS) for (const peer of this.#pool.ready) peer.end('this machine has slept');
+      this.#look();
+    });
     if (clock.now() - this.#askedAtMs >= ASK_INTERVAL_MS) {
       this.#askedAtMs = clock.now();
       for (const peer of this.#pool.ready) this.#sync.poke(peer);
@@ -277,12 +288,14 @@ export class LightChain implements Chain {
   }
 
   #wake(): void {
+    // After an absence, the first peers to come back must not decide alone which blocks are skipped.
+    if (this.#pool.ready.length === 0) this.#isKnown = false;
     if (!this.#isKnown) {
       const nowMs = this.#options.clock.now();
       const heard = this.#pool.ready.filter((peer) => this.#sync.hasHeard(peer)).length;
       this.#heardSinceMs = heard === 0 ? undefined : (this.#heardSinceMs ?? nowMs);
       const hasWaited = nowMs - (this.#heardSinceMs ?? nowMs) >= QUORUM_PATIENCE_MS;
-      this.#isKnown = hasWaited || heard >= this.#pool.quorum;
+      this.#isKnown = hasWaited || heard >= this.#pool.wanted;
     }
     this.#change.resolve();
     this.#change = withResolvers<void>();

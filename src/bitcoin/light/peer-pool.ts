@@ -9,6 +9,8 @@ import { Peer } from './peer.ts';
 import type { BitcoinAddress, BitcoinTransport } from './transport.ts';
 
 const WANTED_PEERS = 8;
+/** With fewer peers, the DNS seeds are asked. */
+const FEW_PEERS = 3;
 /** Most addresses are dead, so more are dialled than are needed. */
 const SPARE_DIALS = 4;
 const UPKEEP_MS = 1_000;
@@ -62,9 +64,9 @@ export class PeerPool {
     return [...this.#peers.values()].filter((peer) => peer.isReady);
   }
 
-  /** So many peers should be heard before the chain counts as known. */
-  get quorum(): number {
-    return this.#options.peers.length === 0 ? 3 : this.#options.peers.length;
+  /** The number of peers that the pool tries to have. */
+  get wanted(): number {
+    return this.#options.peers.length === 0 ? WANTED_PEERS : this.#options.peers.length;
   }
 
   start(): void {
@@ -83,7 +85,7 @@ export class PeerPool {
     this.#cancelTimer = clock.setTimer(UPKEEP_MS, () => this.#upkeep());
     for (const address of peers) if (this.#isDue(address)) this.#dial(address);
     if (peers.length > 0 || this.ready.length >= WANTED_PEERS) return;
-    if (this.ready.length < this.quorum && clock.now() >= this.#seedsDueMs) this.#askSeeds();
+    if (this.ready.length < FEW_PEERS && clock.now() >= this.#seedsDueMs) this.#askSeeds();
     while (this.#peers.size < WANTED_PEERS + SPARE_DIALS) {
       const address = this.#pick(this.#peers.size % 2 === 0) ?? this.#pick(false);
       if (address === undefined) return;

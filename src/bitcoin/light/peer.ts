@@ -1,5 +1,5 @@
 import { encodeFrame, FrameReader } from '../../../protocols/bitcoin/framing.ts';
-import { PROTOCOL_VERSION, SERVICES } from '../../../protocols/bitcoin/messages.ts';
+import { INVENTORY, PROTOCOL_VERSION, SERVICES } from '../../../protocols/bitcoin/messages.ts';
 import type { BitcoinMessage, MessageOf } from '../../../protocols/bitcoin/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
@@ -8,11 +8,13 @@ import type { BitcoinAddress, BitcoinConnection, BitcoinTransport } from './tran
 
 /** This leaves time for a circuit of Tor. */
 const HANDSHAKE_MS = 45_000;
-/** A peer has this long for each whole message of an answer, so one that trickles bytes gains nothing. */
+/** A peer has this long for a whole answer, so one that trickles it gains nothing. */
 const ANSWER_MS = 60_000;
 const PING_INTERVAL_MS = 120_000;
 /** In each second a peer may send this many messages that nobody asked for. */
 const MAX_UNASKED_PER_SECOND = 500;
+/** Bitcoin Core relays no larger transaction. */
+const MAX_TRANSACTION_BYTES = 400_000;
 /** BIP 159: a pruned node has at least this many of the newest blocks. */
 const LIMITED_BLOCKS = 288;
 
@@ -56,6 +58,8 @@ export class Peer {
   #version: MessageOf<'version'> | undefined;
   #state: 'greeting' | 'ready' | 'ended' = 'greeting';
   #cancelTimer: () => void;
+  /** So many transactions were requested from the peer, and have been neither sent nor denied. */
+  #owedTransactions = 0;
   #unasked = { second: 0, count: 0 };
 
   constructor(options: PeerOptions) {
@@ -114,6 +118,8 @@ export class Peer {
   }
 
   send(message: BitcoinMessage): void {
+    if (message.command === 'getdata')
+      this.#owedTransactions += message.items.filter(({ type }) => type !== INVENTORY.witnessBlock).length;
     if (this.#state !== 'ended') this.#connection.send(encodeFrame(this.#options.magic, message));
   }
 
@@ -121,16 +127,13 @@ export class Peer {
   ask<T>(request: BitcoinMessage, read: AnswerReader<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#state === 'ended') return reject(new ChainUnavailableError(`the Bitcoin peer ${this.name} is gone`));
-      const wait = (): (() => void) =>
-        this.#options.clock.setTimer(ANSWER_MS, () => this.end(`it did not answer ${request.command}`));
-      let cancel = wait();
+      const cancel = this.#options.clock.setTimer(ANSWER_MS, () => this.end(`it did not answer ${request.command}`));
       const question: Question = {
         take: (message) => {
           const answer = read(message);
           if (answer === undefined) return false;
-          cancel();
-          if (answer === 'more') cancel = wait();
-          else {
+          if (answer !== 'more') {
+            cancel();
             this.#questions.delete(question);
             resolve(answer.value);
           }
@@ -172,9 +175,11 @@ export class Peer {
     for (const question of this.#questions) if (question.take(message)) return;
     const second = Math.floor(this.#options.clock.now() / 1_000);
     if (second !== this.#unasked.second) this.#unasked = { second, count: 0 };
-    // Transactions and their absence answer requests for many at once.
-    const isWanted = message.command === 'tx' || message.command === 'notfound';
+    const answered = message.command === 'tx' ? 1 : message.command === 'notfound' ? message.items.length : 0;
+    const isWanted = answered > 0 && answered <= this.#owedTransactions;
+    if (isWanted) this.#owedTransactions -= answered;
     if (!isWanted && ++this.#unasked.count > MAX_UNASKED_PER_SECOND) return this.end('it sent too many messages');
+    if (message.command === 'tx' && (!isWanted || message.bytes.length > MAX_TRANSACTION_BYTES)) return;
     if (this.#state === 'greeting') this.#greet(message);
     else if (message.command === 'ping') this.send({ command: 'pong', nonce: message.nonce });
     else if (message.command === 'feefilter') this.floorSatPerKvb = message.satPerKvb;

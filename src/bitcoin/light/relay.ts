@@ -71,22 +71,26 @@ export class Relay {
       this.#outgoing.set(transaction.getId(), entry);
       return entry;
     });
-    const announce = (count: number): void => {
-      for (const peer of order.slice(0, count).filter((each) => !told.has(each))) {
+    const announce = (targets: readonly Peer[]): void => {
+      for (const peer of targets.filter((each) => !told.has(each))) {
         told.add(peer);
         // A parent below the peer's floor is refused at first. The peer asks for it again when it has the child, and
         // then judges the two together.
         peer.send({ command: 'inv', items: entries.map(({ wtxid }) => ({ type: INVENTORY.wtx, hash: wtxid })) });
       }
     };
-    announce(Math.ceil(order.length / 2));
+    announce(order.slice(0, Math.ceil(order.length / 2)));
     const open = new Set(entries);
     for (const entry of entries) void entry.fate.promise.then(() => open.delete(entry));
     const check = (count: number): void => {
       for (const entry of open) if (this.#outgoing.get(entry.transaction.getId()) !== entry) open.delete(entry);
       if (open.size === 0) return;
-      if (count > 2 * CHECKS_PER_ROUND) return open.forEach(({ fate }) => fate.resolve('unknown'));
-      if (count === CHECKS_PER_ROUND) announce(order.length - 1);
+      if (count > 2 * CHECKS_PER_ROUND) {
+        // The only honest peer may be the one that was kept as a witness, or one that has come since.
+        announce(this.#peers());
+        return open.forEach(({ fate }) => fate.resolve('unknown'));
+      }
+      if (count === CHECKS_PER_ROUND) announce(order.slice(0, -1));
       const items = [...open].map(({ wtxid }) => ({ type: INVENTORY.wtx, hash: wtxid }));
       for (const peer of this.#witnesses(told)) peer.send({ command: 'getdata', items });
       this.#clock.setTimer(CHECK_INTERVAL_MS, () => check(count + 1));
