@@ -24,6 +24,8 @@ interface Outgoing {
   readonly sentAtMs: number;
   /** The peers that were told of it. */
   readonly told: Set<Peer>;
+  /** The peers that were told in the attempt before. Their request may still come. */
+  readonly toldBefore: ReadonlySet<Peer> | undefined;
   readonly fate: PromiseWithResolvers<'relayed' | 'unknown'>;
 }
 
@@ -65,9 +67,17 @@ export class Relay {
     const told = new Set<Peer>();
     const entries = transactions.map((transaction): Outgoing => {
       const fate = withResolvers<'relayed' | 'unknown'>();
-      const entry = { transaction, wtxid: wtxidOf(transaction), sentAtMs: this.#clock.now(), told, fate };
+      const before = this.#outgoing.get(transaction.getId());
+      const entry = {
+        transaction,
+        wtxid: wtxidOf(transaction),
+        sentAtMs: this.#clock.now(),
+        told,
+        toldBefore: before?.told,
+        fate,
+      };
       // Whoever waits for the fate of an earlier attempt gets that of this one.
-      this.#outgoing.get(transaction.getId())?.fate.resolve(fate.promise);
+      before?.fate.resolve(fate.promise);
       this.#outgoing.set(transaction.getId(), entry);
       return entry;
     });
@@ -157,8 +167,8 @@ export class Relay {
 
   #serve(peer: Peer, items: readonly InventoryItem[]): void {
     const asked = new Set(items.map(({ hash }) => hash));
-    for (const [txid, { transaction, wtxid, told }] of this.#outgoing) {
-      if (told.has(peer) && (asked.has(txid) || asked.has(wtxid)))
+    for (const [txid, { transaction, wtxid, told, toldBefore }] of this.#outgoing) {
+      if ((told.has(peer) || toldBefore?.has(peer) === true) && (asked.has(txid) || asked.has(wtxid)))
         peer.send({ command: 'tx', bytes: transaction.toBuffer() });
     }
   }

@@ -216,7 +216,7 @@ describe('a broadcast', () => {
       peers.filter((_, index) => index !== honest).forEach(swallow);
       const transaction = world.payment();
       await world.outcome(world.light.broadcast(transaction));
-      // One peer is never told, so that it can be asked. A node offers the transaction again, and then that is another.
+      // One peer is told only at the end, so that it can be asked. A node then offers the transaction again.
       if ((await world.outcome(world.light.light.fateOf(transaction.getId()))) === 'unknown') {
         await world.outcome(world.light.broadcast(transaction));
         await world.runFor(60_000);
