@@ -173,9 +173,10 @@ const closeResult = channelSummary
 
 export const channelsMethods = {
   open: method({
-    summary: 'Open a channel with a connected peer',
+    summary: 'Open a channel with a peer',
     description:
-      'Connect to the peer first, with `runnel connect`. The amount moves from the on-chain wallet into the channel, ' +
+      'A peer that the node cannot find by its id needs `runnel connect` with its address first. ' +
+      'The amount moves from the on-chain wallet into the channel, ' +
       'and stays yours. The command returns once the funding transaction is broadcast. The channel can be used after ' +
       `some confirmations, usually 3, and --wait returns only then.\n\n${payeeRule}`,
     http: { method: 'POST', path: '/v1/channels' },

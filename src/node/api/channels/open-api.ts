@@ -18,7 +18,7 @@ export const FUNDING_TARGET_BLOCKS = 6;
 /** The parts of a node that these methods use. */
 export interface OpenApiParts extends KnownNodes {
   readonly opener: Pick<ChannelOpener, 'open'>;
-  readonly peers: KnownNodes['peers'] & Pick<PeerManager, 'isUp' | 'features'>;
+  readonly peers: KnownNodes['peers'] & Pick<PeerManager, 'isUp' | 'features' | 'connect'>;
   readonly options: { readonly chainName: string; readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'> };
 }
 
@@ -35,6 +35,10 @@ export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> 
     const twice = peers.find((nodeId, place) => peers.indexOf(nodeId) !== place);
     if (twice !== undefined)
       throw new ApiError('invalid', 'peer_named_twice', `expected one channel for each peer, got two for ${twice}`);
+    // The opener names the peers that could not be reached.
+    await Promise.allSettled(
+      peers.filter((nodeId) => !isKeptApart(node, nodeId)).map((nodeId) => node.peers.connect(nodeId)),
+    );
     const promise = closeTo === undefined ? {} : { closeTo: promisedScript(node, closeTo, peers) };
     const feerates = {
       fundingFeeratePerKw: feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS)),
@@ -71,6 +75,9 @@ export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> 
     },
   };
 }
+
+const isKeptApart = ({ peers }: OpenApiParts, nodeId: NodeId): boolean =>
+  peers.list().some((peer) => peer.nodeId === nodeId && peer.isApart);
 
 /** Returns the address's script, if a `shutdown` to these peers may name it (BOLT 2, "Closing Initiation: shutdown"). */
 function promisedScript({ options, peers }: OpenApiParts, address: string, nodeIds: readonly NodeId[]): Uint8Array {
