@@ -11,6 +11,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { onionHostOf } from '../../protocols/gossip/onion-address.ts';
 import { hexOf } from '../../protocols/hex.ts';
+import { peerIdOf } from '../../src/adapters/libp2p/node-ids.ts';
 import { repo } from '../harness/cluster/programs.ts';
 import { FakeTor } from '../harness/tor/fake-tor.ts';
 import { torNodes, type TorNode } from '../harness/tor/tor-nodes.ts';
@@ -51,6 +52,8 @@ const PEERS: Readonly<Record<string, string | undefined>> = {
   '/dns4/four.test/tcp/9736': 'four.test:9736',
   '/dns6/six.test/tcp/9736': 'six.test:9736',
   [`/onion3/${ONION.slice(0, 56)}:9736`]: `${ONION}:9736`,
+  '/dns4/ws.test/tcp/443/wss': 'ws.test:443',
+  [`/dns4/relay.test/tcp/9736/p2p/${peerIdOf(idOf(98)).toString()}/p2p-circuit`]: 'relay.test:9736',
   '/dnsaddr/records.test': undefined,
 };
 
