@@ -40,15 +40,20 @@ function start(name: 'runneld' | 'chain', args: readonly string[], aheadSeconds 
   return program;
 }
 
-/** Starts an embedded chain. `rpc` has the settings of a node on it. */
+/** Starts an embedded chain. `rpc` and `p2p` are the settings of a node for either backend. */
 async function startChain(aheadSeconds = 0) {
   const dataDir = mkdtempSync(join(folder, 'chain-'));
-  const [rpcPort] = await freePorts(1);
-  const program = start('chain', ['--datadir', dataDir, '--rpcport', `${rpcPort}`], aheadSeconds);
+  const [rpcPort, p2pPort] = await freePorts(2);
+  const program = start(
+    'chain',
+    ['--datadir', dataDir, '--rpcport', `${rpcPort}`, '--p2p-port', `${p2pPort}`],
+    aheadSeconds,
+  );
   await expect.poll(() => readFileSync(join(dataDir, 'rpcport'), 'utf8')).toContain(`${rpcPort}`);
   return {
     program,
     rpc: rpcSettings(`http://127.0.0.1:${rpcPort}`, join(dataDir, '.cookie')),
+    p2p: `chain.backend = "p2p"\nchain.peers = ["127.0.0.1:${p2pPort}"]`,
   };
 }
 
@@ -119,6 +124,15 @@ describe('a daemon that runs', SLOW, () => {
     await finds(dataDir, 1, { chain: /^failed.*does not answer/, clock: /^skipped/ });
     await kill(daemon);
     await finds(dataDir, 3, { node: /^failed: the node does not run → start it/, chain: /^failed/ });
+  });
+
+  it('is told that its clock is not that of its Bitcoin peers, and that it has lost them', async () => {
+    const chain = await startChain(90 * 60);
+    const dataDir = configure(chain.p2p);
+    await startDaemon(dataDir);
+    await finds(dataDir, 1, { chain: /^ok.*1 Bitcoin peer/, clock: /^failed.*90 min behind 1 Bitcoin peer/ });
+    await kill(chain.program);
+    await finds(dataDir, 1, { chain: /^failed.*peer/ });
   });
 
   it.skipIf(bitcoind === undefined)("is told that its clock is not bitcoind's", async () => {

@@ -11,19 +11,12 @@ const folder = mkdtempSync(join(tmpdir(), 'runnel-init-'));
 beforeAll(compilePrograms, 300_000);
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const PROMPTS = [
-  /Network \[signet\]: /,
-  /RPC .*: /,
-  /cookie file .*: /,
-  /Name: /,
-  /Passphrase: /,
-  /written them down\. /,
-];
+const PROMPTS = [/Network \[signet\]: /, /Chain backend \[p2p\]: /, /Name: /, /Passphrase: /, /written them down\. /];
 
 it.each([
   ['Ctrl+D at the first question', CTRL_D, 0],
-  ['Ctrl+C at the passphrase', CTRL_C, 4],
-  ['Ctrl+C while the words are shown', CTRL_C, 5],
+  ['Ctrl+C at the passphrase', CTRL_C, 3],
+  ['Ctrl+C while the words are shown', CTRL_C, 4],
 ])('`runnel init` in a terminal leaves nothing behind after %s', { timeout: 120_000 }, async (_name, key, answered) => {
   const command = `exec ${shellWord(process.execPath)} ${shellWord(programPath('runnel'))} init`;
   const terminal = new Terminal(command, { cwd: folder, env: { PATH: process.env.PATH, HOME: folder } });

@@ -1,11 +1,13 @@
 /** Reads the answers to `runnel init` as people type them. Each function throws `InputError` with what it expected. */
 import type { z } from 'zod';
+import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { userPath } from '../../adapters/files/paths.ts';
 import { pastedWord, trimmed, withoutInvisible } from '../../common/input/clean.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { configSchema, type networks } from '../../daemon/config/schema.ts';
 
 export type Network = (typeof networks)[number];
+export type Backend = 'p2p' | 'bitcoind';
 
 const wrong = (message: string): InputError => new InputError('invalid_answer', message);
 
@@ -20,6 +22,10 @@ const NETWORK_NAMES: Readonly<Record<Network, RegExp>> = {
   testnet4: /^test ?net ?4$/,
   test: /^test( ?net ?3)?$/,
 };
+const BACKEND_NAMES: Readonly<Record<Backend, RegExp>> = {
+  p2p: /^(1|p2p|light( node)?|neutrino)$/,
+  bitcoind: /^(2|bitcoind|(bitcoin )?(core|knots)|full( node)?)$/,
+};
 
 function choose<Choice extends string>(names: Readonly<Record<Choice, RegExp>>, text: string): Choice {
   const choices = Object.keys(names) as Choice[];
@@ -32,6 +38,8 @@ export function readNetwork(text: string): Network {
   if (plain(text) === 'testnet') throw wrong('there are two testnets: expected testnet4, or test for testnet3');
   return choose(NETWORK_NAMES, text);
 }
+
+export const readBackend = (text: string): Backend => choose(BACKEND_NAMES, text);
 
 function checked<Value>(schema: z.ZodType<Value>, value: unknown): Value {
   const result = schema.safeParse(value);
@@ -47,6 +55,33 @@ export function readAlias(text: string): string | undefined {
   const alias = unquoted(text.normalize('NFC'));
   if (/[\p{Cc}\ufffd]/u.test(alias)) throw wrong('expected a name in UTF-8, without control characters');
   return checked(configSchema.shape.alias, alias) || undefined;
+}
+
+const P2P_PORTS: Readonly<Record<Network, number>> = {
+  main: 8_333,
+  signet: 38_333,
+  testnet4: 48_333,
+  test: 18_333,
+  regtest: 18_444,
+};
+
+/** A peer without a port has the usual one of its network. */
+export function readPeers(text: string, network: Network): string[] {
+  const words = text
+    .normalize('NFKC')
+    .split(/[\s,;]+/)
+    .map(pastedWord)
+    .filter((word) => word !== '');
+  const port = P2P_PORTS[network];
+  const expected = wrong(`expected host:port, such as 127.0.0.1:${port}`);
+  const peers = words.map((word) => {
+    const forms = /^[0-9]+$/.test(word) ? [] : [word, `${word}:${port}`, `[${word}]:${port}`];
+    const peer = forms.find((form) => (fromHostPort(form)?.port ?? 0) > 0);
+    if (peer === undefined) throw expected;
+    return peer;
+  });
+  if (peers.length === 0) throw expected;
+  return checked(configSchema.shape.chain.shape.peers, peers);
 }
 
 export function readRpcUrl(text: string): string {

@@ -54,6 +54,7 @@ export async function runInit(call: Call): Promise<void> {
   const made = {
     dataDir,
     network: config.network,
+    chainBackend: config.chain.backend,
     nodeId: nodeId && hexOf(nodeId),
     encrypted: seed && seed.passphrase !== undefined,
     wordsFile,
@@ -62,6 +63,7 @@ export async function runInit(call: Call): Promise<void> {
   const facts = list({
     'node id': made.nodeId,
     network: made.network,
+    'chain backend': made.chainBackend,
     settings: configFile,
     seed: seed && `${join(dataDir, 'seed')}, ${made.encrypted ? 'encrypted' : 'not encrypted'}`,
     'its 24 words': wordsFile && `${wordsFile}: write them down, and delete this file`,

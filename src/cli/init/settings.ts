@@ -5,7 +5,7 @@ import { usualRpcPort } from '../../daemon/config/config.ts';
 import { configKeys } from '../../daemon/config/keys.ts';
 import type { Surroundings } from '../main.ts';
 import { UsageError } from '../verbs.ts';
-import { readAlias, readNetwork, readPath, readRpcUrl, type Network } from './answers.ts';
+import { readAlias, readBackend, readNetwork, readPath, readPeers, readRpcUrl, type Network } from './answers.ts';
 import { answerTo, SCRIPT_EXAMPLE, type Person, type Question } from './interview.ts';
 
 /** The content of `runneld.toml`, with the names of the file. */
@@ -18,6 +18,8 @@ export interface Settings {
 /** The flags of these settings are the daemon's own. */
 export const SETTING_FLAGS = [
   '--network',
+  '--chain-backend',
+  '--chain-peers',
   '--chain-rpc-url',
   '--chain-rpc-cookie-file',
   '--chain-rpc-user',
@@ -34,6 +36,8 @@ export function withVariables(flags: Given, environment: Surroundings['environme
   );
 }
 
+/** A light node finds peers by itself on these networks. */
+const HAS_DNS_SEEDS: ReadonlySet<Network> = new Set(['signet', 'main']);
 const BITCOIND_FOLDERS: Readonly<Record<Network, string>> = {
   main: '',
   signet: 'signet',
@@ -46,6 +50,9 @@ const NETWORKS = `Which Bitcoin network?
   1  signet   a public network with play money
   2  main     real money; Runnel is young, so risk little
   3  regtest  a chain on this machine, as in the tutorial`;
+const BACKENDS = `How does the node read the chain?
+  1  p2p       as a light node, from Bitcoin peers; it needs no other program
+  2  bitcoind  from your own bitcoind, which checks every transaction`;
 
 export async function askSettings(
   given: Given,
@@ -60,27 +67,51 @@ export async function askSettings(
     usual: 'signet',
     read: readNetwork,
   });
-  const chain: Record<string, string> = {};
-  chain.rpc_url = await answer('--chain-rpc-url', {
-    prompt: "Address of bitcoind's RPC",
-    usual: `127.0.0.1:${usualRpcPort[network]}`,
-    read: readRpcUrl,
-  });
-  if (given['--chain-rpc-user'] === undefined) {
-    const usual = join(homedir(), '.bitcoin', BITCOIND_FOLDERS[network], '.cookie');
-    chain.rpc_cookie_file = await answer('--chain-rpc-cookie-file', {
-      prompt: "bitcoind's cookie file",
-      usual,
-      read: readPath,
+  const rpcFlag = SETTING_FLAGS.find((flag) => flag.startsWith('--chain-rpc') && given[flag] !== undefined);
+  const implied = rpcFlag !== undefined ? 'bitcoind' : given['--chain-peers'] === undefined ? undefined : 'p2p';
+  const backend = await answerTo(
+    {
+      flag: '--chain-backend',
+      given: given['--chain-backend'] ?? implied,
+      explanation: BACKENDS,
+      prompt: 'Chain backend',
+      usual: network.startsWith('test') ? 'bitcoind' : 'p2p',
+      read: readBackend,
+    },
+    person,
+  );
+  const stray = backend === 'p2p' ? rpcFlag : given['--chain-peers'] && '--chain-peers';
+  if (stray) throw new UsageError(`${stray} does not go with the chain backend ${backend}`, SCRIPT_EXAMPLE);
+
+  const chain: Record<string, string | readonly string[]> = { backend };
+  if (backend === 'bitcoind') {
+    chain.rpc_url = await answer('--chain-rpc-url', {
+      prompt: "Address of bitcoind's RPC",
+      usual: `127.0.0.1:${usualRpcPort[network]}`,
+      read: readRpcUrl,
     });
-  } else {
-    if (given['--chain-rpc-cookie-file'] !== undefined)
-      throw new UsageError('expected either --chain-rpc-cookie-file or --chain-rpc-user, got both', SCRIPT_EXAMPLE);
-    const password =
-      environment.RUNNEL_CHAIN_RPC_PASSWORD || (await person?.askSecret("Password for bitcoind's RPC: "));
-    if (!password)
-      throw new UsageError('--chain-rpc-user needs its password in RUNNEL_CHAIN_RPC_PASSWORD', SCRIPT_EXAMPLE);
-    Object.assign(chain, { rpc_user: given['--chain-rpc-user'], rpc_password: password });
+    if (given['--chain-rpc-user'] === undefined) {
+      const usual = join(homedir(), '.bitcoin', BITCOIND_FOLDERS[network], '.cookie');
+      chain.rpc_cookie_file = await answer('--chain-rpc-cookie-file', {
+        prompt: "bitcoind's cookie file",
+        usual,
+        read: readPath,
+      });
+    } else {
+      if (given['--chain-rpc-cookie-file'] !== undefined)
+        throw new UsageError('expected either --chain-rpc-cookie-file or --chain-rpc-user, got both', SCRIPT_EXAMPLE);
+      const password =
+        environment.RUNNEL_CHAIN_RPC_PASSWORD || (await person?.askSecret("Password for bitcoind's RPC: "));
+      if (!password)
+        throw new UsageError('--chain-rpc-user needs its password in RUNNEL_CHAIN_RPC_PASSWORD', SCRIPT_EXAMPLE);
+      Object.assign(chain, { rpc_user: given['--chain-rpc-user'], rpc_password: password });
+    }
+  } else if (given['--chain-peers'] !== undefined || !HAS_DNS_SEEDS.has(network)) {
+    chain.peers = await answer('--chain-peers', {
+      explanation: `On ${network} a light node must be told a Bitcoin node to connect to.`,
+      prompt: 'Bitcoin peer (host:port)',
+      read: (text) => readPeers(text, network),
+    });
   }
   const alias = await answer('--alias', {
     explanation: 'Other nodes see the name of yours. Press Enter for none.',

@@ -6,7 +6,7 @@ export const initVerb: LocalVerb = {
   words: 'init',
   summary: 'Make a new node: its settings and its seed',
   description:
-    'It asks for the network, your bitcoind, a name and a passphrase, shows the 24 words of the seed, and has you ' +
+    'It asks for the network, the chain backend, a name and a passphrase, shows the 24 words of the seed, and has you ' +
     'confirm them. It writes nothing before the last answer, and overwrites no file. If the data folder has a ' +
     'runneld.toml already, only the seed is made.\n\n' +
     'Each flag answers a question. Without a terminal, and with --json, these are needed: --network, --words-out, and ' +
@@ -15,6 +15,11 @@ export const initVerb: LocalVerb = {
   args: [],
   options: [
     new Option('--network <name>', 'Bitcoin network: signet, main, regtest, testnet4 or test'),
+    new Option(
+      '--chain-backend <name>',
+      'p2p for a light node, or bitcoind (default: what the flags below imply, or p2p)',
+    ),
+    new Option('--chain-peers <list>', 'Bitcoin peers of a light node, as host:port; signet and main need none'),
     new Option('--chain-rpc-url <url>', "Address of bitcoind's RPC (default: 127.0.0.1 with the usual port)"),
     new Option('--chain-rpc-cookie-file <file>', 'Cookie file of bitcoind (default: its usual place in ~/.bitcoin)'),
     new Option(

@@ -2,11 +2,11 @@
 import { z } from 'zod';
 import { HttpChainRpc } from '../../adapters/bitcoind/rpc.ts';
 import { answers, ask } from '../../bitcoin/chain/answers.ts';
-import type { ChainRpc } from '../../bitcoin/chain/chain.ts';
+import type { ChainRpc, LightBackend } from '../../bitcoin/chain/chain.ts';
 import { roughly } from '../../common/ago.ts';
 import { rpcOptions } from '../chain-connection.ts';
 import type { Config } from '../config/config.ts';
-import { failed, ok, skipped, warning, type Finding } from './finding.ts';
+import { counted, failed, ok, skipped, warning, type Finding } from './finding.ts';
 
 const WARNING_SECONDS = 5 * 60;
 /** An invoice lasts an hour by default, so with this error a new one looks expired to one side. */
@@ -23,6 +23,20 @@ function judge(aheadSeconds: number, witness: string, advice: string): Finding {
   const off = roughly(Math.round(offSeconds / 60) * 60_000);
   const message = `this machine's clock is ${off} ${aheadSeconds > 0 ? 'behind' : 'ahead of'} ${witness}`;
   return (offSeconds < FAILURE_SECONDS ? warning : failed)(message, advice);
+}
+
+/** Takes the median, so that a few peers with a wrong clock change nothing. Each told its time when it connected. */
+export function clockByPeers(light: Pick<LightBackend, 'peers'>): Finding {
+  const offsets = light
+    .peers()
+    .flatMap(({ clockOffsetSeconds }) => clockOffsetSeconds ?? [])
+    .sort((a, b) => a - b);
+  // Of two in the middle, the one that is closer to this clock counts.
+  const [median] = offsets
+    .slice(Math.floor((offsets.length - 1) / 2), Math.floor(offsets.length / 2) + 1)
+    .sort((a, b) => Math.abs(a) - Math.abs(b));
+  if (median === undefined) return skipped('there is no Bitcoin peer to compare it with');
+  return judge(median, counted(offsets.length, 'Bitcoin peer'), `${ADVICE}; then restart the node`);
 }
 
 /** Calls the configured bitcoind over a connection of its own, which does not wait long. */

@@ -14,7 +14,7 @@ import { CONFIG_FILE, ConfigError, loadConfig, type Config } from '../config/con
 import { DATABASE_FILE, towerFlagOf } from '../data-files.ts';
 import { askBitcoind, clockByBitcoind } from './clock-check.ts';
 import { checkDisk } from './disk-check.ts';
-import { checksOf, failed, ok, warning, type Finding, type Findings } from './finding.ts';
+import { checksOf, failed, ok, skipped, warning, type Finding, type Findings } from './finding.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -98,8 +98,9 @@ async function isInUse(address: string): Promise<boolean> {
   }
 }
 
-/** Asks the owner's bitcoind. */
+/** Asks the owner's bitcoind. Bitcoin peers are strangers, and only the daemon dials those. */
 async function checkBackendOf(config: Config): Promise<Findings> {
+  if (config.chain.backend === 'p2p') return { chain: skipped('a light node has Bitcoin peers only while it runs') };
   try {
     return await askBitcoind(config, async (rpc) => {
       const { blocks, headers, initialblockdownload } = await checkBackend(rpc, config.network);

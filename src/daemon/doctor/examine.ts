@@ -8,7 +8,7 @@ import type { Check } from '../../api/contract/doctor.ts';
 import type { Sync } from '../../api/contract/sync.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import type { RunningNode } from '../facade.ts';
-import { askBitcoind, clockByBitcoind } from './clock-check.ts';
+import { askBitcoind, clockByBitcoind, clockByPeers } from './clock-check.ts';
 import { checkDisk } from './disk-check.ts';
 import {
   alarmFindings,
@@ -62,7 +62,7 @@ async function checkMachine({ premises }: Examined): Promise<Findings> {
   if (premises === undefined) return { clock: skipped('it is simulated'), disk: skipped('it is simulated') };
   const { config, light } = premises;
   const [clock, disk] = await Promise.all([
-    light === undefined ? askBitcoind(config, clockByBitcoind) : skipped('there is no bitcoind to compare it with'),
+    light === undefined ? askBitcoind(config, clockByBitcoind) : clockByPeers(light),
     checkDisk(config.dataDir),
   ]);
   return { clock, disk };

@@ -31,7 +31,13 @@ function isPublic(address: string): boolean {
   return isIP(host) === 0 ? host !== '' && host !== 'localhost' : isPublicAddress(host, []);
 }
 
-export function checkReachability({ network, addresses, numActiveChannels, numInactiveChannels }: Info): Finding {
+export function checkReachability({
+  network,
+  addresses,
+  reachability,
+  numActiveChannels,
+  numInactiveChannels,
+}: Info): Finding {
   if (numInactiveChannels > 0 && numActiveChannels === 0) {
     const advice = "check this machine's connection; `runnel connect <peer>` tries again, and says why it fails";
     return warning('the node is connected to no peer of its channels', advice);
@@ -39,12 +45,12 @@ export function checkReachability({ network, addresses, numActiveChannels, numIn
   const isRelayed = (address: string): boolean => address.includes('/p2p-circuit');
   const direct = addresses.find((address) => !isRelayed(address) && isPublic(address));
   if (direct !== undefined) return ok(`the node has the public address ${direct}, which was not tried from outside`);
-  if (addresses.some(isRelayed)) return ok('others reach the node through a relay');
+  if (reachability?.status === 'relayed') return ok('others reach the node through a relay');
   const message = 'the node can dial others, but only its own network can dial it';
   if (network === 'regtest') return ok(`${message}, which is enough on regtest`);
   return warning(
     message,
-    'it can pay and be paid all the same; to let others open channels to it, forward its ports, and set `announce` and `lightning.announce`',
+    'open a channel with a public Runnel node, which then relays for this one; or forward its port, and set `announce`',
   );
 }
 

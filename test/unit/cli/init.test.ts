@@ -3,7 +3,15 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readSeedFile, readWordsFile, seedFileState } from '../../../src/adapters/files/seed-file.ts';
-import { isWord, readAlias, readNetwork, readPath, readRpcUrl } from '../../../src/cli/init/answers.ts';
+import {
+  isWord,
+  readAlias,
+  readBackend,
+  readNetwork,
+  readPath,
+  readPeers,
+  readRpcUrl,
+} from '../../../src/cli/init/answers.ts';
 import { loadConfig } from '../../../src/daemon/config/config.ts';
 import { dataDir as folder, makeFolder, run, stop, type Result } from '../../harness/cli/in-process.ts';
 
@@ -35,13 +43,10 @@ async function typing(args: readonly string[], ...lines: (string | typeof WORD)[
 }
 
 describe('runnel init for a person', () => {
-  it('makes a node on signet of the suggested answers, whose seed has the words that it showed', async () => {
-    const { status, stdout, screen } = await typing([], '', '', '', '', '', '', WORD, WORD, WORD);
+  it('makes a light node on signet of the suggested answers, whose seed has the words that it showed', async () => {
+    const { status, stdout, screen } = await typing([], '', '', '', '', '', WORD, WORD, WORD);
     expect(status).toBe(0);
-    expect(loadConfig({ dataDir: node() }).config).toMatchObject({
-      network: 'signet',
-      chain: { rpcUrl: 'http://127.0.0.1:38332' },
-    });
+    expect(loadConfig({ dataDir: node() }).config).toMatchObject({ network: 'signet', chain: { backend: 'p2p' } });
     for (const [index, word] of readSeedFile(node()).split(' ').entries())
       expect(screen).toContain(` ${index + 1}. ${word}`);
     expect(screen).toContain('`runnel init --restore`');
@@ -49,7 +54,17 @@ describe('runnel init for a person', () => {
   });
 
   it('asks again after each wrong answer, and shows the words again on request', async () => {
-    const settings = ['testnet', 'Mainnet', 'https://x', '', '~/cookie', 'x'.repeat(33), ' Zoë "the" node '];
+    const settings = [
+      'testnet',
+      'Mainnet',
+      'electrum',
+      '2',
+      'https://x',
+      '',
+      '~/cookie',
+      'x'.repeat(33),
+      ' Zoë "the" node ',
+    ];
     const { status, screen } = await typing(
       [],
       ...settings,
@@ -66,18 +81,18 @@ describe('runnel init for a person', () => {
       WORD,
     );
     expect(status).toBe(0);
-    expect(screen.match(/Try again/g)).toHaveLength(5);
+    expect(screen.match(/Try again/g)).toHaveLength(6);
     expect(screen.match(/These 24 words/g)).toHaveLength(2);
     expect(loadConfig({ dataDir: node() }).config).toMatchObject({
       network: 'main',
       alias: 'Zoë "the" node',
-      chain: { rpcUrl: 'http://127.0.0.1:8332', rpcCookieFile: join(homedir(), 'cookie') },
+      chain: { backend: 'bitcoind', rpcUrl: 'http://127.0.0.1:8332', rpcCookieFile: join(homedir(), 'cookie') },
     });
     expect(readSeedFile(node(), 'one').split(' ')).toHaveLength(24);
   });
 
-  it.each([0, 2, 5, 8])('leaves nothing behind if the person gives up after %i answers', async (count) => {
-    const lines = (['', '', '', '', '', '', WORD, WORD] as const).slice(0, count);
+  it.each([0, 2, 4, 7])('leaves nothing behind if the person gives up after %i answers', async (count) => {
+    const lines = (['', '', '', '', '', WORD, WORD] as const).slice(0, count);
     expect(await typing([], ...lines)).toMatchObject({
       status: 1,
       screen: expect.stringContaining('nothing was changed'),
@@ -86,7 +101,7 @@ describe('runnel init for a person', () => {
   });
 
   it('makes no seed for somebody who has words, and shows how to restore', async () => {
-    const { stdout } = await typing(['--restore'], '', '', '', '');
+    const { stdout } = await typing(['--restore'], '', '', '');
     expect(stdout).toContain('runneld --restore-seed words.txt --restore-backup channel.backup');
     expect(seedFileState(node())).toBe('absent');
     expect(loadConfig({ dataDir: node() }).config.network).toBe('signet');
@@ -99,7 +114,9 @@ describe('runnel init for a script', () => {
       status: 2,
       stderr: expect.stringMatching(/no terminal.*--network.*--no-passphrase.*--words-out/),
     });
+    expect((await script('--network', 'regtest')).stderr).toContain('add --chain-peers');
     expect((await script('--network', 'moon')).stderr).toContain('--network: expected one of');
+    expect((await script('--chain-backend', 'p2p', '--chain-rpc-user', 'me')).stderr).toContain('does not go with');
     expect(readdirSync(folder)).toEqual([]);
   });
 
@@ -119,6 +136,7 @@ describe('runnel init for a script', () => {
       {
         dataDir: node(),
         network: 'regtest',
+        chainBackend: 'bitcoind',
         nodeId: expect.stringMatching(/^0[23]/),
         encrypted: true,
         wordsFile: words(),
@@ -165,6 +183,14 @@ it('reads answers as people type them', () => {
     'testnet4',
     'test',
   ]);
+  expect(['P2P', 'light node', 'Bitcoin Core'].map(readBackend)).toEqual(['p2p', 'p2p', 'bitcoind']);
+  expect(readPeers('10.0.0.1, "[::1]:5"; ::1  node.example', 'signet')).toEqual([
+    '10.0.0.1:38333',
+    '[::1]:5',
+    '[::1]:38333',
+    'node.example:38333',
+  ]);
+  expect(() => readPeers('18444', 'regtest')).toThrow('expected host:port');
   expect(readRpcUrl(' localhost:8332 ')).toBe('http://localhost:8332');
   expect(() => readRpcUrl('http://me:secret@localhost:8332')).toThrow('without a login');
   expect(readPath("'/my files/.cookie' ")).toBe('/my files/.cookie');
