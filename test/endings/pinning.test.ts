@@ -2,6 +2,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { BroadcastRejectedError } from '../../src/bitcoin/chain/errors.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../src/node/api/node-api.ts';
 import { expiryOf, learn } from '../harness/crashes/flows.ts';
 import { channelOf, isClosed, quiet, tell } from '../harness/endings/endings.ts';
@@ -52,7 +53,8 @@ describe('a forwarder', () => {
     },
   );
 
-  it("replaces the peer's commitment if a mempool without the carve-out takes no child for it", async () => {
+  it("replaces the peer's commitment if a mempool without the carve-out takes no child for it", async (test) => {
+    test.skip(Mesh.usualChainBackend === 'p2p', "a light node never hears bitcoind's refusal");
     const { mesh, forwarder, payee, isIn, block } = await pinned(1);
     const { chain } = forwarder.node.options;
     const broadcast = chain.broadcast.bind(chain);

@@ -181,7 +181,9 @@ describe('the fee reserve', () => {
     const { mesh, forwarder, other } = await openLine('several', withCoins(2_000_000n));
     const api = nodeApi(forwarder.node);
     const withdraw = (amountSat?: bigint) =>
-      mesh.outcome(api.withdraw({ address: addressOf(other), ...(amountSat ? { amountSat } : { all: true }) }));
+      mesh
+        .outcome(api.withdraw({ address: addressOf(other), ...(amountSat ? { amountSat } : { all: true }) }))
+        .finally(() => quiet(mesh));
     const coins = () => forwarder.node.wallet.listUnspent().map(({ amountSat }) => amountSat);
     expect((await withdraw(100_000n)).reserveWarning).toMatch(/^this spends the fee reserve/);
     await mineAbove(mesh);

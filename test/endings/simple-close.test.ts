@@ -104,6 +104,7 @@ describe('a simple close', () => {
       await quiet(mesh);
       const bump = await mesh.outcome(api('opener').bumpfee({ txid, feeratePerKw: 3_000 }));
       expect(bump).toMatchObject({ kind: 'child', bumpedTxid: txid });
+      await quiet(mesh);
       await mineAbove(mesh, 2_900);
       await expectPaid({ opener: 676n, accepter: 0n }, { opener: bump.feeSat });
     }),
