@@ -29,7 +29,8 @@ export interface HostedBitcoind {
   readonly rpc: HttpChainRpc;
   /** The flags with which a node of any host uses its RPC. */
   readonly rpcFlags: readonly string[];
-  mine(count: number, address?: string): Promise<void>;
+  /** Returns the hashes of the new blocks. */
+  mine(count: number, address?: string): Promise<string[]>;
   /** Waits until the mempool has a transaction, and mines so many blocks. */
   confirm(count: number): Promise<void>;
 }
@@ -44,8 +45,8 @@ export async function bitcoindOn(host: Host): Promise<HostedBitcoind> {
   const rpc = new HttpChainRpc({ host: '127.0.0.1', port, credentials: { cookieFile } });
   onTestFinished(() => rpc.close());
   await expect.poll(() => rpc.call('getblockcount'), PATIENCE).toBe(0);
-  const mine = async (count: number, address = NOBODY): Promise<void> =>
-    void (await rpc.call('generatetoaddress', [count, address]));
+  const mine = async (count: number, address = NOBODY): Promise<string[]> =>
+    (await rpc.call('generatetoaddress', [count, address])) as string[];
   return {
     rpc,
     rpcFlags: ['--chain-rpc-url', `http://${host.address}:${port}`, '--chain-rpc-cookie-file', cookieFile],
@@ -69,7 +70,7 @@ export class HostedNode {
   private constructor(host: Host, args: readonly string[]) {
     this.#host = host;
     this.#args = ['--datadir', this.dataDir, ...args];
-    onTestFailed(() => console.error(`The log of the node at ${host.address}:\n${this.log}`));
+    onTestFailed(() => void process.stderr.write(`The log of the node at ${host.address}:\n${this.log}`));
   }
 
   static async on(host: Host, ...flags: readonly string[]): Promise<HostedNode> {
