@@ -1,8 +1,10 @@
-import { beforeAll, expect, it } from 'vitest';
+import { connect } from 'node:net';
+import { pipeline } from 'node:stream';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { keepCommitment } from '../../src/devnet/cluster/cheat/folders.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
+import { serveFalseFilters } from '../harness/chain/false-filters.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
-import { FalseFilters } from '../harness/nat/false-filters.ts';
 import { describeBehindNat, Internet } from '../harness/nat/internet.ts';
 import { bitcoindOn, HostedNode, P2P_PORT, PATIENCE } from '../harness/nat/programs.ts';
 
@@ -19,7 +21,13 @@ describeBehindNat('two light nodes behind two NATs', () => {
       const [chain, other] = await Promise.all([bitcoindOn(first), bitcoindOn(second)]);
       await chain.mine(1);
       await other.rpc.call('addnode', [`${first.address}:${P2P_PORT}`, 'onetry']);
-      const liar = new FalseFilters(await third.listen(P2P_PORT), await first.expose(P2P_PORT));
+      // The third peer is honest at first, so that nobody has found it out before it matters.
+      let thirdPort = await first.expose(P2P_PORT);
+      const liar = await serveFalseFilters({ host: '127.0.0.1', port: thirdPort });
+      onTestFinished(liar.stop);
+      (await third.listen(P2P_PORT)).on('connection', (socket) =>
+        pipeline(socket, connect(thirdPort, '127.0.0.1'), socket, () => {}),
+      );
       const relay = await HostedNode.on(first, ...chain.rpcFlags);
       const peers = [third, first, second].map(({ address }) => `${address}:${P2P_PORT}`).join(',');
       const light = ['--chain-backend', 'p2p', '--chain-peers', peers, '--bootstrap', relay.uri];
@@ -44,20 +52,18 @@ describeBehindNat('two light nodes behind two NATs', () => {
       await Promise.all([bob.stop(), alice.stop()]);
 
       const asleepAt = (await chain.rpc.call('getblockcount')) as number;
-      const lastSeen = await chain.rpc.call('getbestblockhash');
-      const blockHashes = await chain.mine(20);
+      await chain.mine(20);
       await chain.rpc.call('sendrawtransaction', [revoked.toHex()]);
-      blockHashes.push(...(await chain.mine(480)));
+      await chain.mine(480);
       await expect.poll(() => other.rpc.call('getblockcount'), PATIENCE).toBe(asleepAt + 500);
-      const { header } = (await chain.rpc.call('getblockfilter', [lastSeen])) as { header: string };
-      liar.lie = { fromHeight: asleepAt + 1, blockHashes, headerBefore: header };
+      thirdPort = liar.port;
 
       await bob.start();
       const cheatersOutput = revoked.outs.findIndex(({ value }) => value > 900_000n);
       const spending = () =>
         chain.rpc.call('gettxspendingprevout', [[{ txid: revoked.getId(), vout: cheatersOutput }]]);
       await expect.poll(spending, PATIENCE).toMatchObject([{ spendingtxid: expect.any(String) }]);
-      expect(liar.numLies).toBeGreaterThan(0);
+      expect(liar.lies()).toBeGreaterThan(0);
       await chain.mine(1);
       const gainSat = async (): Promise<bigint> => (await bob.api.balance()).onchain.confirmedSat - before.confirmedSat;
       await expect.poll(gainSat, PATIENCE).toBeGreaterThan(950_000n);
