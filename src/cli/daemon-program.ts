@@ -39,7 +39,7 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
     const { config: loaded, warnings } = loadConfig({ dataDir, flags, environment: process.env });
     const config = await withTypedPassphrase(loaded);
     // These modules are loaded only when flags and configuration are right, so that help and errors come at once.
-    const [{ runDaemon }, startNode] = await Promise.all([import('./daemon.ts'), starterFor(config)]);
+    const [{ runDaemon }, startNode] = await Promise.all([import('../daemon/run-daemon.ts'), starterFor(config)]);
     const logger = createLogger(config.log);
     for (const warning of warnings) logger.warn(warning);
     const signal = endSignal({

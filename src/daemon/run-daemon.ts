@@ -6,12 +6,12 @@ import { mkdirSync } from 'node:fs';
 import { loadOrCreateToken, removeApiFile, writeApiFile } from '../adapters/files/access.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
-import type { Config } from '../daemon/config/config.ts';
-import { apiOf, type Place } from '../daemon/daemon-api.ts';
-import type { RecoveryFiles, RunningNode, StartNode } from '../daemon/facade.ts';
-import { startApiServer, type ApiServer } from '../daemon/http/server.ts';
-import { remoteAccess } from '../daemon/remote-access.ts';
-import type { SystemdNotices } from '../daemon/systemd-notices.ts';
+import type { Config } from './config/config.ts';
+import { apiOf, type Place } from './daemon-api.ts';
+import type { RecoveryFiles, RunningNode, StartNode } from './facade.ts';
+import { startApiServer, type ApiServer } from './http/server.ts';
+import { remoteAccess } from './remote-access.ts';
+import type { SystemdNotices } from './systemd-notices.ts';
 
 /** An orderly stop may take this long. After it the process ends, as in a crash. */
 const STOP_DEADLINE_MS = 20_000;
