@@ -31,7 +31,8 @@ export interface Budget {
 export interface PayerOptions {
   /**
    * The address of the node's API, such as `http://127.0.0.1:9737`. For a node on another machine, Node.js also takes
-   * the client that `createClient` of `runnel/client` makes, which knows the node by its fingerprint.
+   * the client that `createClient` of `runnel/client` makes, which knows the node by its fingerprint. The node that
+   * `openNode` of `runnel/node` returns is such a client too.
    */
   readonly node?: string | PayerNode;
   /** A token that may pay, from `runnel token create --can pay --budget-sat <sat>`. A client has its own. */

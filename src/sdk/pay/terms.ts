@@ -76,6 +76,7 @@ export function dayBudgetOf({ budget = {} }: PayerOptions, { timeoutMs }: Limits
 }
 
 function nodeOf({ node, token }: PayerOptions): PayerNode {
+  if (node instanceof Promise) throw wrongOption('node', 'the result of `await openNode(…)`', 'a promise');
   if (typeof node === 'object' && node !== null) return node;
   const url = typeof node === 'string' ? pastedWord(node) : '';
   if (!/^https?:\/\/[^/]/i.test(url) || !URL.canParse(url)) {

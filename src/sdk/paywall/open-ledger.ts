@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
 import { systemClock } from '../../common/runtime/clock.ts';
-import { createClient } from '../client/client.ts';
 import { Cashier } from './admission/cashier.ts';
 import { ChallengeRate } from './admission/challenge-rate.ts';
 import { Challenger } from './admission/challenges.ts';
@@ -29,14 +28,13 @@ export interface OpenLedger {
 
 /** Opens the folder and makes those parts. Returns undefined if another paywall keeps it. Throws `StorageError`. */
 export function openLedger(options: CheckedOptions): OpenLedger | undefined {
-  const { url, token, fingerprint, name, onProblem, challengesPerMinute, ...terms } = options;
+  const { client, place, name, onProblem, challengesPerMinute, ...terms } = options;
   const clock = systemClock;
   const folder = openPaywallFolder(terms.folder, randomBytes);
   if (folder === undefined) return undefined;
   const { database, rootKey, source } = folder;
   const sales = new Sales(database, clock);
-  const client = createClient({ url, token, ...(fingerprint !== undefined && { fingerprint }) });
-  const seller = new Seller({ client, url, onProblem });
+  const seller = new Seller({ client, place, onProblem });
   void seller.check();
   const onDiskProblem = (error: unknown): void =>
     onProblem(

@@ -1,18 +1,19 @@
 import { resolve } from 'node:path';
 import type { Msat } from '../../../protocols/units.ts';
 import { pastedId, pastedWord } from '../../common/input/clean.ts';
+import { createClient, type Client } from '../client/client.ts';
 import type { ChallengeLimits } from './admission/challenge-rate.ts';
 import { PaywallError } from './errors.ts';
 import { amountOf } from './prices.ts';
 
 export interface PaywallOptions {
-  /** The address of the node's API, such as `http://127.0.0.1:9737`. */
-  readonly node: string;
+  /** The address of the node's API, such as `http://127.0.0.1:9737`, or the node that `openNode` returns. */
+  readonly node: string | (Client & { readonly dataDir: string });
   /**
    * A token that may make invoices, from `runnel token create --can invoice,refund`. Without `refund`, unspent credit
-   * cannot be paid back. A variable that is not set is refused with a message.
+   * cannot be paid back. A variable that is not set is refused with a message. The node of `openNode` needs none.
    */
-  readonly token: string | undefined;
+  readonly token?: string | undefined;
   /** The fingerprint of the node's key, if the node runs on another machine: `runnel getinfo` shows it. */
   readonly fingerprint?: string;
   /**
@@ -46,9 +47,9 @@ export interface PaywallOptions {
 
 /** Options as the paywall uses them: complete and checked. */
 export interface CheckedOptions {
-  readonly url: string;
-  readonly token: string;
-  readonly fingerprint: string | undefined;
+  readonly client: Client;
+  /** Tells the node from others: the origin of its API, or its data folder. */
+  readonly place: string;
   readonly folder: string;
   readonly name: string;
   readonly creditMsat: Msat | undefined;
@@ -87,9 +88,7 @@ export function checkOptions(options: PaywallOptions): CheckedOptions {
   }
   if (typeof streams !== 'boolean') throw wrong('streams', 'true or false', streams);
   return {
-    url: checkedUrl(options.node),
-    token: checkedToken(options.token),
-    fingerprint: options.fingerprint,
+    ...checkedNode(options),
     folder: resolve(options.folder ?? 'paywall'),
     name,
     creditMsat: creditMsat === undefined ? undefined : amountOf('creditMsat', creditMsat),
@@ -102,6 +101,18 @@ export function checkOptions(options: PaywallOptions): CheckedOptions {
       options.onProblem ??
       ((error) => process.emitWarning(error.message, { type: 'PaywallWarning', code: error.code })),
   };
+}
+
+function checkedNode({ node, token, fingerprint }: PaywallOptions): Pick<CheckedOptions, 'client' | 'place'> {
+  if (typeof node === 'object' && typeof node?.dataDir === 'string') {
+    // Whoever names a token expects its limits to hold.
+    if (token !== undefined) throw wrong('token', 'none for the node of `openNode`, which may do all', 'one');
+    return { client: node, place: node.dataDir };
+  }
+  if (node instanceof Promise) throw wrong('node', 'the result of `await openNode(…)`', 'a promise');
+  const url = checkedUrl(node);
+  const client = createClient({ url, token: checkedToken(token), ...(fingerprint !== undefined && { fingerprint }) });
+  return { client, place: new URL(url).origin };
 }
 
 function checkedUrl(node: unknown): string {

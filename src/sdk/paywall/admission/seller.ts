@@ -21,7 +21,8 @@ export interface SellerInvoice {
 
 export interface SellerOptions {
   readonly client: Client;
-  readonly url: string;
+  /** The node's address or data folder, for messages. */
+  readonly place: string;
   /** Hears why the node did not do what the paywall asked, once for each new reason. */
   readonly onProblem: (error: PaywallError) => void;
 }
@@ -105,7 +106,7 @@ export class Seller {
   report(problem: string, error: unknown): void {
     const reason = error instanceof Error ? error.message : String(error);
     const hint = error instanceof ApiError && error.hint !== undefined ? ` (${error.hint})` : '';
-    const message = `the node at ${this.#options.url} ${problem}: ${reason}${hint}`;
+    const message = `the node at ${this.#options.place} ${problem}: ${reason}${hint}`;
     if (message === this.#lastProblem) return;
     this.#lastProblem = message;
     this.#options.onProblem(new PaywallError('paywall_node', message, { cause: error }));

@@ -11,8 +11,8 @@ import type { Begun } from '../visit/served.ts';
 const VERSION = 1;
 
 /** Names what processes must agree on to share a folder. Otherwise one app would sell for the node of another. */
-export const shopOf = ({ name, url }: CheckedOptions): string =>
-  `the shop "${name}" of the node at ${new URL(url).origin} (protocol ${VERSION})`;
+export const shopOf = ({ name, place }: CheckedOptions): string =>
+  `the shop "${name}" of the node at ${place} (protocol ${VERSION})`;
 
 /** The leader reads only these headers. */
 const HEADERS = ['authorization', 'idempotency-key', 'prefer', 'accept-payment', 'content-length'];

@@ -49,7 +49,7 @@ it('tells a node that has forgotten a channel within an hour, though nobody pays
   const onProblem = (error: unknown): never => {
     throw error;
   };
-  const seller = new Seller({ client, url: 'http://127.0.0.1', onProblem });
+  const seller = new Seller({ client, place: 'http://127.0.0.1', onProblem });
   const reporter = new StreamReporter({ seller, accounts, shop: 'radio', clock, onProblem });
   for (let times = 1; times <= 2; times++) {
     await expect.poll(() => node.channels.get(channel)?.paidMsat).toBe(5_000n);
