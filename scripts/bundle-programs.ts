@@ -19,6 +19,9 @@ const TEST_LIBRARIES = {
   'node-test': 'src/devnet/testing/fixtures/node-test.js',
 };
 
+/** `runnel/node` runs this module in a thread. */
+const THREADS = { 'node-thread': 'src/daemon/embedded/thread/main.js' };
+
 /** These packages load binaries from their own folders. */
 const WITH_BINARIES = ['libsql', 'secp256k1', 'tiny-secp256k1'];
 /** A process must share these with the app that it tests: bitcore-lib throws at a second copy, and vitest has state. */
@@ -70,7 +73,7 @@ function licences({ inputs }: Metafile): string {
 
 rmSync(OUT, { recursive: true, force: true });
 const { metafile } = await build({
-  entryPoints: Object.entries({ ...programSources, ...TEST_LIBRARIES }).map(([out, source]) => ({
+  entryPoints: Object.entries({ ...programSources, ...TEST_LIBRARIES, ...THREADS }).map(([out, source]) => ({
     out,
     in: join(DIST, source),
   })),

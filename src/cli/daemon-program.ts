@@ -39,7 +39,12 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
     const { config: loaded, warnings } = loadConfig({ dataDir, flags, environment: process.env });
     const config = await withTypedPassphrase(loaded);
     // These modules are loaded only when flags and configuration are right, so that help and errors come at once.
-    const [{ runDaemon }, startNode] = await Promise.all([import('../daemon/run-daemon.ts'), starterFor(config)]);
+    const [{ runDaemon }, startNode] = await Promise.all([
+      import('../daemon/run-daemon.ts'),
+      starterFor(config),
+      // Loaded now, the server is covered by the limit on V8's young space.
+      import('../daemon/http/server.ts'),
+    ]);
     const logger = createLogger(config.log);
     for (const warning of warnings) logger.warn(warning);
     const signal = endSignal({

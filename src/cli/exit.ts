@@ -103,7 +103,8 @@ export async function noApiError(dataDir: string): Promise<NotDoneError> {
   const who = holder.pid === undefined ? 'the node' : `the node (process ${holder.pid})`;
   const message = `${who} in the data folder ${dataDir} does not answer: it is still starting, or already stopping`;
   const stop = holder.pid === undefined ? '' : `; \`kill ${holder.pid}\` stops it`;
-  return new NotDoneError(exitStatus.unreachable, 'unreachable', message, `try again in some seconds${stop}`);
+  const app = 'A node inside an app answers only if the app gives `openNode` the option apiPort';
+  return new NotDoneError(exitStatus.unreachable, 'unreachable', message, `try again in some seconds${stop}. ${app}`);
 }
 
 function unreachableHint(dataDir: string): string {

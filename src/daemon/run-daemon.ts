@@ -4,12 +4,13 @@
  */
 import { mkdirSync } from 'node:fs';
 import { loadOrCreateToken, removeApiFile, writeApiFile } from '../adapters/files/access.ts';
+import type { Api } from '../api/contract.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import type { Config } from './config/config.ts';
 import { apiOf, type Place } from './daemon-api.ts';
 import type { RecoveryFiles, RunningNode, StartNode } from './facade.ts';
-import { startApiServer, type ApiServer } from './http/server.ts';
+import type { ApiServer } from './http/server.ts';
 import { remoteAccess } from './remote-access.ts';
 import type { SystemdNotices } from './systemd-notices.ts';
 
@@ -28,6 +29,14 @@ export interface DaemonOptions {
   /** Aborted when the process is asked to end. */
   readonly signal: AbortSignal;
   readonly systemd: Pick<SystemdNotices, 'ready' | 'status' | 'stopping'>;
+  /** False for a node that serves no API over HTTP. */
+  readonly hasApiPort?: boolean;
+  /** Serves the API in a further way. Its result is closed before the node stops. */
+  readonly serve?: (api: Api, node: RunningNode) => Server;
+}
+
+interface Server {
+  close(): Promise<void>;
 }
 
 /**
@@ -43,6 +52,8 @@ export async function runDaemon({
   recovery,
   signal,
   systemd,
+  hasApiPort = true,
+  serve,
 }: DaemonOptions): Promise<void> {
   // Only the owner may read the folder, since it holds the seed.
   mkdirSync(config.dataDir, { recursive: true, mode: 0o700 });
@@ -50,37 +61,28 @@ export async function runDaemon({
   if (node === undefined) return;
   const stopAsked = new AbortController();
   let server: ApiServer | undefined;
+  let further: Server | undefined;
   let failure: { readonly error: unknown } | undefined;
   try {
-    // The node holds the folder's lock now: no other daemon writes these files.
-    const token = loadOrCreateToken(config.dataDir, (problem) => logger.warn(problem));
     const place = (): Place => ({
-      apiPort: server?.port ?? config.apiPort,
+      apiPort: server?.port ?? (hasApiPort ? config.apiPort : 0),
       ...(server?.remote && { remote: server.remote }),
     });
     const api = apiOf(node, { version, logger, place, stop: () => stopAsked.abort() });
-    const remote = await remoteAccess(config, systemClock);
-    server = await startApiServer({
-      api,
-      events: node.events,
-      metrics: () => node.metrics(),
-      token,
-      limited: node.tokens,
-      ...(remote && { remote }),
-      origins: config.apiOrigins,
-      port: config.apiPort,
-      isTowerOnly: config.tower.only,
-      version,
-      logger: logger.child({ component: 'api' }),
-    });
-    writeApiFile(config.dataDir, server.port);
+    // The node holds the folder's lock now, so an address in the folder is that of a daemon that was killed.
+    removeApiFile(config.dataDir);
+    if (hasApiPort) {
+      server = await serveHttp(api, node, { config, logger, version });
+      writeApiFile(config.dataDir, server.port);
+    }
+    further = serve?.(api, node);
     systemd.ready();
     const end = Promise.race([aborted(signal), aborted(stopAsked.signal), node.failed]);
     await showStart(node, systemd, Promise.race([node.up, end]));
     if (!signal.aborted && !stopAsked.signal.aborted) {
       systemd.status('up');
       logger.info(
-        { url: server.url, remote: server.remote, dataDir: config.dataDir, network: config.network },
+        { url: server?.url, remote: server?.remote, dataDir: config.dataDir, network: config.network },
         'ready',
       );
     }
@@ -91,7 +93,7 @@ export async function runDaemon({
   }
   const told = systemd.stopping();
   try {
-    await stopInOrder(config.dataDir, server, node);
+    await stopInOrder(config.dataDir, [server, further], node);
   } catch (error) {
     // The first error matters to the user.
     if (failure === undefined) failure = { error };
@@ -100,6 +102,30 @@ export async function runDaemon({
   await told;
   if (failure !== undefined) throw failure.error;
   logger.info('stopped');
+}
+
+async function serveHttp(
+  api: Api,
+  node: RunningNode,
+  { config, logger, version }: Pick<DaemonOptions, 'config' | 'logger' | 'version'>,
+): Promise<ApiServer> {
+  const token = loadOrCreateToken(config.dataDir, (problem) => logger.warn(problem));
+  // A node without an API port need not load the server.
+  const { startApiServer } = await import('./http/server.ts');
+  const remote = await remoteAccess(config, systemClock);
+  return startApiServer({
+    api,
+    events: node.events,
+    metrics: () => node.metrics(),
+    token,
+    limited: node.tokens,
+    ...(remote && { remote }),
+    origins: config.apiOrigins,
+    port: config.apiPort,
+    isTowerOnly: config.tower.only,
+    version,
+    logger: logger.child({ component: 'api' }),
+  });
 }
 
 /** Starts the node. Returns undefined if the process was asked to end before the node was up. */
@@ -148,12 +174,14 @@ async function showStart(
  * Stops the server before the node. So no request reaches a node that has stopped, and no client finds the address of a
  * server that has.
  */
-async function stopInOrder(dataDir: string, server: ApiServer | undefined, node: RunningNode): Promise<void> {
+async function stopInOrder(
+  dataDir: string,
+  servers: readonly (Server | undefined)[],
+  node: RunningNode,
+): Promise<void> {
   const stop = async (): Promise<void> => {
-    if (server !== undefined) {
-      removeApiFile(dataDir);
-      await server.close();
-    }
+    removeApiFile(dataDir);
+    await Promise.all(servers.map((server) => server?.close()));
     await node.stop();
   };
   let timer: NodeJS.Timeout | undefined;
@@ -161,9 +189,7 @@ async function stopInOrder(dataDir: string, server: ApiServer | undefined, node:
     timer = setTimeout(
       () =>
         reject(
-          new Error(
-            `the node did not stop within ${STOP_DEADLINE_MS / 1_000} s, so the process ends now; data on disk is safe`,
-          ),
+          new Error(`the node did not stop within ${STOP_DEADLINE_MS / 1_000} s, so it ends now; data on disk is safe`),
         ),
       STOP_DEADLINE_MS,
     );

@@ -85,6 +85,7 @@ describe('the package', () => {
     writeFileSync(
       join(project, 'typed.ts'),
       `import { createClient, findApi, type Output } from 'runnel/client';
+       import { openNode } from 'runnel/node';
        import { payer } from 'runnel/pay';
        import { StreamPayer } from 'runnel/stream';
        const api = findApi('/nowhere');
@@ -95,6 +96,12 @@ describe('the package', () => {
        await createClient(api).invoice({ amountMsat: height });
        const { fetch } = payer({ node: api.url, token: api.token, budget: { perDaySat: 1_000n } });
        export const cost: bigint | undefined = (await fetch('https://api.example/quote')).payment?.msat;
+       await using node = await openNode({ dataDir: 'lightning', network: 'signet', policy: { feeBaseMsat: 0n } });
+       payer({ node });
+       // @ts-expect-error There is no such network.
+       await openNode({ dataDir: 'lightning', network: 'mainnet' });
+       // @ts-expect-error There is no such setting.
+       await openNode({ dataDir: 'lightning', chain: { rpcURL: '' } });
        export const payment: Uint8Array = StreamPayer.ofPurse('runnel-purse-1.…').pay(250n);`,
     );
     const [, sample = ''] =
@@ -109,7 +116,8 @@ describe('the package', () => {
     await check('typed.ts', '--types', '', '--module', 'esnext', '--moduleResolution', 'bundler');
     // The types of servers need those of Node.js.
     await npm(project, 'install', '--save-dev', '@types/node');
-    await check('shop.ts', '--types', 'node', '--module', 'nodenext');
+    cpSync(at('clone/examples/one-process-shop/server.ts'), join(project, 'one-process.ts'));
+    await check('shop.ts', '--types', 'node', '--module', 'nodenext', 'one-process.ts');
   });
 
   it.each([
@@ -158,6 +166,19 @@ describe('the package', () => {
       });
       await ended;
       expect(said).toMatch(/^lnbcrt\w+\npaid\n$/);
+
+      const port = readFileSync(at('mesh/chain/rpcport'), 'utf8').trim();
+      const options = JSON.stringify({
+        dataDir: 'lightning',
+        listen: [],
+        lightning: { listen: [] },
+        chain: { rpcUrl: `http://127.0.0.1:${port}`, rpcCookieFile: at('mesh/chain/.cookie') },
+      });
+      const app = `import { openNode } from 'runnel/node';
+        const node = await openNode(${options});
+        console.log((await node.invoice({ amountMsat: 250_000n })).invoice);
+        await node.close();`;
+      expect(await run(at('from file'), process.execPath, '--input-type=module', '-e', app)).toMatch(/^lnbcrt\w+\n$/);
 
       expect(await alice('statechart', 'channel')).toContain('<title id="title">');
       const { channels } = JSON.parse(await alice('channels', '--json')) as { channels: [{ channelId: string }] };

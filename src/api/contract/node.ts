@@ -71,7 +71,7 @@ const nodeInfo = z
     numClosingChannels: count.meta({ description: 'Pending channels that are closing: `pending` shows them' }),
     numGraphNodes: count,
     numGraphChannels: count,
-    apiPort: u16,
+    apiPort: u16.meta({ description: 'Port of the API on 127.0.0.1; 0 for a node inside an app that has opened none' }),
     remote: z
       .object({
         addresses: z.array(z.string()).meta({ description: 'Addresses as host:port, always over TLS' }),

@@ -61,19 +61,25 @@ interface Entry {
 
 /**
  * Loads and checks the configuration of the data folder `dataDir`. `flags` are by key name (`chain.rpc_url`), as text.
+ * `options` are those of `openNode`, in the shape of the schema, and take the place of flags.
  * Throws `ConfigError` with all problems at once. A missing `runneld.toml` counts as an empty one.
  */
 export function loadConfig(sources: {
   readonly dataDir: string;
   readonly flags?: Readonly<Record<string, string>>;
+  readonly options?: Readonly<Record<string, unknown>>;
+  /** The option of `openNode`, which takes the place of the variable and of `passphrase_file`. */
+  readonly passphrase?: string | undefined;
   readonly environment?: Environment;
 }): LoadedConfig {
-  const { dataDir, flags = {}, environment = {} } = sources;
+  const { dataDir, flags = {}, options = {}, environment = {} } = sources;
   const problems: string[] = [];
   const fromFile = readConfigFile(join(dataDir, CONFIG_FILE), problems);
+  const fromOptions = readOptions(options, problems);
   const entries = new Map<string, Entry>();
   for (const key of configKeys) {
-    const entry = fromFlag(key, flags) ?? fromEnvironment(key, environment) ?? fromFile.get(key.name);
+    const entry =
+      fromOptions.get(key.name) ?? fromFlag(key, flags) ?? fromEnvironment(key, environment) ?? fromFile.get(key.name);
     if (entry === undefined) continue;
     entries.set(key.name, entry);
     // Node.js has put U+FFFD in the place of bytes that are not UTF-8.
@@ -97,7 +103,12 @@ export function loadConfig(sources: {
   const config = withTorDefaults(result.data, isSet);
   problems.push(...contradictions(config), ...torContradictions(config, isSet));
   const warnings = unknownVariables(environment);
-  const passphrase = readPassphrase(config.passphraseFile, environment.RUNNEL_PASSPHRASE, { problems, warnings });
+  if (sources.passphrase !== undefined && options.passphraseFile !== undefined)
+    problems.push('passphrase and passphraseFile: expected one of these options, got both');
+  const passphrase =
+    sources.passphrase !== undefined
+      ? { passphrase: sources.passphrase, formerPassphrase: undefined }
+      : readPassphrase(config.passphraseFile, environment.RUNNEL_PASSPHRASE, { problems, warnings });
   if (problems.length > 0) throw new ConfigError(problems);
   const rpcUrl = config.chain.rpcUrl ?? `http://127.0.0.1:${usualRpcPort[config.network]}`;
   return {
@@ -138,6 +149,26 @@ function readConfigFile(path: string, problems: string[]): Map<string, Entry> {
     else if (typeof value !== 'object' || value === null || Array.isArray(value)) {
       problems.push(`${name} (in ${path}): expected a table, [${name}], got ${show(value)}`);
     } else for (const [inner, innerValue] of Object.entries(value)) put(`${name}.${inner}`, innerValue);
+  }
+  return entries;
+}
+
+function readOptions(options: object, problems: string[], table: readonly string[] = []): Map<string, Entry> {
+  const entries = new Map<string, Entry>();
+  const keys = configKeys.filter(({ path }) => table.every((part, index) => path[index] === part));
+  for (const [name, value] of Object.entries(options) as [string, unknown][]) {
+    if (value === undefined) continue;
+    const path = [...table, name];
+    const option = path.join('.');
+    const key = keys.find((each) => each.path[table.length] === name);
+    if (key === undefined) {
+      const names = new Set(keys.map((each) => each.path[table.length]));
+      problems.push(`there is no option ${option}; the settings here are ${[...names].join(', ')}`);
+    } else if (key.path.length === path.length) {
+      entries.set(key.name, { value: fromTable(key, value, '.'), source: `the option ${option}` });
+    } else if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+      problems.push(`${option}: expected an object with settings such as ${key.path.at(-1)}, got ${show(value)}`);
+    } else for (const [inner, entry] of readOptions(value, problems, path)) entries.set(inner, entry);
   }
   return entries;
 }
@@ -272,7 +303,7 @@ function unknownVariables(environment: Environment): string[] {
 
 /** Shows a wrong value, but neither a table nor the login in a URL: a slip may have put a password there. */
 function show(value: unknown): string {
-  if (value === undefined) return 'nothing';
+  if (value === undefined || value === null) return 'nothing';
   if (Array.isArray(value)) return `[${value.map(show).join(', ')}]`;
   if (typeof value === 'object' && !(value instanceof Date)) return 'a table';
   if (typeof value === 'string') return JSON.stringify(value.replace(/\/\/[^/]*@/, '//…@'));

@@ -1,0 +1,47 @@
+import { RunnelError } from '../../../../protocols/errors.ts';
+import { answerTo } from '../../../api/error-answer.ts';
+import { kindOfStatus } from '../../../api/errors.ts';
+import type { Failure } from '../messages.ts';
+
+/** Returns an error as the API would answer it. `onUnexpected` gets an error that is a bug. */
+export function failureOf(error: unknown, onUnexpected: (error: unknown) => void): Failure {
+  const { status, body } = answerTo(error, onUnexpected);
+  return { kind: kindOfStatus(status), ...body };
+}
+
+/** Says why the node did not start or has ended. Where the daemon's words name flags, these name options. */
+export function endingOf(error: unknown): Failure {
+  if (!(error instanceof RunnelError)) {
+    const { syscall, message, stack } = Object(error) as Partial<NodeJS.ErrnoException>;
+    if (syscall !== undefined) return { kind: 'unavailable', code: 'storage_io', message: `${message}`, details: {} };
+    const text = `the node ended by a mistake in the program: ${stack ?? String(error)}`;
+    return { kind: 'internal', code: 'internal_error', message: text, details: {} };
+  }
+  return { ...failureOf(error, () => {}), ...forApps(error) };
+}
+
+function forApps({ code, message, details }: RunnelError): Partial<Failure> {
+  const path = String(details.path);
+  switch (code) {
+    case 'config_invalid':
+      return { kind: 'invalid', message };
+    case 'storage_locked':
+      if (details.pid !== process.pid) return {};
+      return {
+        message: `this process has opened the data folder ${path} already (share that node, or close it first)`,
+      };
+    case 'seed_encrypted':
+      if (!message.includes('RUNNEL_PASSPHRASE')) return {};
+      return { message: `${path} is encrypted: give its passphrase in the option passphrase or passphraseFile` };
+    case 'listen_failed':
+      return {
+        hint:
+          "each node needs ports of its own, such as listen: ['/ip4/0.0.0.0/tcp/9746'] and " +
+          "lightning: { listen: ['0.0.0.0:9745'] }",
+      };
+    case 'port_in_use':
+      return { hint: 'choose another port in the options, or 0 for any free one' };
+    default:
+      return {};
+  }
+}

@@ -1,0 +1,359 @@
+/** `runnel/node` as an app meets it: in this process, and in processes of their own beside a daemon. */
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { build } from 'esbuild';
+import { stringify } from 'smol-toml';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { openNode, type EmbeddedNode, type NodeOptions } from '../../src/daemon/embedded/open-node.ts';
+import { ChainProcess } from '../../src/devnet/cluster/chain-process.ts';
+import { freePorts } from '../../src/devnet/cluster/ports.ts';
+import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
+import { isUsable } from '../../src/devnet/topology/site.ts';
+import { ApiError, ConnectionError, createClient, findApi } from '../../src/sdk/client/client.ts';
+import { payer } from '../../src/sdk/pay/payer.ts';
+import { paywall } from '../../src/sdk/paywall/paywall.ts';
+import { chainKind, compilePrograms, repo } from '../harness/cluster/programs.ts';
+
+const TIMEOUT_MS = 180_000;
+const patiently = { timeout: 60_000 };
+const run = promisify(execFile);
+
+const group = new ProcessGroup(() => {});
+const nodes: EmbeddedNode[] = [];
+const children: ChildProcess[] = [];
+let folder: string;
+let chain: ChainProcess;
+
+beforeAll(async () => {
+  compilePrograms();
+  folder = mkdtempSync(join(tmpdir(), 'runnel-open-'));
+  mkdirSync(join(folder, 'node_modules'));
+  symlinkSync(repo, join(folder, 'node_modules/runnel'));
+  const logPath = join(folder, 'chain.log');
+  chain = await ChainProcess.start(group, { kind: chainKind, folder: join(folder, 'chain'), logPath });
+  await chain.mine(1);
+}, 600_000);
+afterAll(async () => {
+  for (const child of children) child.kill('SIGKILL');
+  await Promise.allSettled(nodes.map((node) => node.close()));
+  await group.stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+/** Makes a data folder whose file names the test's chain and free ports. */
+function dataDirOf(name: string): string {
+  const dataDir = join(folder, name);
+  mkdirSync(dataDir, { recursive: true });
+  const settings = {
+    alias: 'from the file',
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    api_port: 0,
+    lightning: { listen: ['127.0.0.1:0'] },
+    chain: { rpc_url: chain.url, rpc_cookie_file: chain.cookieFile, poll_interval_ms: 50 },
+  };
+  writeFileSync(join(dataDir, 'runneld.toml'), stringify(settings));
+  return dataDir;
+}
+
+async function open(name: string, options: Partial<NodeOptions> = {}): Promise<EmbeddedNode> {
+  const node = await openNode({ dataDir: dataDirOf(name), ...options });
+  nodes.push(node);
+  return node;
+}
+
+const failure = (promise: Promise<unknown>): Promise<ApiError> =>
+  promise.then(
+    () => expect.unreachable('expected a rejection'),
+    (error: ApiError) => error,
+  );
+
+/** Runs an app to its end. */
+const app = (source: string) =>
+  run(process.execPath, ['--input-type=module', '-e', `import { openNode } from 'runnel/node'; ${source}`], {
+    cwd: folder,
+  });
+
+const runnel = (dataDir: string, ...args: string[]) =>
+  run(process.execPath, [programPath('runnel'), '--datadir', dataDir, ...args]);
+
+describe('a node in this process', { timeout: TIMEOUT_MS }, () => {
+  let node: EmbeddedNode;
+  beforeAll(async () => void (node = await open('first', { alias: 'from an option' })), TIMEOUT_MS);
+
+  it('answers with bigints and events, and opens no API port although its file names one', async () => {
+    expect(await node.getinfo()).toMatchObject({ alias: 'from an option', apiPort: 0, syncedToChain: true });
+    const events = await node.events(['invoice']);
+    const { paymentHash, amountMsat } = await node.invoice({ amountMsat: 250_000n });
+    expect(amountMsat).toBe(250_000n);
+    await node.cancelinvoice({ paymentHash });
+    expect((await events.next()).value).toMatchObject({ type: 'invoice', paymentHash });
+    events.close();
+    expect(findApi(node.dataDir)).toBeUndefined();
+    await expect(runnel(node.dataDir, 'getinfo')).rejects.toThrow('the option apiPort');
+  });
+
+  it('has a stream of calls, whose end leaves the node open', async () => {
+    const calls = await node.calls();
+    await calls.getinfo();
+    calls.close();
+    await expect(calls.getinfo()).rejects.toMatchObject({ code: 'stream_closed' });
+    await node.getinfo();
+  });
+
+  it('rejects a call with the reason of its signal', async () => {
+    const aborting = new AbortController();
+    const call = node.getinfo({}, aborting.signal);
+    aborting.abort('no longer');
+    await expect(call).rejects.toBe('no longer');
+  });
+
+  it('refuses a second opener in this thread, in another thread, in another process, and as a daemon', async () => {
+    const { dataDir } = node;
+    expect(await failure(openNode({ dataDir }))).toMatchObject({
+      code: 'storage_locked',
+      message: expect.stringContaining(`this process has opened the data folder ${dataDir} already`),
+    });
+    const { stdout } = await app(`
+      import { Worker } from 'node:worker_threads';
+      await openNode({ dataDir: 'first' }).catch((error) => console.log(error.message));
+      const own = await openNode({ dataDir: ${JSON.stringify(dataDirOf('threads'))} });
+      const source = "import('runnel/node').then((all) => all.openNode({ dataDir: 'threads' })).catch((error) => console.log(error.code))";
+      new Worker(source, { eval: true, execArgv: [] }).on('exit', () => own.close());`);
+    expect(stdout).toMatch(new RegExp(`^process ${process.pid} uses the data folder .*\nstorage_locked\n$`));
+    await expect(run(process.execPath, [programPath('runneld'), '--datadir', dataDir])).rejects.toThrow(
+      `process ${process.pid} uses the data folder`,
+    );
+  });
+
+  it('tells a second node that it needs ports of its own', async () => {
+    const listen = (await node.getinfo()).addresses.filter((address) => !address.startsWith('/'));
+    const error = await failure(open('second', { lightning: { listen } }));
+    expect(error).toMatchObject({ code: 'listen_failed', hint: expect.stringContaining('lightning: { listen') });
+  });
+
+  it('ends its events and refuses calls once it is closed, and leaves its folder to a daemon', async () => {
+    const [{ nodeId }, events] = [await node.getinfo(), await node.events(['payment'])];
+    await node[Symbol.asyncDispose]();
+    await Promise.all([node.closed, node.close()]);
+    expect(await events.next()).toMatchObject({ done: true });
+    const error = await failure(node.getinfo());
+    expect(error).toBeInstanceOf(ConnectionError);
+    expect(error).toMatchObject({ code: 'unreachable', message: 'the node is closed' });
+
+    const logPath = join(folder, 'daemon.log');
+    const daemon = group.start({ name: 'daemon', program: 'runneld', args: ['--datadir', node.dataDir], logPath });
+    await vi.waitFor(async () => expect(findApi(node.dataDir)).toBeDefined(), patiently);
+    expect(await createClient(findApi(node.dataDir)!).getinfo()).toMatchObject({ nodeId, alias: 'from the file' });
+    await daemon.kill();
+    const again = await open('first');
+    expect((await again.invoices()).invoices).toHaveLength(1);
+    // The address that the killed daemon left must not get the token.
+    expect(findApi(node.dataDir)).toBeUndefined();
+    await again.close();
+  });
+});
+
+describe('opening', { timeout: TIMEOUT_MS }, () => {
+  it.each<[object, string | RegExp]>([
+    [{ dataDir: undefined }, 'dataDir: expected a path'],
+    [{ passphrase: '' }, 'passphrase: expected text that is not empty'],
+    [{ onProgres() {} }, 'onProgres: expected a setting of the node'],
+    [
+      { chain: { rpcURL: '' }, log: 'debug', network: 'mainnet' },
+      /no option chain\.rpcURL; .*rpcUrl.*\nlog: expected an object.*\nnetwork \(from the option network\): expected one of/,
+    ],
+  ])('refuses the options %o', async (options, message) => {
+    const error = await failure(open('wrong', options));
+    expect(error).toBeInstanceOf(ApiError);
+    expect(error).toMatchObject({ kind: 'invalid', code: 'config_invalid', message: expect.stringMatching(message) });
+    expect(existsSync(join(folder, 'wrong/seed'))).toBe(false);
+  });
+
+  it('encrypts a new seed, whose words restore the node, and logs where it is asked to', async () => {
+    let log = '';
+    const node = await open('secret', { passphrase: 'sesame', logTo: { write: (line) => (log += line) } });
+    const [words, { nodeId }] = [await node.seedWords(), await node.getinfo()];
+    await node.close();
+    expect(log).toMatch(/made a new seed, encrypted[^]* stopped\n$/);
+    expect(await failure(open('secret'))).toMatchObject({
+      code: 'seed_encrypted',
+      message: expect.stringContaining('the option passphrase'),
+    });
+    const restoreSeedFile = join(folder, 'words.txt');
+    writeFileSync(restoreSeedFile, words);
+    const restored = await open('restored', { restoreSeedFile });
+    expect(await restored.getinfo()).toMatchObject({ nodeId });
+    await restored.close();
+  });
+
+  it('gives up on a chain that does not come, with the reason, or when its signal is aborted', async () => {
+    const away = { chain: { rpcUrl: `http://127.0.0.1:${(await freePorts(1))[0]}` } };
+    const error = await failure(open('waiting', { ...away, chainTimeoutSeconds: 0.5 }));
+    expect(error).toMatchObject({ code: 'node_starting', message: expect.stringContaining('it waits for bitcoind') });
+    const aborting = new AbortController();
+    const opening = open('waiting', { ...away, signal: aborting.signal, onProgress: (text) => aborting.abort(text) });
+    await expect(opening).rejects.toMatch(/^waits for bitcoind/);
+  });
+
+  it('need not wait for the chain, and reports a failure that comes later', async () => {
+    const [taken, gate] = [createServer(), createServer()];
+    const portOf = async (server: typeof gate): Promise<number> => {
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      return (server.address() as AddressInfo).port;
+    };
+    let isOpen = false;
+    gate.on('request', async (request, response) => {
+      if (!isOpen) return void request.destroy();
+      const body = Buffer.concat(await request.toArray());
+      const headers = { authorization: request.headers.authorization! };
+      const answer = await fetch(chain.url, { method: 'POST', headers, body });
+      response.writeHead(answer.status).end(await answer.text());
+    });
+    try {
+      const node = await open('failing', {
+        waitForChain: false,
+        chain: { rpcUrl: `http://127.0.0.1:${await portOf(gate)}` },
+        lightning: { listen: [`127.0.0.1:${await portOf(taken)}`] },
+      });
+      await expect(node.invoice({ amountMsat: 1n })).rejects.toMatchObject({ code: 'node_starting' });
+      const events = await node.events(['payment']);
+      isOpen = true;
+      await expect(node.closed).rejects.toMatchObject({ code: 'listen_failed' });
+      await expect(node.ready).rejects.toMatchObject({ code: 'listen_failed' });
+      await expect(events.next()).rejects.toMatchObject({ code: 'stream_closed' });
+      await expect(node.getinfo()).rejects.toMatchObject({ code: 'unreachable', cause: { code: 'listen_failed' } });
+    } finally {
+      for (const server of [taken, gate]) server.close();
+    }
+  });
+});
+
+describe('an app', { timeout: TIMEOUT_MS }, () => {
+  it('is left as it was, hears nothing, and ends after `close`', async () => {
+    const said = await app(`
+      import { ApiError } from 'runnel/client';
+      const state = () => JSON.stringify([Reflect.ownKeys(globalThis), Reflect.ownKeys(Promise), process.env,
+        ['SIGINT', 'SIGTERM', 'SIGHUP', 'uncaughtException', 'unhandledRejection'].map((name) => process.listenerCount(name))]);
+      const before = state();
+      const node = await openNode({ dataDir: ${JSON.stringify(dataDirOf('quiet'))} });
+      await node.invoice({ amountMsat: 250_000n });
+      console.log(state() === before, await node.pay({ invoice: 'lnbc' }).catch((error) => error instanceof ApiError));
+      await node.close();`);
+    expect(said).toEqual({ stdout: 'true true\n', stderr: '' });
+  });
+
+  it('may exit while its node writes', async () => {
+    const said = await app(`
+      const node = await openNode({ dataDir: 'quiet' });
+      await Promise.race(Array.from({ length: 2_000 }, () => node.invoice({ amountMsat: 1n })));
+      process.exit(0);`);
+    expect(said).toEqual({ stdout: '', stderr: '' });
+  });
+
+  it('is told to mark the package as external if a bundler has taken it in', async () => {
+    const contents = `import { openNode } from 'runnel/node';
+      openNode({ dataDir: 'quiet' }).then((node) => node.close()).then(() => console.log('closed'), (error) => console.log(error.message));`;
+    const bundled = async (external: string[]): Promise<string> => {
+      const outfile = join(folder, 'bundle.mjs');
+      const stdin = { contents, resolveDir: folder };
+      await build({ stdin, outfile, external, bundle: true, platform: 'node', format: 'esm' });
+      return (await run(process.execPath, [outfile], { cwd: folder })).stdout;
+    };
+    expect(await bundled([])).toContain('mark the package `runnel` as external');
+    expect(await bundled(['runnel'])).toBe('closed\n');
+  });
+});
+
+describe('the example shop in one process', { timeout: TIMEOUT_MS }, () => {
+  let buyer: EmbeddedNode;
+  let shop: Awaited<ReturnType<typeof startShop>>;
+
+  async function startShop() {
+    const dataDir = dataDirOf('shop/lightning');
+    const child = spawn(process.execPath, [join(repo, 'dist/examples/one-process-shop/server.js')], {
+      cwd: join(dataDir, '..'),
+      env: { ...process.env, PORT: '0' },
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    children.push(child);
+    const ended = once(child, 'exit');
+    let said = '';
+    child.stdout.setEncoding('utf8').on('data', (text: string) => (said += text));
+    await vi.waitFor(async () => expect(said).toMatch(/The shop is at \S+\n/), patiently);
+    const client = createClient(findApi(dataDir)!);
+    // The shop dials, since its own port changes with each start.
+    const { nodeId, addresses } = await buyer.getinfo();
+    await client.connect({ nodeId, address: addresses[0] });
+    return { child, ended, dataDir, client, url: /The shop is at (\S+)/.exec(said)![1]! };
+  }
+
+  async function buy(): Promise<void> {
+    for (const node of [buyer, shop.client])
+      await vi.waitFor(async () => expect((await node.channels()).channels.some(isUsable)).toBe(true), patiently);
+    const { fetch, close } = payer({ node: buyer });
+    const answer = await fetch(shop.url);
+    expect([await answer.text(), answer.payment?.msat]).toEqual(['Time is money.\n', 1_000n]);
+    await close();
+  }
+
+  beforeAll(async () => {
+    buyer = await open('buyer');
+    shop = await startShop();
+    await chain.rpc.call('generatetoaddress', [1, (await buyer.newaddress()).address]);
+    await chain.mine(100);
+    const height = await chain.height();
+    for (const node of [buyer, shop.client])
+      await vi.waitFor(async () => expect((await node.getinfo()).blockHeight).toBe(height), patiently);
+    await buyer.open({ nodeId: (await shop.client.getinfo()).nodeId, amountSat: 1_000_000n });
+    await vi.waitFor(async () => expect(await chain.mempool()).toHaveLength(1), patiently);
+    await chain.mine(3);
+  }, TIMEOUT_MS);
+
+  it('sells to a payer with a node of its own, and serves `runnel` and the dashboard', async () => {
+    await buy();
+    expect((await runnel(shop.dataDir, 'getinfo')).stdout).toContain('from the file');
+    expect(await (await fetch(findApi(shop.dataDir)!.url)).text()).toContain('<div id="app">');
+  });
+
+  it('gives the errors of the HTTP client', async () => {
+    const fields = ({ constructor, kind, code, message, details, hint }: ApiError) =>
+      [constructor, kind, code, message, details, hint] as const;
+    for (const ask of [
+      (node: typeof shop.client) => node.payment({ paymentHash: '00'.repeat(32) }),
+      (node: typeof shop.client) => node.pay({ invoice: 'lnbcrt1nonsense' }),
+      (node: typeof shop.client) => node.invoice({ amountMsat: 5 as never }),
+      (node: typeof shop.client) => node.events(['nothing' as never]),
+    ])
+      expect(fields(await failure(ask(buyer)))).toEqual(fields(await failure(ask(shop.client))));
+  });
+
+  it('refuses a token beside the node, whose limits would not hold, and a node that was not awaited', () => {
+    expect(() => paywall({ node: buyer, token: '00'.repeat(32) })).toThrow('token: expected none');
+    for (const make of [paywall, payer])
+      expect(() => make({ node: Promise.resolve(buyer) as never })).toThrow('await openNode');
+  });
+
+  it('survives kill -9 amid payments with each of them settled once, and ends in order on SIGTERM', async () => {
+    const made = await Promise.all(Array.from({ length: 20 }, () => shop.client.invoice({ amountMsat: 10_000n })));
+    const paying = made.map(({ invoice }) => buyer.pay({ invoice: invoice! }));
+    await Promise.race(paying);
+    shop.child.kill('SIGKILL');
+    await shop.ended;
+    shop = await startShop();
+    const paid = (await Promise.all(paying)).filter(({ status }) => status === 'succeeded');
+    expect(paid.length).toBeGreaterThan(0);
+    await buy();
+    const balance = async () => (await shop.client.channels()).channels[0]?.localMsat;
+    await vi.waitFor(async () => expect(await balance()).toBe(BigInt(paid.length) * 10_000n + 2_000n), patiently);
+    shop.child.kill('SIGTERM');
+    expect(await shop.ended).toEqual([0, null]);
+    expect(findApi(shop.dataDir)).toBeUndefined();
+  });
+});
