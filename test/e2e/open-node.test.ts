@@ -236,13 +236,15 @@ describe('opening', { timeout: TIMEOUT_MS }, () => {
 });
 
 describe('an app', { timeout: TIMEOUT_MS }, () => {
+  beforeAll(() => void dataDirOf('quiet'));
+
   it('is left as it was, hears nothing, and ends after `close`', async () => {
     const said = await app(`
       import { ApiError } from 'runnel/client';
       const state = () => JSON.stringify([Reflect.ownKeys(globalThis), Reflect.ownKeys(Promise), process.env,
         ['SIGINT', 'SIGTERM', 'SIGHUP', 'uncaughtException', 'unhandledRejection'].map((name) => process.listenerCount(name))]);
       const before = state();
-      const node = await openNode({ dataDir: ${JSON.stringify(dataDirOf('quiet'))} });
+      const node = await openNode({ dataDir: 'quiet' });
       await node.invoice({ amountMsat: 250_000n });
       console.log(state() === before, await node.pay({ invoice: 'lnbc' }).catch((error) => error instanceof ApiError));
       await node.close();`);
@@ -255,6 +257,19 @@ describe('an app', { timeout: TIMEOUT_MS }, () => {
       await Promise.race(Array.from({ length: 2_000 }, () => node.invoice({ amountMsat: 1n })));
       process.exit(0);`);
     expect(said).toEqual({ stdout: '', stderr: '' });
+  });
+
+  it('outlives an uncaught error of its node, and can open the folder again', async () => {
+    const bug = `const { parentPort } = require('node:worker_threads');
+      setImmediate(() => parentPort.on('message', ({ method }) => { if (method === 'balance') throw new Error('a bug'); }));`;
+    writeFileSync(join(folder, 'bug.cjs'), bug);
+    const said = await app(`
+      process.env.NODE_OPTIONS = '--require ./bug.cjs';
+      const node = await openNode({ dataDir: 'quiet' });
+      node.balance().catch(() => {});
+      await node.closed.catch((error) => console.log(error.code, error.cause.message));
+      await (await openNode({ dataDir: 'quiet' })).close();`);
+    expect(said).toEqual({ stdout: 'internal_error a bug\n', stderr: '' });
   });
 
   it('is told to mark the package as external if a bundler has taken it in', async () => {
