@@ -24,7 +24,10 @@ function forApps({ code, message, details }: RunnelError): Partial<Failure> {
   const path = String(details.path);
   switch (code) {
     case 'config_invalid':
-      return { kind: 'invalid', message: message.replace(/--chain-rpc-cookie-file (\S+)/, "chain: { rpcCookieFile: '$1' }") };
+      return {
+        kind: 'invalid',
+        message: message.replace(/--chain-rpc-cookie-file (\S+)/, "chain: { rpcCookieFile: '$1' }"),
+      };
     case 'storage_locked':
       if (details.pid !== process.pid) return {};
       return {
