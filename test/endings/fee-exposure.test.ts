@@ -78,15 +78,20 @@ describe('honest nodes', () => {
     const { mesh, opener, accepter } = await opened(5_000_000n);
     const feerates: number[] = [];
     const estimates: (number | undefined)[] = [];
+    const floors: number[] = [];
     for (const mempoolMinimum of [40_000, 40_000, 0, 0]) {
       await mesh.chain.setFees({ mempoolMinimum, estimate: 1_000 });
       await mesh.mine(1);
       await mesh.runFor(1_000);
       feerates.push(channelOf(accepter, opener).data.feeratePerKw);
       estimates.push(channelOf(accepter, opener).data.feeEstimatePerKw);
+      floors.push(await mesh.outcome(opener.node.options.chain.floorFeeratePerKw()));
     }
-    expect(feerates).toEqual([10_000, 50_000, 1_000, 1_000]);
-    expect([estimates[1], estimates[3]]).toEqual([40_000, undefined]);
+    // Bitcoin peers tell a light node only the step of 10% in which their floor lies, and it takes the upper end.
+    const floor = Mesh.usualChainBackend === 'p2p' ? 41_867 : 40_000;
+    expect(floors[1]).toBe(floor);
+    expect(feerates).toEqual([10_000, Math.ceil(floor * 1.25), 1_000, 1_000]);
+    expect([estimates[1], estimates[3]]).toEqual([floor, undefined]);
     expect(channelOf(opener, accepter).data.refusedFeeratePerKw).toBeUndefined();
     expect(replayChannel(journalOf(accepter, opener))).toMatchObject({ ok: true });
     expect(replayChannel(journalOf(opener, accepter))).toMatchObject({ ok: true });

@@ -232,7 +232,7 @@ export class LightChain implements Chain {
   /** Returns the median of the peers' floors, and of two the lower, so that no single peer can raise it. */
   async floorFeeratePerKw(): Promise<number> {
     const floors = this.#pool.ready.flatMap(({ floorSatPerKvb: floor }) =>
-      floor === undefined || floor > MAX_FLOOR_SAT_PER_KVB ? [] : [Math.ceil(Number(floor) / 4)],
+      floor === undefined || floor > MAX_FLOOR_SAT_PER_KVB ? [] : [surelyRelayedPerKw(floor)],
     );
     const isTrusted = floors.length >= Math.min(2, this.#pool.wanted);
     return Math.max(FLOOR_FEERATE_PER_KW, (isTrusted ? median(floors) : undefined) ?? 0);
@@ -301,6 +301,13 @@ export class LightChain implements Chain {
     this.#change = withResolvers<void>();
   }
 }
+
+/**
+ * Returns a feerate that a peer with this `feefilter` relays. To hide its mempool, Bitcoin Core rounds its floor to
+ * steps of a tenth, and mostly down (`FeeFilterRounder`). The usual minimum of 1 sat/vB is no such step, and is exact.
+ */
+const surelyRelayedPerKw = (filterSatPerKvb: bigint): number =>
+  Math.ceil((filterSatPerKvb === 1_000n ? 1_000 : (Number(filterSatPerKvb) + 1) * 1.1) / 4);
 
 const median = (values: readonly number[]): number | undefined =>
   values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) / 2)];

@@ -11,6 +11,9 @@ import { BitcoinPeers, filtersWithoutSpends } from '../network/bitcoin-peers.ts'
 import type { MeshChain } from './chain.ts';
 import type { MeshProcess } from './process.ts';
 
+/** An announced transaction is in the mempool after this long, also if a parent must be fetched for it. */
+export const RELAY_MS = 10;
+
 const HONEST_PEERS = 3;
 const LOOK_INTERVAL_MS = 1_000;
 const AWAY = 'the chain was made to be away';
@@ -56,7 +59,8 @@ export function lightChainIn(surroundings: LightSurroundings): LightChain {
   };
   chain.broadcast = (transaction) => effect([transaction], () => broadcast(transaction));
   chain.submitPackage = (transactions) => effect(transactions, () => submitPackage(transactions));
-  chain.feeratePerKw = estimatePerKw;
+  chain.feeratePerKw = async (targetBlocks) =>
+    Math.max(await estimatePerKw(targetBlocks), await chain.floorFeeratePerKw());
   return chain;
 }
 
