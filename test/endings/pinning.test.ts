@@ -67,17 +67,23 @@ describe('a forwarder', () => {
     expect(channelOf(forwarder, payee).value.lifecycle).toEqual({ closing: 'local' });
   });
 
-  it("lets its owner pay more for the peer's commitment, under the txid of its own", async () => {
-    const { mesh, forwarder, payee, isIn, block } = await pinned(2);
-    const api = nodeApi(forwarder.node);
-    await tell(mesh, forwarder, payee, forceClose);
-    await quiet(mesh);
-    const closing = async () => (await api.pending({})).channels[0]!.closing!;
-    const { txid } = await mesh.outcome(api.bumpfee({ txid: (await closing()).txid!, feeratePerKw: 3_000 }));
-    expect((await closing()).bump?.txid).toBe(txid);
-    await block();
-    expect(isIn()).toBe(true);
-  });
+  // A light node pays for the two commitments in turns, so both heights are tried.
+  it.each([0, 1])(
+    "lets its owner pay more for the peer's commitment, under the txid of its own (%d)",
+    async (later) => {
+      const { mesh, forwarder, payee, isIn, block } = await pinned(2);
+      if (later > 0) await block();
+      const api = nodeApi(forwarder.node);
+      await tell(mesh, forwarder, payee, forceClose);
+      await quiet(mesh);
+      const closing = async () => (await api.pending({})).channels[0]!.closing!;
+      const { txid } = await mesh.outcome(api.bumpfee({ txid: (await closing()).txid!, feeratePerKw: 3_000 }));
+      expect((await closing()).bump?.txid).toBe(txid);
+      await quiet(mesh);
+      await block();
+      expect(isIn()).toBe(true);
+    },
+  );
 
   it('takes the preimage from the mempool of its own bitcoind', async () => {
     const { mesh, payer, forwarder, payee, alarms, upstreamExpiry, payeeClaims } = await aboutToExpire(

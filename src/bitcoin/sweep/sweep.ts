@@ -19,6 +19,8 @@ export interface ChannelClaim {
 export interface ChannelBump {
   readonly channelIndex: number;
   readonly bump: CommitmentBump;
+  /** A light node pays for two rival commitments in turns. This is the one whose turn it is not. */
+  readonly other?: CommitmentBump;
 }
 
 /** All claims and commitments at a height. The sweeper stops work on whatever a newer request leaves out. */

@@ -117,8 +117,11 @@ export class Sweeper {
     while (this.#running !== undefined) await this.#running;
     const raised = this.#last && this.#planner.raise(txid, feeratePerKw);
     if (this.#last === undefined || raised === undefined) return undefined;
-    await this.update(this.#last);
-    const rejection = this.#broadcaster.rejectionOf(raised.sweep.claimed[0]?.key ?? '');
+    const request = this.#last;
+    const key = raised.sweep.claimed[0]?.key ?? '';
+    await this.update(request);
+    const rejection = this.#broadcaster.rejectionOf(key);
+    await this.#raiseOther(request, key, feeratePerKw);
     // Whether the new transaction is relayed is not known yet.
     return { ...raised, refusal: rejection?.kind === 'unrelayed' ? undefined : rejection?.reason };
   }
@@ -155,6 +158,26 @@ export class Sweeper {
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#running;
+  }
+
+  /**
+   * If the anchor of this key is of a commitment that takes turns with another, offers that one at this feerate too,
+   * since miners may have either. A newer request ends the attempt.
+   */
+  async #raiseOther(request: SweepRequest, key: string, feeratePerKw: number): Promise<void> {
+    const due = request.bumps.find(({ bump: { anchor } }) => anchor && outpointKey(anchor.outpoint) === key);
+    if (due?.other === undefined) return;
+    const { channelIndex, other: bump } = due;
+    const swapped = { ...request, bumps: request.bumps.map((each) => (each === due ? { channelIndex, bump } : each)) };
+    if (this.#last === request) await this.update(swapped);
+    if (this.#last !== swapped) return;
+    try {
+      this.#planner.raise(bump.ownTxid, feeratePerKw);
+    } catch (error) {
+      this.#logger.warn({ err: error, txid: bump.commitment.getId() }, "a rival commitment's fee was not raised");
+    }
+    await this.update(swapped);
+    if (this.#last === swapped) await this.update(request);
   }
 
   async #run(): Promise<void> {

@@ -186,8 +186,8 @@ export class Endings {
           .claimsBeside(upstreamExpiryOf)
           .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
         claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
-        const bump = this.#bump(channel, mempool.fundingSpends(channel), upstreamExpiryOf);
-        if (bump !== undefined) bumps.push({ channelIndex, bump });
+        const [bump, other] = this.#bumps(channel, mempool.fundingSpends(channel), upstreamExpiryOf);
+        if (bump !== undefined) bumps.push({ channelIndex, bump, ...(other && { other }) });
       } catch (error) {
         // A fault in one channel must not keep the others from their money.
         this.#options.logger.error({ err: error, channelIndex }, 'the claims of a channel cannot be determined');
@@ -196,22 +196,23 @@ export class Endings {
     return { height: this.#options.blockHeight(), claims: [...claims, ...this.#options.streamClaims()], bumps };
   }
 
-  /** Returns the commitment to pay for, given the spends of the funding output that the mempool showed. */
-  #bump(channel: LiveChannel, spends: readonly Transaction[], expiryOf: UpstreamExpiryOf): CommitmentBump | undefined {
+  /** Returns the commitments to pay for, given the spends of the funding that the mempool showed. The first is due. */
+  #bumps(channel: LiveChannel, spends: readonly Transaction[], expiryOf: UpstreamExpiryOf): CommitmentBump[] {
     const { chain, sweeper, blockHeight } = this.#options;
     if (chain.light === undefined) {
       const [waiting] = spends;
       const isFull = waiting !== undefined && sweeper.isFull(channel.index, waiting.getId());
-      return channel.bumpBeside(isFull ? undefined : waiting, expiryOf);
+      const bump = channel.bumpBeside(isFull ? undefined : waiting, expiryOf);
+      return bump === undefined ? [] : [bump];
     }
     // A Bitcoin peer may show a commitment that no miner has, and nobody says whether the child of a real one is taken.
     // So the peer's commitment and ours take turns, block by block, and each is offered together with its child.
-    const rivals = spends.length > 0 && blockHeight() % 2 === 0 ? channel.rivalTxids : [];
-    const bump = channel.bumpBeside(
-      spends.find((spend) => rivals.includes(spend.getId())),
-      expiryOf,
-    );
-    return bump && { ...bump, isInMempool: false };
+    const rivals = spends.length > 0 ? channel.rivalTxids : [];
+    const shown = spends.find((spend) => rivals.includes(spend.getId()));
+    const turns = shown === undefined ? [undefined] : blockHeight() % 2 === 0 ? [shown, undefined] : [undefined, shown];
+    return turns
+      .flatMap((each) => channel.bumpBeside(each, expiryOf) ?? [])
+      .map((bump) => ({ ...bump, isInMempool: false }));
   }
 
   #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {
