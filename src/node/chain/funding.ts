@@ -181,10 +181,11 @@ export class Funding {
    * processed.
    */
   watch(height: number): void {
-    const payable = this.#waiting().filter(
-      (transaction) => this.#endings.get(transaction.getId())?.isPayable !== false,
-    );
-    this.#unconfirmed.update(payable, height);
+    // A light node may never learn which of a channel's endings the mempools hold. The newest one stands for them all.
+    const newest = new Map<string, Transaction>();
+    for (const { transaction, isPayable } of this.#endings.values())
+      if (isPayable) newest.set(transaction.ins.map(outpointOf).join(), transaction);
+    this.#unconfirmed.update([...newest.values(), ...this.#options.wallet.unconfirmedTransactions()], height);
     this.#watchedHeight = height;
   }
 
@@ -209,7 +210,7 @@ export class Funding {
     const txids = transactions.map((transaction) => transaction.getId());
     this.#submit(transactions).then(
       () => {
-        if (this.#unrelayed !== undefined) return this.#announced(transactions, this.#unrelayed, onTaken);
+        if (this.#unrelayed !== undefined) return this.#announced(transactions, this.#unrelayed);
         this.#keep(txids);
         onTaken();
       },
@@ -232,7 +233,7 @@ export class Funding {
    * A light chain refuses nothing, so only the channels tell whether an ending spends a funding that exists. An ending
    * that is not relayed raises no alarm here, since it may have lost against the peer's.
    */
-  #announced(transactions: readonly Transaction[], unrelayed: UnrelayedWatch, onTaken: () => void): void {
+  #announced(transactions: readonly Transaction[], unrelayed: UnrelayedWatch): void {
     const fundings = [...this.#options.channels.all()].flatMap(({ isConfirmed, data: { funding, isOpener } }) =>
       (isConfirmed || isOpener) && funding !== undefined
         ? [outpointOf({ hash: funding.txid, index: funding.outputIndex })]
@@ -244,7 +245,9 @@ export class Funding {
       else this.#doubt(txid);
       const ending = this.#endings.get(txid);
       if (ending?.isPayable === false) continue;
-      void unrelayed.check(txid, ending === undefined).then((isRelayed) => isRelayed && onTaken());
+      void unrelayed
+        .check(txid, ending === undefined)
+        .then((isRelayed) => isRelayed && this.#forgetReplaced(transaction));
     }
   }
 
