@@ -10,7 +10,7 @@ import { MeshChain, START_MS, type ChainImage } from './chain.ts';
 import { MeshClock } from './clock.ts';
 import { DatabaseLoans } from './databases.ts';
 import { isHardship } from './hardships.ts';
-import { bitcoinPeersOf } from './light-backend.ts';
+import { bitcoinPeersOf, RELAY_MS } from './light-backend.ts';
 import { MeshLinks } from './links.ts';
 import { MeshNode, type MeshWorld } from './node.ts';
 import type { MeshProgram } from './program.ts';
@@ -228,6 +228,8 @@ export class Mesh {
   // The world.
 
   async mine(count: number): Promise<void> {
+    // A light node's broadcast resolves before its peers have fetched the transaction.
+    if (this.world.bitcoinPeers !== undefined) await this.runFor(RELAY_MS);
     this.trace(() => `${count} blocks are mined`);
     this.chain.mine(count);
     await this.everybodySees();
