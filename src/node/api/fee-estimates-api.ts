@@ -4,6 +4,7 @@ import { closingFee } from '../../../machines/commitment/closing-transaction.ts'
 import { minOf, toSatFloor, type DisplayTxid } from '../../../protocols/units.ts';
 import type { Input, NodeApi, Output } from '../../api/contract.ts';
 import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
+import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../bitcoin/wallet/spender.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
@@ -122,6 +123,7 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
 
   return {
     async estimatefee(input) {
+      await checkRelayed(chain, input.feeratePerKw);
       switch (input.action) {
         case 'withdraw':
           return withdrawal(input);

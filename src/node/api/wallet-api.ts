@@ -1,7 +1,6 @@
 import type { NodeApi } from '../../api/contract.ts';
-import { ApiError } from '../../api/errors.ts';
+import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
-import { perVbyte } from '../../common/feerates.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { broadcastBooked } from './closing/broadcast-booked.ts';
@@ -25,14 +24,9 @@ export function walletApi(
   const { chain, clock } = node.options;
   let withdrawals = 0;
 
-  /** bitcoind refuses a transaction below its floor. A light node must do so itself, before the transaction is out. */
   const feerateOf = async (given: number | undefined): Promise<number> => {
-    if (given === undefined) return chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS);
-    if (chain.light === undefined) return given;
-    const floor = await chain.floorFeeratePerKw();
-    if (given >= floor) return given;
-    const message = `expected at least ${perVbyte(floor)}, which the Bitcoin peers relay now, got ${perVbyte(given)}`;
-    throw new ApiError('refused', 'invalid_feerate', message, { hint: 'name a higher feerate, or none' });
+    await checkRelayed(chain, given);
+    return given ?? chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS);
   };
 
   const send = (built: FundedTransaction, sendsAll: boolean, label: string | undefined) => {

@@ -7,6 +7,7 @@ import { toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
 import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
+import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -36,7 +37,7 @@ export interface StreamFunderOptions {
   readonly channels: Pick<ChannelManager, 'nextIndex' | 'takeIndex'>;
   readonly signer: Pick<StreamSigner, 'payerKeys'>;
   readonly wallet: Wallet;
-  readonly chain: Pick<Chain, 'feeratePerKw'>;
+  readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly clock: Pick<Clock, 'now'>;
   readonly logger: Logger;
@@ -67,6 +68,7 @@ export class StreamFunder {
    */
   async fund(request: StreamRequest): Promise<PayerStream> {
     const { chain, dispatcher, wallet } = this.#options;
+    if (this.#known(request) === undefined) await checkRelayed(chain, request.feeratePerKw);
     const feeratePerKw = request.feeratePerKw ?? (await chain.feeratePerKw(TARGET_BLOCKS));
     let reference: string | undefined;
     const { stream, isNew } = await dispatcher

@@ -7,6 +7,7 @@ import type { Input, NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
+import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
 import type { ChannelOpener } from '../../channels/channel-opener.ts';
 import { commitmentFeerate } from '../../fees/feerates.ts';
@@ -19,7 +20,10 @@ export const FUNDING_TARGET_BLOCKS = 6;
 export interface OpenApiParts extends KnownNodes {
   readonly opener: Pick<ChannelOpener, 'open'>;
   readonly peers: KnownNodes['peers'] & Pick<PeerManager, 'isUp' | 'features' | 'connect'>;
-  readonly options: { readonly chainName: string; readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'> };
+  readonly options: {
+    readonly chainName: string;
+    readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
+  };
 }
 
 /** The API's methods that open channels. */
@@ -35,6 +39,7 @@ export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> 
     const twice = peers.find((nodeId, place) => peers.indexOf(nodeId) !== place);
     if (twice !== undefined)
       throw new ApiError('invalid', 'peer_named_twice', `expected one channel for each peer, got two for ${twice}`);
+    await checkRelayed(chain, feeratePerKw);
     // The opener names the peers that could not be reached.
     await Promise.allSettled(
       peers.filter((nodeId) => !isKeptApart(node, nodeId)).map((nodeId) => node.peers.connect(nodeId)),

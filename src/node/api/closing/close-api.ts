@@ -6,6 +6,7 @@ import type { DisplayTxid } from '../../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
+import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Towers } from '../../../services/watchtower/client/towers.ts';
@@ -96,6 +97,7 @@ async function closeTogether(
   { address, feeratePerKw }: CloseOptions,
 ): Promise<Output<'close'>> {
   const { chain, chainName } = node.options;
+  await checkRelayed(chain, feeratePerKw);
   const { lifecycle } = channel;
   const isBegun = lifecycle === 'shuttingDown' || lifecycle === 'negotiatingClose' || lifecycle === 'signingClose';
   if (isBegun && feeratePerKw !== undefined && address === undefined) return changeFee(node, channel, feeratePerKw);

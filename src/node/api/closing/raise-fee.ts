@@ -4,6 +4,7 @@ import type { Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
+import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import { type FeeBump, type Wallet, WalletError } from '../../../bitcoin/wallet/wallet.ts';
 import type { NodeOptions } from '../../node-options.ts';
@@ -43,6 +44,7 @@ export async function raiseFee(
 ): Promise<Output<'bumpfee'>> {
   const feerate = feeratePerKw ?? (await node.options.chain.feeratePerKw(BUMP_TARGET_BLOCKS));
   checkFeerate(feerate);
+  await checkRelayed(node.options.chain, feeratePerKw);
   const raised = await node.sweeper.raiseFee(txid, feerate);
   if (raised !== undefined) {
     const {

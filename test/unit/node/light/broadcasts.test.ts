@@ -98,6 +98,23 @@ describe('a withdrawal of a light node', () => {
     expect([wallet.unconfirmedTransactions(), wallet.reservations()]).toEqual([[], []]);
   });
 
+  it('is not raised to a feerate below the floor, at which no channel opens either', async () => {
+    const { mesh, withdraw, wallet } = await setUp();
+    const { txid } = await withdraw();
+    await mesh.chain.setFees({ mempoolMinimum: 2_510 });
+    const api = nodeApi(mesh.named('light').node);
+    const [nodeId, feeratePerKw] = [mesh.named('other').nodeId, 2_500];
+    for (const call of [
+      () => api.bumpfee({ txid, feeratePerKw }),
+      () => api.estimatefee({ action: 'bumpfee', txid, feeratePerKw }),
+      () => api.open({ nodeId, amountSat: 100_000n, feeratePerKw }),
+    ]) {
+      // The floor is 10.04 sat/vB, so the owner who names 10.0 would be refused again.
+      await expect(mesh.outcome<unknown>(call())).rejects.toThrow(/expected at least 10.1 sat\/vB/);
+    }
+    expect(wallet.unconfirmedTransactions().map((each) => each.getId())).toEqual([txid]);
+  });
+
   it('stays booked while no other peer has it, and raises an alarm until a block does', async () => {
     const { mesh, light, withdraw, wallet, alarms } = await setUp();
     light.hides = true;

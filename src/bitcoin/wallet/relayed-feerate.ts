@@ -1,0 +1,25 @@
+import { perVbyte } from '../../common/feerates.ts';
+import type { Chain } from '../chain/chain.ts';
+import { WalletError } from './errors.ts';
+
+/** A tenth of a sat/vB, the step in which `perVbyte` rounds down. */
+const SHOWN_STEP_PER_KW = 25;
+
+/**
+ * Rejects with `WalletError` `invalid_feerate` if the owner of a light node names a feerate that its Bitcoin peers do
+ * not relay. bitcoind refuses such a transaction aloud, but peers drop it in silence.
+ */
+export async function checkRelayed(
+  chain: Pick<Chain, 'floorFeeratePerKw' | 'light'>,
+  feeratePerKw: number | undefined,
+): Promise<void> {
+  if (chain.light === undefined || feeratePerKw === undefined) return;
+  const floor = await chain.floorFeeratePerKw();
+  if (feeratePerKw >= floor) return;
+  const enough = perVbyte(Math.ceil(floor / SHOWN_STEP_PER_KW) * SHOWN_STEP_PER_KW);
+  throw new WalletError(
+    'invalid_feerate',
+    `expected at least ${enough}, which the Bitcoin peers relay now, got ${perVbyte(feeratePerKw)}: name a higher feerate, or none`,
+    { feeratePerKw },
+  );
+}
