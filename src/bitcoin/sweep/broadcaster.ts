@@ -40,8 +40,8 @@ export class Broadcaster {
   readonly #chain: BroadcastChain;
   readonly #logger: Logger;
   readonly #rejections = new Map<string, Rejection>();
-  /** The txid that a light chain was last offered under each name, while its fate is asked for. */
-  readonly #asked = new Map<string, string>();
+  /** What a light chain was last offered under each name, and at which height, while its fate is asked for. */
+  readonly #asked = new Map<string, { readonly txid: string; readonly height: number }>();
 
   constructor(chain: BroadcastChain, logger: Logger) {
     this.#chain = chain;
@@ -67,7 +67,7 @@ export class Broadcaster {
     const transactions = offers.map(({ transaction }) => transaction);
     try {
       const [only, ...more] = transactions;
-      if (only === undefined) return true;
+      if (only === undefined || this.#isUnderWay(offers, height)) return true;
       await (more.length === 0 ? this.#chain.broadcast(only) : this.#chain.submitPackage(transactions));
       const { light } = this.#chain;
       if (light === undefined) for (const { name } of offers) this.#rejections.delete(name);
@@ -78,6 +78,16 @@ export class Broadcaster {
       this.#reject(offers, error, height);
       return true;
     }
+  }
+
+  /**
+   * Whether a light chain still announces this offer to more and more peers. Another offer would make it begin anew, and
+   * a claim near its deadline is offered so often that its fate would never be known.
+   */
+  #isUnderWay(offers: readonly Offer[], height: number): boolean {
+    const last = offers.at(-1);
+    const asked = last && this.#asked.get(last.name);
+    return asked?.height === height && asked.txid === last?.transaction.getId();
   }
 
   /** Finds out what a light chain does not say: at once by the floor, and later by what other peers have. */
@@ -93,10 +103,11 @@ export class Broadcaster {
       return this.#note(name, txid, { kind: 'fee', isOutbid: false, reason }, height);
     }
     if (this.#rejections.get(name)?.kind !== 'unrelayed') this.#rejections.delete(name);
-    if (this.#asked.get(name) === txid) return;
-    this.#asked.set(name, txid);
+    const isAsked = this.#asked.get(name)?.txid === txid;
+    this.#asked.set(name, { txid, height });
+    if (isAsked) return;
     void light.fateOf(txid).then((fate) => {
-      if (this.#asked.get(name) !== txid) return;
+      if (this.#asked.get(name)?.txid !== txid) return;
       if (fate === 'relayed') return this.#forget(name);
       this.#asked.delete(name);
       this.#note(name, txid, { kind: 'unrelayed', isOutbid: false, reason: 'no other Bitcoin peer has it' }, height);
