@@ -16,8 +16,8 @@ import type { Dialer } from '../tcp/dialer.ts';
 import { InboundRate } from '../tcp/inbound-rate.ts';
 import { PeerLink, type LinkEndCode } from '../tcp/peer-link.ts';
 import { makeRoom, type Guest } from '../tcp/places.ts';
+import { Strangers } from '../tcp/strangers.ts';
 import { accept, dial, type SecureSocket } from './secure-socket.ts';
-import { Strangers } from './strangers.ts';
 import { addressOf, listenAt } from './tcp-server.ts';
 
 export interface LightningLinksOptions {

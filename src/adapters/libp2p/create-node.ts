@@ -17,8 +17,10 @@ import { Budget } from '../tcp/budget.ts';
 import { Dialer } from '../tcp/dialer.ts';
 import { InboundRate } from '../tcp/inbound-rate.ts';
 import { makeRoom, type Guest } from '../tcp/places.ts';
+import { MAX_STRANGERS, Strangers } from '../tcp/strangers.ts';
 import { dhtService } from './dht.ts';
 import { gossipService } from './gossip-topic.ts';
+import { Handshakes } from './handshakes.ts';
 import { abortConnection } from './hang-up.ts';
 import { isRelayed, sourceOf, withoutPeer } from './multiaddrs.ts';
 import { nodeIdOf } from './node-ids.ts';
@@ -72,7 +74,6 @@ const STREAM_BUFFER_BYTES = 4 * STREAM_WINDOW_BYTES;
 const MAX_STREAMS_PER_CONNECTION = 256;
 /** The connection monitor's pings share this limit. A peer that is slow to answer has several open at once. */
 const MAX_PING_STREAMS = 8;
-const MAX_PENDING_INBOUND = 64;
 /** Changes of this node's addresses within this time are told to the peers together. */
 const PUSH_DELAY_MS = 10;
 
@@ -91,7 +92,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
   };
   const tcp = dialledTcp(dialer);
   const withTor = announceFilter(dialer, options.onion ?? []);
-  const rate = new InboundRate(clock, limits);
+  const handshakes = new Handshakes(new Strangers(new InboundRate(clock, limits)));
   const listen = options.listen.map(listenAddress);
   const announce = options.announce.map(configuredAddress);
   // libp2p would hide a public address that it listens on until AutoNAT, which Runnel lacks, has confirmed it.
@@ -116,9 +117,9 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
       }),
     ],
     connectionManager: {
-      // libp2p would refuse inbound connections before it knows who made them. `hasPlace` decides once that is known.
+      // libp2p would refuse inbound connections before it knows who made them. `hasPlace` and `Handshakes` decide.
       maxConnections: 2 * limits.maxConnections,
-      maxIncomingPendingConnections: MAX_PENDING_INBOUND,
+      maxIncomingPendingConnections: 2 * MAX_STRANGERS,
       inboundConnectionThreshold: limits.maxInboundPerSecond,
       // Silent connections would otherwise keep their few places twice as long.
       inboundUpgradeTimeout: limits.handshakeTimeoutMs,
@@ -140,7 +141,11 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
         isRelayed(address) || address.getComponents().some(({ code }) => code === CODE_UNIX),
       denyInboundRelayedConnection: (relay) =>
         options.reservations?.().isRelay(nodeIdOf(relay.toString()) ?? '') !== true,
-      denyInboundConnection: ({ remoteAddr }) => !rate.admits(sourceOf(remoteAddr)),
+      denyInboundConnection: (connection) => !handshakes.begin(connection),
+      denyInboundUpgradedConnection: (_peerId, connection) => {
+        handshakes.end(connection);
+        return false;
+      },
       // Nodes have secp256k1 keys. No single node may use up all connections.
       denyInboundEncryptedConnection: (peerId, { remoteAddr }) =>
         isRefused(peerId) ||

@@ -15,13 +15,13 @@ import type {
   TowerTransport,
 } from '../../lightning/network/tower-transport.ts';
 import { acceptWithAny, dial, type SecureSocket } from '../bolt8/secure-socket.ts';
-import { Strangers } from '../bolt8/strangers.ts';
 import { addressOf, listenAt } from '../bolt8/tcp-server.ts';
 import { Budget } from './budget.ts';
 import { deadline } from './deadline.ts';
 import { Dialer, TOR_HANDSHAKE_MS } from './dialer.ts';
 import { InboundRate } from './inbound-rate.ts';
 import { PeerLink, type PeerLinkOptions } from './peer-link.ts';
+import { Strangers } from './strangers.ts';
 
 /** Connects towers and their clients by BOLT 8 over TCP. Strangers meet the same limits as at a node's port. */
 export class TcpTowerTransport implements TowerTransport {

@@ -1,9 +1,13 @@
-import type { Socket } from 'node:net';
 import { hostOf } from '../../common/runtime/ip-address.ts';
-import type { InboundRate } from '../tcp/inbound-rate.ts';
+import type { InboundRate } from './inbound-rate.ts';
 
 /** The number of connections whose handshake may be under way. */
-const MAX_STRANGERS = 64;
+export const MAX_STRANGERS = 64;
+
+/** A socket, or a connection of libp2p. */
+export interface Stranger {
+  destroy(): void;
+}
 
 /**
  * Limits the connections whose other end has not proved who it is, per host and second and in total.
@@ -13,7 +17,7 @@ const MAX_STRANGERS = 64;
  */
 export class Strangers {
   /** The connections in the order in which they came. */
-  readonly #hosts = new Map<Socket, string>();
+  readonly #hosts = new Map<Stranger, string>();
   readonly #rate: InboundRate;
 
   constructor(rate: InboundRate) {
@@ -23,20 +27,20 @@ export class Strangers {
   /**
    * Whether a connection can stay. If there are too many, another one may be closed for it. It counts until `leaves`.
    */
-  comes(socket: Socket, address: string): boolean {
+  comes(stranger: Stranger, address: string): boolean {
     const host = hostOf(address);
     if (!this.#rate.admits(address) || (this.#hosts.size >= MAX_STRANGERS && !this.#makeRoom(host))) return false;
-    this.#hosts.set(socket, host);
+    this.#hosts.set(stranger, host);
     return true;
   }
 
-  leaves(socket: Socket): void {
-    this.#hosts.delete(socket);
+  leaves(stranger: Stranger): void {
+    this.#hosts.delete(stranger);
   }
 
   /** Closes all of these connections. */
   end(): void {
-    for (const socket of this.#hosts.keys()) socket.destroy();
+    for (const stranger of this.#hosts.keys()) stranger.destroy();
   }
 
   #makeRoom(host: string): boolean {

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { Strangers } from '../../../../src/adapters/bolt8/strangers.ts';
 import { InboundRate } from '../../../../src/adapters/tcp/inbound-rate.ts';
+import { Strangers } from '../../../../src/adapters/tcp/strangers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { defaultNetworkLimits } from '../../../../src/lightning/network/limits.ts';
 
