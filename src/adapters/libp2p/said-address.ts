@@ -10,8 +10,8 @@ import { onionTargetOf } from './tor-addresses.ts';
  *
  * Only the host that the peer comes from, which is known to be its own, a domain name, a relay on the Internet, or an
  * onion address is usable. Any other IP address may belong to the peer's internal network, and could lead to a stranger
- * in ours. A peer that comes through this node's onion service seems to come from this machine, so there an onion
- * address is preferred.
+ * in ours. A peer that comes through this node's onion service or a proxy seems to come from this machine, so there an
+ * onion address or a relay is preferred to its loopback address.
  */
 export function saidAddress({
   connection: { remoteAddr },
@@ -19,15 +19,17 @@ export function saidAddress({
 }: Pick<IdentifyResult, 'connection' | 'signedPeerRecord'>): string | undefined {
   const said = (signedPeerRecord?.addresses ?? []).map((address) => withoutPeer(address));
   const onion = said.find((address) => onionTargetOf(address) !== undefined);
-  if (onion !== undefined && isThisMachine(firstHostOf(remoteAddr))) return onion.toString();
   const isWhereItComesFrom = (address: Multiaddr): boolean => firstHostOf(address) === firstHostOf(remoteAddr);
-  const hasUsableRelay = (address: Multiaddr): boolean => {
-    const relay = relayOf(address)?.address;
-    return relay !== undefined && isDirect(relay) && (isPublic(relay) || isWhereItComesFrom(relay));
-  };
+  const behind = (isUsable: (relay: Multiaddr) => boolean): Multiaddr | undefined =>
+    said.find((address) => {
+      const relay = relayOf(address)?.address;
+      return relay !== undefined && isDirect(relay) && isUsable(relay);
+    });
   const direct = said.filter(isDirect);
   // A connection through a relay comes from the relay's host.
   const own = isRelayed(remoteAddr) ? undefined : direct.find(isWhereItComesFrom);
   const named = direct.find((address) => address.toString().startsWith('/dns'));
-  return (own ?? named ?? said.find(hasUsableRelay) ?? onion)?.toString();
+  const relayed = behind(isPublic);
+  const far = isThisMachine(firstHostOf(remoteAddr)) ? (onion ?? relayed) : undefined;
+  return (far ?? own ?? named ?? relayed ?? behind(isWhereItComesFrom) ?? onion)?.toString();
 }

@@ -35,6 +35,12 @@ describe('where a peer says that it is', () => {
     expect(said('/ip4/203.0.113.5/tcp/50000', ['/ip4/10.0.0.5/tcp/9736', address])).toBe(address);
   });
 
+  it('is its relay and not loopback, if it comes through a proxy or an onion service', () => {
+    const [from, loopback] = ['/ip4/127.0.0.1/tcp/50000', '/ip4/127.0.0.1/tcp/9736'];
+    const circuit = `/ip4/198.51.100.1/tcp/9736/p2p/${SOMEBODY}/p2p-circuit`;
+    expect([said(from, [loopback, circuit]), said(from, [loopback])]).toEqual([circuit, loopback]);
+  });
+
   it('is not the host of the relay that it comes through', () => {
     const circuit = `/ip4/203.0.113.5/tcp/9736/p2p/${SOMEBODY}/p2p-circuit`;
     expect(said(circuit, ['/ip4/203.0.113.5/tcp/22', circuit])).toBe(circuit);
