@@ -68,6 +68,8 @@ export interface NetworkLimits {
   readonly circuitsOfStrangers: Rate;
   /** The bytes that a relay passes on, in both directions together. The circuits to one peer get at most half. */
   readonly relayBytesPerSecond: number;
+  /** The bytes that may wait in the circuits that a relay's own peers have dialled, and again in those of strangers. */
+  readonly maxHeldInCircuits: number;
 }
 
 /** The number of relays at which a node without a public address reserves. */
@@ -102,6 +104,7 @@ export const defaultNetworkLimits: NetworkLimits = {
   circuitsPerHost: { burst: 16, perSecond: 1 },
   circuitsOfStrangers: { burst: 32, perSecond: 4 },
   relayBytesPerSecond: 8_000_000,
+  maxHeldInCircuits: 32 * 1024 * 1024,
 };
 
 /**

@@ -11,22 +11,30 @@ const CLOSE_TIMEOUT_MS = 5_000;
 export class Pace {
   readonly #clock: Clock;
   readonly #bytesPerSecond: number;
+  readonly #circuits: () => number;
   #saved: number;
   #savedAtMs: number;
 
-  constructor(clock: Clock, bytesPerSecond: number) {
+  constructor(clock: Clock, bytesPerSecond: number, circuits: () => number) {
     this.#clock = clock;
+    this.#circuits = circuits;
     this.#saved = this.#bytesPerSecond = bytesPerSecond;
     this.#savedAtMs = clock.now();
   }
 
-  /** Counts bytes that have passed, and returns how many milliseconds their sender has to wait. */
+  /**
+   * Counts bytes that have passed, and returns how many milliseconds their sender has to wait. A sender waits no longer
+   * than its bytes take at an equal share of the limit, or a flood would delay every small message until pings fail.
+   * A new circuit, which spends 0, waits in full: those before it may have left without waiting.
+   */
   spend(bytes: number): number {
     const now = this.#clock.now();
     const earned = (Math.max(0, now - this.#savedAtMs) / 1_000) * this.#bytesPerSecond;
     this.#saved = Math.min(this.#bytesPerSecond, this.#saved + earned) - bytes;
     this.#savedAtMs = now;
-    return Math.max(0, (-this.#saved / this.#bytesPerSecond) * 1_000);
+    if (this.#saved >= 0) return 0;
+    const owed = bytes === 0 ? -this.#saved : Math.min(-this.#saved, bytes * 2 * this.#circuits());
+    return (owed / this.#bytesPerSecond) * 1_000;
   }
 }
 

@@ -33,8 +33,6 @@ export interface RelayServerOptions {
 }
 
 const RESERVATION_MS = 3_600_000;
-/** The bytes that may wait in the circuits that served peers have dialled, and again in those of strangers. */
-const MAX_HELD_BYTES = 32 * 1024 * 1024;
 const MAX_RATE_KEYS = 4_096;
 const MAX_TOLD_ADDRESSES = 8;
 
@@ -80,8 +78,11 @@ export class RelayServer {
     const { clock, limits } = options;
     this.#node = node;
     this.#options = options;
-    this.#pace = new Pace(clock, limits.relayBytesPerSecond);
-    this.#budget = new Budget({ maxHeldForKept: MAX_HELD_BYTES, maxHeldForStrangers: MAX_HELD_BYTES });
+    this.#pace = new Pace(clock, limits.relayBytesPerSecond, () => this.use.circuits);
+    this.#budget = new Budget({
+      maxHeldForKept: limits.maxHeldInCircuits,
+      maxHeldForStrangers: limits.maxHeldInCircuits,
+    });
     this.#callsOfHost = new RateLimiter(clock, limits.circuitsPerHost, MAX_RATE_KEYS);
     this.#callsOfStrangers = new RateLimiter(clock, limits.circuitsOfStrangers, MAX_RATE_KEYS);
   }
@@ -155,7 +156,8 @@ export class RelayServer {
       this.#release(nodeId);
       this.sweep();
       if (this.#reserved.size >= limits.maxReservations) return relayStatus.reservationRefused;
-      const pace = earlier?.pace ?? new Pace(clock, limits.relayBytesPerSecond / 2);
+      const circuits = (): number => this.#reserved.get(nodeId)?.callers.size ?? 1;
+      const pace = earlier?.pace ?? new Pace(clock, limits.relayBytesPerSecond / 2, circuits);
       this.#reserved.set(nodeId, { connection, expiresAtMs, pace, callers: new Set() });
     }
     const own = this.#node.getMultiaddrs().filter((address) => !isRelayed(address));
