@@ -3,15 +3,20 @@
  * network namespace that leads nowhere, so that nothing leaves this machine even if the daemon is wrong.
  */
 import { execFile, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { encodeFrame } from '../../protocols/bitcoin/framing.ts';
+import { ADDRESS_NETWORKS, PROTOCOL_VERSION, SERVICES, type BitcoinMessage } from '../../protocols/bitcoin/messages.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { onionHostOf } from '../../protocols/gossip/onion-address.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import { peerIdOf } from '../../src/adapters/libp2p/node-ids.ts';
+import { BITCOIN_NETWORKS } from '../../src/bitcoin/light/networks.ts';
 import { repo } from '../harness/cluster/programs.ts';
 import { FakeTor } from '../harness/tor/fake-tor.ts';
 import { torNodes, type TorNode } from '../harness/tor/tor-nodes.ts';
@@ -36,7 +41,7 @@ it.runIf(isPossible)(
     const command = 'exec node node_modules/vitest/vitest.mjs run test/e2e/tor-strict.test.ts';
     const env = { ...process.env, TOR_TEST_NAMESPACE: '1', NO_COLOR: '1' };
     const { stdout } = await promisify(execFile)('unshare', inNamespace(command), { cwd: repo, env });
-    expect(stdout).toMatch(/Tests +2 passed/);
+    expect(stdout).toMatch(/Tests +3 passed/);
   },
 );
 
@@ -67,7 +72,11 @@ async function giveAddresses({ client }: TorNode, peers: readonly string[]): Pro
 }
 
 /** Runs a daemon at its default listeners, and returns the addresses in its system calls. */
-async function traced(mode: 'onion' | 'strict', use: (node: TorNode, tor: FakeTor) => Promise<void>) {
+async function traced(
+  mode: 'onion' | 'strict',
+  use: (node: TorNode, tor: FakeTor) => Promise<void>,
+  flags: readonly string[] = [],
+) {
   const tor = await new FakeTor().start();
   onTestFinished(() => tor.stop());
   const { folder, chainPort, start } = await torNodes();
@@ -80,7 +89,7 @@ async function traced(mode: 'onion' | 'strict', use: (node: TorNode, tor: FakeTo
     '--bootstrap',
     `${idOf(99)}@/dns/bootstrap.test/tcp/9736`,
   ];
-  const node = await start('alice', [...tor.flags(mode), ...others], strace);
+  const node = await start('alice', [...tor.flags(mode), ...others, ...flags], strace);
   await use(node, tor);
   await node.stop();
   const lines = readFileSync(trace, 'utf8').split('\n');
@@ -93,15 +102,20 @@ async function traced(mode: 'onion' | 'strict', use: (node: TorNode, tor: FakeTo
         ),
     ),
   ];
-  const allowed = [tor.control, ...[tor.socks.port, chainPort].map((port) => `127.0.0.1:${port}`)];
-  return { bound: addressesIn(/ bind\(/), reached: addressesIn(/connect|send/), allowed };
+  const torPorts = [tor.control, `127.0.0.1:${tor.socks.port}`];
+  return {
+    bound: addressesIn(/ bind\(/),
+    reached: addressesIn(/connect|send/),
+    torPorts,
+    chain: `127.0.0.1:${chainPort}`,
+  };
 }
 
 it.runIf(isInside)(
   'a strict daemon reaches only Tor and its chain, with Tor up and down',
   { timeout: 300_000 },
   async () => {
-    const { bound, reached, allowed } = await traced('strict', async (node, tor) => {
+    const { bound, reached, torPorts, chain } = await traced('strict', async (node, tor) => {
       await giveAddresses(node, Object.keys(PEERS));
       const others = ['bootstrap.test:9736', 'tower.test:9911', '203.0.113.53:53', 'pay.test:443'];
       await expect
@@ -111,8 +125,61 @@ it.runIf(isInside)(
       await tor.stop();
       await giveAddresses(node, Object.keys(PEERS));
     });
-    expect(reached.toSorted()).toEqual(allowed.toSorted());
+    expect(reached.toSorted()).toEqual([...torPorts, chain].toSorted());
     expect(bound.toSorted()).toEqual([0, 9735, 9736, 9911].map((port) => `127.0.0.1:${port}`));
+  },
+);
+
+/** Starts a Bitcoin node of signet on loopback, which greets and names the node at `ONION`. Returns its port. */
+async function bitcoinNode(): Promise<number> {
+  const { magic, port } = BITCOIN_NETWORKS.signet;
+  const services = SERVICES.witness | SERVICES.network;
+  const nobody = { services: 0n, ip: new Uint8Array(16), port: 0 };
+  const onion = { time: 0, services, network: ADDRESS_NETWORKS.torV3, address: new Uint8Array(32), port };
+  const messages: BitcoinMessage[] = [
+    {
+      command: 'version',
+      version: PROTOCOL_VERSION,
+      services,
+      time: 0n,
+      receiver: nobody,
+      sender: nobody,
+      nonce: 1n,
+      userAgent: new Uint8Array(),
+      height: 0,
+      relay: true,
+    },
+    { command: 'verack' },
+    // A shorter list would not count as the answer to `getaddr`.
+    { command: 'addrv2', addresses: Array.from({ length: 11 }, () => onion) },
+  ];
+  const server = createServer((socket) => {
+    socket.on('error', () => {}).resume();
+    for (const message of messages) socket.write(encodeFrame(magic, message));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+it.runIf(isInside)(
+  'a strict light node hands the DNS seeds and the Bitcoin peers that they lead to only to Tor',
+  { timeout: 300_000 },
+  async () => {
+    const { seeds, port } = BITCOIN_NETWORKS.signet;
+    const names = seeds.flatMap((seed) => [`${seed}:${port}`, `x49.${seed}:${port}`]);
+    const peerPort = await bitcoinNode();
+    const { reached, torPorts } = await traced(
+      'strict',
+      async (_node, tor) => {
+        tor.routes.set(names[0]!, peerPort);
+        await expect
+          .poll(() => new Set(tor.requests.map(({ target }) => target)), { timeout: 120_000 })
+          .toEqual(new Set([...names, `${ONION}:${port}`]));
+      },
+      ['--network', 'signet', '--chain-backend', 'p2p'],
+    );
+    expect(reached.toSorted()).toEqual(torPorts.toSorted());
   },
 );
 

@@ -43,15 +43,16 @@ export async function torNodes() {
     rmSync(folder, { recursive: true, force: true });
   }, 60_000);
 
-  /** `wrapper` is a program with its arguments, which runs the daemon. */
+  /** `wrapper` is a program with its arguments, which runs the daemon. A light node need not get ready. */
   async function start(name: string, flags: readonly string[], wrapper: readonly string[] = []): Promise<TorNode> {
     const place = ['--datadir', join(folder, name)];
+    const isLight = flags.includes('p2p');
     const login = ['--chain-rpc-url', `http://127.0.0.1:${server.port}`, '--chain-rpc-cookie-file', server.cookieFile];
     const [program, ...args] = [...wrapper, process.execPath, '--import', endWithParentUrl(), programPath('runneld')];
     const child: ChildProcess = spawn(program!, [
       ...args,
       ...place,
-      ...login,
+      ...(isLight ? [] : login),
       '--api-port',
       '0',
       '--alias',
@@ -67,7 +68,8 @@ export async function torNodes() {
     };
     stops.push(stop);
     await vi.waitFor(() => {
-      if (!log.includes(' ready')) throw new Error(`${name} is not ready: ${log}`);
+      if (!log.includes(' ready') && !(isLight && findApi(join(folder, name))))
+        throw new Error(`${name} is not ready: ${log}`);
     }, 120_000);
     const runnel = (...words: readonly string[]): Promise<string> =>
       promisify(execFile)(process.execPath, [programPath('runnel'), ...place, ...words]).then(
