@@ -48,8 +48,6 @@ export type PeerEvent =
   /** A message of the peer has arrived while others wait in one direction of the link. */
   | { readonly type: 'linkBusy' }
   | { readonly type: 'connectFailed' }
-  /** The network has a reason to try now: the peer is a missing relay, or a relay to it is back. */
-  | { readonly type: 'mayBeBack' }
   /** This node wants the connection: it has a channel with the peer, or the user asked. */
   | { readonly type: 'want' }
   | { readonly type: 'unwant' }
@@ -249,11 +247,7 @@ export const peerMachine = peerSetup.createMachine({
           description:
             'There is no connection although this node wants one. It tries again after a wait that grows with each ' +
             'failure.',
-          on: {
-            timer: { target: 'connecting', actions: 'connect' },
-            mayBeBack: { target: 'connecting', actions: 'connect' },
-            unwant: 'down',
-          },
+          on: { timer: { target: 'connecting', actions: 'connect' }, unwant: 'down' },
         },
         initializing: {
           description:

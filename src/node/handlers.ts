@@ -219,7 +219,6 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
     onPeerConnected: (nodeId, info) => peers.linkUp(nodeId, info),
     onPeerAddress: (nodeId, address) => peers.addressSaid(nodeId, address),
     onPeerDisconnected: (nodeId, reason) => peers.linkDown(nodeId, reason),
-    onPeerMayBeBack: (nodeId) => peers.mayBeBack(nodeId),
     onMessage(nodeId, bytes) {
       peers.message(nodeId, bytes);
       const pause = backlog.waitFor(nodeId);
@@ -230,6 +229,7 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
     onGossip: (message, from) => gossip.onGossip(message, from),
     onGossipDistrusted: (nodeId) => keepsLiar(parts, nodeId),
     isKept,
+    isSought: (nodeId) => peers.isSought(nodeId),
     onSyncRequest: (from, request) => gossip.onSyncRequest(from, request),
   };
 }

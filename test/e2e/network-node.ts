@@ -77,6 +77,7 @@ export class TestNode {
         return this.handlers.onGossipDistrusted?.(peer) ?? true;
       },
       isKept: (peer) => this.handlers.isKept?.(peer) ?? false,
+      isSought: (peer) => this.handlers.isSought?.(peer) ?? false,
       onSyncRequest: (from, request) => this.handlers.onSyncRequest!(from, request),
     });
     return this;

@@ -1,6 +1,6 @@
-/** Relays on loopback. The hidden nodes listen nowhere, so only a relay leads to them. */
-import type { Connection, Libp2p, Stream } from '@libp2p/interface';
-import { multiaddr } from '@multiformats/multiaddr';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import type { Connection, Stream } from '@libp2p/interface';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import {
   acceptsCircuit,
@@ -12,76 +12,28 @@ import {
   relayStatus,
   STOP_PROTOCOL,
 } from '../../protocols/circuit-relay.ts';
-import { hexOf } from '../../protocols/hex.ts';
-import { createNode, nodeKey } from '../../src/adapters/libp2p/create-node.ts';
-import type { Libp2pNetworkOptions } from '../../src/adapters/libp2p/libp2p-network.ts';
 import { peerIdOf } from '../../src/adapters/libp2p/node-ids.ts';
 import { exchange, readMessage, sendMessage } from '../../src/adapters/libp2p/relay/exchange.ts';
+import { ROUND_MS } from '../../src/adapters/libp2p/relay/relays.ts';
+import { MAX_STRANGERS } from '../../src/adapters/tcp/strangers.ts';
 import { systemClock, type Clock } from '../../src/common/runtime/clock.ts';
-import { defaultMeshLimits } from '../../src/lightning/network/limits.ts';
-import type { Reachability } from '../../src/lightning/network/network.ts';
+import { bytes, code, newKey, nodes, numbered, numberOf, stopAll, until } from './network-node.ts';
 import {
-  bytes,
-  code,
-  newKey,
-  nobody,
-  nodes,
-  numbered,
-  numberOf,
-  stopAll,
-  until,
-  type TestNode,
-} from './network-node.ts';
-
-type Options = Partial<Libp2pNetworkOptions>;
-type Known = Pick<TestNode, 'id' | 'address'>;
+  bare,
+  circuitAt,
+  clockWith,
+  hiddenBehind,
+  idOf,
+  known,
+  portOf,
+  relayed,
+  signal,
+  start,
+  stateOf,
+  stopped,
+} from './relay-nodes.ts';
 
 afterEach(stopAll);
-
-/** The rounds of a node's upkeep come after 5 and 10 seconds. Here they come sooner, and no timeout does. */
-const hurried: Clock = {
-  now: () => systemClock.now(),
-  setTimer: (delayMs, run) => systemClock.setTimer(delayMs === 5_000 ? 200 : delayMs, run),
-};
-const signal = (): AbortSignal => AbortSignal.timeout(20_000);
-const known = ({ id, address }: Known) => ({ nodeId: id, address });
-const stateOf = (node: TestNode): Reachability => node.network.reachability!()!;
-const circuitAt = ({ id, address }: Known): string => `${address}/p2p/${peerIdOf(id).toString()}/p2p-circuit`;
-const idOf = (key: Uint8Array): string => hexOf(nodeKey(key).publicKey.raw);
-
-const start = async (options: Options = {}): Promise<TestNode> => (await nodes(1, () => options))[0]!;
-
-function hiddenBehind(relays: readonly Known[], privateKey = newKey()): Promise<TestNode> {
-  const limits = { lookupTimeoutMs: 4_000 };
-  return start({ privateKey, listen: [], clock: hurried, limits, relay: { via: relays.map(known) } });
-}
-
-/** A relay, and a hidden node that has a channel with it and a reservation there. */
-async function relayed(options: Options = {}): Promise<{ relay: TestNode; hidden: TestNode }> {
-  const [relay, key] = [await start(options), newKey()];
-  relay.handlers.isKept = (peer) => peer === idOf(key);
-  const hidden = await hiddenBehind([relay], key);
-  await until(() => expect(stateOf(hidden).relays).toEqual([relay.id]));
-  return { relay, hidden };
-}
-
-/** A node of libp2p that does only what a test makes it do. */
-async function bare(): Promise<Known & { node: Libp2p; dial(to: Known): Promise<Connection> }> {
-  const key = newKey();
-  const node = await createNode({
-    privateKey: nodeKey(key),
-    listen: ['/ip4/127.0.0.1/tcp/0'],
-    announce: [],
-    topic: 'none',
-    limits: defaultMeshLimits,
-    liars: nobody,
-    isKept: () => false,
-  });
-  await node.start();
-  onTestFinished(() => node.stop());
-  const address = node.getMultiaddrs()[0]!.decapsulate(`/p2p/${node.peerId.toString()}`).toString();
-  return { id: idOf(key), address, node, dial: (to) => node.dial(multiaddr(to.address)) };
-}
 
 const GRANTED = encodeHopStatus(relayStatus.ok, { expiresAtSeconds: 1, addresses: [] });
 
@@ -141,6 +93,16 @@ describe('a node behind a relay', () => {
     }
   });
 
+  it('asks a peer that has refused again at once when their channel is confirmed', async () => {
+    const [relay, key] = [await start(), newKey()];
+    // No wait after a refusal ends on this clock.
+    const clock = { ...clockWith({ [ROUND_MS]: 50 }), now: () => 0 };
+    const hidden = await start({ privateKey: key, listen: [], clock, relay: { via: [known(relay)] } });
+    await until(() => expect(stateOf(relay).relaying.refusals).toBeGreaterThan(0));
+    relay.handlers.isKept = hidden.handlers.isKept = () => true;
+    await until(() => expect(stateOf(hidden).relays).toEqual([relay.id]));
+  });
+
   it('reserves at two relays of three, and at the third when one ends', async () => {
     const key = newKey();
     const relays = await nodes(3, () => ({ relay: { for: [idOf(key)] } }));
@@ -177,6 +139,31 @@ describe('a node behind a relay', () => {
     const hidden = await hiddenBehind([liar]);
     await until(() => expect(asked[0]?.status).toBe('reset'));
     expect(hidden.network.listenAddresses()).toEqual([]);
+  });
+
+  it('counts the peers that come through it as one host, which is not that of the relay', async () => {
+    const [key, inboundPerHost] = [newKey(), { burst: 1, perSecond: 0 }];
+    const relay = await start({ relay: { for: [idOf(key)] } });
+    const hidden = await start({ privateKey: key, limits: { inboundPerHost }, relay: { via: [known(relay)] } });
+    await until(() => expect(stateOf(hidden).relays).toHaveLength(1));
+    // These callers cannot ask the DHT for the direct address.
+    const [first, second] = [await bare(), await bare()];
+    await first.dialThrough(relay, hidden);
+    await expect(second.dialThrough(relay, hidden)).rejects.toThrow();
+    expect((await second.dial(hidden)).direct).toBe(true);
+  });
+
+  it('is reached through it while silent peers of its onion service take all places for handshakes', async () => {
+    const key = newKey();
+    const relay = await start({ relay: { for: [idOf(key)] } });
+    const hidden = await start({ privateKey: key, relay: { via: [known(relay)] } });
+    await until(() => expect(stateOf(hidden).relays).toHaveLength(1));
+    const silent = Array.from({ length: MAX_STRANGERS }, () =>
+      connect(portOf(hidden), '127.0.0.1').on('error', () => {}),
+    );
+    onTestFinished(() => silent.forEach((socket) => socket.destroy()));
+    await Promise.all(silent.map((socket) => once(socket.resume(), 'connect')));
+    expect((await (await bare()).dialThrough(relay, hidden)).status).toBe('open');
   });
 
   it('takes no circuit from a peer that it has not asked, and does not announce that peer', async () => {
@@ -219,6 +206,27 @@ describe('a relay', () => {
     await second!.network.connect(hidden.id, circuitAt(relay));
     await until(() => expect(first!.events).toHaveLength(2));
     expect(stateOf(relay).relaying.circuits).toBe(1);
+  });
+
+  it.each(['circuitsPerHost', 'circuitsOfStrangers'])('limits the rate of new circuits by %s', async (limit) => {
+    const { relay, hidden } = await relayed({ limits: { [limit]: { burst: 1, perSecond: 0 } } });
+    const [first, second] = await nodes(2, () => ({ limits: { lookupTimeoutMs: 100 } }));
+    await first!.network.connect(hidden.id, circuitAt(relay));
+    await expect(second!.network.connect(hidden.id, circuitAt(relay))).rejects.toThrow('RESOURCE_LIMIT_EXCEEDED');
+    relay.handlers.isKept = (peer) => peer !== first!.id;
+    await second!.network.connect(hidden.id, circuitAt(relay));
+  });
+
+  it('ends the circuit in which too many bytes wait, and no other', async () => {
+    const limits = { relayBytesPerSecond: 200_000, maxHeldInCircuits: 50_000 };
+    const { relay, hidden } = await relayed({ clock: stopped, limits });
+    const [quiet, loud] = [await start({ listen: [] }), await start({ listen: [] })];
+    for (const caller of [quiet, loud]) await caller.network.connect(hidden.id, circuitAt(relay));
+    await until(() => {
+      loud.network.send(hidden.id, numbered(1, 20_000));
+      expect(hidden.events).toEqual([`+${quiet.id} in`, `+${loud.id} in`, expect.stringContaining(`-${loud.id}`)]);
+    });
+    expect(stateOf(relay).relaying).toMatchObject({ reservations: 1, circuits: 1 });
   });
 
   it('stops reading at its limit of bytes, and goes on when time has passed', async () => {

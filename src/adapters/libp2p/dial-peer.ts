@@ -15,7 +15,7 @@ const MAX_CIRCUIT_ATTEMPTS = 16;
 
 export interface DialOptions {
   /** The address to dial. If left out, the peer's earlier addresses are tried, and then those that the DHT finds. */
-  readonly address?: string | undefined;
+  readonly given?: Multiaddr | undefined;
   /** The peer id of a relay that is tried after the others. */
   readonly lastRelay?: string | undefined;
   readonly signal: AbortSignal;
@@ -25,19 +25,15 @@ export interface DialOptions {
 
 /**
  * Returns a connection to a peer: an open one, or a new one.
- * @throws NetworkError `invalid_address`, `peer_identity_mismatch`, `peer_unknown_address`, `peer_unreachable`
+ * @throws NetworkError `peer_identity_mismatch`, `peer_unknown_address`, `peer_unreachable`
  */
 export async function dialPeer(node: Libp2p<NodeServices>, peerId: PeerId, options: DialOptions): Promise<Connection> {
-  const { address, signal } = options;
-  const given = address === undefined ? undefined : addressOf(peerId, address);
+  const { given, signal } = options;
   const standing = node.getConnections(peerId).find(({ status }) => status === 'open');
   if (standing !== undefined) return standing;
   // A peer may have left the relay that an address names, so its other addresses are tried as well.
   if (given !== undefined && !isRelayed(given)) return dial(node, peerId, [given], signal);
-  const connection = await firstToConnect(
-    (search) => attempts(node, peerId, given, { ...options, signal: search }),
-    options,
-  );
+  const connection = await firstToConnect((search) => attempts(node, peerId, { ...options, signal: search }), options);
   if (connection !== undefined) return connection;
   throw new NetworkError('peer_unknown_address', `no address of the node is known (peer id ${peerId.toString()})`);
 }
@@ -46,8 +42,7 @@ export async function dialPeer(node: Libp2p<NodeServices>, peerId: PeerId, optio
 async function* attempts(
   node: Libp2p<NodeServices>,
   peerId: PeerId,
-  given: Multiaddr | undefined,
-  { signal, clock, lookupTimeoutMs, lastRelay }: DialOptions,
+  { given, signal, clock, lookupTimeoutMs, lastRelay }: DialOptions,
 ): AsyncIterable<Attempt> {
   const tried = new Set<string>();
   const isNew = (address: Multiaddr): boolean =>
@@ -123,7 +118,8 @@ export async function knownAddresses(node: Libp2p, peerId: PeerId): Promise<read
   }
 }
 
-function addressOf(peerId: PeerId, address: string): Multiaddr {
+/** @throws NetworkError `invalid_address`, `peer_identity_mismatch` */
+export function addressOf(peerId: PeerId, address: string): Multiaddr {
   let parsed: Multiaddr;
   try {
     parsed = multiaddr(address);

@@ -15,7 +15,7 @@ import { TOR_EXTRA_MS, TOR_HANDSHAKE_MS, type Dialer } from '../tcp/dialer.ts';
 import { listenError } from '../tcp/listen-error.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';
-import { dialPeer } from './dial-peer.ts';
+import { addressOf, dialPeer } from './dial-peer.ts';
 import { GossipTopic } from './gossip-topic.ts';
 import { hangUp } from './hang-up.ts';
 import { LinkTable } from './link-table.ts';
@@ -142,10 +142,13 @@ class Libp2pNetwork implements Network {
       handlers,
       isAnnouncing: announce.length > 0,
       named: this.#named,
-      dialNamed: (peer) => this.#dialNamed(running, peer),
+      isLinked: (nodeId) => links.connection(nodeId) !== undefined,
+      // The peer's chart goes on trying if this fails.
+      link: (nodeId, address) => void this.connect(nodeId, address).catch(() => {}),
+      stopping: this.#stopping.signal,
     });
     await relays.serve();
-    const links = new LinkTable({
+    const links: LinkTable = new LinkTable({
       nodeId: this.nodeId,
       handlers: {
         ...handlers,
@@ -195,7 +198,7 @@ class Libp2pNetwork implements Network {
       throw new NetworkError('network_stopped', 'the network was stopped while it started');
     }
     gossip.start();
-    relays.reservations.start();
+    relays.start();
     this.#upkeep(running);
   }
 
@@ -205,7 +208,6 @@ class Libp2pNetwork implements Network {
     if (running === undefined) return;
     this.#running = undefined;
     this.#cancelUpkeep();
-    running.relays.reservations.stop();
     await running.links.stop();
     await running.node.stop();
   }
@@ -309,9 +311,8 @@ class Libp2pNetwork implements Network {
   }
 
   #upkeep(running: Running): void {
-    const { node, links, relays } = running;
+    const { node, links } = running;
     for (const peer of this.#named) this.#dialNamed(running, peer);
-    relays.upkeep();
     for (const nodeId of links.linked()) void restoreGossip(node, nodeId);
     this.#cancelUpkeep = this.#clock.setTimer(UPKEEP_INTERVAL_MS, () => this.#upkeep(running));
   }
@@ -352,19 +353,10 @@ class Libp2pNetwork implements Network {
   ): Promise<Connection> {
     const { lookupTimeoutMs } = this.#limits;
     const lastRelay = relays.lastRelayTo(nodeId);
-    try {
-      return await dialPeer(node, peerIdOf(nodeId), {
-        address,
-        lastRelay,
-        signal,
-        lookupTimeoutMs,
-        clock: this.#clock,
-      });
-    } catch (error) {
-      const isUnreachable = error instanceof NetworkError && error.code === 'peer_unreachable';
-      if (isUnreachable && address !== undefined) relays.reservations.noteUnreachable(nodeId, address);
-      throw error;
-    }
+    const peerId = peerIdOf(nodeId);
+    const given = address === undefined ? undefined : addressOf(peerId, address);
+    if (given !== undefined) relays.noteDial(nodeId, given);
+    return dialPeer(node, peerId, { given, lastRelay, signal, lookupTimeoutMs, clock: this.#clock });
   }
 
   /** Runs an action that needs a connection. It ends when the time for a connect is over, or when the network stops. */

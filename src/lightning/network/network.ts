@@ -61,8 +61,6 @@ export interface NetworkHandlers {
   /** The pair's one link for channel messages is up. */
   onPeerConnected(nodeId: NodeId, info: LinkInfo): void;
   onPeerDisconnected(nodeId: NodeId, reason: string): void;
-  /** A peer is worth dialling now: it is a relay that this node lacks, or it was linked through a relay. */
-  onPeerMayBeBack?(nodeId: NodeId): void;
   /**
    * A linked peer that dialled us has said where it can be dialled. Nobody has checked the address. The call may be
    * repeated.
@@ -84,6 +82,8 @@ export interface NetworkHandlers {
   onGossipDistrusted(nodeId: NodeId): boolean;
   /** Whether the node has a channel with the peer. Such a peer always gets a place, and shares no limit with strangers. */
   isKept(nodeId: NodeId): boolean;
+  /** Whether the node wants a link with the peer. The network then makes one as soon as the peer's relay is back. */
+  isSought?(nodeId: NodeId): boolean;
   /** Answers a peer's query or `gossip_timestamp_filter` with a stream of BOLT 7 messages. */
   onSyncRequest(from: NodeId, request: Uint8Array): AsyncIterable<Uint8Array>;
 }

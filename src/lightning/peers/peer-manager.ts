@@ -55,6 +55,12 @@ export class PeerManager {
     return this.#peers.get(nodeId)?.isWanted === true;
   }
 
+  /** Whether this node wants a connection with the peer, and the user does not keep them apart. */
+  isSought(nodeId: NodeId): boolean {
+    const peer = this.#peers.get(nodeId);
+    return peer !== undefined && peer.isWanted && !peer.info.isApart;
+  }
+
   list(): PeerInfo[] {
     return [...this.#peers.values()].map(({ info }) => info);
   }
@@ -153,11 +159,6 @@ export class PeerManager {
    */
   addressSaid(nodeId: NodeId, address: string): void {
     this.#peers.get(nodeId)?.addressSaid(address);
-  }
-
-  /** Ends the wait for the next attempt to connect, if there is one. */
-  mayBeBack(nodeId: NodeId): void {
-    if (!this.#stopping) this.#peers.get(nodeId)?.mayBeBack();
   }
 
   linkDown(nodeId: NodeId, reason: string): void {

@@ -175,10 +175,6 @@ export class Peer {
     this.#send({ type: 'linkUp' });
   }
 
-  mayBeBack(): void {
-    this.#send({ type: 'mayBeBack' });
-  }
-
   linkDown(reason: string): void {
     this.#relay = undefined;
     this.#callers.rejectAll(new PeerError('peer_refused', `${this.nodeId} closed the connection: ${reason}`));

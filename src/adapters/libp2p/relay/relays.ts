@@ -6,10 +6,11 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { DEFAULT_RELAY_COUNT, type NetworkLimits } from '../../../lightning/network/limits.ts';
 import type { NetworkHandlers, Reachability } from '../../../lightning/network/network.ts';
 import type { NodeServices } from '../create-node.ts';
-import { isPublic, isRelayed, relayOf } from '../multiaddrs.ts';
+import { isPublic, isRelayed, relayOf, withoutPeer, type Relay } from '../multiaddrs.ts';
 import { nodeIdOf } from '../node-ids.ts';
 import { onionTargetOf } from '../tor-addresses.ts';
 import { RelayServer } from './relay-server.ts';
+import { RelayWatch } from './relay-watch.ts';
 import { Reservations } from './reservations.ts';
 
 export interface KnownPeer {
@@ -32,13 +33,21 @@ export interface RelaysOptions {
   readonly settings: RelaySettings;
   readonly limits: NetworkLimits;
   readonly clock: Clock;
-  readonly handlers: Pick<NetworkHandlers, 'isKept' | 'onPeerMayBeBack'>;
+  readonly handlers: Pick<NetworkHandlers, 'isKept' | 'isSought'>;
   /** Whether the owner has said which addresses to announce. */
   readonly isAnnouncing: boolean;
-  /** The nodes that the owner has named with their addresses, and a way to dial one of them. */
+  /** The nodes that the owner has named with their addresses. */
   readonly named: readonly KnownPeer[];
-  readonly dialNamed: (peer: KnownPeer) => void;
+  readonly isLinked: (nodeId: NodeId) => boolean;
+  /** Tries once to make a link with a peer that has none. */
+  readonly link: (nodeId: NodeId, address?: string) => void;
+  readonly stopping: AbortSignal;
 }
+
+/** The interval at which the relays in use are checked, and the missing ones are dialled. */
+export const ROUND_MS = 5_000;
+/** The peers behind a relay that is back are dialled in each round for this long, since they have to reserve first. */
+const RETURN_MS = 3 * ROUND_MS;
 
 /** Joins a node's two parts in relaying: it relays for its peers, and is itself reached through relays. */
 export class Relays {
@@ -46,25 +55,29 @@ export class Relays {
   readonly #server: RelayServer;
   readonly #node: Libp2p<NodeServices>;
   readonly #options: RelaysOptions;
-  /** The peer id of the relay that carried the last connection with each peer. */
-  readonly #lastRelays: BoundedMap<NodeId, string>;
+  readonly #watch: RelayWatch;
+  /** The relay that carried the last connection with each peer, or else the one at which the peer was first dialled. */
+  readonly #lastRelays: BoundedMap<NodeId, Relay>;
+  #cancelRound = (): void => {};
 
   constructor(node: Libp2p<NodeServices>, options: RelaysOptions) {
-    const { settings, limits, clock, handlers, named } = options;
+    const { settings, limits, clock, handlers, named, stopping } = options;
     const isKept = (nodeId: NodeId): boolean => handlers.isKept(nodeId);
     this.#node = node;
     this.#options = options;
     this.#lastRelays = new BoundedMap(limits.maxKnownPeers);
     this.#server = new RelayServer(node, { limits, clock, isKept, listed: settings.for ?? [] });
+    this.#watch = new RelayWatch(node, { clock, timeoutMs: limits.pingTimeoutMs, stopping });
     this.reservations = new Reservations(node, {
       clock,
       count: settings.count ?? DEFAULT_RELAY_COUNT,
       chosen: (settings.via ?? []).map(({ nodeId }) => nodeId),
       timeoutMs: limits.pingTimeoutMs,
       isPublic: () => this.#isPublic(),
-      mayAsk: (nodeId) => isKept(nodeId) || named.some((peer) => peer.nodeId === nodeId),
-      redial: (nodeId) => this.#redial(nodeId),
-      onChange: (isGain) => this.#onChange(isGain),
+      mayAsk: (nodeId) => (isKept(nodeId) && this.#isSought(nodeId)) || named.some((peer) => peer.nodeId === nodeId),
+      isKept,
+      stopping,
+      onChange: (relay, isGain) => this.#onChange(relay, isGain),
     });
     node.addEventListener('connection:close', ({ detail }) => this.#note(detail));
   }
@@ -74,8 +87,10 @@ export class Relays {
     if (this.#options.settings.disabled !== true) await this.#server.start();
   }
 
-  upkeep(): void {
-    this.#server.sweep();
+  start(): void {
+    this.reservations.start();
+    this.#options.stopping.addEventListener('abort', () => this.#cancelRound());
+    this.#round();
   }
 
   reachability(): Reachability {
@@ -87,12 +102,49 @@ export class Relays {
 
   /** Returns the relay to try last for a peer: the connection through it has ended, and it may be to blame. */
   lastRelayTo(nodeId: NodeId): string | undefined {
-    return this.#lastRelays.get(nodeId);
+    return this.#lastRelays.get(nodeId)?.peerId;
+  }
+
+  /** Notes where this node dials a peer: the peer may be a relay, or behind one. */
+  noteDial(nodeId: NodeId, address: Multiaddr): void {
+    const relay = relayOf(address);
+    if (relay === undefined) this.reservations.noteDial(nodeId, withoutPeer(address));
+    else if (!this.#lastRelays.has(nodeId)) this.#lastRelays.set(nodeId, relay);
+  }
+
+  /** The peer's chart dials too, but after a long outage only once a minute, and its dials may hang for as long. */
+  #round(): void {
+    const { clock, isLinked, link } = this.#options;
+    this.#server.sweep();
+    this.reservations.upkeep();
+    const connections = this.#node.getConnections();
+    const carriers = new Set(connections.map(({ remoteAddr }) => relayOf(remoteAddr)?.peerId));
+    // A relay may itself be connected through another relay, which is of no use here.
+    const direct = new Map<string, Connection>();
+    for (const connection of connections.filter((each) => each.direct)) {
+      const peerId = connection.remotePeer.toString();
+      direct.set(peerId, connection);
+      if (carriers.has(peerId) || this.reservations.isRelay(nodeIdOf(peerId) ?? '')) this.#watch.check(connection);
+    }
+    for (const relay of this.reservations.missing()) if (!direct.has(relay.peerId)) this.#watch.dial(relay);
+    for (const nodeId of this.#lastRelays.keys()) {
+      const relay = this.#lastRelays.get(nodeId);
+      if (relay === undefined || isLinked(nodeId) || !this.#isSought(nodeId)) continue;
+      const connection = direct.get(relay.peerId);
+      if (connection === undefined) this.#watch.dial(relay);
+      else if (clock.now() - connection.timeline.open < RETURN_MS)
+        link(nodeId, `${relay.address.toString()}/p2p/${relay.peerId}/p2p-circuit`);
+    }
+    this.#cancelRound = clock.setTimer(ROUND_MS, () => this.#round());
+  }
+
+  #isSought(nodeId: NodeId): boolean {
+    return this.#options.handlers.isSought?.(nodeId) === true;
   }
 
   #note({ remotePeer, remoteAddr }: Connection): void {
     const [nodeId, relay] = [nodeIdOf(remotePeer.toString()), relayOf(remoteAddr)];
-    if (nodeId !== undefined && relay !== undefined) this.#lastRelays.set(nodeId, relay.peerId);
+    if (nodeId !== undefined && relay !== undefined) this.#lastRelays.set(nodeId, relay);
   }
 
   /** An IPv6 address counts only on the owner's word: home routers let nobody in, and many peers have no IPv6. */
@@ -102,15 +154,10 @@ export class Relays {
     return this.#node.getMultiaddrs().some((address) => !isRelayed(address) && isPublic(address) && counts(address));
   }
 
-  #redial(nodeId: NodeId): void {
-    const { named, dialNamed, handlers } = this.#options;
-    for (const peer of named) if (peer.nodeId === nodeId) dialNamed(peer);
-    handlers.onPeerMayBeBack?.(nodeId);
-  }
-
-  #onChange(isGain: boolean): void {
+  #onChange(relay: NodeId, isGain: boolean): void {
     // The peers learn the new addresses, and tell them to whoever asks the DHT.
     void this.#node.services.identifyPush.push();
-    if (isGain) for (const nodeId of this.#lastRelays.keys()) this.#options.handlers.onPeerMayBeBack?.(nodeId);
+    // This also replaces a link over BOLT 8, whose address would lead to no reservation after the next start.
+    if (isGain && this.#isSought(relay)) this.#options.link(relay);
   }
 }

@@ -1,13 +1,13 @@
 import type { Connection, Libp2p } from '@libp2p/interface';
-import { multiaddr, type Multiaddr } from '@multiformats/multiaddr';
+import type { Multiaddr } from '@multiformats/multiaddr';
 import { encodeReserve, grantsUnlimited, HOP_PROTOCOL } from '../../../../protocols/circuit-relay.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { deadline } from '../../tcp/deadline.ts';
 import { knownAddresses } from '../dial-peer.ts';
-import { isDirect, isPublic, isRelayed, withoutPeer } from '../multiaddrs.ts';
-import { nodeIdOf } from '../node-ids.ts';
+import { isDirect, isPublic, withoutPeer, type Relay } from '../multiaddrs.ts';
+import { nodeIdOf, peerIdOf } from '../node-ids.ts';
 import { exchange } from './exchange.ts';
 
 export interface ReservationsOptions {
@@ -20,26 +20,31 @@ export interface ReservationsOptions {
   readonly isPublic: () => boolean;
   /** Whether a peer may be asked. A stranger is not, since a relay sees who dials this node and can keep them away. */
   readonly mayAsk: (nodeId: NodeId) => boolean;
-  /** Asks for a new connection to a relay that has none. */
-  readonly redial: (nodeId: NodeId) => void;
+  readonly isKept: (nodeId: NodeId) => boolean;
+  readonly stopping: AbortSignal;
   /** A relay was gained or lost. */
-  readonly onChange: (isGain: boolean) => void;
+  readonly onChange: (relay: NodeId, isGain: boolean) => void;
 }
 
-/**
- * The interval at which reservations are renewed and missing ones are asked for. A renewal also keeps the NAT's mapping
- * alive, and finds out that the relay's machine has restarted without closing the connection.
- */
-const ROUND_MS = 5_000;
-/** A peer that refuses is asked again after a wait that doubles up to this. Its channel may confirm meanwhile. */
+/** A peer that refuses is asked again after a wait that doubles. Its channel may confirm meanwhile. */
+const FIRST_WAIT_MS = 2_500;
 const LONGEST_WAIT_MS = 30_000;
+const RENEWAL_MS = 30_000;
 const MAX_ADDRESSES_PER_RELAY = 3;
-const MAX_MISSED_RELAYS = 8;
+const MAX_CANDIDATES = 8;
+
+interface Refusal {
+  readonly waitMs: number;
+  readonly untilMs: number;
+  /** Whether the peer had a confirmed channel. A refusal before that says nothing about the time after. */
+  readonly wasKept: boolean;
+}
 
 interface Held {
   readonly connection: Connection;
   /** This node's addresses at the relay. */
   readonly addresses: readonly Multiaddr[];
+  readonly renewAtMs: number;
 }
 
 /**
@@ -52,11 +57,9 @@ export class Reservations {
   readonly #held = new Map<NodeId, Held>();
   /** The peers whose answer is awaited. */
   readonly #asked = new Set<NodeId>();
-  readonly #refusals = new WeakMap<Connection, { readonly waitMs: number; readonly untilMs: number }>();
-  /** The peers that are dialled in each round while relays are missing, unless they are connected. */
-  readonly #missed = new BoundedMap<NodeId, true>(MAX_MISSED_RELAYS);
-  readonly #stopping = new AbortController();
-  #cancelRound = (): void => {};
+  readonly #refusals = new WeakMap<Connection, Refusal>();
+  /** The peers that may be relays, with the addresses at which they were last dialled. */
+  readonly #candidates = new BoundedMap<NodeId, Multiaddr>(MAX_CANDIDATES);
 
   constructor(node: Libp2p, options: ReservationsOptions) {
     this.#node = node;
@@ -77,83 +80,82 @@ export class Reservations {
   }
 
   start(): void {
-    for (const nodeId of this.#options.chosen) this.#missed.set(nodeId, true);
     this.#node.addEventListener('peer:identify', ({ detail: { connection } }) => this.#seek([connection]));
     this.#node.addEventListener('connection:close', ({ detail: connection }) => {
       for (const [nodeId, held] of this.#held) if (held.connection === connection) this.#lose(nodeId);
     });
-    this.#round();
   }
 
-  stop(): void {
-    this.#stopping.abort();
-    this.#cancelRound();
+  /** Notes where this node dials a peer. */
+  noteDial(nodeId: NodeId, address: Multiaddr): void {
+    if (isDirect(address) && this.#mayAskAt(nodeId, address)) this.#candidates.set(nodeId, address);
   }
 
-  /** Notes that a peer did not answer at an address. If that is public, the peer may be a relay that is down. */
-  noteUnreachable(nodeId: NodeId, text: string): void {
-    const address = withoutPeer(multiaddr(text));
-    if (isDirect(address) && isPublic(address) && this.#options.mayAsk(nodeId)) this.#missed.set(nodeId, true);
+  /** Returns the peers to be connected with, because this node has too few relays. */
+  missing(): Relay[] {
+    if (this.#held.size >= this.#options.count) return [];
+    return [...this.#candidates.keys()].flatMap((nodeId) => {
+      const address = this.#candidates.get(nodeId);
+      return address && this.#mayAskAt(nodeId, address) ? [{ peerId: peerIdOf(nodeId).toString(), address }] : [];
+    });
   }
 
-  #round(): void {
-    const { clock, count, chosen, mayAsk, redial } = this.#options;
-    for (const [nodeId, { connection }] of this.#held) {
+  /** Renews the reservations that are due, and asks for those that are missing. */
+  upkeep(): void {
+    const { clock, mayAsk } = this.#options;
+    for (const [nodeId, { connection, renewAtMs }] of this.#held) {
       if (!mayAsk(nodeId)) this.#lose(nodeId);
-      else if (!this.#asked.has(nodeId)) void this.#ask(nodeId, connection);
+      else if (clock.now() >= renewAtMs && !this.#asked.has(nodeId)) void this.#ask(nodeId, connection);
     }
-    if (this.#held.size < count) {
-      const connections = this.#node.getConnections();
-      const connected = new Set(connections.map(({ remotePeer }) => nodeIdOf(remotePeer.toString())));
-      const isPublicNode = this.#options.isPublic();
-      for (const nodeId of this.#missed.keys()) {
-        if (!connected.has(nodeId) && mayAsk(nodeId) && (!isPublicNode || chosen.includes(nodeId))) redial(nodeId);
-      }
-      this.#seek(connections);
-    }
-    this.#cancelRound = clock.setTimer(ROUND_MS, () => this.#round());
+    this.#seek(this.#node.getConnections());
+  }
+
+  /** Only a dial shows that a peer is public. The address that a peer comes from may be that of its NAT. */
+  #mayAskAt(nodeId: NodeId, dialled: Multiaddr | undefined): boolean {
+    const { chosen, mayAsk } = this.#options;
+    if (chosen.includes(nodeId)) return true;
+    return dialled !== undefined && isPublic(dialled) && mayAsk(nodeId) && !this.#options.isPublic();
   }
 
   /** Asks as many of the connections' peers as relays are missing. Those that have refused least often come first. */
   #seek(connections: readonly Connection[]): void {
-    const { clock, count, chosen, mayAsk } = this.#options;
+    const { clock, count, isKept, stopping } = this.#options;
     const waitOf = (connection: Connection): number => this.#refusals.get(connection)?.waitMs ?? 0;
     for (const connection of connections.toSorted((a, b) => waitOf(a) - waitOf(b))) {
-      if (this.#stopping.signal.aborted || new Set([...this.#held.keys(), ...this.#asked]).size >= count) return;
+      if (stopping.aborted || new Set([...this.#held.keys(), ...this.#asked]).size >= count) return;
       const { remotePeer, remoteAddr, direction, status } = connection;
       const nodeId = nodeIdOf(remotePeer.toString());
-      if (nodeId === undefined || this.isRelay(nodeId) || status !== 'open' || isRelayed(remoteAddr)) continue;
+      if (nodeId === undefined || this.isRelay(nodeId) || status !== 'open' || !connection.direct) continue;
+      if (this.#refusals.get(connection)?.wasKept === false && isKept(nodeId)) this.#refusals.delete(connection);
       if (clock.now() < (this.#refusals.get(connection)?.untilMs ?? 0)) continue;
-      // Only a dial shows that a peer is public. The address that a peer comes from may be that of its NAT.
-      const isProven = direction === 'outbound' && isPublic(remoteAddr);
-      if (chosen.includes(nodeId) || (isProven && mayAsk(nodeId) && !this.#options.isPublic())) {
-        void this.#ask(nodeId, connection);
-      }
+      if (this.#mayAskAt(nodeId, direction === 'outbound' ? remoteAddr : undefined)) void this.#ask(nodeId, connection);
     }
   }
 
   async #ask(nodeId: NodeId, connection: Connection): Promise<void> {
+    const { clock, isKept, stopping, onChange } = this.#options;
+    const wasKept = isKept(nodeId);
     this.#asked.add(nodeId);
     const addresses = await this.#reserve(connection);
     this.#asked.delete(nodeId);
-    if (this.#stopping.signal.aborted) return;
+    if (stopping.aborted) return;
     if (addresses !== undefined && connection.status === 'open') {
       const isNew = !this.#held.has(nodeId);
       this.#refusals.delete(connection);
-      this.#held.set(nodeId, { connection, addresses });
-      this.#missed.set(nodeId, true);
-      if (isNew) this.#options.onChange(true);
+      this.#held.set(nodeId, { connection, addresses, renewAtMs: clock.now() + RENEWAL_MS });
+      if (connection.direction === 'outbound') this.noteDial(nodeId, withoutPeer(connection.remoteAddr));
+      if (isNew) onChange(nodeId, true);
       return;
     }
-    const waitMs = Math.min(2 * (this.#refusals.get(connection)?.waitMs ?? ROUND_MS / 4), LONGEST_WAIT_MS);
-    this.#refusals.set(connection, { waitMs, untilMs: this.#options.clock.now() + waitMs });
+    const waitMs = Math.min(2 * (this.#refusals.get(connection)?.waitMs ?? FIRST_WAIT_MS / 2), LONGEST_WAIT_MS);
+    this.#refusals.set(connection, { waitMs, untilMs: clock.now() + waitMs, wasKept });
     this.#lose(nodeId);
     this.#seek(this.#node.getConnections());
   }
 
   /** Returns this node's addresses at a relay, or undefined if the relay refuses, stalls or answers nonsense. */
   async #reserve(connection: Connection): Promise<Multiaddr[] | undefined> {
-    const { signal, clear } = deadline(this.#options.clock, this.#options.timeoutMs, this.#stopping.signal);
+    const { signal, clear } = deadline(this.#options.clock, this.#options.timeoutMs, this.#options.stopping);
     try {
       const { stream, answer } = await exchange(connection, HOP_PROTOCOL, encodeReserve(), signal);
       // A relay could keep a stream open that is only closed.
@@ -177,6 +179,6 @@ export class Reservations {
   }
 
   #lose(nodeId: NodeId): void {
-    if (this.#held.delete(nodeId) && !this.#stopping.signal.aborted) this.#options.onChange(false);
+    if (this.#held.delete(nodeId) && !this.#options.stopping.aborted) this.#options.onChange(nodeId, false);
   }
 }

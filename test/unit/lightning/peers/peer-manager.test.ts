@@ -457,7 +457,9 @@ describe('a peer that is kept apart', () => {
     const { manager, network, clock, log, meet, link } = setUp();
     manager.want(alice);
     meet(alice);
+    expect([manager.isSought(alice), manager.isSought(bob)]).toEqual([true, false]);
     await manager.keepApart(alice);
+    expect(manager.isSought(alice)).toBe(false);
     expect(manager.list()).toMatchObject([{ nodeId: alice, isConnected: false, isApart: true }]);
     expect(log).toEqual(['up a', 'down a']);
     expect(network.disconnects.map(({ nodeId }) => nodeId)).toEqual([alice]);
