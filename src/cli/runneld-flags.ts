@@ -8,6 +8,7 @@ import { dataDirectory } from '../daemon/config/data-directory.ts';
 import { configKeys, type ConfigKey } from '../daemon/config/keys.ts';
 import type { RecoveryFiles } from '../daemon/facade.ts';
 import { textBelow } from './help.ts';
+import { addToList } from './list-option.ts';
 
 /** This text follows the options in `runneld --help`. */
 export const daemonHelp = `
@@ -16,7 +17,8 @@ Configuration:
   data folder. Flags win over variables, variables over the file, the file over the defaults.
 
   In the file, --api-port is api_port, and --chain-rpc-url is rpc_url in the table [chain]. Flags and variables take a
-  list with commas between its items. --tower is enabled = true in the table [tower], or RUNNEL_TOWER=true.
+  list with commas between its items, and a flag that is repeated adds to its list. --tower is enabled = true in the
+  table [tower], or RUNNEL_TOWER=true.
 
   Secrets have no flag. The passphrase of the seed comes from RUNNEL_PASSPHRASE or --passphrase-file. The password of
   bitcoind's RPC comes from RUNNEL_CHAIN_RPC_PASSWORD or from rpc_password in the file.
@@ -78,12 +80,12 @@ export function createDaemonCommand(): Command {
     .addHelpText('after', daemonHelp);
   for (const key of configKeys) {
     if (key.flag === undefined) continue;
-    program.addOption(
-      new Option(
-        key.type === 'switch' ? key.flag : `${key.flag} <${placeholder(key)}>`,
-        `${key.help}${showDefault(key.default)} [${key.environment}]`,
-      ).helpGroup(`${key.topic}:`),
+    const option = new Option(
+      key.type === 'switch' ? key.flag : `${key.flag} <${placeholder(key)}>`,
+      `${key.help}${showDefault(key.default)} [${key.environment}]`,
     );
+    if (key.type === 'list') option.argParser(addToList);
+    program.addOption(option.helpGroup(`${key.topic}:`));
   }
   return program;
 }

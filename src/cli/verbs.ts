@@ -13,6 +13,7 @@ import { firstProblems } from '../common/input/error-size.ts';
 import { InputError } from '../common/input/errors.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';
+import { addToList } from './list-option.ts';
 import { parseTimeMs, TIME_FORMS } from './times.ts';
 import { topics } from './topics.ts';
 
@@ -146,6 +147,10 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
     const flags = spec.cli.flags?.[key] ?? `--${kebabCase(key)}${field.type === 'boolean' ? '' : ` <${value}>`}`;
     const option = new Option(flags, describeOption(field));
     if (field.choices !== undefined) option.choices(field.choices);
+    else if (field.type === 'list')
+      option.argParser((text, earlier: unknown[] = []) => earlier.concat(read(key, field)(text)));
+    // The API takes the parts of a payer proof as one text with commas.
+    else if (name === 'payerproof' && key === 'show') option.argParser(addToList);
     else if (field.type !== 'boolean') option.argParser(read(key, field));
     option.makeOptionMandatory(!field.optional);
     command.addOption(option);

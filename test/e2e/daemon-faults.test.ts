@@ -124,7 +124,7 @@ afterEach(async () => {
   await Promise.all([...running].filter((program) => program !== chain).map((program) => program.stop('SIGKILL')));
 });
 
-/** The daemon's usual arguments; later ones go before earlier ones. */
+/** The daemon's usual arguments; a later flag replaces an earlier one, except for a list. */
 function daemonArgs(...more: string[]): string[] {
   return [
     programPath('runneld'),
@@ -132,8 +132,7 @@ function daemonArgs(...more: string[]): string[] {
     dataDir,
     '--network',
     'regtest',
-    '--listen',
-    '/ip4/127.0.0.1/tcp/0',
+    ...(more.includes('--listen') ? [] : ['--listen', '/ip4/127.0.0.1/tcp/0']),
     '--lightning-listen',
     '127.0.0.1:0',
     '--api-port',

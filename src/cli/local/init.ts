@@ -1,5 +1,6 @@
 /** `runnel init` makes a new node. `src/cli/init` has its questions. */
 import { Option } from 'commander';
+import { addToList } from '../list-option.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 export const initVerb: LocalVerb = {
@@ -17,9 +18,11 @@ export const initVerb: LocalVerb = {
     new Option('--network <name>', 'Bitcoin network: signet, main, regtest, testnet4 or test'),
     new Option(
       '--chain-backend <name>',
-      'p2p for a light node, or bitcoind (default: what the flags below imply, or p2p)',
+      'p2p for a light node, or bitcoind (default: what the flags below imply, or else p2p except on testnets)',
     ),
-    new Option('--chain-peers <list>', 'Bitcoin peers of a light node, as host:port; signet and main need none'),
+    new Option('--chain-peers <list>', 'Bitcoin peers of a light node, as host:port; only regtest needs one').argParser(
+      addToList,
+    ),
     new Option('--chain-rpc-url <url>', "Address of bitcoind's RPC (default: 127.0.0.1 with the usual port)"),
     new Option('--chain-rpc-cookie-file <file>', 'Cookie file of bitcoind (default: its usual place in ~/.bitcoin)'),
     new Option(

@@ -7,6 +7,7 @@ import { chainBackends, type ChainBackend } from '../../devnet/cluster/choices.t
 import type { Outcome } from '../../devnet/testing/scenarios/play.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { createProgress } from '../follow.ts';
+import { addToList } from '../list-option.ts';
 import type { Surroundings } from '../main.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
@@ -32,7 +33,9 @@ export const simulateVerb: LocalVerb = {
   options: [
     new Option('--seeds <count>', `Number of seeds to play (default: ${DEFAULT_SEEDS}; 1 with --seed or --processes)`),
     new Option('--seed <number>', 'Seed to begin with. Without --seeds, plays only this one and tells its story'),
-    new Option('--steps <numbers>', 'With --seed: do only these of its steps, such as 1,4,9, or none'),
+    new Option('--steps <numbers>', 'With --seed: do only these of its steps, such as 1,4,9, or none').argParser(
+      addToList,
+    ),
     new Option('--jobs <count>', 'Number of cores to use (default: 1)'),
     new Option('--keep-going', 'Play all seeds even if some fail, and name each of those at once'),
     new Option('--processes', 'Play on real processes in real time; names the faults that these cannot have'),

@@ -86,7 +86,9 @@ function isHeard(event: NodeEvent, { types, caller }: Interest): boolean {
  */
 export function parseTypes(query: URLSearchParams, caller: Token | undefined): ReadonlySet<EventType> {
   const unknown = [...query.keys()].filter((key) => key !== 'types');
-  const asked = query.get('types')?.split(',') ?? eventTypes.filter((type) => isAllowed(caller, heardBy[type]));
+  const asked = query.has('types')
+    ? query.getAll('types').join().split(',')
+    : eventTypes.filter((type) => isAllowed(caller, heardBy[type]));
   const wrong = asked.filter((type) => !(eventTypes as readonly string[]).includes(type));
   if (unknown.length === 0 && wrong.length === 0) {
     const types = asked as readonly EventType[];

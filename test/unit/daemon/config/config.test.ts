@@ -42,6 +42,16 @@ describe('the configuration', () => {
     ]);
   });
 
+  it('joins the lists of a flag that is repeated, and takes the last value of any other flag', () => {
+    const peers = ['--chain-peers', '127.0.0.1:1, 127.0.0.1:2', '--chain-peers', '', '--chain-peers=127.0.0.1:3'];
+    const flags = parseFlags(['--datadir', dataDir, ...peers, '--listen', '', '--alias', 'a', '--alias', 'b']);
+    expect(loadConfig(flags).config).toMatchObject({
+      chain: { peers: ['127.0.0.1:1', '127.0.0.1:2', '127.0.0.1:3'] },
+      listen: [],
+      alias: 'b',
+    });
+  });
+
   it('refuses a file of more than 1 MiB', () => {
     toml('#'.repeat(1_048_577));
     expect(problems()).toEqual([expect.stringContaining('expected at most 1048576 bytes')]);
