@@ -2,6 +2,7 @@
 import type { z } from 'zod';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { userPath } from '../../adapters/files/paths.ts';
+import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
 import { pastedWord, trimmed, withoutInvisible } from '../../common/input/clean.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { configSchema, type networks } from '../../daemon/config/schema.ts';
@@ -57,14 +58,6 @@ export function readAlias(text: string): string | undefined {
   return checked(configSchema.shape.alias, alias) || undefined;
 }
 
-const P2P_PORTS: Readonly<Record<Network, number>> = {
-  main: 8_333,
-  signet: 38_333,
-  testnet4: 48_333,
-  test: 18_333,
-  regtest: 18_444,
-};
-
 /** A peer without a port has the usual one of its network. */
 export function readPeers(text: string, network: Network): string[] {
   const words = text
@@ -72,7 +65,7 @@ export function readPeers(text: string, network: Network): string[] {
     .split(/[\s,;]+/)
     .map(pastedWord)
     .filter((word) => word !== '');
-  const port = P2P_PORTS[network];
+  const { port } = BITCOIN_NETWORKS[network];
   const expected = wrong(`expected host:port, such as 127.0.0.1:${port}`);
   const peers = words.map((word) => {
     const forms = /^[0-9]+$/.test(word) ? [] : [word, `${word}:${port}`, `[${word}]:${port}`];

@@ -1,6 +1,7 @@
 /** Asks for the settings that `runnel init` writes. */
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
 import { usualRpcPort } from '../../daemon/config/config.ts';
 import { configKeys } from '../../daemon/config/keys.ts';
 import type { Surroundings } from '../main.ts';
@@ -36,8 +37,6 @@ export function withVariables(flags: Given, environment: Surroundings['environme
   );
 }
 
-/** A light node finds peers by itself on these networks. */
-const HAS_DNS_SEEDS: ReadonlySet<Network> = new Set(['signet', 'main']);
 const BITCOIND_FOLDERS: Readonly<Record<Network, string>> = {
   main: '',
   signet: 'signet',
@@ -106,7 +105,7 @@ export async function askSettings(
         throw new UsageError('--chain-rpc-user needs its password in RUNNEL_CHAIN_RPC_PASSWORD', SCRIPT_EXAMPLE);
       Object.assign(chain, { rpc_user: given['--chain-rpc-user'], rpc_password: password });
     }
-  } else if (given['--chain-peers'] !== undefined || !HAS_DNS_SEEDS.has(network)) {
+  } else if (given['--chain-peers'] !== undefined || BITCOIN_NETWORKS[network].seeds.length === 0) {
     chain.peers = await answer('--chain-peers', {
       explanation: `On ${network} a light node must be told a Bitcoin node to connect to.`,
       prompt: 'Bitcoin peer (host:port)',

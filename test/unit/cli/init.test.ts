@@ -120,6 +120,15 @@ describe('runnel init for a script', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
+  it('takes each Bitcoin peer of a repeated flag', async () => {
+    await script('--chain-peers', '127.0.0.1', '--chain-peers', '127.0.0.1:2');
+    expect(loadConfig({ dataDir: node() }).config.chain.peers).toEqual(['127.0.0.1:38333', '127.0.0.1:2']);
+  });
+
+  it('asks for no Bitcoin peer on a testnet, which has DNS seeds', async () => {
+    expect(await script('--network', 'testnet4', '--chain-backend', 'p2p')).toMatchObject({ status: 0 });
+  });
+
   it('takes secrets from files and variables, and prints none', async () => {
     writeFileSync(join(folder, 'passphrase'), '\ufeffsecret\r\n');
     const args = [
