@@ -43,6 +43,8 @@ export function handOverOptions(runnel: Command, verbs: readonly Verb[]): void {
   runnel.hook('preSubcommand', (_, command) => {
     if (!verbs.some((verb) => verb.command === command)) return;
     if (command.name() === 'cluster') refuseUnknownVerb(command, runnel.args[1]);
+    // The help needs none of these options, and a node's own command always has `--datadir`.
+    if (runnel.args.some((word) => word === '--help' || word === '-h')) return;
     for (const option of runnel.options.filter((each) => runnel.getOptionValueSource(each.attributeName()) === 'cli')) {
       const name = option.attributeName();
       // A node's own command, such as `alice cluster mine`, names its cluster by the data folder.

@@ -7,6 +7,7 @@ it.each(['daemon', 'cluster', 'chain'])('shows the options of %s, and only those
   for (const args of [
     [verb, '--help'],
     ['help', verb],
+    ['--datadir', 'alice', verb, '--help'],
   ]) {
     const { status, stdout } = await runnel(...args);
     expect(status).toBe(0);
