@@ -10,7 +10,6 @@ import { exitStatus, NotDoneError } from './exit.ts';
 import { checkFee } from './fee-check.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress, followChannel, followInvoice, followPayment, showing, type Progress } from './follow.ts';
-import { inboundWarning } from './inbound-check.ts';
 import { checkDelivery, followInbox, NOT_HIDDEN } from './mail.ts';
 import type { Surroundings } from './main.ts';
 import { renderEvidence } from './render/payments.ts';
@@ -104,10 +103,9 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       if (settings.json) settings.surroundings.out(`${json({ ...rest, out: call.out })}\n`);
       else settings.surroundings.err(`written to ${harmless(call.out)}\n`);
     } else print(call.name, output);
-    if ((call.name === 'invoice' || call.name === 'holdinvoice') && !settings.json) {
-      const warning = await inboundWarning(client, output as Output<'invoice'>);
-      if (warning !== undefined) settings.surroundings.err(warning);
-    }
+    const { inboundWarning } = Object(output) as { inboundWarning?: string };
+    if (inboundWarning !== undefined && !settings.json)
+      settings.surroundings.err(`Warning: ${harmless(inboundWarning)}.\n`);
     if (call.name === 'verifymessage') checkSignature(output as Output<'verifymessage'>);
     if (call.name === 'message' || call.name === 'reply') checkDelivery(output as Output<'message'>);
     if (call.name === 'mailaddress' && !settings.json && !(output as Output<'mailaddress'>).hidden)

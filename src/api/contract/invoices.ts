@@ -61,7 +61,13 @@ export const invoice = z
 
 /** An invoice that this node has just made always has its text. */
 export const newInvoice = invoice
-  .extend({ invoice: z.string().meta({ description: 'Invoice of BOLT 11' }), reserveWarning })
+  .extend({
+    invoice: z.string().meta({ description: 'Invoice of BOLT 11' }),
+    reserveWarning,
+    inboundWarning: z.string().optional().meta({
+      description: 'Present if the node has too little inbound liquidity for this invoice now, and the token may read',
+    }),
+  })
   .meta({ id: 'NewInvoice' });
 
 export const exampleInvoice = {

@@ -1,10 +1,14 @@
 /** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
 import { sumOf, toSatFloor } from '../../../protocols/units.ts';
 import type { NodeApi } from '../../api/contract.ts';
+import { isAllowed } from '../../api/rights.ts';
+import type { Token } from '../../api/tokens/token.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve as Coins, Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
+import { inboundWarningOf } from './inbound-warning.ts';
 
 export interface ReserveParts {
   readonly wallet: Pick<Wallet, 'feeReserve'>;
@@ -39,8 +43,11 @@ export function forceCloseWarning({ wallet, reserve }: ReserveParts, channel: Li
   };
 }
 
-/** Adds the warning to the methods that spend the wallet's coins, and to invoices that the node would refuse to be paid. */
-export function withReserveWarnings(node: ReserveParts, api: NodeApi): NodeApi {
+/** Adds the warning to the methods that spend the wallet's coins, and to invoices that cannot be paid. */
+export function withReserveWarnings(
+  node: ReserveParts & { readonly channels: Pick<ChannelManager, 'all'> },
+  api: NodeApi,
+): NodeApi {
   const spending =
     <Args extends unknown[], Result>(method: (...args: Args) => Promise<Result>) =>
     async (...args: Args): Promise<Result & Warned> => {
@@ -49,12 +56,16 @@ export function withReserveWarnings(node: ReserveParts, api: NodeApi): NodeApi {
       return { ...result, ...spendingWarning(node, before) };
     };
   const receiving =
-    <Args extends [{ amountMsat?: bigint | undefined }, ...unknown[]], Result>(
+    <Args extends [{ amountMsat?: bigint | undefined }, (Token | undefined)?, ...unknown[]], Result extends object>(
       method: (...args: Args) => Promise<Result>,
     ) =>
     async (...args: Args): Promise<Result & Warned> => {
-      const result = await method(...args);
-      if (node.reserve.mayReceive(args[0].amountMsat ?? 0n)) return result as Result & Warned;
+      const [{ amountMsat }, caller] = args;
+      const made = await method(...args);
+      // A token that may only make invoices must not learn what the channels hold.
+      const inboundWarning = isAllowed(caller, ['read']) && inboundWarningOf(node.channels.all(), amountMsat);
+      const result = inboundWarning ? { inboundWarning, ...made } : made;
+      if (node.reserve.mayReceive(amountMsat ?? 0n)) return result;
       const reserveWarning = `the node will refuse this payment: without confirmed coins for the fees of a claim, it takes at most ${node.reserve.maxUnbackedSat} sat at a time. Send coins to an address of \`runnel newaddress\`, or raise channel.max_unbacked_sat`;
       return { ...result, reserveWarning };
     };

@@ -45,10 +45,7 @@ describe('every verb', () => {
       expect(json.stderr, name).toBe('');
       expect(json.status, name).toBe(0);
       expect(JSON.parse(json.stdout), name).toEqual(JSON.parse(JSON.stringify(contract[name].example.output)));
-      // The channel of the examples can receive less than their invoices ask for.
-      const warning =
-        name === 'invoice' || name === 'holdinvoice' ? expect.stringContaining('can receive only 4.500 sat') : '';
-      expect([people.status, people.stderr], name).toEqual([0, warning]);
+      expect([people.status, people.stderr], name).toEqual([0, '']);
       expect(people.stdout.length, name).toBeGreaterThan(5);
       expect(people.stdout, name).not.toMatch(/undefined|\[object|NaN/);
     }
@@ -180,15 +177,20 @@ describe('what a verb says when it fails', () => {
     });
   });
 
-  it('warns of an invoice above the inbound liquidity of the channels that are online', async () => {
-    const [example] = exampleOutput('channels').channels;
-    let channel = { ...example!, receivableMsat: 1_000_000n };
-    await start({ channels: async () => ({ channels: [channel] }) });
-    expect((await runnel('invoice', '1000')).stderr).toBe('');
-    channel = { ...channel, receivableMsat: 999_000n };
-    expect((await runnel('invoice', '1000')).stderr).toMatch(/can receive only 999 sat. It needs inbound liquidity/);
-    channel = { ...channel, connection: 'offline' };
-    expect((await runnel('invoice', '1000')).stderr).toMatch(/can receive nothing. Some of its channels are offline/);
+  it('joins the lists of an option that is repeated', async () => {
+    const inputs: unknown[] = [];
+    await start({
+      createtoken: async (input) => (inputs.push(input), exampleOutput('createtoken')),
+      payerproof: async (input) => (inputs.push(input), exampleOutput('payerproof')),
+    });
+    await runnel('token', 'create', 'shop', '--can', 'read', '--can', 'invoice');
+    await runnel('payerproof', 'ab'.repeat(32), '--show', 'amount,time', '--show', 'note');
+    expect(inputs).toMatchObject([{ can: ['read', 'invoice'] }, { show: 'amount,time,note' }]);
+  });
+
+  it('warns of an invoice above the inbound liquidity', async () => {
+    await start({ invoice: async () => ({ ...exampleOutput('invoice'), inboundWarning: 'it can receive nothing' }) });
+    expect((await runnel('invoice', '1000')).stderr).toBe('Warning: it can receive nothing.\n');
   });
 
   it('says which invoice is a hold invoice', async () => {
