@@ -132,7 +132,7 @@ describe('a daemon that runs', SLOW, () => {
     await startDaemon(dataDir);
     await finds(dataDir, 1, { chain: /^ok.*1 Bitcoin peer/, clock: /^failed.*90 min behind 1 Bitcoin peer/ });
     await kill(chain.program);
-    await finds(dataDir, 1, { chain: /^failed.*peer/ });
+    await finds(dataDir, 1, { chain: /^failed.*peer.* → check this machine's connection/ });
   });
 
   it.skipIf(bitcoind === undefined)("is told that its clock is not bitcoind's", async () => {

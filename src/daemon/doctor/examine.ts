@@ -29,6 +29,7 @@ import {
   checkLiquidity,
   checkReachability,
   checkTowers,
+  LIGHT_ADVICE,
 } from './node-checks.ts';
 
 export type Examined = Pick<RunningNode, 'api' | 'startup' | 'sync' | 'premises'>;
@@ -43,17 +44,20 @@ export async function examine(daemon: Examined): Promise<Check[]> {
     ? ok(`${subject} is up`)
     : warning(`${subject} is not up yet`, 'it goes on by itself once it has its chain');
   const all = { node, ...machine, ...findings, ...alarmFindings(alarms) };
-  const chain = sync === undefined ? undefined : checkSync(subject, sync, all.chain);
+  const found = sync === undefined ? all.chain : checkSync(subject, sync, all.chain);
+  // The advice of an alarm begins with bitcoind, which a light node does not have.
+  const isLight = daemon.premises?.light !== undefined;
+  const chain = isLight && found?.status === 'failed' ? failed(found.message, LIGHT_ADVICE) : found;
   const otherwise = isTowerOnly && isUp ? 'a tower has no wallet and no channels' : `${subject} is not up yet`;
-  return checksOf({ ...all, chain: chain ?? all.chain }, otherwise);
+  return checksOf({ ...all, chain }, otherwise);
 }
 
 /** A daemon that counts blocks raises an alarm as one that waits in vain does, but it only needs time. */
 function checkSync(subject: string, { text, height, percent, secondsLeft }: Sync, found: Finding | undefined): Finding {
   const isStalled = percent !== undefined && secondsLeft === undefined;
-  const advice = found?.advice ?? "check this machine's connection, and look into the log";
-  if (isStalled) return failed(`${subject} ${text}`, advice);
+  const advice = found?.advice ?? "check this machine's connection and clock, and look into the log";
   if (height === undefined && found?.status === 'failed') return found;
+  if (height === undefined || isStalled) return failed(`${subject} ${text}`, advice);
   return warning(`${subject} ${text}`, 'wait, and keep it running');
 }
 

@@ -11,6 +11,8 @@ type Overview = Output<'overview'>;
 
 const numChannelsIn = ({ numChannels: { opening, normal, closing } }: Overview): number => opening + normal + closing;
 
+export const LIGHT_ADVICE = "check this machine's connection and clock, and the setting chain.peers if you have set it";
+
 export function checkChain({
   blockHeight,
   network,
@@ -18,11 +20,14 @@ export function checkChain({
 }: Pick<Info, 'blockHeight' | 'network' | 'bitcoinPeers'>): Finding {
   const at = `at block ${blockHeight} of ${network}`;
   if (bitcoinPeers === undefined) return ok(`${at}, from bitcoind`);
-  const advice = "check this machine's connection, and the setting chain.peers if you have set it";
-  if (bitcoinPeers.length === 0) return failed(`${at}, but without a Bitcoin peer`, advice);
+  if (bitcoinPeers.length === 0) return failed(`${at}, but without a Bitcoin peer`, LIGHT_ADVICE);
   const message = `${at}, from ${counted(bitcoinPeers.length, 'Bitcoin peer')}`;
-  if (bitcoinPeers.length > 1 || network === 'regtest') return ok(message);
-  return warning(`${message}, which could hide blocks`, `unless that peer is your own, ${advice}`);
+  if (network === 'regtest') return ok(message);
+  // The node dials an address in its own network only if the owner has named it.
+  if (bitcoinPeers.length === 1 && bitcoinPeers.some(({ address }) => isPublic(address)))
+    return warning(`${message}, which could hide blocks`, `unless that peer is your own, ${LIGHT_ADVICE}`);
+  const hasFilters = bitcoinPeers.filter((peer) => peer.hasFilters).length >= 2;
+  return ok(hasFilters ? message : `${message}; without two that serve filters, catching up reads whole blocks`);
 }
 
 /** Tells whether a multiaddr or `host:port` names a host on the Internet, or an onion service. */
@@ -35,6 +40,7 @@ export function checkReachability({
   network,
   addresses,
   reachability,
+  tor,
   numActiveChannels,
   numInactiveChannels,
 }: Info): Finding {
@@ -48,6 +54,8 @@ export function checkReachability({
   if (reachability?.status === 'relayed') return ok('others reach the node through a relay');
   const message = 'the node can dial others, but only its own network can dial it';
   if (network === 'regtest') return ok(`${message}, which is enough on regtest`);
+  if (tor?.mode === 'strict')
+    return warning('the node can dial others, but has no onion service', "set tor.control to Tor's control port");
   return warning(
     message,
     'open a channel with a public Runnel node, which then relays for this one; or forward its port, and set `announce`',
@@ -106,6 +114,8 @@ export function checkLiquidity({ numChannels, liquidity, onchain, spendableMsat,
     const message = 'the node has no channel that it can use';
     if (numChannels.opening > 0) return warning(message, 'wait for the one that is opening: see `runnel pending`');
     if (onchain.confirmedSat > 0n) return warning(message, 'open one with `runnel connect` and `runnel open`');
+    if (onchain.unconfirmedSat > 0n)
+      return warning(message, 'wait until your coins are in a block, then `runnel open`');
     return warning(message, 'send coins to an address of `runnel newaddress`, and open one with `runnel open`');
   }
   const message = `the node can send ${toSatFloor(spendableMsat)} sat and receive ${toSatFloor(receivableMsat)} sat`;
