@@ -169,6 +169,15 @@ describeInBrowser("a node's dashboard", () => {
     expect(fake.log).not.toContain(TOKEN);
   });
 
+  it('shows how far a node has synced, and the time left', async () => {
+    const text = 'reads the chain: block 906000 of 920000 (30%, about 23 min left)';
+    await server.close();
+    await startNode({ overview: async () => ({ ...exampleOutput('overview'), sync: { text, percent: 30 } }) });
+    await open();
+    await visitor.sees(`The node ${text}.`);
+    expect(await visitor.page.getByRole('progressbar', { name: 'Syncing' }).getAttribute('value')).toBe('30');
+  });
+
   it('shows a shop its invoices over TLS, and nothing else', async () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'runnel-dashboard-'));
     const remote = { listen: ['127.0.0.1:0'], names: [], certificateFile: undefined, keyFile: undefined };
