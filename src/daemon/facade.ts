@@ -46,9 +46,9 @@ export interface RecoveryFiles {
   /** A channel backup. */
   readonly backup?: string;
   /** The height from which to search the chain for the wallet's coins, unless a backup gives an earlier one. */
-  readonly rescanFrom?: number;
+  readonly rescanFrom?: number | undefined;
   /** How many addresses beyond the last paid one that search looks at. */
-  readonly rescanGap?: number;
+  readonly rescanGap?: number | undefined;
 }
 
 /**

@@ -37,7 +37,8 @@ beforeAll(async () => {
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(repo, join(folder, 'node_modules/runnel'));
   const logPath = join(folder, 'chain.log');
-  chain = await ChainProcess.start(group, { kind: chainKind, folder: join(folder, 'chain'), logPath });
+  const [p2pPort] = await freePorts(1);
+  chain = await ChainProcess.start(group, { kind: chainKind, folder: join(folder, 'chain'), logPath, p2pPort });
   await chain.mine(1);
 }, 600_000);
 afterAll(async () => {
@@ -67,6 +68,10 @@ async function open(name: string, options: Partial<NodeOptions> = {}): Promise<E
   nodes.push(node);
   return node;
 }
+
+/** The options of a light node. Only the embedded chain serves one here. */
+const light = (): Partial<NodeOptions> =>
+  chainKind === 'embedded' ? { chain: { backend: 'p2p', peers: [`127.0.0.1:${chain.p2pPort}`] } } : {};
 
 const failure = (promise: Promise<unknown>): Promise<ApiError> =>
   promise.then(
@@ -164,6 +169,7 @@ describe('opening', { timeout: TIMEOUT_MS }, () => {
   it.each<[object, string | RegExp]>([
     [{ dataDir: undefined }, 'dataDir: expected a path'],
     [{ passphrase: '' }, 'passphrase: expected text that is not empty'],
+    [{ rescanFrom: '100' }, 'rescanFrom: expected a whole number from 0'],
     [{ onProgres() {} }, 'onProgres: expected a setting of the node'],
     [
       { chain: { rpcURL: '' }, log: 'debug', network: 'mainnet' },
@@ -180,6 +186,8 @@ describe('opening', { timeout: TIMEOUT_MS }, () => {
     let log = '';
     const node = await open('secret', { passphrase: 'sesame', logTo: { write: (line) => (log += line) } });
     const [words, { nodeId }] = [await node.seedWords(), await node.getinfo()];
+    await chain.mine(1, (await node.newaddress()).address);
+    await chain.mine(1);
     await node.close();
     expect(log).toMatch(/made a new seed, encrypted[^]* stopped\n$/);
     expect(await failure(open('secret'))).toMatchObject({
@@ -188,9 +196,25 @@ describe('opening', { timeout: TIMEOUT_MS }, () => {
     });
     const restoreSeedFile = join(folder, 'words.txt');
     writeFileSync(restoreSeedFile, words);
-    const restored = await open('restored', { restoreSeedFile });
+    const restored = await open('restored', { restoreSeedFile, rescanFrom: await chain.height() });
     expect(await restored.getinfo()).toMatchObject({ nodeId });
+    expect((await restored.utxos()).utxos).toEqual([]);
     await restored.close();
+    const again = await open('restored', { rescanFrom: 0, rescanGap: 20_001 });
+    expect((await again.utxos()).utxos).toHaveLength(1);
+    await again.close();
+  });
+
+  it('tells a light node on signet that it has no Bitcoin peer, and what to check', async () => {
+    const peer = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const options = { network: 'signet', chainTimeoutSeconds: 0.5 } as const;
+    expect(
+      await failure(openNode({ ...options, chain: { peers: [peer] }, dataDir: join(folder, 'signet') })),
+    ).toMatchObject({
+      code: 'node_starting',
+      message: expect.stringContaining(`it waits for Bitcoin peers: no Bitcoin peer is connected (${peer}: `),
+      hint: expect.stringContaining("check this machine's connection"),
+    });
   });
 
   it('gives up on a chain that does not come, with the reason, or when its signal is aborted', async () => {
@@ -319,7 +343,7 @@ describe('the example shop in one process', { timeout: TIMEOUT_MS }, () => {
   }
 
   beforeAll(async () => {
-    buyer = await open('buyer');
+    buyer = await open('buyer', light());
     shop = await startShop();
     await chain.rpc.call('generatetoaddress', [1, (await buyer.newaddress()).address]);
     await chain.mine(100);
@@ -370,5 +394,16 @@ describe('the example shop in one process', { timeout: TIMEOUT_MS }, () => {
     shop.child.kill('SIGTERM');
     expect(await shop.ended).toEqual([0, null]);
     expect(findApi(shop.dataDir)).toBeUndefined();
+  });
+
+  it('leaves its buyer a channel that a backup and the words bring back', async () => {
+    const [restoreSeedFile, restoreBackupFile] = [join(folder, 'buyer.txt'), join(folder, 'buyer.backup')];
+    writeFileSync(restoreSeedFile, await buyer.seedWords());
+    writeFileSync(restoreBackupFile, (await buyer.exportbackup()).backup);
+    const [{ channelId } = expect.unreachable()] = (await buyer.channels()).channels;
+    await buyer.close();
+    const restored = await open('buyer again', { ...light(), restoreSeedFile, restoreBackupFile });
+    expect((await restored.channels()).channels).toMatchObject([{ channelId }]);
+    expect((await restored.invoice({ amountMsat: 250_000n })).inboundWarning).toContain('needs inbound liquidity');
   });
 });

@@ -2,6 +2,7 @@
 /** A Lightning node inside an app: `import { openNode } from 'runnel/node'`. */
 import { userPath } from '../../adapters/files/paths.ts';
 import { ApiError } from '../../api/api-error.ts';
+import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
 import type { Client } from '../../sdk/client/client.ts';
 import { NodeThread } from './node-thread.ts';
 import type { NodeOptions } from './options.ts';
@@ -75,6 +76,14 @@ function checkOptions(options: NodeOptions): void {
   expect('dataDir', dataDir ?? '', isText(dataDir), "a path, as in openNode({ dataDir: './lightning' })");
   for (const name of ['passphrase', 'restoreSeedFile', 'restoreBackupFile'] as const)
     expect(name, rest[name], isText(rest[name]), 'text that is not empty');
+  for (const [name, least, most] of [
+    ['rescanFrom', 0, 999_999_999],
+    ['rescanGap', RESTORE_GAP, 9_999_999],
+  ] as const) {
+    const value = rest[name] ?? NaN;
+    const isRight = Number.isInteger(value) && value >= least && value <= most;
+    expect(name, rest[name], isRight, `a whole number from ${least} to ${most}`);
+  }
   expect('waitForChain', waitForChain, typeof waitForChain === 'boolean', 'true or false');
   expect('chainTimeoutSeconds', chainTimeoutSeconds, Number(chainTimeoutSeconds) > 0, 'a number above 0');
   expect('onProgress', onProgress, typeof onProgress === 'function', 'a function');

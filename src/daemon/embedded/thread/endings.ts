@@ -1,15 +1,18 @@
 import { RunnelError } from '../../../../protocols/errors.ts';
+import type { MethodName } from '../../../api/contract.ts';
 import { answerTo } from '../../../api/error-answer.ts';
 import { kindOfStatus } from '../../../api/errors.ts';
 import type { Failure } from '../messages.ts';
+import { withOptionNames } from './option-names.ts';
 
-/** Returns an error as the API would answer it. `onUnexpected` gets an error that is a bug. */
-export function failureOf(error: unknown, onUnexpected: (error: unknown) => void): Failure {
+/** Returns an error as the API would answer it, but without flags. `onUnexpected` gets an error that is a bug. */
+export function failureOf(error: unknown, onUnexpected: (error: unknown) => void, method?: MethodName): Failure {
   const { status, body } = answerTo(error, onUnexpected);
-  return { kind: kindOfStatus(status), ...body };
+  const message = withOptionNames(body.message, method);
+  return { kind: kindOfStatus(status), ...body, message, hint: body.hint && withOptionNames(body.hint, method) };
 }
 
-/** Says why the node did not start or has ended. Where the daemon's words name flags, these name options. */
+/** Says why the node did not start or has ended. */
 export function endingOf(error: unknown): Failure {
   if (!(error instanceof RunnelError)) {
     const { syscall, message, stack } = Object(error) as Partial<NodeJS.ErrnoException>;
@@ -24,10 +27,7 @@ function forApps({ code, message, details }: RunnelError): Partial<Failure> {
   const path = String(details.path);
   switch (code) {
     case 'config_invalid':
-      return {
-        kind: 'invalid',
-        message: message.replace(/--chain-rpc-cookie-file (\S+)/, "chain: { rpcCookieFile: '$1' }"),
-      };
+      return { kind: 'invalid' };
     case 'storage_locked':
       if (details.pid !== process.pid) return {};
       return {

@@ -15,7 +15,7 @@ import { endingOf } from './endings.ts';
 import { ThreadServer } from './thread-server.ts';
 
 async function run(port: MessagePort, { options, hasLog }: ThreadData): Promise<void> {
-  const { dataDir, passphrase, restoreSeedFile, restoreBackupFile, ...settings } = options;
+  const { dataDir, passphrase, restoreSeedFile, restoreBackupFile, rescanFrom, rescanGap, ...settings } = options;
   const post = (message: ToApp): void => port.postMessage(message, []);
   const { config, warnings } = loadConfig({ dataDir, options: settings, passphrase });
   if (config.tower.only) throw new ConfigError(['tower.only: a tower without a node runs only as `runneld`']);
@@ -32,6 +32,8 @@ async function run(port: MessagePort, { options, hasLog }: ThreadData): Promise<
     recovery: {
       ...(restoreSeedFile !== undefined && { seedWords: userPath(restoreSeedFile) }),
       ...(restoreBackupFile !== undefined && { backup: userPath(restoreBackupFile) }),
+      rescanFrom,
+      rescanGap,
     },
     signal: stopping.signal,
     systemd: { ready: () => post({ type: 'serving' }), status() {}, stopping: async () => {} },

@@ -59,7 +59,9 @@ export class ThreadServer {
     try {
       post({ type: 'answer', id, json: JSON.stringify(await this.#outputOf(id, request)) });
     } catch (error) {
-      post({ type: 'refusal', id, failure: failureOf(error, (err) => logger.error({ err }, 'internal error')) });
+      const method = request.type === 'call' ? request.method : undefined;
+      const failure = failureOf(error, (err) => logger.error({ err }, 'internal error'), method);
+      post({ type: 'refusal', id, failure });
     }
   }
 
