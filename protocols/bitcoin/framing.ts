@@ -26,6 +26,12 @@ export function encodeFrame(magic: Uint8Array, message: BitcoinMessage): Uint8Ar
   return frame;
 }
 
+/** Holds a message, unless its command is unknown, and the number of bytes that it took on the wire. */
+export interface Frame {
+  readonly message: BitcoinMessage | undefined;
+  readonly size: number;
+}
+
 /** Cuts a stream of bytes into messages. It holds one frame at most. */
 export class FrameReader {
   readonly #magic: Uint8Array;
@@ -39,25 +45,23 @@ export class FrameReader {
   }
 
   /**
-   * Returns the messages that this chunk completes, without those of unknown commands. Throws a `RunnelError` for bytes
-   * that are no message, after which the stream cannot be read on.
+   * Yields the frames that this chunk completes. Throws a `RunnelError` for bytes that are no message, after which the
+   * stream cannot be read on.
    */
-  push(chunk: Uint8Array): BitcoinMessage[] {
-    const messages: BitcoinMessage[] = [];
+  *push(chunk: Uint8Array): Generator<Frame> {
     for (let at = 0; ;) {
       const target = this.#payload ?? this.#head;
       const part = chunk.subarray(at, at + target.length - this.#filled);
       target.set(part, this.#filled);
       at += part.length;
       this.#filled += part.length;
-      if (this.#filled < target.length) return messages;
+      if (this.#filled < target.length) return;
       this.#filled = 0;
       if (this.#payload === undefined) {
         this.#payload = new Uint8Array(this.#length());
       } else {
-        const message = this.#decode(this.#payload);
-        if (message !== undefined) messages.push(message);
         this.#payload = undefined;
+        yield { message: this.#decode(target), size: HEAD_BYTES + target.length };
       }
     }
   }

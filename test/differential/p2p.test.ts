@@ -14,7 +14,7 @@ import { P2pNode } from '../../src/devnet/regtest/p2p/p2p-node.ts';
 import { startP2pServer, type P2pServer } from '../../src/devnet/regtest/p2p/tcp-server.ts';
 import { Bitcoind, bitcoind, usualPolicy } from '../harness/chain/bitcoind.ts';
 import { Key, output, spend, TestChain } from '../harness/chain/fixtures.ts';
-import { getheaders, VERSION } from '../harness/chain/p2p-messages.ts';
+import { getheaders, messagesIn, VERSION } from '../harness/chain/p2p-messages.ts';
 
 const { magic } = BITCOIN_NETWORKS.regtest;
 const UNKNOWN = '11'.repeat(32);
@@ -30,7 +30,7 @@ class Conversation {
   constructor(port: number) {
     const reader = new FrameReader(magic);
     const socket = (this.#socket = connect(port, '127.0.0.1').setNoDelay());
-    socket.on('data', (chunk: Buffer) => this.#heard.push(...reader.push(chunk))).on('error', () => {});
+    socket.on('data', (chunk: Buffer) => this.#heard.push(...messagesIn(reader, chunk))).on('error', () => {});
     onTestFinished(() => void socket.destroy());
     for (const message of [VERSION, { command: 'wtxidrelay' }, { command: 'verack' }] as const)
       socket.write(encodeFrame(magic, message));

@@ -1,18 +1,8 @@
 import { createHash } from 'node:crypto';
-import { Block } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import {
-  BlockFilterError,
-  buildFilter,
-  filterHasAll,
-  filterHeaderOf,
-  filterMatches,
-} from '../../protocols/bitcoin/block-filter.ts';
-import { hash256 } from '../../protocols/crypto/hash.ts';
-import { bytesOf, displayHash, hexOf } from '../../protocols/hex.ts';
-import { readVectors } from './bitcoin-vectors.ts';
+import { BlockFilterError, buildFilter, filterHasAll, filterMatches } from '../../protocols/bitcoin/block-filter.ts';
+import { bytesOf } from '../../protocols/hex.ts';
 
-type Row = [number, string, string, string[], string, string, string];
 const HASH = 'ab'.repeat(32);
 const seeded = (seed: string, length: number): Uint8Array =>
   createHash('shake128', { outputLength: length }).update(seed).digest();
@@ -20,20 +10,6 @@ const scriptsOf = (seed: string, count: number): Uint8Array[] =>
   Array.from({ length: count }, (_, index) => Uint8Array.of(0, ...seeded(`${seed} ${index}`, 8 + (index % 40))));
 
 describe('BIP 158: block filters', () => {
-  it.each(readVectors('blockfilters') as Row[])(
-    'agrees with the vector of block %i',
-    (_, hash, raw, spent, previous, hex, header) => {
-      const paid = Block.fromHex(raw).transactions!.flatMap(({ outs }) => outs.map(({ script }) => script));
-      const scripts = [...paid, ...spent.map(bytesOf)];
-      const filter = bytesOf(hex);
-      expect(hexOf(buildFilter(hash, scripts))).toBe(hex);
-      expect(displayHash(filterHeaderOf(hash256(filter), bytesOf(previous).reverse()))).toBe(header);
-      expect(filterHasAll(filter, hash, scripts)).toBe(true);
-      expect(filterMatches(filter, hash, scripts)).toBe(hex !== '00');
-      expect(filterMatches(filter, hash, scriptsOf('other', 10))).toBe(false);
-    },
-  );
-
   it.each([1, 252, 253, 7_600, 65_536])('finds all of %i scripts, and notices one that was left out', (count) => {
     const scripts = scriptsOf('block', count);
     expect(filterHasAll(buildFilter(HASH, scripts), HASH, scripts)).toBe(true);

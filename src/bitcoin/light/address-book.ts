@@ -25,13 +25,19 @@ export function groupOf(host: string): string {
   return /^[\d.]+$/.test(host) ? host.split('.', 2).join('.') : host;
 }
 
+/** An address, and whether the node there is said to serve compact filters. */
+export interface NamedAddress extends BitcoinAddress {
+  readonly hasFilters: boolean;
+}
+
 /** Returns the full nodes that a message `addrv2` names (BIP 155). */
-export function addressesIn({ addresses }: MessageOf<'addrv2'>): BitcoinAddress[] {
+export function addressesIn({ addresses }: MessageOf<'addrv2'>): NamedAddress[] {
   return addresses.flatMap(({ services, network, address, port }) => {
     if ((services & WANTED_SERVICES) !== WANTED_SERVICES || ADDRESS_BYTES[network] !== address.length) return [];
     const host = network === ADDRESS_NETWORKS.torV3 ? onionBytes(address) : address;
     // BOLT 7 gives these three networks the same numbers.
-    return decodeAddresses(concat([Uint8Array.of(network), host, Uint8Array.of(port >> 8, port & 0xff)])).addresses;
+    const decoded = decodeAddresses(concat([Uint8Array.of(network), host, Uint8Array.of(port >> 8, port & 0xff)]));
+    return decoded.addresses.map((each) => ({ ...each, hasFilters: (services & SERVICES.compactFilters) !== 0n }));
   });
 }
 
@@ -42,6 +48,11 @@ function onionBytes(key: Uint8Array): Uint8Array {
   return concat([key, checksum.subarray(0, 2), version]);
 }
 
+export interface AddressDemands {
+  readonly hasAnswered?: boolean;
+  readonly hasFilters?: boolean;
+}
+
 /** Keeps the addresses of Bitcoin nodes on disk. */
 export class AddressBook {
   readonly #database: Database;
@@ -50,25 +61,35 @@ export class AddressBook {
     this.#database = database;
   }
 
-  /** Returns all addresses, or only those at which a node has answered before. */
-  all(onlyAnswered: boolean): BitcoinAddress[] {
-    return this.#database.all('SELECT host, port FROM bitcoin_addresses WHERE has_answered >= ?', onlyAnswered);
+  /** Returns all addresses, or only those at which a node has answered before, or serves filters. */
+  all({ hasAnswered = false, hasFilters = false }: AddressDemands = {}): BitcoinAddress[] {
+    const sql = 'SELECT host, port FROM bitcoin_addresses WHERE has_answered >= ? AND has_filters >= ?';
+    return this.#database.all(sql, hasAnswered, hasFilters);
   }
 
-  add(addresses: readonly BitcoinAddress[], source: string): void {
+  add(addresses: readonly NamedAddress[], source: string): void {
     const database = this.#database;
     const count = 'SELECT count(*) AS total, count(*) FILTER (WHERE source = ?) AS own FROM bitcoin_addresses';
     const { total = 0, own = 0 } = database.get<{ total: number; own: number }>(count, source) ?? {};
     const room = Math.min(MAX_PER_SOURCE - own, MAX_ADDRESSES - total);
     if (room <= 0 || addresses.length === 0) return;
     atomically(database, () => {
-      for (const { host, port } of addresses.slice(0, room))
-        database.run('INSERT OR IGNORE INTO bitcoin_addresses VALUES (?, ?, ?, 0)', host, port, source);
+      for (const { host, port, hasFilters } of addresses.slice(0, room))
+        database.run('INSERT OR IGNORE INTO bitcoin_addresses VALUES (?, ?, ?, 0, ?)', host, port, source, hasFilters);
     });
   }
 
-  answered({ host, port }: BitcoinAddress): void {
-    this.#database.run('UPDATE bitcoin_addresses SET has_answered = 1 WHERE host = ? AND port = ?', host, port);
+  answered({ host, port }: BitcoinAddress, hasFilters: boolean): void {
+    const sql = 'UPDATE bitcoin_addresses SET has_answered = 1, has_filters = ? WHERE host = ? AND port = ?';
+    this.#database.run(sql, hasFilters, host, port);
+  }
+
+  /** Forgets a silent address, but gives one that has answered before a second chance. Tells whether it is kept. */
+  failed(address: BitcoinAddress): boolean {
+    const sql = 'UPDATE bitcoin_addresses SET has_answered = 0 WHERE host = ? AND port = ? AND has_answered = 1';
+    const isKept = this.#database.run(sql, address.host, address.port).changes > 0;
+    if (!isKept) this.forget(address);
+    return isKept;
   }
 
   forget({ host, port }: BitcoinAddress): void {

@@ -1,4 +1,4 @@
-import { readHeader, workOf, type Header } from '../../../protocols/bitcoin/header.ts';
+import { HEADER_BYTES, readHeader, workOf, type Header } from '../../../protocols/bitcoin/header.ts';
 import { MAX_HEADERS, NO_HASH, PROTOCOL_VERSION } from '../../../protocols/bitcoin/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
@@ -89,6 +89,8 @@ export class HeaderSync {
         if (this.#isBetter((branch = this.#onOurChain(branch)))) store.replaceAbove(branch.baseHeight, branch.headers);
         branch = undefined;
       } else if (tip === undefined) branch = undefined;
+      // By announcing blocks, a peer can have the same headers read again and again.
+      if (height <= (peer.best?.height ?? -1)) peer.charge(raw.length * HEADER_BYTES);
       peer.best = { height, hash };
       onChange();
       // A peer that is far behind gives the same headers again, which we have.

@@ -1,4 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
+import { createActor } from 'xstate';
+import { lightChainMachine } from '../../../machines/light/light-chain.machine.ts';
 import type { Header } from '../../../protocols/bitcoin/header.ts';
 import { INVENTORY, type BitcoinMessage } from '../../../protocols/bitcoin/messages.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
@@ -27,8 +29,6 @@ import { lightChainMigrations } from './schema.ts';
 const LOOK_INTERVAL_MS = 1_000;
 /** Peers announce new blocks. They are also asked at this interval, in case an announcement was lost. */
 const ASK_INTERVAL_MS = 60_000;
-/** Once one peer has told its headers, the others get this long to tell theirs. */
-const QUORUM_PATIENCE_MS = 10_000;
 /** Bitcoin Core gives a `feefilter` of about 0.1 BTC/kvB while it downloads the chain. That is no mempool's floor. */
 const MAX_FLOOR_SAT_PER_KVB = 1_000_000n;
 const SLOW_CLOCK_SECONDS = 600;
@@ -55,11 +55,8 @@ export class LightChain implements Chain {
   readonly #blocks: BlockSource;
   readonly #relay: Relay;
   readonly #followers = new Set<LightFollower>();
+  readonly #actor = createActor(lightChainMachine).start();
   #change = withResolvers<void>();
-  /** Since this time some peer has told its headers. */
-  #heardSinceMs: number | undefined;
-  #isKnown = false;
-  #isStopped = false;
   #askedAtMs = 0;
   #cancelTimer: () => void = () => {};
 
@@ -87,7 +84,7 @@ export class LightChain implements Chain {
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.#actor.send({ type: 'stop' });
     this.#cancelTimer();
     for (const follower of this.#followers) follower.stop();
     this.#pool.stop();
@@ -238,6 +235,14 @@ export class LightChain implements Chain {
     return Math.max(FLOOR_FEERATE_PER_KW, (isTrusted ? median(floors) : undefined) ?? 0);
   }
 
+  get #isKnown(): boolean {
+    return this.#actor.getSnapshot().matches('following');
+  }
+
+  get #isStopped(): boolean {
+    return this.#actor.getSnapshot().matches('stopped');
+  }
+
   /** Fetches those of the newest blocks that no follower has read, as after a first start. */
   async #sampleNewest(): Promise<void> {
     const store = this.#store;
@@ -288,15 +293,10 @@ export class LightChain implements Chain {
   }
 
   #wake(): void {
-    // After an absence, the first peers to come back must not decide alone which blocks are skipped.
-    if (this.#pool.ready.length === 0) this.#isKnown = false;
-    if (!this.#isKnown) {
-      const nowMs = this.#options.clock.now();
-      const heard = this.#pool.ready.filter((peer) => this.#sync.hasHeard(peer)).length;
-      this.#heardSinceMs = heard === 0 ? undefined : (this.#heardSinceMs ?? nowMs);
-      const hasWaited = nowMs - (this.#heardSinceMs ?? nowMs) >= QUORUM_PATIENCE_MS;
-      this.#isKnown = hasWaited || heard >= this.#pool.wanted;
-    }
+    const { ready, wanted: numWanted } = this.#pool;
+    const numHeard = ready.filter((peer) => this.#sync.hasHeard(peer)).length;
+    const nowMs = this.#options.clock.now();
+    this.#actor.send({ type: 'counted', nowMs, numWanted, numReady: ready.length, numHeard });
     this.#change.resolve();
     this.#change = withResolvers<void>();
   }

@@ -4,11 +4,14 @@ import type { Logger } from '../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { AddressBook, addressesIn, addressText, groupOf } from './address-book.ts';
+import type { AddressDemands, NamedAddress } from './address-book.ts';
 import type { BitcoinNetwork } from './networks.ts';
 import { Peer } from './peer.ts';
 import type { BitcoinAddress, BitcoinTransport } from './transport.ts';
 
 const WANTED_PEERS = 8;
+/** So many of them should serve filters. Few nodes do, and without two of them each old block is fetched whole. */
+const WANTED_WITH_FILTERS = 4;
 /** With fewer peers, the DNS seeds are asked. */
 const FEW_PEERS = 3;
 /** Most addresses are dead, so more are dialled than are needed. */
@@ -70,7 +73,7 @@ export class PeerPool {
   }
 
   start(): void {
-    this.#seedsDueMs = this.#book.all(false).length === 0 ? 0 : this.#options.clock.now() + SEED_INTERVAL_MS;
+    this.#seedsDueMs = this.#book.all().length === 0 ? 0 : this.#options.clock.now() + SEED_INTERVAL_MS;
     this.#upkeep();
   }
 
@@ -84,13 +87,24 @@ export class PeerPool {
     const { clock, peers } = this.#options;
     this.#cancelTimer = clock.setTimer(UPKEEP_MS, () => this.#upkeep());
     for (const address of peers) if (this.#isDue(address)) this.#dial(address);
-    if (peers.length > 0 || this.ready.length >= WANTED_PEERS) return;
+    if (peers.length > 0) return;
     if (this.ready.length < FEW_PEERS && clock.now() >= this.#seedsDueMs) this.#askSeeds();
+    const lacksFilters = this.#numWithFilters < WANTED_WITH_FILTERS;
+    const isFull = this.ready.length >= WANTED_PEERS;
+    if (isFull && !lacksFilters) return;
     while (this.#peers.size < WANTED_PEERS + SPARE_DIALS) {
-      const address = this.#pick(this.#peers.size % 2 === 0) ?? this.#pick(false);
+      // Some dials ask for neither quality, since a stranger can claim both for its own addresses.
+      const turn = this.#peers.size % 3;
+      const address = isFull
+        ? this.#pick({ hasFilters: true })
+        : (this.#pick({ hasAnswered: turn === 0, hasFilters: turn !== 2 && lacksFilters }) ?? this.#pick({}));
       if (address === undefined) return;
       this.#dial(address);
     }
+  }
+
+  get #numWithFilters(): number {
+    return this.ready.filter(({ hasFilters }) => hasFilters).length;
   }
 
   #isDue(address: BitcoinAddress): boolean {
@@ -98,9 +112,9 @@ export class PeerPool {
     return !this.#peers.has(name) && (this.#retries.get(name)?.atMs ?? 0) <= this.#options.clock.now();
   }
 
-  #pick(onlyAnswered: boolean): BitcoinAddress | undefined {
+  #pick(demands: AddressDemands): BitcoinAddress | undefined {
     const taken = new Set([...this.#peers.values()].map(({ address }) => groupOf(address.host)));
-    const free = this.#book.all(onlyAnswered).filter((each) => this.#isDue(each) && !taken.has(groupOf(each.host)));
+    const free = this.#book.all(demands).filter((each) => this.#isDue(each) && !taken.has(groupOf(each.host)));
     return free[Number.parseInt(hexOf(this.#options.randomBytes(4)), 16) % free.length];
   }
 
@@ -111,7 +125,8 @@ export class PeerPool {
       transport
         .askSeed(seed)
         .then((hosts) => {
-          const addresses = hosts.map((host) => ({ host, port: network.port }));
+          const hasFilters = seed.startsWith(`${WITH_FILTERS}.`);
+          const addresses = hosts.map((host) => ({ host, port: network.port, hasFilters }));
           this.#learn(addresses, seed);
         })
         .catch((error: unknown) => {
@@ -120,7 +135,7 @@ export class PeerPool {
     }
   }
 
-  #learn(addresses: readonly BitcoinAddress[], source: string): void {
+  #learn(addresses: readonly NamedAddress[], source: string): void {
     const { mayDial = () => true, network } = this.#options;
     // Another port could be that of any service, to which a peer wants us to send bytes.
     const usable = addresses.filter(({ host, port }) => port === network.port && mayDial(host));
@@ -141,8 +156,11 @@ export class PeerPool {
       onReady: () => {
         readyAtMs = clock.now();
         if (!isNamed) {
-          this.#book.answered(address);
-          if (this.ready.length > WANTED_PEERS) return peer.end('there are enough peers');
+          this.#book.answered(address, peer.hasFilters);
+          const isNeeded = peer.hasFilters && this.#numWithFilters <= WANTED_WITH_FILTERS;
+          const surplus = isNeeded ? this.ready.findLast(({ hasFilters }) => !hasFilters) : peer;
+          if (this.ready.length > WANTED_PEERS) surplus?.end('there are enough peers');
+          if (!peer.isReady) return;
           peer.send({ command: 'getaddr' });
         }
         logger.debug({ peer: peer.name }, 'connected to a Bitcoin peer');
@@ -165,10 +183,9 @@ export class PeerPool {
         const delayMs = Math.min(Math.max(beforeMs * 2, FIRST_RETRY_MS), LAST_RETRY_MS);
         this.#retries.set(peer.name, { delayMs, atMs: clock.now() + (hasLied ? BAN_MS : delayMs) });
         // While no peer answers, the fault may be this machine's, and the addresses are kept.
-        if (!isNamed && (hasLied || (readyAtMs === undefined && this.ready.length > 0))) {
-          this.#book.forget(address);
-          if (!hasLied) this.#retries.delete(peer.name);
-        }
+        if (!isNamed && hasLied) this.#book.forget(address);
+        else if (!isNamed && readyAtMs === undefined && this.ready.length > 0 && !this.#book.failed(address))
+          this.#retries.delete(peer.name);
         this.#events.onEnd(peer);
       },
     });

@@ -1,18 +1,24 @@
-import { encodeFrame, FrameReader } from '../../../protocols/bitcoin/framing.ts';
+import { createActor, type Actor } from 'xstate';
+import {
+  bitcoinPeerMachine,
+  type BitcoinPeerEffect,
+  type BitcoinPeerEvent,
+} from '../../../machines/light/bitcoin-peer.machine.ts';
+import { encodeFrame, FrameReader, type Frame } from '../../../protocols/bitcoin/framing.ts';
 import { INVENTORY, PROTOCOL_VERSION, SERVICES } from '../../../protocols/bitcoin/messages.ts';
 import type { BitcoinMessage, MessageOf } from '../../../protocols/bitcoin/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
 import { addressText } from './address-book.ts';
 import type { BitcoinAddress, BitcoinConnection, BitcoinTransport } from './transport.ts';
 
-/** This leaves time for a circuit of Tor. */
-const HANDSHAKE_MS = 45_000;
 /** A peer has this long for a whole answer, so one that trickles it gains nothing. */
 const ANSWER_MS = 60_000;
-const PING_INTERVAL_MS = 120_000;
-/** In each second a peer may send this many messages that nobody asked for. */
-const MAX_UNASKED_PER_SECOND = 500;
+/** A peer may send so many messages that nobody asked for. */
+const MESSAGE_RATE = { burst: 500, perSecond: 500 };
+/** A peer may send so many bytes beside blocks, filters and new headers. Blocks take up to 7 kB a second on average. */
+const BYTE_RATE = { burst: 20_000_000, perSecond: 100_000 };
 /** Bitcoin Core relays no larger transaction. */
 const MAX_TRANSACTION_BYTES = 400_000;
 /** BIP 159: a pruned node has at least this many of the newest blocks. */
@@ -55,29 +61,38 @@ export class Peer {
   readonly #options: PeerOptions;
   readonly #connection: BitcoinConnection;
   readonly #questions = new Set<Question>();
+  readonly #actor: Actor<typeof bitcoinPeerMachine>;
+  readonly #effects: BitcoinPeerEffect[] = [];
+  readonly #messageLimit: RateLimiter;
+  readonly #byteLimit: RateLimiter;
   #version: MessageOf<'version'> | undefined;
-  #state: 'greeting' | 'ready' | 'ended' = 'greeting';
-  #cancelTimer: () => void;
+  #cancelTimer: () => void = () => {};
   /** So many transactions were requested from the peer, and have been neither sent nor denied. */
   #owedTransactions = 0;
-  #unasked = { second: 0, count: 0 };
 
   constructor(options: PeerOptions) {
     const { address, magic, transport, clock, nonce } = (this.#options = options);
     this.address = address;
     this.name = addressText(address);
+    this.#messageLimit = new RateLimiter(clock, MESSAGE_RATE, 1);
+    this.#byteLimit = new RateLimiter(clock, BYTE_RATE, 1);
+    this.#actor = createActor(bitcoinPeerMachine, { input: { emit: (effect) => void this.#effects.push(effect) } });
     const frames = new FrameReader(magic);
     this.#connection = transport.connect(address, {
       onData: (chunk) => {
         try {
-          for (const message of frames.push(chunk)) this.#take(message);
+          for (const frame of frames.push(chunk)) {
+            if (this.#hasEnded) return;
+            this.#take(frame);
+          }
         } catch (error) {
           this.end(error instanceof Error ? error.message : String(error), error instanceof PeerLie);
         }
       },
       onEnd: (reason) => this.end(reason),
     });
-    this.#cancelTimer = clock.setTimer(HANDSHAKE_MS, () => this.end('it did not answer'));
+    this.#actor.start();
+    this.#runEffects();
     const nobody = { services: 0n, ip: new Uint8Array(16), port: 0 };
     this.send({
       command: 'version',
@@ -96,7 +111,7 @@ export class Peer {
   }
 
   get isReady(): boolean {
-    return this.#state === 'ready';
+    return this.#actor.getSnapshot().matches('ready');
   }
 
   get hasFilters(): boolean {
@@ -120,13 +135,13 @@ export class Peer {
   send(message: BitcoinMessage): void {
     if (message.command === 'getdata')
       this.#owedTransactions += message.items.filter(({ type }) => type !== INVENTORY.witnessBlock).length;
-    if (this.#state !== 'ended') this.#connection.send(encodeFrame(this.#options.magic, message));
+    if (!this.#hasEnded) this.#connection.send(encodeFrame(this.#options.magic, message));
   }
 
   /** Sends a request. Rejects with `ChainUnavailableError` if the peer goes; one that does not answer is made to go. */
   ask<T>(request: BitcoinMessage, read: AnswerReader<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      if (this.#state === 'ended') return reject(new ChainUnavailableError(`the Bitcoin peer ${this.name} is gone`));
+      if (this.#hasEnded) return reject(new ChainUnavailableError(`the Bitcoin peer ${this.name} is gone`));
       const cancel = this.#options.clock.setTimer(ANSWER_MS, () => this.end(`it did not answer ${request.command}`));
       const question: Question = {
         take: (message) => {
@@ -156,57 +171,81 @@ export class Peer {
   }
 
   end(reason: string, hasLied = false): void {
-    if (this.#state === 'ended') return;
-    this.#state = 'ended';
-    this.#cancelTimer();
-    this.#connection.close();
-    const error = new ChainUnavailableError(`the Bitcoin peer ${this.name} is gone: ${reason}`);
-    for (const question of this.#questions) question.fail(error);
-    this.#questions.clear();
-    this.#options.onEnd(this, reason, hasLied);
+    this.#step({ type: 'end', reason, hasLied });
+  }
+
+  /** Counts bytes that brought nothing which the node needs, and ends the connection if they are too many. */
+  charge(bytes: number): void {
+    if (!this.#byteLimit.take(this.name, bytes)) this.end('it sent too much');
+  }
+
+  get #hasEnded(): boolean {
+    return this.#actor.getSnapshot().matches('ended');
   }
 
   #offers(service: bigint): boolean {
     return ((this.#version?.services ?? 0n) & service) !== 0n;
   }
 
-  #take(message: BitcoinMessage): void {
-    if (this.#state === 'ended') return;
-    for (const question of this.#questions) if (question.take(message)) return;
-    const second = Math.floor(this.#options.clock.now() / 1_000);
-    if (second !== this.#unasked.second) this.#unasked = { second, count: 0 };
-    const answered = message.command === 'tx' ? 1 : message.command === 'notfound' ? message.items.length : 0;
+  #take({ message, size }: Frame): void {
+    if (message !== undefined) for (const question of this.#questions) if (question.take(message)) return;
+    const answered = message?.command === 'tx' ? 1 : message?.command === 'notfound' ? message.items.length : 0;
     const isWanted = answered > 0 && answered <= this.#owedTransactions;
     if (isWanted) this.#owedTransactions -= answered;
-    if (!isWanted && ++this.#unasked.count > MAX_UNASKED_PER_SECOND) return this.end('it sent too many messages');
+    else if (!this.#messageLimit.take(this.name)) return this.end('it sent too many messages');
+    // Transactions count although they were requested, since the peer chooses how many it announces.
+    this.charge(size);
+    if (message === undefined || this.#hasEnded) return;
     if (message.command === 'tx' && (!isWanted || message.bytes.length > MAX_TRANSACTION_BYTES)) return;
-    if (this.#state === 'greeting') this.#greet(message);
+    if (!this.isReady) this.#greet(message);
     else if (message.command === 'ping') this.send({ command: 'pong', nonce: message.nonce });
     else if (message.command === 'feefilter') this.floorSatPerKvb = message.satPerKvb;
     else this.#options.onMessage(this, message);
   }
 
   #greet(message: BitcoinMessage): void {
-    if (message.command === 'version' && this.#version === undefined) {
-      this.#version = message;
-      this.clockOffsetSeconds = Number(message.time) - Math.floor(this.#options.clock.now() / 1_000);
-      const hasBlocks = this.#offers(SERVICES.network | SERVICES.networkLimited) && this.#offers(SERVICES.witness);
-      if (message.version < PROTOCOL_VERSION || !hasBlocks) return this.end('it serves no blocks, or is too old');
-      // BIP 339 and BIP 155 want these between `version` and `verack`.
-      for (const command of ['wtxidrelay', 'sendaddrv2', 'verack'] as const) this.send({ command });
-    } else if (message.command === 'verack' && this.#version !== undefined) {
-      this.#state = 'ready';
-      this.#cancelTimer();
-      this.#pingLater();
-      this.#options.onReady(this);
+    if (message.command === 'verack') this.#step({ type: 'verack' });
+    if (message.command !== 'version' || !this.#actor.getSnapshot().matches({ greeting: 'awaitingVersion' })) return;
+    this.#version = message;
+    this.clockOffsetSeconds = Number(message.time) - Math.floor(this.#options.clock.now() / 1_000);
+    const hasBlocks = this.#offers(SERVICES.network | SERVICES.networkLimited) && this.#offers(SERVICES.witness);
+    this.#step({ type: 'version', isUseful: hasBlocks && message.version >= PROTOCOL_VERSION });
+  }
+
+  #step(event: BitcoinPeerEvent): void {
+    this.#actor.send(event);
+    this.#runEffects();
+  }
+
+  #runEffects(): void {
+    for (const effect of this.#effects.splice(0)) {
+      switch (effect.type) {
+        case 'setTimer':
+          this.#cancelTimer();
+          this.#cancelTimer = this.#options.clock.setTimer(effect.delayMs, () => this.#step({ type: 'timer' }));
+          break;
+        case 'sendVerack':
+          // BIP 339 and BIP 155 want the first two between `version` and `verack`.
+          for (const command of ['wtxidrelay', 'sendaddrv2', 'verack'] as const) this.send({ command });
+          break;
+        case 'ping':
+          void this.ping();
+          break;
+        case 'tellReady':
+          this.#options.onReady(this);
+          break;
+        case 'close':
+          this.#close(effect.reason, effect.hasLied);
+      }
     }
   }
 
-  /** A connection that died while the machine slept shows no other sign of that. */
-  #pingLater(): void {
-    this.#cancelTimer = this.#options.clock.setTimer(PING_INTERVAL_MS, () => {
-      this.#pingLater();
-      void this.ping();
-    });
+  #close(reason: string, hasLied: boolean): void {
+    this.#cancelTimer();
+    this.#connection.close();
+    const error = new ChainUnavailableError(`the Bitcoin peer ${this.name} is gone: ${reason}`);
+    for (const question of this.#questions) question.fail(error);
+    this.#questions.clear();
+    this.#options.onEnd(this, reason, hasLied);
   }
 }

@@ -31,8 +31,11 @@ interface Outgoing {
 
 interface Watched {
   askedAtMs: number;
-  /** The last spend that each peer showed, by the peer's name. So a liar cannot push out an honest peer's. */
-  readonly spends: Map<string, Transaction>;
+  /**
+   * The last spend that each peer showed, by the peer's name. So a liar cannot push out an honest peer's. Spends are
+   * kept as bytes, since a parsed transaction can take a hundred times as much memory.
+   */
+  readonly spends: Map<string, Uint8Array>;
 }
 
 const outpointsOf = ({ ins }: Transaction): string[] => ins.map(({ hash, index }) => `${displayHash(hash)}:${index}`);
@@ -131,14 +134,14 @@ export class Relay {
       const late = new Promise<void>((resolve) => this.#clock.setTimer(LIKELY_MS, resolve));
       await Promise.race([Promise.all(answers), late]);
     }
-    return [
-      ...new Map(watched.flatMap(({ spends }) => [...spends.values()].map((each) => [wtxidOf(each), each]))).values(),
-    ];
+    const shown = new Set(watched.flatMap(({ spends }) => [...spends.values()]));
+    const transactions = [...shown].map((bytes) => Transaction.fromBuffer(bytes));
+    return [...new Map(transactions.map((each) => [wtxidOf(each), each])).values()];
   }
 
   take(peer: Peer, message: BitcoinMessage): void {
     if (message.command === 'getdata') this.#serve(peer, message.items);
-    else if (message.command === 'tx') this.#see(peer, Transaction.fromBuffer(message.bytes));
+    else if (message.command === 'tx') this.#see(peer, message.bytes);
     else if (message.command === 'inv' && this.#followed.has(peer)) {
       const items = message.items.filter(({ type }) => type === INVENTORY.wtx);
       if (items.length > 0) peer.send({ command: 'getdata', items });
@@ -173,10 +176,11 @@ export class Relay {
     }
   }
 
-  #see(peer: Peer, transaction: Transaction): void {
+  #see(peer: Peer, bytes: Uint8Array): void {
+    const transaction = Transaction.fromBuffer(bytes);
     const own = this.#outgoing.get(transaction.getId());
     if (own !== undefined && this.#witnesses(own.told).includes(peer)) own.fate.resolve('relayed');
-    for (const outpoint of outpointsOf(transaction)) this.#watched.get(outpoint)?.spends.set(peer.name, transaction);
+    for (const outpoint of outpointsOf(transaction)) this.#watched.get(outpoint)?.spends.set(peer.name, bytes);
   }
 
   #chooseFollowed(): void {

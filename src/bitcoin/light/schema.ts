@@ -10,6 +10,7 @@ export const lightChainMigrations: readonly Migration[] = [
       CREATE TABLE fee_samples (height INTEGER PRIMARY KEY, feerate_per_kw REAL NOT NULL, weight INTEGER NOT NULL) STRICT;
       CREATE TABLE bitcoin_addresses (
         host TEXT NOT NULL, port INTEGER NOT NULL, source TEXT NOT NULL, has_answered INTEGER NOT NULL,
+        has_filters INTEGER NOT NULL,
         PRIMARY KEY (host, port)
       ) STRICT;
       CREATE INDEX bitcoin_addresses_by_source ON bitcoin_addresses (source);

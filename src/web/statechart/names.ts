@@ -11,6 +11,8 @@ export const chartTitles = {
   payout: 'Payout',
   peer: 'Peer',
   'peer-copy': 'Copy of the backup at a peer',
+  'bitcoin-peer': 'Bitcoin peer of a light node',
+  'light-chain': 'Chain of a light node',
   credit: 'Credit of a paywall',
   tip: 'Tip',
   'stream-payer': 'Stream channel of its payer',

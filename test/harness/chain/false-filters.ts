@@ -5,6 +5,7 @@ import type { BitcoinMessage } from '../../../protocols/bitcoin/messages.ts';
 import { hash256 } from '../../../protocols/crypto/hash.ts';
 import { displayHash } from '../../../protocols/hex.ts';
 import { BITCOIN_NETWORKS } from '../../../src/bitcoin/light/networks.ts';
+import { messagesIn } from './p2p-messages.ts';
 
 const { magic } = BITCOIN_NETWORKS.regtest;
 const EMPTY_FILTER = Uint8Array.of(0);
@@ -23,7 +24,7 @@ export async function serveFalseFilters(honest: { host: string; port: number }, 
     const frames = new FrameReader(magic);
     client.pipe(upstream);
     upstream.on('data', (chunk: Uint8Array) => {
-      for (const message of frames.push(chunk)) client.write(encodeFrame(magic, falsify(message)));
+      for (const message of messagesIn(frames, chunk)) client.write(encodeFrame(magic, falsify(message)));
     });
     client.on('error', () => {}).on('close', () => upstream.destroy());
     upstream.on('error', () => {}).on('close', () => client.destroy());

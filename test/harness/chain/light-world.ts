@@ -11,6 +11,8 @@ import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import type { Block, BlockRef } from '../../../src/bitcoin/chain/chain.ts';
 import { LightChain } from '../../../src/bitcoin/light/light-chain.ts';
 import { BITCOIN_NETWORKS } from '../../../src/bitcoin/light/networks.ts';
+import type { PeerPoolOptions } from '../../../src/bitcoin/light/peer-pool.ts';
+import type { Clock } from '../../../src/common/runtime/clock.ts';
 import { EmbeddedChain, type ChainRecord } from '../../../src/devnet/regtest/embedded-chain.ts';
 import { paidScripts, spentScripts } from '../../../src/devnet/regtest/p2p/filter-index.ts';
 import { P2pNode, type P2pNodeOptions } from '../../../src/devnet/regtest/p2p/p2p-node.ts';
@@ -21,6 +23,7 @@ import {
 } from '../../../src/devnet/testing/network/bitcoin-peers.ts';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { Key, output, spend, TestChain, type Spendable } from './fixtures.ts';
+import { messagesIn } from './p2p-messages.ts';
 
 /** Whatever takes longer than this on the virtual clock counts as hanging. */
 const PATIENCE_MS = 30 * 60_000;
@@ -93,7 +96,7 @@ export class TestPeer implements BitcoinListener {
     });
     return {
       receive: (chunk) => {
-        for (const message of reader.push(chunk)) {
+        for (const message of messagesIn(reader, chunk)) {
           this.heard.push(message);
           if (!this.ignores(message)) session.receive(frameOf(message));
         }
@@ -118,7 +121,7 @@ export class LightWorld {
   /** Every block that the follower was ever given. */
   readonly connected: Block[] = [];
   readonly errors: Error[] = [];
-  readonly #peers = new BitcoinPeers(this.clock);
+  readonly network = new BitcoinPeers(this.clock);
   #light: LightChain | undefined;
 
   get light(): LightChain {
@@ -129,13 +132,13 @@ export class LightWorld {
   /** Adds a peer with the delays of Bitcoin Core. */
   peer(options: P2pNodeOptions = {}, chain = this.truth.chain): TestPeer {
     const peer = new TestPeer(new P2pNode(chain, { requestDelayMs: 2_000, ...options }));
-    this.#peers.add(peer);
+    this.network.add(peer);
     return peer;
   }
 
   /** Returns another chain, which has the true blocks up to a height. */
-  chainUpTo(height: number): EmbeddedChain {
-    return new EmbeddedChain({ clock: this.clock }, history().records.slice(0, height));
+  chainUpTo(height: number, clock: Clock = this.clock): EmbeddedChain {
+    return new EmbeddedChain({ clock }, history().records.slice(0, height));
   }
 
   /** Returns a transaction that spends a coin of the true chain. */
@@ -144,16 +147,17 @@ export class LightWorld {
   }
 
   /** Starts the light chain, and follows it from below the watched script's first block once it is ready. */
-  start(): void {
+  start(options: Partial<PeerPoolOptions> = {}): void {
     const random = new Seeded('light');
     const light = (this.#light = new LightChain({
       network: BITCOIN_NETWORKS.regtest,
-      transport: this.#peers,
+      transport: this.network,
       database: this.database,
       clock: this.clock,
       randomBytes: (size) => random.bytes(size),
       logger: pino({ level: 'silent' }),
-      peers: this.#peers.addresses,
+      peers: this.network.addresses,
+      ...options,
     }));
     onTestFinished(() => {
       light.stop();

@@ -1,5 +1,6 @@
 /** Messages with which a test speaks Bitcoin's P2P protocol by hand. */
-import { NO_HASH, PROTOCOL_VERSION, type MessageOf } from '../../../protocols/bitcoin/messages.ts';
+import type { FrameReader } from '../../../protocols/bitcoin/framing.ts';
+import { NO_HASH, PROTOCOL_VERSION, type BitcoinMessage, type MessageOf } from '../../../protocols/bitcoin/messages.ts';
 
 const nowhere = { services: 0n, ip: new Uint8Array(16), port: 0 };
 
@@ -15,6 +16,9 @@ export const VERSION: MessageOf<'version'> = {
   height: 0,
   relay: true,
 };
+
+export const messagesIn = (reader: FrameReader, chunk: Uint8Array): BitcoinMessage[] =>
+  [...reader.push(chunk)].flatMap(({ message }) => message ?? []);
 
 export const getheaders = (...locator: string[]): MessageOf<'getheaders'> => ({
   command: 'getheaders',

@@ -82,7 +82,7 @@ export class P2pSession {
   /** Takes bytes from the peer. */
   receive(chunk: Uint8Array): void {
     try {
-      for (const message of this.#reader.push(chunk)) this.#handle(message);
+      for (const { message } of this.#reader.push(chunk)) if (message !== undefined) this.#handle(message);
     } catch (error) {
       if (!(error instanceof Misbehaviour || error instanceof RunnelError)) throw error;
       if (this.#state !== 'ended') this.#link.disconnect(error.message);

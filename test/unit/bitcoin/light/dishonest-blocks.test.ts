@@ -3,13 +3,17 @@ import { Block } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { buildFilter } from '../../../../protocols/bitcoin/block-filter.ts';
 import type { BitcoinMessage, Command, MessageOf } from '../../../../protocols/bitcoin/messages.ts';
-import { FilterIndex } from '../../../../src/devnet/regtest/p2p/filter-index.ts';
+import { askForBlock } from '../../../../src/bitcoin/light/blocks.ts';
+import { BITCOIN_NETWORKS } from '../../../../src/bitcoin/light/networks.ts';
+import { PeerLie, type AnswerReader, type Peer } from '../../../../src/bitcoin/light/peer.ts';
+import { FilterIndex, paidScripts, spentScripts } from '../../../../src/devnet/regtest/p2p/filter-index.ts';
 import { filtersWithoutSpends } from '../../../../src/devnet/testing/network/bitcoin-peers.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
 import {
   LightWorld,
   SPENT_HEIGHT,
   TIP_HEIGHT,
+  WATCHED,
   type Tampering,
   type TestPeer,
 } from '../../../harness/chain/light-world.ts';
@@ -86,6 +90,24 @@ describe('false filters with headers that fit them', () => {
     await world.expectTruth();
   });
 
+  it('hide no block if the liars are the first to come back after an absence', async () => {
+    const world = new LightWorld();
+    const filters = new FilterIndex((node) =>
+      node.height > TIP_HEIGHT ? [] : [...paidScripts(node), ...spentScripts(node)],
+    );
+    const liars = [world.peer({ filters }), world.peer({ filters })];
+    const honest = world.peer();
+    world.start();
+    await world.expectTruth();
+    for (const peer of [...liars, honest]) peer.link!.disconnect('the machine sleeps');
+    // The first dials come after one second, and the next after two more.
+    const sleptMs = world.clock.now();
+    honest.isDown = () => world.clock.now() < sleptMs + 2_000;
+    world.truth.chain.generate(1, WATCHED.script);
+    world.truth.mine(20);
+    await world.expectTruth();
+  });
+
   it('do not cost the honest peer its connection when the liars are the majority', async () => {
     const world = new LightWorld();
     for (let count = 0; count < 3; count++) world.peer({ filters: filtersWithoutSpends });
@@ -139,6 +161,19 @@ describe('a false block under a true header', () => {
 
   it('is fetched again elsewhere if it is cut short', () =>
     survives(() => changing('block', ({ bytes }) => ({ command: 'block', bytes: bytes.subarray(0, -5) }))));
+
+  it('is refused without a coinbase, as when the two hashes below its root read as a transaction', async () => {
+    const world = new LightWorld();
+    const forged = Block.fromBuffer(world.truth.chain.state.tip.block.raw);
+    forged.transactions = [world.payment()];
+    forged.transactions[0]!.stripWitnesses();
+    forged.merkleRoot = Block.calculateMerkleRoot(forged.transactions);
+    const peer = {
+      ask: async (_: unknown, read: AnswerReader<unknown>) => read({ command: 'block', bytes: forged.toBuffer() }),
+    };
+    const asking = askForBlock(peer as Peer, BITCOIN_NETWORKS.regtest, { height: TIP_HEIGHT, hash: forged.getId() });
+    await expect(asking).rejects.toThrow(PeerLie);
+  });
 
   it('is not replaced by another true block', () =>
     survives(({ truth }) =>
@@ -194,6 +229,27 @@ describe('false headers', () => {
     world.truth.mine(3);
     await world.expectTruth();
     expect(world.connected).toEqual(world.blocks);
+  });
+});
+
+describe('a clock that is ten hours slow', () => {
+  it.each([
+    [3, /check this machine's clock/],
+    [1, /^$/],
+  ])('is suspected only if most peers say so: %d of 3', async (count, doubt) => {
+    const world = new LightWorld();
+    const { clock } = world;
+    const ahead = world.chainUpTo(TIP_HEIGHT, {
+      now: () => clock.now() + 36_000_000,
+      setTimer: clock.setTimer.bind(clock),
+    });
+    for (let index = 0; index < 3; index++) world.peer({}, index < count ? ahead : undefined);
+    world.start();
+    await world.expectTruth();
+    ahead.generate(1, new Key(7).script);
+    await world.runFor(1_000);
+    expect(world.light.height).toBe(TIP_HEIGHT);
+    expect(world.light.doubt ?? '').toMatch(doubt);
   });
 });
 

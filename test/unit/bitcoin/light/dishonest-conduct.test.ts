@@ -1,6 +1,7 @@
 /** Bitcoin peers that stall, flood or swallow transactions cost a light chain time, and nothing else. */
 import { describe, expect, it } from 'vitest';
 import { INVENTORY, type BitcoinMessage, type Command } from '../../../../protocols/bitcoin/messages.ts';
+import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { output, spend } from '../../../harness/chain/fixtures.ts';
@@ -60,6 +61,19 @@ describe('peers that stall', () => {
     expect(trickling.size).toBeGreaterThan(0);
   });
 
+  it('get one minute for all filters of a batch, not for each', async () => {
+    const world = new LightWorld();
+    const [trickler] = [world.peer(), world.peer(), world.peer()];
+    trickler.tampering = (message, link) => {
+      if (message.command === 'cfilter') world.clock.setTimer(59_000 * trickler.numLies, () => link.send(message));
+      return message.command === 'cfilter';
+    };
+    world.start();
+    await world.runFor(90_000);
+    expect(trickler.numLies).toBeGreaterThan(10);
+    expect(world.blocks.at(-1)?.hash).toBe(world.truth.tip);
+  });
+
   it('are passed over if they announce a block first, and withhold it', async () => {
     const { world, peers } = await atTip(3);
     const [withholder, ...honest] = peers;
@@ -71,7 +85,8 @@ describe('peers that stall', () => {
       };
     }
     world.truth.mine(1);
-    await world.expectTruth();
+    await world.runFor(10_000);
+    expect(world.blocks.at(-1)?.hash).toBe(world.truth.tip);
     expect(withholder!.numLies).toBeGreaterThan(0);
   });
 
@@ -168,6 +183,35 @@ describe('a peer that floods', () => {
     expect(flooder.heard.length).toBeLessThan(2_000);
   });
 
+  it('with large messages of an unknown command loses its connection', async () => {
+    const { world, peers } = await atTip(3);
+    const { link } = peers[0]!;
+    const frame = frameOf({ command: 'tx', bytes: new Uint8Array(3_000_000) }).fill(0x7a, 4, 10);
+    for (let count = 0; count < 7; count++) {
+      expect(peers[0]!.link).toBe(link);
+      link!.sendBytes(frame);
+      await world.runFor(10);
+    }
+    expect(peers[0]!.link).not.toBe(link);
+  });
+
+  it('with transactions that it announces first loses its connection', async () => {
+    const { world, peers } = await atTip(3);
+    await world.outcome(world.light.mempoolSpends([{ txid: '11'.repeat(32), outputIndex: 0 }]));
+    const flooder = peers[0]!;
+    const { link } = flooder;
+    const transaction = world.payment();
+    transaction.setWitness(0, [new Uint8Array(390_000)]);
+    const frame = frameOf({ command: 'tx', bytes: transaction.toBuffer() });
+    flooder.ignores = ({ command }) => command === 'getdata' && (link!.sendBytes(frame), true);
+    for (const hash of hashes(new Seeded('flood'), 60)) {
+      link!.send({ command: 'inv', items: [{ type: INVENTORY.wtx, hash }] });
+      await world.runFor(5);
+    }
+    expect(flooder.heard.filter(({ command }) => command === 'getdata').length).toBeGreaterThan(50);
+    expect(flooder.link).not.toBe(link);
+  });
+
   it.each([
     ['a frame of four gigabytes', (frame: Uint8Array) => frame.fill(0xff, 16, 20)],
     ['a wrong checksum', (frame: Uint8Array) => frame.fill(0, 20, 24)],
@@ -198,6 +242,15 @@ describe('an absurd feefilter', () => {
     expect(await light.feeratePerKw(2)).toBe(await honest.feeratePerKw(2));
   });
 
+  it('of the first peer to connect raises no feerate', async () => {
+    const world = new LightWorld();
+    world.peer().tampering = claiming(900_000n);
+    world.peer().isDown = () => true;
+    world.start();
+    await world.expectTruth();
+    expect(await world.light.floorFeeratePerKw()).toBe(FLOOR_FEERATE_PER_KW);
+  });
+
   it('of zero does not hide the floor of the others', async () => {
     const { world } = await atTip(3, ([liar]) => void (liar!.tampering = claiming(0n)));
     world.truth.chain.setFloor(40_000n);
@@ -210,17 +263,13 @@ describe('a broadcast', () => {
   const swallow = (peer: TestPeer): void => void (peer.ignores = ({ command }) => command === 'tx');
 
   it.each([0, 1, 2, 3])(
-    'reaches the mempool at the second try, although all of four peers but number %d swallow it',
+    'reaches the mempool within a minute, although all of four peers but number %d swallow it',
     async (honest) => {
       const { world, peers } = await atTip(4);
       peers.filter((_, index) => index !== honest).forEach(swallow);
       const transaction = world.payment();
       await world.outcome(world.light.broadcast(transaction));
-      // One peer is told only at the end, so that it can be asked. A node then offers the transaction again.
-      if ((await world.outcome(world.light.light.fateOf(transaction.getId()))) === 'unknown') {
-        await world.outcome(world.light.broadcast(transaction));
-        await world.runFor(60_000);
-      }
+      await world.runFor(60_000);
       expect(world.truth.mempool).toEqual([transaction.getId()]);
     },
   );

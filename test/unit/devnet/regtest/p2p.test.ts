@@ -12,7 +12,7 @@ import { describeTransaction } from '../../../../src/devnet/regtest/consensus/tr
 import { P2pNode, type P2pNodeOptions } from '../../../../src/devnet/regtest/p2p/p2p-node.ts';
 import { startP2pServer } from '../../../../src/devnet/regtest/p2p/tcp-server.ts';
 import { output, spend, TestChain } from '../../../harness/chain/fixtures.ts';
-import { getheaders, VERSION } from '../../../harness/chain/p2p-messages.ts';
+import { getheaders, messagesIn, VERSION } from '../../../harness/chain/p2p-messages.ts';
 
 const { magic } = BITCOIN_NETWORKS.regtest;
 
@@ -156,7 +156,7 @@ describe("the embedded chain as a node of Bitcoin's P2P network", () => {
     socket.write(encodeFrame(magic, VERSION));
     const reader = new FrameReader(magic);
     const heard: BitcoinMessage[] = [];
-    socket.on('data', (chunk: Buffer) => heard.push(...reader.push(chunk)));
+    socket.on('data', (chunk: Buffer) => heard.push(...messagesIn(reader, chunk)));
     await expect.poll(() => heard[0]).toMatchObject({ command: 'version', height: 2 });
     socket.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
     await once(socket, 'close');
