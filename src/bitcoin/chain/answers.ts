@@ -1,7 +1,7 @@
-import { Block as RawBlock } from 'bitcoinjs-lib';
 import { z } from 'zod';
-import { bytesOf, displayHash } from '../../../protocols/hex.ts';
-import { hasItsRoots } from './block-roots.ts';
+import { HEADER_BYTES, readHeader } from '../../../protocols/bitcoin/header.ts';
+import { bytesOf } from '../../../protocols/hex.ts';
+import { provenTransactions } from './block-roots.ts';
 import type { Block, ChainRpc } from './chain.ts';
 import { BlockPrunedError, ChainAnswerError, ChainRpcError } from './errors.ts';
 
@@ -83,17 +83,11 @@ export async function ask<T>(
  */
 export async function fetchBlock(rpc: ChainRpc, hash: string, height: number): Promise<Block> {
   const raw = bytesOf(await blockHex(rpc, hash, height));
-  let block: RawBlock;
-  try {
-    block = RawBlock.fromBuffer(raw);
-  } catch (cause) {
-    throw new ChainAnswerError(`the chain backend's bytes of block ${hash} are no block`, { hash }, { cause });
-  }
-  const { transactions, prevHash } = block;
-  if (transactions === undefined || prevHash === undefined || block.getId() !== hash || !hasItsRoots(block, raw)) {
+  const transactions = provenTransactions(raw);
+  const header = transactions && readHeader(raw.subarray(0, HEADER_BYTES));
+  if (transactions === undefined || header?.hash !== hash)
     throw new ChainAnswerError(`the chain backend's bytes of block ${hash} are not that block`, { hash });
-  }
-  return { height, hash, previousHash: displayHash(prevHash), transactions };
+  return { height, hash, previousHash: header.previousHash, transactions };
 }
 
 async function blockHex(rpc: ChainRpc, hash: string, height: number): Promise<string> {

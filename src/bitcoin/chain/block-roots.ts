@@ -1,47 +1,65 @@
-import type { Block, Transaction } from 'bitcoinjs-lib';
-import { equals } from 'uint8arrays';
 /**
- * Checks a block's transactions against its header. bitcoinjs-lib can do so too, but serializes each transaction twice
- * and hashes in JavaScript, which stalls the node for each full block. Here the block's own bytes are hashed natively.
+ * Checks a block's transactions against its header. bitcoinjs-lib can do so too, but parses first, serializes each
+ * transaction twice and hashes in JavaScript. Here the block's own bytes are hashed natively, before any are parsed.
  */
-import { concat } from 'uint8arrays/concat';
+import { Transaction } from 'bitcoinjs-lib';
+import { concat, equals } from 'uint8arrays';
+import { BitcoinWireError } from '../../../protocols/bitcoin/fields.ts';
+import { HEADER_BYTES } from '../../../protocols/bitcoin/header.ts';
+import {
+  LOCK_TIME_BYTES,
+  MARKER_BYTES,
+  TransactionScanner,
+  VERSION_BYTES,
+  type TransactionLayout,
+} from '../../../protocols/bitcoin/transaction-layout.ts';
 import { hash256 } from '../../../protocols/crypto/hash.ts';
 import { witnessCommitmentOf } from './witness-commitment.ts';
 
-/** BIP 144 puts a marker and a flag after a transaction's version, and the witnesses before its lock time. */
-const [VERSION_BYTES, MARKER_BYTES, LOCK_TIME_BYTES] = [4, 2, 4];
+const MERKLE_ROOT_AT = 36;
 /** BIP 141 takes this for the coinbase's wtxid. */
 const COINBASE_WTXID = new Uint8Array(32);
 
-/** Tells whether the header commits to the block's transactions and witnesses. `block` must be parsed from `raw`. */
-export function hasItsRoots(block: Block, raw: Uint8Array): boolean {
-  const { transactions = [], merkleRoot } = block;
-  const [coinbase] = transactions;
-  let offset = transactions.reduce((start, each) => start - each.byteLength(), raw.length);
-  // Numbers with needless bytes would make the library read other bytes than are hashed here. The hashes show that
-  // everywhere but in the count of transactions and in the coinbase's witness.
-  if (coinbase === undefined || raw.length !== block.byteLength()) return false;
-  if (!equals(coinbase.toBuffer(), raw.subarray(offset, offset + coinbase.byteLength()))) return false;
-  const txids: Uint8Array[] = [];
-  const wtxids: Uint8Array[] = [];
-  for (const transaction of transactions) {
-    const bytes = raw.subarray(offset, (offset += transaction.byteLength()));
-    const txid = hash256(withoutWitnesses(transaction, bytes));
-    txids.push(txid);
-    wtxids.push(wtxids.length === 0 ? COINBASE_WTXID : transaction.hasWitnesses() ? hash256(bytes) : txid);
-  }
+/** Returns the transactions of a block, or undefined unless its header commits to them and to their witnesses. */
+export function provenTransactions(raw: Uint8Array): Transaction[] | undefined {
+  const layouts = layoutsOf(raw);
+  const [first, ...others] = layouts;
+  const txids = layouts.map((layout) => hash256(withoutWitnesses(layout)));
   const root = rootOf(txids);
-  if (root === undefined || merkleRoot === undefined || !equals(root, merkleRoot)) return false;
+  if (first === undefined || root === undefined) return undefined;
+  if (!equals(root, raw.subarray(MERKLE_ROOT_AT, MERKLE_ROOT_AT + root.length))) return undefined;
+  // No hash covers the form of the coinbase's witness, which is a single item (BIP 141, "Commitment structure").
+  if (first.witnessesAt !== undefined && first.numWitnessItems !== 1) return undefined;
+  const coinbase = Transaction.fromBuffer(first.bytes);
+  // The two hashes below a Merkle root may read as one transaction of 64 bytes, but never as a coinbase.
+  if (!coinbase.isCoinbase()) return undefined;
   const [commitment, reserved] = [witnessCommitmentOf(coinbase), coinbase.ins[0]?.witness[0]];
   // Some blocks from before segwit have a commitment, and no witnesses.
-  if (commitment === undefined || reserved === undefined) return !block.hasWitness();
-  const witnessRoot = rootOf(wtxids);
-  return witnessRoot !== undefined && equals(hashPair(witnessRoot, reserved), commitment);
+  if (commitment === undefined || reserved === undefined) {
+    if (layouts.some(({ witnessesAt }) => witnessesAt !== undefined)) return undefined;
+  } else {
+    const wtxids = others.map(({ bytes }) => hash256(bytes));
+    const witnessRoot = rootOf([COINBASE_WTXID, ...wtxids]);
+    if (witnessRoot === undefined || !equals(hashPair(witnessRoot, reserved), commitment)) return undefined;
+  }
+  return [coinbase, ...others.map(({ bytes }) => Transaction.fromBuffer(bytes))];
 }
 
-function withoutWitnesses(transaction: Transaction, bytes: Uint8Array): Uint8Array {
-  if (!transaction.hasWitnesses()) return bytes;
-  const witnessesAt = transaction.byteLength(false) + MARKER_BYTES - LOCK_TIME_BYTES;
+/** Returns none for bytes that are no block. */
+function layoutsOf(raw: Uint8Array): TransactionLayout[] {
+  const scanner = new TransactionScanner(raw, HEADER_BYTES);
+  const layouts: TransactionLayout[] = [];
+  try {
+    for (let count = scanner.count(); count > 0; count--) layouts.push(scanner.transaction());
+  } catch (error) {
+    if (error instanceof BitcoinWireError) return [];
+    throw error;
+  }
+  return scanner.isAtEnd ? layouts : [];
+}
+
+function withoutWitnesses({ bytes, witnessesAt }: TransactionLayout): Uint8Array {
+  if (witnessesAt === undefined) return bytes;
   return concat([
     bytes.subarray(0, VERSION_BYTES),
     bytes.subarray(VERSION_BYTES + MARKER_BYTES, witnessesAt),

@@ -1,8 +1,7 @@
-import { Block as RawBlock } from 'bitcoinjs-lib';
 import { HEADER_BYTES, readHeader } from '../../../protocols/bitcoin/header.ts';
 import { INVENTORY } from '../../../protocols/bitcoin/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { hasItsRoots } from '../chain/block-roots.ts';
+import { provenTransactions } from '../chain/block-roots.ts';
 import type { Block, BlockRef } from '../chain/chain.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
 import { witnessCommitmentOf } from '../chain/witness-commitment.ts';
@@ -26,14 +25,11 @@ export function askForBlock(peer: Peer, network: BitcoinNetwork, { height, hash 
     if (message.command !== 'block') return undefined;
     const header = readHeader(message.bytes.subarray(0, HEADER_BYTES));
     if (header.hash !== hash) return undefined;
-    const block = RawBlock.fromBuffer(message.bytes);
-    const { transactions = [] } = block;
+    const transactions = provenTransactions(message.bytes);
+    const coinbase = transactions?.[0];
     // A block without its witnesses has its header's root too, but would hide the preimages in them.
-    const isStripped = transactions[0]?.hasWitnesses() === false && witnessCommitmentOf(transactions[0]) !== undefined;
-    // The two hashes below a Merkle root may read as one transaction of 64 bytes, but never as a coinbase.
-    const hasCoinbase = transactions[0]?.isCoinbase() === true;
-    if (isStripped || !hasCoinbase || !hasItsRoots(block, message.bytes))
-      throw new PeerLie(`its block ${hash} is not that block`);
+    const isStripped = coinbase?.hasWitnesses() === false && witnessCommitmentOf(coinbase) !== undefined;
+    if (transactions === undefined || isStripped) throw new PeerLie(`its block ${hash} is not that block`);
     const { signetChallenge } = network;
     if (signetChallenge !== undefined && !hasSignetSolution(signetChallenge, header, transactions))
       throw new PeerLie(`its block ${hash} lacks the signet's signature`);

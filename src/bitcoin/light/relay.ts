@@ -1,5 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { INVENTORY, type BitcoinMessage, type InventoryItem } from '../../../protocols/bitcoin/messages.ts';
+import { TransactionScanner } from '../../../protocols/bitcoin/transaction-layout.ts';
 import { displayHash } from '../../../protocols/hex.ts';
 import { MAX_SATOSHIS, type DisplayTxid } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -17,6 +18,8 @@ const KEEP_MS = 3_600_000;
 const LIKELY_MS = 1_000;
 /** Following a peer's mempool costs hundreds of megabytes a day, so only so many are followed. */
 const FOLLOWED_PEERS = 2;
+/** Parsing a witness item costs as much as receiving so many bytes, although it may take only one. */
+const PARSED_ITEM_BYTES = 100;
 
 interface Outgoing {
   readonly transaction: Transaction;
@@ -177,6 +180,8 @@ export class Relay {
   }
 
   #see(peer: Peer, bytes: Uint8Array): void {
+    peer.charge(new TransactionScanner(bytes).transaction().numWitnessItems * PARSED_ITEM_BYTES);
+    if (!peer.isReady) return;
     const transaction = Transaction.fromBuffer(bytes);
     const own = this.#outgoing.get(transaction.getId());
     if (own !== undefined && this.#witnesses(own.told).includes(peer)) own.fate.resolve('relayed');

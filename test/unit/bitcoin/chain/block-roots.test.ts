@@ -1,9 +1,9 @@
 import { Block, Transaction } from 'bitcoinjs-lib';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { fetchBlock } from '../../../../src/bitcoin/chain/answers.ts';
-import { hasItsRoots } from '../../../../src/bitcoin/chain/block-roots.ts';
+import { provenTransactions } from '../../../../src/bitcoin/chain/block-roots.ts';
 import { ChainAnswerError } from '../../../../src/bitcoin/chain/errors.ts';
 import { WITNESS_COMMITMENT_PREFIX } from '../../../../src/bitcoin/chain/witness-commitment.ts';
 
@@ -34,7 +34,7 @@ function blockOf(witnesses: readonly (readonly Uint8Array[])[], hasCommitment = 
   return Object.assign(new Block(), { prevHash: new Uint8Array(32), merkleRoot, transactions });
 }
 
-const passes = (raw: Uint8Array): boolean => hasItsRoots(Block.fromBuffer(raw), raw);
+const passes = (raw: Uint8Array): boolean => provenTransactions(raw) !== undefined;
 
 const witnesses = fc.array(fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { maxLength: 3 }), {
   maxLength: 20,
@@ -57,19 +57,31 @@ describe('the roots of a block', () => {
 
   it('are wrong once any bit after the header differs', () => {
     const raw = blockOf([item, [], item, item]).toBuffer();
-    let parsed = 0;
     for (let bit = HEADER_BYTES * 8; bit < raw.length * 8; bit++) {
       const changed = raw.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
-      let block: Block;
-      try {
-        block = Block.fromBuffer(changed);
-      } catch {
-        continue;
-      }
-      parsed += 1;
-      expect(hasItsRoots(block, changed), `bit ${bit}`).toBe(false);
+      expect(passes(changed), `bit ${bit}`).toBe(false);
     }
-    expect(parsed).toBeGreaterThan(2_000);
+  });
+
+  it.each([0, 1])(
+    'are judged before transaction %d is parsed, whose empty witness items would fill the memory',
+    (index) => {
+      const block = blockOf([item]);
+      block.transactions![index]!.setWitness(
+        0,
+        Array.from({ length: 1_000 }, () => new Uint8Array()),
+      );
+      const parse = vi.spyOn(Transaction, 'fromBuffer');
+      onTestFinished(() => parse.mockRestore());
+      expect(passes(block.toBuffer())).toBe(false);
+      expect(parse).toHaveBeenCalledTimes(index);
+    },
+  );
+
+  it('are wrong without a coinbase, as when the two hashes below the root read as a transaction', () => {
+    const transactions = [transactionOf(0, [])];
+    const block = Object.assign(blockOf([]), { transactions, merkleRoot: Block.calculateMerkleRoot(transactions) });
+    expect(passes(block.toBuffer())).toBe(false);
   });
 
   it('are wrong if the last transaction is repeated, although the header stays the same', () => {

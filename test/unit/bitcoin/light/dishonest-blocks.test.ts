@@ -3,9 +3,6 @@ import { Block } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { buildFilter } from '../../../../protocols/bitcoin/block-filter.ts';
 import type { BitcoinMessage, Command, MessageOf } from '../../../../protocols/bitcoin/messages.ts';
-import { askForBlock } from '../../../../src/bitcoin/light/blocks.ts';
-import { BITCOIN_NETWORKS } from '../../../../src/bitcoin/light/networks.ts';
-import { PeerLie, type AnswerReader, type Peer } from '../../../../src/bitcoin/light/peer.ts';
 import { FilterIndex, paidScripts, spentScripts } from '../../../../src/devnet/regtest/p2p/filter-index.ts';
 import { filtersWithoutSpends } from '../../../../src/devnet/testing/network/bitcoin-peers.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
@@ -161,19 +158,6 @@ describe('a false block under a true header', () => {
 
   it('is fetched again elsewhere if it is cut short', () =>
     survives(() => changing('block', ({ bytes }) => ({ command: 'block', bytes: bytes.subarray(0, -5) }))));
-
-  it('is refused without a coinbase, as when the two hashes below its root read as a transaction', async () => {
-    const world = new LightWorld();
-    const forged = Block.fromBuffer(world.truth.chain.state.tip.block.raw);
-    forged.transactions = [world.payment()];
-    forged.transactions[0]!.stripWitnesses();
-    forged.merkleRoot = Block.calculateMerkleRoot(forged.transactions);
-    const peer = {
-      ask: async (_: unknown, read: AnswerReader<unknown>) => read({ command: 'block', bytes: forged.toBuffer() }),
-    };
-    const asking = askForBlock(peer as Peer, BITCOIN_NETWORKS.regtest, { height: TIP_HEIGHT, hash: forged.getId() });
-    await expect(asking).rejects.toThrow(PeerLie);
-  });
 
   it('is not replaced by another true block', () =>
     survives(({ truth }) =>

@@ -195,13 +195,16 @@ describe('a peer that floods', () => {
     expect(peers[0]!.link).not.toBe(link);
   });
 
-  it('with transactions that it announces first loses its connection', async () => {
+  it.each([
+    ['large transactions', [new Uint8Array(390_000)]],
+    ['transactions of empty witness items', Array.from({ length: 3_800 }, () => new Uint8Array())],
+  ])('with %s that it announces first loses its connection', async (_, witness) => {
     const { world, peers } = await atTip(3);
     await world.outcome(world.light.mempoolSpends([{ txid: '11'.repeat(32), outputIndex: 0 }]));
     const flooder = peers[0]!;
     const { link } = flooder;
     const transaction = world.payment();
-    transaction.setWitness(0, [new Uint8Array(390_000)]);
+    transaction.setWitness(0, witness);
     const frame = frameOf({ command: 'tx', bytes: transaction.toBuffer() });
     flooder.ignores = ({ command }) => command === 'getdata' && (link!.sendBytes(frame), true);
     for (const hash of hashes(new Seeded('flood'), 60)) {

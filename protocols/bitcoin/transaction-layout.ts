@@ -1,0 +1,77 @@
+/**
+ * Finds the parts of a serialized transaction without building it. A stranger's 4 MB of empty witness items take 900 MB
+ * once they are parsed, so bytes are judged first.
+ */
+import { BitcoinWireError } from './fields.ts';
+
+/** BIP 144 puts a marker and a flag after a transaction's version, and the witnesses before its lock time. */
+export const [VERSION_BYTES, MARKER_BYTES, LOCK_TIME_BYTES] = [4, 2, 4];
+const [OUTPOINT_BYTES, SEQUENCE_BYTES, AMOUNT_BYTES] = [36, 4, 8];
+
+export interface TransactionLayout {
+  /** A view of the whole transaction. */
+  readonly bytes: Uint8Array;
+  /** The witnesses begin at this offset of `bytes`. Undefined without the marker. */
+  readonly witnessesAt: number | undefined;
+  readonly numWitnessItems: number;
+}
+
+/** Walks over transactions. Throws `BitcoinWireError` where the bytes end early, or a number has needless bytes. */
+export class TransactionScanner {
+  readonly #bytes: Uint8Array;
+  #at: number;
+
+  constructor(bytes: Uint8Array, at = 0) {
+    this.#bytes = bytes;
+    this.#at = at;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at === this.#bytes.length;
+  }
+
+  /** Reads a CompactSize. No count or length in a block needs its form of eight bytes. */
+  count(): number {
+    const first = this.#uint(1);
+    if (first < 0xfd) return first;
+    const value = this.#uint(first === 0xfd ? 2 : 4);
+    if (first === 0xff || value < (first === 0xfd ? 0xfd : 0x1_0000))
+      throw new BitcoinWireError('a number in a transaction has needless bytes');
+    return value;
+  }
+
+  transaction(): TransactionLayout {
+    const start = this.#at;
+    this.#skip(VERSION_BYTES);
+    const hasMarker = this.#bytes[this.#at] === 0 && this.#bytes[this.#at + 1] === 1;
+    if (hasMarker) this.#skip(MARKER_BYTES);
+    const numInputs = this.count();
+    if (numInputs === 0) throw new BitcoinWireError('a transaction has no input');
+    for (let input = 0; input < numInputs; input++) {
+      this.#skip(OUTPOINT_BYTES);
+      this.#skip(this.count() + SEQUENCE_BYTES);
+    }
+    for (let outputs = this.count(); outputs > 0; outputs--) {
+      this.#skip(AMOUNT_BYTES);
+      this.#skip(this.count());
+    }
+    const witnessesAt = hasMarker ? this.#at - start : undefined;
+    let numWitnessItems = 0;
+    for (let inputs = hasMarker ? numInputs : 0; inputs > 0; inputs--) {
+      for (let items = this.count(); items > 0; items--, numWitnessItems++) this.#skip(this.count());
+    }
+    this.#skip(LOCK_TIME_BYTES);
+    return { bytes: this.#bytes.subarray(start, this.#at), witnessesAt, numWitnessItems };
+  }
+
+  #uint(size: number): number {
+    this.#skip(size);
+    let value = 0;
+    for (let i = 1; i <= size; i++) value = value * 256 + (this.#bytes[this.#at - i] ?? 0);
+    return value;
+  }
+
+  #skip(length: number): void {
+    if ((this.#at += length) > this.#bytes.length) throw new BitcoinWireError('a transaction is cut short');
+  }
+}
