@@ -7,7 +7,7 @@ import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { effort } from '../effort.ts';
 
-const ONE_IN = effort('RUNNEL_P2P_EVERY', { quick: 12, thorough: 1 });
+const ONE_IN = effort('RUNNEL_P2P_EVERY', { quick: 8, thorough: 1 });
 
 Mesh.usualChainBackend = 'p2p';
 
