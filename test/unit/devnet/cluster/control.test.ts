@@ -319,16 +319,12 @@ describe('the stream', () => {
       for (let index = 0; index < 100; index++) {
         rig.alice.fake.events.publish({ type: 'alarm', timeMs: told++, code: 'loud', message, raised: true });
       }
-      await new Promise((resolve) => setTimeout(resolve, 5));
+      // On a busy machine the quick listener would fall behind too.
+      await until(() => expect(quick.events.length).toBeGreaterThanOrEqual(told));
     };
-    await vi.waitFor(
-      async () => {
-        await tell();
-        expect(rig.log).toContain('read too slowly');
-      },
-      { timeout: 20_000, interval: 0 },
-    );
-    await until(() => expect(quick.events.length).toBeGreaterThan(100));
+    for (let round = 0; round < 200 && !rig.log.includes('read too slowly'); round++) await tell();
+    expect(rig.log).toContain('read too slowly');
+    await tell();
     slow.socket.resume();
     expect(await slow.closed).toBe(1013);
     expect(quick.socket.readyState).toBe(quick.socket.OPEN);

@@ -33,6 +33,7 @@ it('returns a known channel only for its own keys, whoever names it', async () =
   const accepter = new StreamAccepter({
     streams: { payeeOf: () => known, steps: { margins } },
     signer: { payeePoint },
+    chain: {},
     clock: new VirtualClock(),
     tip: () => ({ height: 1_000 }),
   } as unknown as StreamAccepterOptions);
