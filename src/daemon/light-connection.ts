@@ -57,7 +57,8 @@ export function connectLightChain(
       look(() => {
         const { lack } = chain;
         if (lack !== undefined && said === undefined) log.info(`waiting for the chain: ${(said = lack)}`);
-        alarms()?.waiting(chain.absence ?? chain.doubt);
+        // An old tip is normal while headers still come.
+        alarms()?.waiting(chain.absence ?? chain.doubt ?? (lack === chain.staleness ? lack : undefined));
         onWaiting();
       });
       chain.start();
