@@ -5,13 +5,17 @@ import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 
-/** Returns undefined if the channels that are online have enough inbound liquidity. */
+/** With so many HTLCs in flight, liquidity changes by the moment, and computing it for each invoice slows payments. */
+const BUSY_HTLCS = 10;
+
+/** Returns undefined if the channels that are online have enough inbound liquidity, or if one of them is busy. */
 export function inboundWarningOf(channels: Iterable<LiveChannel>, amountMsat: Msat = 1n): string | undefined {
   let receivableMsat = 0n;
   let hasOffline = false;
   for (const channel of channels) {
     if (channel.lifecycle !== 'normal' || !channel.isFunded) continue;
     if (channel.value.connection !== 'online') hasOffline = true;
+    else if (channel.htlcs.size >= BUSY_HTLCS) return undefined;
     else receivableMsat += spendableMsat(negotiated(channel.data), channel.htlcs, 'remote');
     if (receivableMsat >= amountMsat) return undefined;
   }
