@@ -103,7 +103,11 @@ export function checkOptions(options: PaywallOptions): CheckedOptions {
   };
 }
 
-function checkedNode({ node, token, fingerprint }: PaywallOptions): Pick<CheckedOptions, 'client' | 'place'> {
+export function checkedNode({
+  node,
+  token,
+  fingerprint,
+}: Pick<PaywallOptions, 'node' | 'token' | 'fingerprint'>): Pick<CheckedOptions, 'client' | 'place'> {
   if (typeof node === 'object' && typeof node?.dataDir === 'string') {
     // Whoever names a token expects its limits to hold.
     if (token !== undefined) throw wrong('token', 'none for the node of `openNode`, which may do all', 'one');
