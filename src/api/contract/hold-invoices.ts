@@ -26,7 +26,12 @@ export const holdInvoicesMethods = {
     output: newInvoice,
     cli: {
       args: ['amountMsat'],
-      flags: { amountMsat: '<sat>', expirySeconds: '--expiry <seconds>', holdBlocks: '--hold-blocks <n>' },
+      flags: {
+        amountMsat: '<sat>',
+        descriptionHash: '--description-hash <hex>',
+        expirySeconds: '--expiry <seconds>',
+        holdBlocks: '--hold-blocks <n>',
+      },
       example: `runnel holdinvoice 1000 --payment-hash ${HASH}`,
     },
     example: {

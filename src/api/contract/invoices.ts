@@ -6,6 +6,7 @@ import {
   channelRef,
   codeRef,
   count,
+  hash32,
   integer,
   msat,
   paymentHash,
@@ -31,6 +32,9 @@ export const invoice = z
       .optional()
       .meta({ description: 'Invoice of BOLT 11 or 12; absent for keysend, and for a payout until it is paid' }),
     description: z.string().optional(),
+    descriptionHash: hash32
+      .optional()
+      .meta({ description: 'Present if the invoice carries this hash in place of the description' }),
     label: label.optional().meta({ description: 'Name that only you see; no two invoices have the same' }),
     amountMsat: msat.optional().meta({ description: 'Absent if the payer chooses the amount' }),
     status: invoiceStatus,
@@ -88,6 +92,11 @@ export const invoiceTerms = {
     .max(639)
     .optional()
     .meta({ description: 'What the payment is for; the payer sees this text' }),
+  descriptionHash: hash32
+    .optional()
+    .meta({
+      description: 'SHA-256, in hex, that the invoice carries in place of the description, which only you then see',
+    }),
   expirySeconds: integer(1, 31_536_000)
     .optional()
     .meta({ description: 'Seconds until the invoice expires (default: 3600, an hour)' }),
@@ -111,7 +120,7 @@ export const invoicesMethods = {
     output: newInvoice,
     cli: {
       args: ['amountMsat'],
-      flags: { amountMsat: '<sat>', expirySeconds: '--expiry <seconds>' },
+      flags: { amountMsat: '<sat>', descriptionHash: '--description-hash <hex>', expirySeconds: '--expiry <seconds>' },
       example: 'runnel invoice 1000 --description coffee',
     },
     example: { input: { amountMsat: '1000000', description: 'coffee' }, output: exampleInvoice },

@@ -22,7 +22,7 @@ export interface InvoiceRequest {
   /** If left out, the payer chooses the amount. */
   readonly amountMsat?: Msat;
   readonly description?: string;
-  /** SHA-256 of a description that the payer gets by other means. It takes the place of the description. */
+  /** SHA-256 of a description that the payer gets by other means. Only the owner then sees `description`. */
   readonly descriptionHash?: Uint8Array;
   /** The default is one hour. */
   readonly expirySeconds?: number;
@@ -108,8 +108,8 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
     paymentHash,
     expirySeconds,
     ...(amountMsat === undefined ? {} : { amountMsat }),
+    // BOLT 11 allows exactly one of the fields `d` and `h`.
     ...(descriptionHash === undefined ? { description: description ?? '' } : { descriptionHash }),
-    ...(descriptionHash !== undefined && description !== undefined ? { description } : {}),
   };
   if (request.blind !== true && request.write === undefined) {
     const hints = routeHints(directory).map((hint) => [hint]);

@@ -29,6 +29,7 @@ export function invoiceRecord(stored: StoredInvoice): InvoiceRecord {
     status,
     invoice,
     description,
+    descriptionHash: stored.descriptionHash,
     tokenId,
     isTemporary,
     isHidden: stored.isHidden,

@@ -22,6 +22,7 @@ export interface StoredInvoice {
   /** Undefined for a spontaneous payment. */
   readonly invoice: string | undefined;
   readonly description: string | undefined;
+  readonly descriptionHash?: Uint8Array | undefined;
   readonly createdAtMs: number;
   /** The token with limits that made the invoice, or undefined for the one that may do all. */
   readonly tokenId: number | undefined;
@@ -38,6 +39,7 @@ interface InvoiceRow {
   readonly state: InvoiceState;
   readonly invoice: string | null;
   readonly description: string | null;
+  readonly description_hash: Uint8Array | null;
   readonly amount_msat: Msat | null;
   readonly payment_secret: Uint8Array | null;
   /** Empty where it is not known. */
@@ -174,8 +176,8 @@ export class InvoiceStore {
       this.#database.run(
         `INSERT OR FAIL INTO invoices (state, preimage, total_msat, deadline_ms, received_msat, paid_ms, taken_parts,
            payment_hash, invoice, description, amount_msat, payment_secret, min_final_cltv_expiry_delta, is_hold,
-           created_ms, expires_ms, token_id, is_temporary, is_hidden, custom_records)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+           created_ms, expires_ms, token_id, is_temporary, is_hidden, custom_records, description_hash)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
         ...progress,
         data.paymentHash,
         stored.invoice,
@@ -190,6 +192,7 @@ export class InvoiceStore {
         stored.isTemporary,
         stored.isHidden,
         customRecords.length === 0 ? undefined : encode(rawTlvStream, customRecords),
+        stored.descriptionHash,
       );
     } else {
       this.#database.run(
@@ -292,6 +295,7 @@ function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice 
     partSecrets: new Map(partRows.map((part, index) => [htlcKey(parts[index] as InvoicePart), part.shared_secret])),
     invoice: row.invoice ?? undefined,
     description: row.description ?? undefined,
+    descriptionHash: row.description_hash ?? undefined,
     createdAtMs: row.created_ms,
     tokenId: row.token_id ?? undefined,
     isTemporary: row.is_temporary === 1,

@@ -97,6 +97,7 @@ export class Invoices {
         preimage,
         invoice: text,
         description: request.description,
+        descriptionHash: request.descriptionHash,
         createdAtMs: nowMs,
         tokenId: request.tokenId,
         isTemporary: request.isTemporary === true,

@@ -31,10 +31,7 @@ export function newInvoice(
     InvoiceData,
     'paymentHash' | 'paymentSecret' | 'amountMsat' | 'minFinalCltvExpiryDelta' | 'isHold' | 'expiresAtMs'
   >,
-  rest: Pick<
-    StoredInvoice,
-    'preimage' | 'invoice' | 'description' | 'createdAtMs' | 'tokenId' | 'isTemporary' | 'isHidden' | 'customRecords'
-  >,
+  rest: Omit<StoredInvoice, 'state' | 'data' | 'partSecrets'>,
 ): LiveInvoice {
   const data: InvoiceData = {
     parts: [],
@@ -106,7 +103,7 @@ export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoic
 /** Returns the row that is to be saved. */
 export function storedInvoice(live: LiveInvoice): StoredInvoice {
   const { actor, preimage, partSecrets, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = live;
-  const { isHidden } = live;
+  const { isHidden, descriptionHash } = live;
   const { state, data } = actor;
   return {
     state,
@@ -115,6 +112,7 @@ export function storedInvoice(live: LiveInvoice): StoredInvoice {
     partSecrets,
     invoice,
     description,
+    descriptionHash,
     createdAtMs,
     tokenId,
     isTemporary,

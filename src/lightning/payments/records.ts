@@ -89,6 +89,8 @@ export interface InvoiceRecord {
   /** Undefined for a spontaneous payment. */
   readonly invoice: string | undefined;
   readonly description: string | undefined;
+  /** The invoice carries this hash in place of the description. */
+  readonly descriptionHash?: Uint8Array | undefined;
   /** The token with limits that made the invoice, or undefined for the one that may do all. */
   readonly tokenId: number | undefined;
   readonly isTemporary: boolean;

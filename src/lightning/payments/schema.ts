@@ -264,4 +264,5 @@ export const paymentsMigrations: readonly Migration[] = [
       ALTER TABLE invoices ADD COLUMN taken_parts TEXT;
     `,
   },
+  { name: 'description hashes of invoices', sql: 'ALTER TABLE invoices ADD COLUMN description_hash BLOB;' },
 ];

@@ -13,13 +13,20 @@ export interface HoldInvoicesApiParts {
 export const holdInvoicesApi = ({
   payments,
 }: HoldInvoicesApiParts): Pick<NodeApi, 'holdinvoice' | 'settleinvoice' | 'cancelinvoice'> => ({
-  holdinvoice: async ({ paymentHash, holdBlocks, ...terms }, caller) => {
+  holdinvoice: async ({ paymentHash, holdBlocks, descriptionHash, ...terms }, caller) => {
     const hold = {
       ...(paymentHash !== undefined && { paymentHash: bytesOf(paymentHash) }),
       ...(holdBlocks !== undefined && { blocks: holdBlocks }),
     };
     return newInvoiceView(
-      await payments.createInvoice({ ...defined(terms), ...defined({ tokenId: caller?.id }), hold }),
+      await payments.createInvoice({
+        ...defined(terms),
+        ...defined({
+          tokenId: caller?.id,
+          descriptionHash: descriptionHash === undefined ? undefined : bytesOf(descriptionHash),
+        }),
+        hold,
+      }),
     );
   },
   settleinvoice: async ({ paymentHash, preimage }, caller) =>

@@ -44,6 +44,7 @@ export function invoiceView(invoice: InvoiceRecord): Output<'settleinvoice'> {
     paymentHash: hexOf(paymentHash),
     ...(text !== undefined && !isWorthMoney(asked, status === 'paid') && { invoice: text }),
     ...(description !== undefined && { description }),
+    ...(invoice.descriptionHash && { descriptionHash: hexOf(invoice.descriptionHash) }),
     ...(label !== undefined && { label }),
     ...(amountMsat !== undefined && { amountMsat }),
     status,

@@ -1,4 +1,4 @@
-import { hexOf } from '../../../../protocols/hex.ts';
+import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { isAllowed } from '../../../api/rights.ts';
@@ -46,8 +46,17 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
   const { payments } = node;
   const view = (payment: PaymentRecord): PaymentView => paymentView(payment, node);
   return {
-    invoice: async ({ temporary: isTemporary = false, ...terms }, caller) =>
-      newInvoiceView(await payments.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms }))),
+    invoice: async ({ temporary: isTemporary = false, descriptionHash, ...terms }, caller) =>
+      newInvoiceView(
+        await payments.createInvoice(
+          defined({
+            isTemporary,
+            tokenId: caller?.id,
+            descriptionHash: descriptionHash === undefined ? undefined : bytesOf(descriptionHash),
+            ...terms,
+          }),
+        ),
+      ),
     invoices: async ({ paymentHash, label, status, offer, ...query }, caller) => {
       if (label !== undefined) {
         const invoice = payments.invoiceLabelled(label);
