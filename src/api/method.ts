@@ -2,6 +2,13 @@ import type { z } from 'zod';
 import { addIsoTimes } from './iso-times.ts';
 import type { Needs } from './rights.ts';
 
+/** Finds the text to be scanned in an answer that may have none. */
+export interface QrSource<Output> {
+  of(output: Output): string | undefined;
+  /** What the user can do if there is none. */
+  readonly hint: string;
+}
+
 /** Describes the verb of a method. */
 export interface CliSpec<Input extends z.ZodObject, Output extends z.ZodType> {
   /** The fields that are arguments, in their order. All others are options. */
@@ -14,6 +21,8 @@ export interface CliSpec<Input extends z.ZodObject, Output extends z.ZodType> {
    * A text field of the output. `--out <file>` writes it to a file. Without that option, only this field is printed.
    */
   readonly writesFile?: keyof z.output<Output> & string;
+  /** The text field of the output that `--qr` and `--qr-file` show as a QR code, or the way to find that text. */
+  readonly qr?: (keyof z.output<Output> & string) | QrSource<z.output<Output>>;
   /**
    * Options that differ from `--kebab-case-of-the-field <value>`. `<sat>` accepts decimals of a sat for an msat
    * field.

@@ -21,7 +21,7 @@ export interface Surroundings {
   readonly isOutputShown?: boolean;
   err(text: string): void;
   /** The terminal that shows progress, if there is one. */
-  readonly terminal?: { write(text: string): void; readonly columns: number };
+  readonly terminal?: { write(text: string): void; readonly columns: number; readonly rows?: number };
   /** Asks a person for a line, and resolves with undefined if the person gives up. Undefined if nobody can answer. */
   readonly ask?: (question: string) => Promise<string | undefined>;
   /** Asks a person for a line that stays hidden. Undefined if nobody can answer. */

@@ -44,6 +44,11 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     settings.surroundings.out(`${text}${evidence}\n`);
     warned(output);
   };
+  const printQr = async (output: unknown): Promise<void> => {
+    if (call.qr === undefined) return;
+    const { qrText, showQr } = await import('./qr.ts');
+    showQr(qrText(contract[call.name], output), call.qr, settings);
+  };
 
   const ask = settings.json ? undefined : settings.surroundings.ask;
   const feeWarning = await checkFee(call, client, ask);
@@ -75,14 +80,18 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     const { paymentHash } = call.input as Input<'invoices'>;
     if (paymentHash === undefined)
       throw new UsageError('--wait: expected the payment hash of one invoice', 'runnel invoices <payment hash> --wait');
+    if (call.qr !== undefined) await printQr(await client.invoices({ paymentHash }));
     const found = await followInvoice(client, progress, paymentHash);
     print('invoices', found);
     checkInvoice(found);
   } else if (call.waiting !== undefined && call.name === 'inbox') {
     await followInbox(client, call.input as Input<'inbox'>, settings.json, settings.surroundings.out);
   } else if (call.csv === true && canPrintCsv(call.name)) {
-    if (settings.json)
-      throw new UsageError('--csv and --json are two formats: choose one', `runnel ${call.name} --csv`);
+    if (settings.json || call.qr !== undefined)
+      throw new UsageError(
+        `--csv and --${settings.json ? 'json' : 'qr'} are two formats: choose one`,
+        `runnel ${call.name} --csv`,
+      );
     const { exportCsv } = await import('./csv/export.ts');
     await exportCsv(client, call.name, call.input as Input<CsvVerb>, progress, settings.surroundings.out);
   } else if (call.name === 'audit') {
@@ -103,6 +112,7 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       if (settings.json) settings.surroundings.out(`${json({ ...rest, out: call.out })}\n`);
       else settings.surroundings.err(`written to ${harmless(call.out)}\n`);
     } else print(call.name, output);
+    await printQr(output);
     const { inboundWarning } = Object(output) as { inboundWarning?: string };
     if (inboundWarning !== undefined && !settings.json)
       settings.surroundings.err(`Warning: ${harmless(inboundWarning)}.\n`);

@@ -58,6 +58,12 @@ export interface Verb {
   readonly command: Command;
 }
 
+/** Says where the user wants a QR code: in the terminal, in a file, or in both. */
+export interface QrWish {
+  readonly isShown: boolean;
+  readonly file?: string | undefined;
+}
+
 export interface VerbCall {
   readonly name: VerbName;
   /** The input for the API's client, with amounts as bigint. */
@@ -66,6 +72,7 @@ export interface VerbCall {
   readonly out?: string;
   /** Whether to print the whole list as CSV. */
   readonly csv?: boolean;
+  readonly qr?: QrWish;
   readonly waiting: Waiting | undefined;
   /** The user wants to see the evidence for a failure. */
   readonly why?: boolean;
@@ -170,9 +177,13 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
   if (canPrintCsv(name)) command.option('--csv', 'Print all entries as CSV, for spreadsheets and bookkeeping');
   if (explainingVerbs.has(name)) command.option('--why', 'If it failed, show what was reported and what was ruled out');
   if (spec.cli.writesFile !== undefined) command.option('--out <file>', 'Write to this file instead of printing');
+  if (spec.cli.qr !== undefined) {
+    command.option('--qr', 'Also show a QR code, for a phone to scan');
+    command.option('--qr-file <file>', 'Write the QR code to this .png or .svg file', pictureFile);
+  }
 
   return command.action(async () => {
-    const { out, csv, yes, ...options } = command.opts<Record<string, unknown>>();
+    const { out, csv, yes, qr, qrFile, ...options } = command.opts<Record<string, unknown>>();
     // The flags are in order, so the last one given waits longest.
     const waiting = waits.findLast(({ attribute }) => options[attribute] === true)?.waiting;
     for (const { attribute } of waits) delete options[attribute];
@@ -198,8 +209,14 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
       ...(isExplained && { why: true }),
       ...(typeof out === 'string' && { out }),
       ...(csv === true && { csv }),
+      ...((qr ?? qrFile) !== undefined && { qr: { isShown: qr === true, file: qrFile as string | undefined } }),
     });
   });
+}
+
+function pictureFile(path: string): string {
+  if (/\.(png|svg)$/i.test(path)) return path;
+  throw new InvalidArgumentError('Expected the name of a file that ends in .png or .svg.');
 }
 
 /** Turns what a user writes into the input of a method whose fields are not words of their own. */

@@ -32,6 +32,7 @@ export const holdInvoicesMethods = {
         expirySeconds: '--expiry <seconds>',
         holdBlocks: '--hold-blocks <n>',
       },
+      qr: 'invoice',
       example: `runnel holdinvoice 1000 --payment-hash ${HASH}`,
     },
     example: {

@@ -92,11 +92,9 @@ export const invoiceTerms = {
     .max(639)
     .optional()
     .meta({ description: 'What the payment is for; the payer sees this text' }),
-  descriptionHash: hash32
-    .optional()
-    .meta({
-      description: 'SHA-256, in hex, that the invoice carries in place of the description, which only you then see',
-    }),
+  descriptionHash: hash32.optional().meta({
+    description: 'SHA-256, in hex, that the invoice carries in place of the description, which only you then see',
+  }),
   expirySeconds: integer(1, 31_536_000)
     .optional()
     .meta({ description: 'Seconds until the invoice expires (default: 3600, an hour)' }),
@@ -121,6 +119,7 @@ export const invoicesMethods = {
     cli: {
       args: ['amountMsat'],
       flags: { amountMsat: '<sat>', descriptionHash: '--description-hash <hex>', expirySeconds: '--expiry <seconds>' },
+      qr: 'invoice',
       example: 'runnel invoice 1000 --description coffee',
     },
     example: { input: { amountMsat: '1000000', description: 'coffee' }, output: exampleInvoice },
@@ -140,7 +139,14 @@ export const invoicesMethods = {
       ...history,
     }),
     output: z.object({ total: count, invoices: z.array(invoice), ...pageEnd }),
-    cli: { args: ['paymentHash'], example: 'runnel invoices --status paid' },
+    cli: {
+      args: ['paymentHash'],
+      qr: {
+        of: ({ invoices: [one, other] }) => (other === undefined && one?.status === 'open' ? one.invoice : undefined),
+        hint: 'name one open invoice: `runnel invoices <payment hash> --qr`',
+      },
+      example: 'runnel invoices --status paid',
+    },
     example: { input: { status: 'open' }, output: { total: 1, invoices: [exampleInvoice] } },
   }),
 };

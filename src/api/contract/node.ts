@@ -1,5 +1,6 @@
 /** Methods about the node itself: its facts, its log level, and how to stop it. */
 import { z } from 'zod';
+import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { blockHeight, count, hash32, nodeId, u16 } from '../fields.ts';
 import { method } from '../method.ts';
 import { ALICE, BLOCK_HASH } from './examples.ts';
@@ -8,6 +9,13 @@ import { sync } from './sync.ts';
 
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const;
 export const logLevel = z.enum(logLevels);
+
+/** Returns `<node id>@<address>`, with the address that a phone's wallet is most likely to reach. */
+function nodeUri(info: { readonly nodeId: string; readonly addresses: readonly string[] }): string | undefined {
+  const lightning = info.addresses.filter((address) => !isMultiaddr(address));
+  const best = lightning.find((address) => !/^(127\.|\[::1\])/.test(address)) ?? lightning[0] ?? info.addresses[0];
+  return best && `${info.nodeId}@${best}`;
+}
 
 const startup = z.string().optional().meta({
   description: 'What a node does that is not up yet, such as `waits for bitcoind: block 7 of 216`',
@@ -90,7 +98,11 @@ export const nodeMethods = {
     needs: ['read'],
     input: z.strictObject({}),
     output: nodeInfo,
-    cli: { args: [], example: 'runnel getinfo' },
+    cli: {
+      args: [],
+      qr: { of: nodeUri, hint: 'this node has no address at which peers can connect to it' },
+      example: 'runnel getinfo',
+    },
     example: {
       input: {},
       output: {

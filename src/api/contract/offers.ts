@@ -126,7 +126,7 @@ export const offersMethods = {
       ...codeTerms,
     }),
     output: offer,
-    cli: { args: ['amountMsat', 'description'], flags: codeFlags, example: 'runnel offer 1000 coffee' },
+    cli: { args: ['amountMsat', 'description'], flags: codeFlags, qr: 'offer', example: 'runnel offer 1000 coffee' },
     example: { input: { amountMsat: '1000000', description: 'coffee' }, output: exampleOffer },
   }),
   offers: method({
@@ -139,7 +139,14 @@ export const offersMethods = {
       ...history,
     }),
     output: z.object({ total: count, offers: z.array(offer), ...pageEnd }),
-    cli: { args: ['offerId'], example: 'runnel offers --status active' },
+    cli: {
+      args: ['offerId'],
+      qr: {
+        of: ({ offers: [one, other] }) => (other === undefined && one?.status === 'active' ? one.offer : undefined),
+        hint: 'name one active offer: `runnel offers <offer id> --qr`',
+      },
+      example: 'runnel offers --status active',
+    },
     example: { input: { status: 'active' }, output: { total: 1, offers: [exampleOffer] } },
   }),
   disableoffer: method({
@@ -211,6 +218,7 @@ export const offersMethods = {
     cli: {
       args: ['amountMsat', 'description'],
       flags: { ...codeFlags, maxFeeMsat: limitFlags.maxFeeMsat },
+      qr: 'request',
       example: 'runnel payout 1000 coffee',
     },
     example: { input: { amountMsat: '1000000', description: 'coffee' }, output: examplePayout },
@@ -225,7 +233,14 @@ export const offersMethods = {
       ...history,
     }),
     output: z.object({ total: count, payouts: z.array(payout), ...pageEnd }),
-    cli: { args: ['payoutId'], example: 'runnel payouts --status open' },
+    cli: {
+      args: ['payoutId'],
+      qr: {
+        of: ({ payouts: [one, other] }) => (other === undefined && one?.status === 'open' ? one.request : undefined),
+        hint: 'name one open payout: `runnel payouts <payout id> --qr`',
+      },
+      example: 'runnel payouts --status open',
+    },
     example: { input: { status: 'open' }, output: { total: 1, payouts: [examplePayout] } },
   }),
   cancelpayout: method({

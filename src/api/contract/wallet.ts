@@ -107,7 +107,7 @@ export const walletMethods = {
       address: z.string(),
       reused: z.boolean().optional().meta({ description: 'Present if the node has given this address out before' }),
     }),
-    cli: { args: [], example: 'runnel newaddress' },
+    cli: { args: [], qr: 'address', example: 'runnel newaddress' },
     example: { input: {}, output: { address: ADDRESS } },
   }),
   balance: method({
