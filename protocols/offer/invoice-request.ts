@@ -116,9 +116,9 @@ export function makeRefund(terms: RefundTerms, sign?: Sign): InvoiceRequest {
 
 /**
  * Returns the amount of the invoice that answers a request for this offer, or throws why there is none. The caller
- * checks by which path the request came.
+ * checks by which path the request came. For an offer in a currency, `convertedMsat` is what all items cost now.
  */
-export function checkRequest(request: InvoiceRequest, offer: Offer, context: Context): Msat {
+export function checkRequest(request: InvoiceRequest, offer: Offer, context: Context, convertedMsat?: Msat): Msat {
   if (!equals(offerId(request), offerId(offer))) {
     throw new OfferError('bolt12_mismatch', 'The invoice request is for another offer.');
   }
@@ -127,7 +127,12 @@ export function checkRequest(request: InvoiceRequest, offer: Offer, context: Con
   requireQuantity(request);
   const amountMsat = expectedAmountMsat(request);
   if (amountMsat !== undefined && offer.offerCurrency === undefined) return amountMsat;
-  throw new OfferError('bolt12_bad_amount', 'This node converts no currencies.', FIELDS.offerCurrency);
+  if (convertedMsat !== undefined) return covering(payable(convertedMsat), amountMsat);
+  throw new OfferError(
+    'bolt12_bad_amount',
+    'The issuer has no exchange rate now. Try again later.',
+    FIELDS.offerCurrency,
+  );
 }
 
 /** Returns the amount of the invoice that answers a refund, or throws why there is none. */
@@ -154,7 +159,11 @@ export function expectedAmountMsat(request: InvoiceRequest): Msat | undefined {
   if (offerAmount === undefined || request.offerCurrency !== undefined || isRefund(request)) {
     return amountMsat === undefined ? undefined : payable(amountMsat);
   }
-  const priceMsat = payable(offerAmount * (request.invreqQuantity ?? 1n));
+  return covering(payable(offerAmount * (request.invreqQuantity ?? 1n)), amountMsat);
+}
+
+/** BOLT 12, "Requirements for Invoice Requests": a payer may name more than the expected amount, and not less. */
+function covering(priceMsat: Msat, amountMsat: Msat | undefined): Msat {
   if (amountMsat === undefined || amountMsat >= priceMsat) return amountMsat ?? priceMsat;
   throw badAmount(`The offer asks for ${priceMsat} msat, which is more than ${amountMsat} msat.`);
 }

@@ -1,7 +1,3 @@
-/**
- * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
- * interface that the node implements all derive from this table.
- */
 import type { z } from 'zod';
 import type { Hangup } from '../common/hangup.ts';
 import { auditMethods } from './contract/audit.ts';
@@ -32,6 +28,11 @@ import { pendingMethods } from './contract/pending.ts';
 import { probesMethods } from './contract/probes.ts';
 import { purchasesMethods } from './contract/purchases.ts';
 import { quiescenceMethods } from './contract/quiescence.ts';
+/**
+ * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
+ * interface that the node implements all derive from this table.
+ */
+import { ratesMethods } from './contract/rates.ts';
 import { refundsMethods } from './contract/refunds.ts';
 import { routesMethods } from './contract/routes.ts';
 import { salesMethods } from './contract/sales.ts';
@@ -71,6 +72,7 @@ export const contract = {
   ...paymentsMethods,
   ...payerProofMethods,
   ...holdInvoicesMethods,
+  ...ratesMethods,
   ...offersMethods,
   ...purchasesMethods,
   ...salesMethods,

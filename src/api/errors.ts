@@ -169,6 +169,27 @@ const known: readonly {
     kind: 'invalid',
     hint: 'ask the payer for an invoice; the payment hash alone names the one that is given back',
   },
+  {
+    code: /^rate_no_source$/,
+    hint: 'name sources with --rates-sources <list>, such as kraken,coinbase,bitstamp, or fixed:100000usd for trying',
+  },
+  {
+    code: /^rate_unavailable$/,
+    kind: 'unavailable',
+    hint: 'try again in a minute, name the amount in sat, or add a source to the setting rates.sources',
+  },
+  {
+    code: /^rate_disputed$/,
+    kind: 'unavailable',
+    hint: 'try again in a minute, or take the wrong source out of the setting rates.sources',
+  },
+  {
+    code: /^rate_jumped$/,
+    kind: 'unavailable',
+    hint: 'if the new rate is right, accept it with `runnel acceptrate <currency>`',
+  },
+  { code: /^rate_out_of_bounds$/, kind: 'unavailable', hint: 'if the rate is right, change the setting rates.bounds' },
+  { code: /^rate_exceeded$/, hint: 'nothing was paid; to pay that much anyway, name it with --amount <sat>' },
   { code: /^offer_unknown$/, kind: 'notFound', hint: '`runnel offers` shows the offers of this node' },
   { code: /^payout_unknown$/, kind: 'notFound', hint: '`runnel payouts` shows the payouts of this node' },
   { code: /^offer_invalid$/, kind: 'invalid', hint: 'for example: `runnel offer 1000 coffee`' },

@@ -1,4 +1,3 @@
-/** Derives the CLI's verbs from the API's contract: arguments, options, help, and the input that they make. */
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
 import { toSatFloor } from '../../protocols/units.ts';
@@ -11,6 +10,8 @@ import { feerateProblem, parseFeerate } from '../common/feerates.ts';
 import { readAmountMsat } from '../common/input/amounts.ts';
 import { firstProblems } from '../common/input/error-size.ts';
 import { InputError } from '../common/input/errors.ts';
+/** Derives the CLI's verbs from the API's contract: arguments, options, help, and the input that they make. */
+import { namesCurrency } from '../common/input/prices.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';
 import { addToList } from './list-option.ts';
@@ -130,8 +131,11 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
   const fields = Object.entries(spec.input.shape)
     .map(([key, schema]) => ({ key, field: fieldOf(schema) }))
     .filter(({ field }) => field.type !== 'object');
+  const takesPrice = (key: string): boolean => key === 'amountMsat' && 'price' in spec.input.shape;
   const read = (key: string, field: Field) => (text: string) =>
-    (name === 'offer' && key === 'amountMsat' ? priceFromText : fromText)(field, spec.cli.flags?.[key] ?? '', text);
+    takesPrice(key) && namesCurrency(text)
+      ? { price: text }
+      : (name === 'offer' && key === 'amountMsat' ? priceFromText : fromText)(field, spec.cli.flags?.[key] ?? '', text);
 
   for (const key of spec.cli.args) {
     const field = fields.find((candidate) => candidate.key === key)?.field;
@@ -139,7 +143,7 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
     const title = (spec.cli.readsFile === key ? 'file' : kebabCase(key)) + (field.type === 'list' ? '...' : '');
     const argument = new Argument(
       field.optional ? `[${title}]` : `<${title}>`,
-      describeArgument(field, spec.cli.flags?.[key]),
+      describeArgument(field, spec.cli.flags?.[key], takesPrice(key)),
     );
     if (field.choices !== undefined) argument.choices(field.choices);
     else if (field.type !== 'list') argument.argParser(read(key, field));
@@ -194,6 +198,11 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
       given[key] = command.processedArgs[index] as unknown;
     });
     for (const [attribute, value] of Object.entries(options)) given[optionKeys.get(attribute) ?? attribute] = value;
+    if (typeof given.amountMsat === 'object') {
+      if (given.price !== undefined) throw new UsageError('expected one price, got two', spec.cli.example);
+      Object.assign(given, given.amountMsat, { amountMsat: undefined });
+      names.set('price', '<amount>');
+    }
     const result = z.safeDecode(spec.input, (arrangers[name] ?? ((same) => same))(given));
     if (!result.success) {
       const problems = result.error.issues.map(
@@ -280,8 +289,9 @@ export function feerateFromText(text: string): number {
 const capitalized = (text: string): string => `${text[0]?.toUpperCase()}${text.slice(1)}`;
 
 /** Adds the unit to the help of an amount. Options need none, since their flag shows it. */
-function describeArgument(field: Field, flags = ''): string {
+function describeArgument(field: Field, flags = '', takesPrice = false): string {
   if (field.unit === undefined) return field.description;
+  if (takesPrice) return `${field.description} (in sat, or a price such as 2.50usd)`;
   return `${field.description} (in ${field.unit === 'sat' || flags.includes('<sat>') ? 'sat' : 'msat'})`;
 }
 

@@ -10,6 +10,7 @@ import { AddressResolver } from '../adapters/lightning-address/address-resolver.
 import { ROOT_ANCHORS } from '../adapters/lightning-address/dns/trust-anchors.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { packageVersion } from '../adapters/process/version.ts';
+import { sourcesOf } from '../adapters/rates/sources.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import { dialable } from '../adapters/tcp/dialable.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
@@ -22,6 +23,7 @@ import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
+import { FIXED } from '../lightning/rates/rate.ts';
 import { nodeApi } from '../node/api/node-api.ts';
 import { createNode, type Node } from '../node/node.ts';
 import { nodeCashier } from '../services/watchtower/server/guests/node-cashier.ts';
@@ -43,10 +45,15 @@ import { dialerOf, nodeOnion, watchTor } from './tor.ts';
 import { noTowerApi } from './tower-api.ts';
 
 /** Starts a node on a data folder, with a real chain and real networks: see `StartNode`. */
-export const startNode: StartNode = async (config, logger, signal, files = {}) => {
+export const startNode: StartNode = async (config, logger, signal, files = {}, appRates = []) => {
   let node: Node | undefined;
   if (!config.tower.enabled) mindTower(config, logger);
   const dialer = dialerOf(config);
+  const rateSources = [...sourcesOf(config.rates.sources, dialer), ...appRates];
+  if (config.network === 'main' && rateSources.some(({ name }) => name === FIXED))
+    logger.warn(
+      'rates.sources has a fixed rate, which does not follow the market: name exchanges to sell for real money',
+    );
   // A configuration without a login ends the start here, before anything is written.
   const bitcoind = config.chain.backend === 'p2p' ? undefined : connectChain(config, logger, () => node?.chainAlarms);
   const release: (() => void)[] = [];
@@ -116,6 +123,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}) =
       towerTransport: new TcpTowerTransport(systemClock, dialer),
       tor: onion?.info,
       addresses,
+      rates: { ...config.rates, sources: rateSources },
       clock: systemClock,
       signatures: new SignaturePool({
         onProblem: (error) => logger.warn({ err: error }, 'a thread that checks signatures failed'),

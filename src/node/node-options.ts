@@ -18,6 +18,7 @@ import type { SignatureChecker } from '../lightning/gossip/verify/signature-chec
 import type { Network } from '../lightning/network/network.ts';
 import type { TowerTransport } from '../lightning/network/tower-transport.ts';
 import type { Addresses } from '../lightning/payments/addresses/addresses.ts';
+import type { RateSettings } from '../lightning/rates/rate.ts';
 import type { Weights } from '../lightning/routing/weights.ts';
 import type { StreamMargins } from '../services/stream-channels/margins.ts';
 import type { Recovery } from './channels/backups.ts';
@@ -46,6 +47,8 @@ export interface NodeOptions {
   readonly towerMinGainSat?: Sat;
   /** Looks up Lightning addresses and LNURLs. Without it the node pays none. */
   readonly addresses?: Addresses | undefined;
+  /** The sources and checks of exchange rates. Without them the node converts no prices. */
+  readonly rates?: RateSettings | undefined;
   /** Turns an address to listen at, such as `0.0.0.0:9735`, into those that peers can dial. Default: itself. */
   readonly dialable?: (address: string) => string[];
   /** Returns the state of Tor, if the node uses it. Its mode and addresses never change. */

@@ -5,6 +5,7 @@ import type { OfferHub } from '../lightning/offers/offer-hub.ts';
 import type { Messenger } from '../lightning/onion-messages/messenger.ts';
 import type { Sales } from '../lightning/payments/http-records/sales.ts';
 import type { PaymentHub } from '../lightning/payments/hub.ts';
+import type { Rates } from '../lightning/rates/rates.ts';
 import type { Mail } from '../services/mail/mail.ts';
 import type { Towers } from '../services/watchtower/client/towers.ts';
 import type { PeerStorage } from './backup/peer-storage.ts';
@@ -23,6 +24,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly mail: Mail;
   readonly tokens: TokenStore;
   readonly payments: PaymentHub;
+  readonly rates: Rates;
   readonly offers: OfferHub;
   readonly sales: Sales;
   readonly peerStorage: PeerStorage;

@@ -2,6 +2,7 @@ import { hexOf } from '../../protocols/hex.ts';
 import { TokenStore } from '../api/tokens/token-store.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Sales } from '../lightning/payments/http-records/sales.ts';
+import { Rates } from '../lightning/rates/rates.ts';
 import { PeerStorage } from './backup/peer-storage.ts';
 import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';
@@ -41,6 +42,7 @@ export function createNode(options: NodeOptions): Node {
   const sales = new Sales(options.database);
   const streams = createStreams(options, { dispatcher, payments, ...rows, ...channels, ...chain });
   const peerStreams = createPeerStreams(options, { dispatcher, ...streams, ...channels, ...chain, ...network });
+  const rates = new Rates(options, chain.alarms, stopping.signal);
   const parts: NodeParts = {
     options,
     nodeId,
@@ -52,7 +54,8 @@ export function createNode(options: NodeOptions): Node {
     mail: createMail(options, { messenger, tokens }),
     tokens,
     payments,
-    offers: createOffers(options, { payments, messenger, ...channels }),
+    rates,
+    offers: createOffers(options, { payments, rates, messenger, ...channels }),
     sales,
     peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }),
     towers: createTowers(options, { dispatcher, ...channels, ...chain }),

@@ -1,4 +1,3 @@
-/** Methods that make and list invoices. */
 import { z } from 'zod';
 import {
   reserveWarning,
@@ -20,6 +19,8 @@ import { HASH, INVOICE } from './examples.ts';
 import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
 import { requestFacts } from './offer-fields.ts';
+/** Methods that make and list invoices. */
+import { convertedAt, convertedPrice, priceInput } from './rates.ts';
 import { records } from './records.ts';
 
 export const invoiceStatus = z.enum(['open', 'accepted', 'paid', 'expired', 'canceled']).meta({ id: 'InvoiceStatus' });
@@ -37,6 +38,9 @@ export const invoice = z
       .meta({ description: 'Present if the invoice carries this hash in place of the description' }),
     label: label.optional().meta({ description: 'Name that only you see; no two invoices have the same' }),
     amountMsat: msat.optional().meta({ description: 'Absent if the payer chooses the amount' }),
+    price: convertedPrice
+      .optional()
+      .meta({ description: 'Price in another currency, and the rate that gave the amount' }),
     status: invoiceStatus,
     tokenId: count.optional().meta({ description: 'Token with limits that made it, by its number' }),
     temporary: z.boolean().optional().meta({ description: 'Present and true if it is deleted unless it is paid' }),
@@ -87,6 +91,7 @@ export const exampleInvoice = {
 /** The terms that anyone who makes an invoice may choose. */
 export const invoiceTerms = {
   amountMsat: msat.optional().meta({ description: 'Amount to ask for; without it, the payer chooses' }),
+  price: priceInput,
   description: z
     .string()
     .max(639)
@@ -97,7 +102,7 @@ export const invoiceTerms = {
   }),
   expirySeconds: integer(1, 31_536_000)
     .optional()
-    .meta({ description: 'Seconds until the invoice expires (default: 3600, an hour)' }),
+    .meta({ description: 'Seconds until the invoice expires (default: 3600, an hour; with a price 900)' }),
   label: label.optional().meta({
     description: 'Name that only you see, such as the number of an order; refused if another invoice has it',
   }),
@@ -110,6 +115,7 @@ export const invoicesMethods = {
     needs: ['invoice'],
     input: z.strictObject({
       ...invoiceTerms,
+      convertedAt,
       temporary: z
         .boolean()
         .optional()

@@ -1,4 +1,3 @@
-/** Methods for offers and payouts (BOLT 12). */
 import { z } from 'zod';
 import { code, codeRef, count, integer, msat, nodeId, paymentHash, u64, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
@@ -9,6 +8,8 @@ import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
 import { offerId, payerFlags, payerTerms, payoutId, requestFacts, shownText } from './offer-fields.ts';
 import { limitFlags, limitsOfPayment, tokenId } from './payments.ts';
+/** Methods for offers and payouts (BOLT 12). */
+import { fiatPrice, priceInput } from './rates.ts';
 
 export const offerStatus = z.enum(['active', 'used', 'disabled', 'expired']).meta({ id: 'OfferStatus' });
 export const payoutStatus = z
@@ -38,7 +39,12 @@ const offer = z
     offerId,
     offer: z.string().meta({ description: 'Code to show to payers: lno1…' }),
     status: offerStatus,
-    amountMsat: msat.optional().meta({ description: 'Price of one item; absent if the payer chooses the amount' }),
+    amountMsat: msat
+      .optional()
+      .meta({ description: 'Price of one item; absent with `price`, and if the payer chooses the amount' }),
+    price: fiatPrice
+      .optional()
+      .meta({ description: 'Price of one item in another currency, converted for each payer' }),
     maxQuantity: u64
       .optional()
       .meta({ description: 'Most items of one payment, 0 for any number; absent for one item' }),
@@ -117,6 +123,7 @@ export const offersMethods = {
     needs: ['invoice'],
     input: z.strictObject({
       amountMsat: msat.optional().meta({ description: 'Price of one item; without it, the payer chooses' }),
+      price: priceInput,
       description: description.optional().meta({ description: 'What the payment is for; payers see this text' }),
       expirySeconds: expirySeconds.meta({ description: 'Seconds until the offer expires (default: never)' }),
       maxQuantity: integer(0, 1_000_000_000)

@@ -1,5 +1,6 @@
-/** Renders offers and payouts for people. */
 import { formatMsat } from '../../common/amounts.ts';
+/** Renders offers and payouts for people. */
+import { formatPrice } from '../../common/currencies.ts';
 import { cut, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { anyOr, DESCRIPTION_WIDTH, renderInvoice, requestLines, SHOWN_DIGITS, withTotal } from './payments.ts';
@@ -19,7 +20,7 @@ export function renderOffer(offer: Output<'offer'>): string {
     offer: offer.offer,
     id: offer.offerId,
     status: offer.status,
-    'amount (sat)': anyOr(offer.amountMsat),
+    ...(offer.price ? { price: formatPrice(offer.price) } : { 'amount (sat)': anyOr(offer.amountMsat) }),
     quantity: maxQuantity === undefined ? undefined : maxQuantity === 0n ? 'any' : `up to ${maxQuantity}`,
     ...codeLines(offer),
     uses: offer.singleUse ? `${offer.uses} of 1` : offer.uses,
@@ -33,7 +34,7 @@ export function renderOffers({ offers, total }: Output<'offers'>): string {
   const rows = offers.map((offer) => [
     offer.offerId.slice(0, SHOWN_DIGITS),
     offer.status,
-    anyOr(offer.amountMsat),
+    offer.price ? formatPrice(offer.price) : anyOr(offer.amountMsat),
     offer.uses,
     formatMsat(offer.receivedMsat),
     time(offer.createdAt),

@@ -1,9 +1,11 @@
-/** Renders invoices, payments and routes for people. */
 import type { Msat } from '../../../protocols/units.ts';
 import { isPayeeHidden } from '../../api/hidden-payee.ts';
 import { formatMsat } from '../../common/amounts.ts';
+/** Renders invoices, payments and routes for people. */
+import { formatPrice } from '../../common/currencies.ts';
 import { cut, harmless, list, paragraph, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import { renderRate } from './rates.ts';
 
 type Payment = Output<'payment'>;
 
@@ -42,7 +44,10 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
     invoice: invoice.invoice,
     'payment hash': invoice.paymentHash,
     'amount (sat)': anyOr(invoice.amountMsat),
+    price: invoice.price && formatPrice(invoice.price),
+    rate: invoice.price && renderRate(invoice.price),
     description: invoice.description,
+    'description hash': invoice.descriptionHash,
     ...requestLines(invoice),
     label: invoice.label,
     status: invoice.status,
@@ -61,6 +66,7 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
 
 export function renderInvoices({ invoices, total }: Output<'invoices'>): string {
   const hasRequests = invoices.some(({ offerId }) => offerId !== undefined);
+  const hasPrices = invoices.some(({ price }) => price !== undefined);
   const rows = invoices.map((invoice) => [
     invoice.paymentHash.slice(0, SHOWN_DIGITS),
     invoice.cancelHeight === undefined ? invoice.status : `${invoice.status} until block ${invoice.cancelHeight}`,
@@ -69,12 +75,14 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     time(invoice.createdAt),
     cut(invoice.description ?? '', DESCRIPTION_WIDTH),
     invoice.label,
+    ...(hasPrices ? [invoice.price && formatPrice(invoice.price)] : []),
     invoice.offerId?.slice(0, SHORT_DIGITS),
     invoice.quantity,
     invoice.payerKey?.slice(0, SHORT_DIGITS),
     invoice.payerNote && cut(invoice.payerNote, DESCRIPTION_WIDTH),
   ]);
   const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
+  if (hasPrices) titles.push('PRICE');
   if (hasRequests) titles.push('OFFER', 'QUANTITY', 'PAYER', 'NOTE');
   return withTotal(
     table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.'),

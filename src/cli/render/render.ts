@@ -1,6 +1,3 @@
-/**
- * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
- */
 import type { Output, VerbName } from '../../api/contract.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { harmless, list, section, table, time } from '../../common/text.ts';
@@ -31,6 +28,10 @@ import {
 } from './payments.ts';
 import { renderAlarms, renderPending } from './pending.ts';
 import { renderProbeOutcome, renderProbes } from './probes.ts';
+/**
+ * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
+ */
+import { renderRate } from './rates.ts';
 import { renderMatches } from './search.ts';
 import { renderSequence } from './sequence.ts';
 import { renderStreamPayment, renderStreams } from './streams.ts';
@@ -179,6 +180,8 @@ const renderers: Renderers = {
   offer: renderOffer,
   offers: renderOffers,
   disableoffer: renderOffer,
+  rate: renderRate,
+  acceptrate: renderRate,
   fetchinvoice: renderFetched,
   payout: renderPayout,
   payouts: renderPayouts,

@@ -52,6 +52,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'you can wait: other peers still get through, and the HTLCs end by their expiry; `runnel forwards --status inFlight` shows them, and if they are honest, raise jamming.slots_percent or jamming.liquidity_percent',
   chain_away:
     'check that bitcoind runs, and that chain.rpc_url and its login are right; on a light node, check the network connection and chain.peers; deadlines do not wait',
+  rate_refused:
+    'ask again with `runnel rate <currency>`, which says what to do; the alarm ends with the next good rate',
   tor_away:
     'check that Tor runs and reaches its network, and that tor.socks and tor.control are right: the node keeps trying, and never connects directly instead',
   chain_old:

@@ -1,7 +1,3 @@
-/**
- * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
- * flag, its check, its default and its help all come from here.
- */
 import { z } from 'zod';
 import { DEFAULT_UPDATE_RATE } from '../../../machines/forwarding/balance-fee.ts';
 import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
@@ -12,6 +8,11 @@ import { logLevel } from '../../api/contract/node.ts';
 import { nodeId } from '../../api/fields.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
 import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
+/**
+ * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
+ * flag, its check, its default and its help all come from here.
+ */
+import { rateSettings } from './rate-settings.ts';
 import { torSettings } from './tor-settings.ts';
 import {
   integer,
@@ -273,6 +274,7 @@ export const configSchema = z.strictObject({
         .describe('Confirmations that a stream channel needs before it pays this node (default: 3, on regtest 1)'),
     })
     .describe('Terms of stream channels'),
+  rates: rateSettings,
   addresses: z
     .strictObject({
       resolver: resolver

@@ -1,10 +1,11 @@
-/** Holds the app's end of the thread in which a node runs. This file needs no schemas, so the thread starts early. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { ApiError, ConnectionError } from '../../api/api-error.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
+/** Holds the app's end of the thread in which a node runs. This file needs no schemas, so the thread starts early. */
+import { callRateFunction, type RateFunction } from '../config/rate-functions.ts';
 import type { Failure, Request, ThreadData, ToApp, ToThread } from './messages.ts';
 import type { NodeOptions, ThreadOptions } from './options.ts';
 
@@ -24,6 +25,7 @@ export class NodeThread {
   readonly url: string;
   readonly #worker: Worker;
   readonly #logTo: NodeOptions['logTo'];
+  readonly #rateFunctions: readonly RateFunction[];
   readonly #serving = withResolvers<void>();
   readonly #up = withResolvers<void>();
   readonly #ended = withResolvers<void>();
@@ -36,10 +38,11 @@ export class NodeThread {
   /** Set once the thread has ended. Each later request rejects with it. */
   #gone: ConnectionError | undefined;
 
-  constructor(options: ThreadOptions, logTo: NodeOptions['logTo']) {
+  constructor(options: ThreadOptions, logTo: NodeOptions['logTo'], rateFunctions: readonly RateFunction[] = []) {
     this.url = pathToFileURL(options.dataDir).href;
     this.#logTo = logTo;
-    const workerData: ThreadData = { options, hasLog: logTo !== undefined };
+    this.#rateFunctions = rateFunctions;
+    const workerData: ThreadData = { options, hasLog: logTo !== undefined, rateFunctions: rateFunctions.length };
     // The app's flags are not for this thread: with `--input-type`, Node.js would refuse to run a file.
     this.#worker = new Worker(threadFile(), { workerData, execArgv: [], stdout: true, stderr: true, name: 'runnel' });
     // Warnings of Node.js and of packages belong in the log, and not in the app's output.
@@ -127,6 +130,10 @@ export class NodeThread {
         return this.#pending.get(message.id)?.reject(errorOf(message.failure));
       case 'event':
         return this.#listeners.get(message.id)?.onEvent(JSON.parse(message.json));
+      case 'askRate':
+        return void callRateFunction(this.#rateFunctions[message.index], message.currency)
+          .then((answer) => this.#post({ type: 'rate', id: message.id, answer }))
+          .catch((error: unknown) => this.#post({ type: 'rate', id: message.id, answer: String(error) }));
       case 'log':
         return void this.#logTo?.write(message.line);
       case 'ended':

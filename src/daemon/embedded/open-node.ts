@@ -1,15 +1,17 @@
-/// <reference lib="esnext.disposable" preserve="true" />
-/** A Lightning node inside an app: `import { openNode } from 'runnel/node'`. */
 import { userPath } from '../../adapters/files/paths.ts';
 import { ApiError } from '../../api/api-error.ts';
 import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
 import type { Client } from '../../sdk/client/client.ts';
+/// <reference lib="esnext.disposable" preserve="true" />
+/** A Lightning node inside an app: `import { openNode } from 'runnel/node'`. */
+import { splitRateOptions } from '../config/rate-functions.ts';
 import { NodeThread } from './node-thread.ts';
 import type { NodeOptions } from './options.ts';
 import { untilUp } from './until-up.ts';
 
 export { ApiError, ConnectionError, type ErrorKind } from '../../api/api-error.ts';
 export type { EventSubscription, EventType, Input, NodeEvent, Output } from '../../sdk/client/client.ts';
+export type { RateFunction, RateOptions } from '../config/rate-functions.ts';
 export type { NodeOptions, Settings } from './options.ts';
 
 /** The client of `runnel/client` for a node in a thread of this process. It keeps the process alive until it is closed. */
@@ -35,10 +37,12 @@ export interface EmbeddedNode extends Client, AsyncDisposable {
  */
 export async function openNode(options: NodeOptions): Promise<EmbeddedNode> {
   checkOptions(options);
-  const { waitForChain = true, chainTimeoutSeconds = 60, onProgress, signal, logTo, ...settings } = options;
+  const { waitForChain = true, chainTimeoutSeconds = 60, onProgress, signal, logTo, rates, ...settings } = options;
   signal?.throwIfAborted();
   const dataDir = userPath(options.dataDir);
-  const thread = new NodeThread({ ...settings, dataDir }, logTo ?? (options.log && process.stdout));
+  const split = splitRateOptions(rates);
+  const plain = { ...settings, ...(split.settings !== undefined && { rates: split.settings }), dataDir };
+  const thread = new NodeThread(plain, logTo ?? (options.log && process.stdout), split.functions);
   const giveUp = (): Promise<void> => thread.stop().catch(() => {});
   signal?.addEventListener('abort', giveUp);
   try {
@@ -68,7 +72,7 @@ export async function openNode(options: NodeOptions): Promise<EmbeddedNode> {
 
 /** Checks the options that are no settings. They may come from JavaScript, or from variables that are not set. */
 function checkOptions(options: NodeOptions): void {
-  const { dataDir, waitForChain, chainTimeoutSeconds, onProgress, signal, logTo, ...rest } = { ...options };
+  const { dataDir, waitForChain, chainTimeoutSeconds, onProgress, signal, logTo, rates, ...rest } = { ...options };
   const expect = (name: string, value: unknown, isRight: boolean, what: string): void => {
     if (value !== undefined && !isRight) throw new ApiError('invalid', 'config_invalid', `${name}: expected ${what}`);
   };
@@ -89,6 +93,7 @@ function checkOptions(options: NodeOptions): void {
   expect('onProgress', onProgress, typeof onProgress === 'function', 'a function');
   expect('signal', signal, typeof signal?.throwIfAborted === 'function', 'an AbortSignal');
   expect('logTo', logTo, typeof logTo?.write === 'function', 'an object with `write`, such as process.stderr');
+  expect('rates', rates, isData(splitRateOptions(rates).settings), 'functions in a list, as in { sources: [rateOf] }');
   for (const [name, value] of Object.entries(rest))
     expect(name, value, isData(value), 'a setting of the node, which is plain data');
 }

@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import type { RateOptions } from '../config/rate-functions.ts';
 import type { configSchema } from '../config/schema.ts';
 
 type SchemaInput = z.input<typeof configSchema>;
@@ -24,7 +25,9 @@ export interface ThreadOptions extends Settings {
   readonly rescanGap?: number | undefined;
 }
 
-export interface NodeOptions extends ThreadOptions {
+export interface NodeOptions extends Omit<ThreadOptions, 'rates'> {
+  /** The sources of exchange rates, which may be functions, and their checks. */
+  readonly rates?: RateOptions | undefined;
   /**
    * With false, `openNode` does not wait until the node has caught up with its chain. Until `ready` resolves, the node
    * then refuses changes with the code `node_starting`.

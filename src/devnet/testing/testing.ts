@@ -1,11 +1,14 @@
-/** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
 import { randomBytes } from 'node:crypto';
+import type { RateOptions } from '../../daemon/config/rate-functions.ts';
 import { chainKinds, type ChainKind } from '../cluster/choices.ts';
 import { readTopology } from '../topology/file.ts';
 import { topologyOf, type Topology, type TopologyInput } from '../topology/topology.ts';
+/** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
+import type { HostOptions } from './in-process/host.ts';
 import { startInProcess } from './in-process/mesh.ts';
 import { MeshError } from './mesh-error.ts';
 import { loadingError, readMeshFile } from './mesh-file.ts';
+import { meshRates, rateFlags } from './mesh-rates.ts';
 import { withNamedNodes, type MeshWith, type NamesOf } from './named-nodes.ts';
 import { START_MS } from './simulated/chain.ts';
 import type { Unreliable } from './unreliable/faults.ts';
@@ -20,6 +23,7 @@ export {
   type Topology,
   type TopologyInput,
 } from '../topology/topology.ts';
+export type { RateFunction, RateOptions } from '../../daemon/config/rate-functions.ts';
 export type { ChainStatus } from '../cluster/chain/inputs.ts';
 export type { HoldTerms } from './hold-commands.ts';
 export { MeshError } from './mesh-error.ts';
@@ -39,6 +43,8 @@ export interface MeshOptions extends TopologyInput {
   readonly date?: Date | 'today' | undefined;
   /** With a seed here, the nodes' clients and URLs fail now and then as they do in production. */
   readonly unreliable?: Unreliable | undefined;
+  /** All nodes convert prices by these settings, such as `{ sources: ['fixed:100000usd'] }`. A source may be a function. */
+  readonly rates?: RateOptions | undefined;
   /** Each node runs as a `runneld` of its own, on real time. The methods are the same, but a seed replays nothing. */
   readonly processes?: boolean | undefined;
   /** A mesh on processes can run on a real bitcoind: RUNNEL_BITCOIND, or one on the PATH. */
@@ -57,14 +63,18 @@ export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> 
   assertOneOrigin(options);
   const origin = from === undefined ? await topologyIn(options) : readMeshFile(from);
   checkKind(options);
+  const rates = meshRates(options.rates);
   if (options.processes === true) {
     // A mesh in one process needs none of these modules.
     const { startOnProcesses } = await import('./processes/mesh.ts');
     const { savedMesh } = await import('../cluster/snapshots/unpack.ts');
     const start = 'chain' in origin ? savedMesh(from ?? '', origin) : origin;
-    return withNamedNodes(await startOnProcesses(start, { seed, chain: options.chain }));
+    return withNamedNodes(
+      await startOnProcesses(start, { seed, chain: options.chain, flags: rateFlags(options.rates) }),
+    );
   }
-  const { mesh } = await startInProcess(origin, { seed, date: dateOf(options) }).catch((error: unknown) => {
+  const host: HostOptions = { seed, date: dateOf(options), adjust: (node) => ({ rates, ...node }) };
+  const { mesh } = await startInProcess(origin, host).catch((error: unknown) => {
     throw from === undefined ? error : loadingError(from, error);
   });
   return withNamedNodes(mesh);
@@ -80,6 +90,7 @@ const OPTIONS: Record<keyof MeshOptions, true> = {
   unreliable: true,
   processes: true,
   chain: true,
+  rates: true,
 };
 
 /** Plain JavaScript has no compiler to find a misspelt option. */

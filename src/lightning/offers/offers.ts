@@ -8,14 +8,17 @@ import { chainsFor, encodeOffer, offerId, readOffer, writeOffer, type Offer } fr
 import { fromText } from '../../../protocols/offer/text.ts';
 import { CONTENT_TYPES } from '../../../protocols/onion/message-payload.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import { invoicedMsat, minorUnitsOf, type FiatPrice } from '../../common/currencies.ts';
 import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import type { Content, Received } from '../onion-messages/types.ts';
 import { checkAmount, DEFAULT_EXPIRY_SECONDS } from '../payments/invoice-maker.ts';
+import { PRICED_EXPIRY_SECONDS, RateError, type Conversion } from '../rates/rate.ts';
 import { cameAsNamed, expiryOf, keyOf, METADATA_BYTES, newAddress, type CodeTerms } from './address.ts';
 import { CodeActors } from './code-actors.ts';
 import { CodeStore, type Code, type CodeTable } from './code-store.ts';
 import { OffersError } from './errors.ts';
+import { fiatPriceOf } from './offer-price.ts';
 import { contextOf, type Surroundings } from './options.ts';
 import { readOrRefuse, refusal, reply } from './replies.ts';
 import type { RequestedInvoices } from './requested-invoices.ts';
@@ -25,6 +28,8 @@ export type OwnOffer = Code<OfferState> & OfferData;
 export interface OfferTerms extends CodeTerms {
   /** The price of one item. If left out, the payer chooses the amount. */
   readonly amountMsat?: Msat | undefined;
+  /** The price of one item in another currency, in place of the amount. */
+  readonly price?: FiatPrice | undefined;
   /** A payer may buy up to so many items with one invoice, or with 0 any number. If left out, there is one item. */
   readonly maxQuantity?: number | undefined;
   readonly isSingleUse?: boolean | undefined;
@@ -72,13 +77,15 @@ export class Offers {
     });
   }
 
-  /** Makes an offer. Rejects with `OffersError` or `PaymentError`. */
+  /** Makes an offer. Rejects with `OffersError`, `PaymentError` or `RateError`. */
   async create(terms: OfferTerms): Promise<OwnOffer> {
     const { desk, signer, clock, randomBytes, chainHash } = this.#node;
-    const { amountMsat, description, maxQuantity, isSingleUse = false, label, tokenId } = terms;
+    const { amountMsat, price, description, maxQuantity, isSingleUse = false, label, tokenId } = terms;
     if (amountMsat !== undefined) checkAmount(amountMsat);
-    if (amountMsat !== undefined && description === undefined)
+    if ((amountMsat ?? price) !== undefined && description === undefined)
       throw new OffersError('offer_invalid', 'an offer with an amount needs a description of what it is for');
+    // The owner must learn now, and not from a payer, that the price cannot be converted.
+    if (price !== undefined) checkAmount(invoicedMsat(price, (await this.#node.rates.get(price.currency)).rate));
     const offerMetadata = randomBytes(METADATA_BYTES);
     const { key, paths } = newAddress(this.#node, purposeOf({ offerMetadata }), terms.isBlinded);
     const createdAtMs = clock.now();
@@ -86,7 +93,8 @@ export class Offers {
     const fields: Offer = {
       offerChains: chainsFor(chainHash),
       offerMetadata,
-      offerAmount: amountMsat,
+      offerCurrency: price?.currency,
+      offerAmount: price === undefined ? amountMsat : minorUnitsOf(price),
       offerDescription: description,
       offerAbsoluteExpiry: absoluteExpiry,
       offerPaths: paths,
@@ -122,14 +130,26 @@ export class Offers {
     const request = readOrRefuse(this.#node, message, () => decodeInvoiceRequest(message.content.value));
     if (request === undefined || !cameAsNamed(message, purposeOf(request), request.offerPaths)) return;
     const id = hexOf(offerId(request));
-    const answer =
-      this.store.get(id) === undefined
-        ? refusal('this node has no such offer')
-        : await this.#node.desk.begin(() => this.#answer(id, request, message.content.value.length));
+    const offer = this.store.get(id);
+    if (offer === undefined) return reply(this.#node, message, refusal('this node has no such offer'));
+    // A turn cannot wait for a rate. The id covers the currency, so no stranger chooses what the sources are asked.
+    const asked = offer.state === 'active' ? fiatPriceOf(request, request.invreqQuantity) : undefined;
+    const price = asked && (await this.#converted(asked));
+    const answer = await this.#node.desk.begin(() => this.#answer(id, request, message.content.value.length, price));
     if (answer !== undefined) reply(this.#node, message, answer);
   }
 
-  #answer(id: string, request: InvoiceRequest, requestBytes: number): Content | undefined {
+  /** Returns undefined if there is no rate now. `Rates` tells the owner why. */
+  async #converted({ amount, currency }: FiatPrice): Promise<Conversion | undefined> {
+    try {
+      return { amount, ...(await this.#node.rates.get(currency)) };
+    } catch (error) {
+      if (error instanceof RateError) return undefined;
+      throw error;
+    }
+  }
+
+  #answer(id: string, request: InvoiceRequest, requestBytes: number, price?: Conversion): Content | undefined {
     const [effect] = this.#send(id, { type: 'requested' });
     if (effect?.type === 'refuse') return refusal(effect.reason);
     const offer = this.actors.get(id);
@@ -137,7 +157,7 @@ export class Offers {
     if (requestBytes > encodeOffer(request).length + MAX_ADDED_BYTES)
       return refusal(`the request adds more than ${MAX_ADDED_BYTES} bytes to the offer: shorten its note`);
     try {
-      return { type: CONTENT_TYPES.invoice, value: fromText('lni', this.#invoiceFor(offer, request)) };
+      return { type: CONTENT_TYPES.invoice, value: fromText('lni', this.#invoiceFor(offer, request, price)) };
     } catch (error) {
       if (error instanceof OfferError) return refusal(error);
       if (!(error instanceof RunnelError) || error instanceof StorageError) throw error;
@@ -149,9 +169,14 @@ export class Offers {
   }
 
   /** Returns the text of the invoice. A request that is repeated gets the same one, unless nobody can pay that. */
-  #invoiceFor({ id, text, tokenId, expiresAtMs = Infinity }: OwnOffer, request: InvoiceRequest): string {
+  #invoiceFor(
+    { id, text, tokenId, expiresAtMs = Infinity }: OwnOffer,
+    request: InvoiceRequest,
+    price?: Conversion,
+  ): string {
     const context = contextOf(this.#node);
-    const amountMsat = checkRequest(request, readOffer(text), context);
+    const amountMsat = checkRequest(request, readOffer(text), context, price && invoicedMsat(price, price.rate));
+    const usualSeconds = price === undefined ? DEFAULT_EXPIRY_SECONDS : PRICED_EXPIRY_SECONDS;
     const earlier = this.#invoices
       .forRequest(request)
       .find(({ status }) => status !== 'expired' && status !== 'canceled');
@@ -159,10 +184,11 @@ export class Offers {
       earlier ??
       this.#invoices.create(request, {
         amountMsat,
-        expirySeconds: Math.min(DEFAULT_EXPIRY_SECONDS, Math.ceil((expiresAtMs - context.nowMs) / 1_000)),
+        expirySeconds: Math.min(usualSeconds, Math.ceil((expiresAtMs - context.nowMs) / 1_000)),
         tokenId,
         key: keyOf(purposeOf(request), request.offerPaths),
         offerId: id,
+        ...(price && { price }),
       });
     return invoice;
   }

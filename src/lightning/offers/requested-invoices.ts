@@ -8,6 +8,7 @@ import type { OfferKey, OfferSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { PaymentsDesk } from '../payments/desk.ts';
 import type { InvoiceRecord } from '../payments/records.ts';
+import type { Conversion } from '../rates/rate.ts';
 
 /**
  * Strangers cause the invoices of offers, so an unpaid one is deleted once this many newer ones are made. That bounds the
@@ -20,6 +21,7 @@ const FEATURES = encodeFeatures({ basic_mpp: 'optional' });
 
 export interface AnswerTerms {
   readonly amountMsat: Msat;
+  readonly price?: Conversion;
   readonly expirySeconds: number;
   readonly tokenId: number | undefined;
   /** The key that signs the invoice. */

@@ -12,6 +12,7 @@ import { encodeFeatures } from '../../../protocols/wire/features.ts';
 import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import type { RandomBytes } from '../../common/runtime/clock.ts';
+import type { Conversion } from '../rates/rate.ts';
 import { chooseApproaches, type Hiding } from './blinding/path-choice.ts';
 import { paymentPaths, type PathTerms } from './blinding/payment-paths.ts';
 import type { ChannelDirectory, OwnChannel } from './directory.ts';
@@ -21,6 +22,8 @@ import { secretOfPath } from './onion-reader.ts';
 export interface InvoiceRequest {
   /** If left out, the payer chooses the amount. */
   readonly amountMsat?: Msat;
+  /** The price in another currency from which the amount was converted. */
+  readonly price?: Conversion;
   readonly description?: string;
   /** SHA-256 of a description that the payer gets by other means. Only the owner then sees `description`. */
   readonly descriptionHash?: Uint8Array;

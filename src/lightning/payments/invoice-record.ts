@@ -35,6 +35,7 @@ export function invoiceRecord(stored: StoredInvoice): InvoiceRecord {
     isHidden: stored.isHidden,
     customRecords,
     amountMsat,
+    price: stored.price,
     isHold,
     held: state === 'held' ? { amountMsat: heldMsatOf(parts), cancelHeight: lateHeightOf(parts) } : undefined,
     createdAtMs,

@@ -5,6 +5,7 @@ import type { Msat } from '../../../protocols/units.ts';
 import { decode, encode } from '../../../protocols/wire/codec.ts';
 import { rawTlvStream, type RawRecord } from '../../../protocols/wire/tlv.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
+import type { Conversion } from '../rates/rate.ts';
 import { htlcKey } from './htlc-key.ts';
 import { invoiceRecord } from './invoice-record.ts';
 import { readPage, type Condition } from './list-page.ts';
@@ -23,6 +24,7 @@ export interface StoredInvoice {
   readonly invoice: string | undefined;
   readonly description: string | undefined;
   readonly descriptionHash?: Uint8Array | undefined;
+  readonly price?: Conversion | undefined;
   readonly createdAtMs: number;
   /** The token with limits that made the invoice, or undefined for the one that may do all. */
   readonly tokenId: number | undefined;
@@ -40,6 +42,7 @@ interface InvoiceRow {
   readonly invoice: string | null;
   readonly description: string | null;
   readonly description_hash: Uint8Array | null;
+  readonly price: string | null;
   readonly amount_msat: Msat | null;
   readonly payment_secret: Uint8Array | null;
   /** Empty where it is not known. */
@@ -176,8 +179,8 @@ export class InvoiceStore {
       this.#database.run(
         `INSERT OR FAIL INTO invoices (state, preimage, total_msat, deadline_ms, received_msat, paid_ms, taken_parts,
            payment_hash, invoice, description, amount_msat, payment_secret, min_final_cltv_expiry_delta, is_hold,
-           created_ms, expires_ms, token_id, is_temporary, is_hidden, custom_records, description_hash)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+           created_ms, expires_ms, token_id, is_temporary, is_hidden, custom_records, description_hash, price)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
         ...progress,
         data.paymentHash,
         stored.invoice,
@@ -193,6 +196,7 @@ export class InvoiceStore {
         stored.isHidden,
         customRecords.length === 0 ? undefined : encode(rawTlvStream, customRecords),
         stored.descriptionHash,
+        stored.price && JSON.stringify(stored.price),
       );
     } else {
       this.#database.run(
@@ -296,6 +300,7 @@ function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice 
     invoice: row.invoice ?? undefined,
     description: row.description ?? undefined,
     descriptionHash: row.description_hash ?? undefined,
+    price: row.price === null ? undefined : (JSON.parse(row.price) as Conversion),
     createdAtMs: row.created_ms,
     tokenId: row.token_id ?? undefined,
     isTemporary: row.is_temporary === 1,

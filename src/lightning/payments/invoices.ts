@@ -98,6 +98,7 @@ export class Invoices {
         invoice: text,
         description: request.description,
         descriptionHash: request.descriptionHash,
+        price: request.price,
         createdAtMs: nowMs,
         tokenId: request.tokenId,
         isTemporary: request.isTemporary === true,

@@ -103,7 +103,7 @@ export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoic
 /** Returns the row that is to be saved. */
 export function storedInvoice(live: LiveInvoice): StoredInvoice {
   const { actor, preimage, partSecrets, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = live;
-  const { isHidden, descriptionHash } = live;
+  const { isHidden, descriptionHash, price } = live;
   const { state, data } = actor;
   return {
     state,
@@ -113,6 +113,7 @@ export function storedInvoice(live: LiveInvoice): StoredInvoice {
     invoice,
     description,
     descriptionHash,
+    price,
     createdAtMs,
     tokenId,
     isTemporary,

@@ -4,6 +4,7 @@ import type { PaymentFailure } from '../../../machines/payment/payment.ts';
 import type { Route } from '../../../machines/payment/route.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { RawRecord } from '../../../protocols/wire/tlv.ts';
+import type { Conversion } from '../rates/rate.ts';
 import type { Finding } from '../routing/liquidity/findings.ts';
 
 export type PaymentStatus = 'inFlight' | 'succeeded' | 'failed';
@@ -99,6 +100,8 @@ export interface InvoiceRecord {
   /** The payer of a spontaneous payment sent these with it. */
   readonly customRecords: readonly RawRecord[];
   readonly amountMsat: Msat | undefined;
+  /** The price in another currency from which the amount was converted. */
+  readonly price?: Conversion | undefined;
   readonly isHold: boolean;
   /**
    * The payment that a hold invoice holds. At the block height `cancelHeight` this node cancels the invoice by itself.

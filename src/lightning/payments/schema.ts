@@ -265,4 +265,5 @@ export const paymentsMigrations: readonly Migration[] = [
     `,
   },
   { name: 'description hashes of invoices', sql: 'ALTER TABLE invoices ADD COLUMN description_hash BLOB;' },
+  { name: 'prices of invoices in other currencies', sql: 'ALTER TABLE invoices ADD COLUMN price TEXT;' },
 ];

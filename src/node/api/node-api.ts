@@ -23,6 +23,7 @@ import { payApi } from './payments/pay-api.ts';
 import { payerProofApi } from './payments/payer-proof-api.ts';
 import { paymentsApi } from './payments/payments-api.ts';
 import { probesApi } from './payments/probes-api.ts';
+import { ratesApi } from './payments/rates-api.ts';
 import { refundsApi } from './payments/refunds-api.ts';
 import { routesApi } from './payments/routes-api.ts';
 import { sequenceApi } from './payments/sequence-api.ts';
@@ -69,6 +70,7 @@ export function nodeApi(node: Node): NodeApi {
     ...payApi(node),
     ...offersApi(node),
     ...holdInvoicesApi(node),
+    ...ratesApi(node),
     ...purchasesApi(node),
     ...salesApi(node),
     ...payerProofApi(node),

@@ -56,12 +56,13 @@ export function withReserveWarnings(
       return { ...result, ...spendingWarning(node, before) };
     };
   const receiving =
-    <Args extends [{ amountMsat?: bigint | undefined }, (Token | undefined)?, ...unknown[]], Result extends object>(
+    <Args extends [unknown, (Token | undefined)?, ...unknown[]], Result extends { amountMsat?: bigint | undefined }>(
       method: (...args: Args) => Promise<Result>,
     ) =>
     async (...args: Args): Promise<Result & Warned> => {
-      const [{ amountMsat }, caller] = args;
+      const [, caller] = args;
       const made = await method(...args);
+      const { amountMsat } = made;
       // A token that may only make invoices must not learn what the channels hold.
       const inboundWarning = isAllowed(caller, ['read']) && inboundWarningOf(node.channels.all(), amountMsat);
       const result = inboundWarning ? { inboundWarning, ...made } : made;

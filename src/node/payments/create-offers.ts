@@ -1,18 +1,24 @@
 import { OfferHub } from '../../lightning/offers/offer-hub.ts';
 import type { Messenger } from '../../lightning/onion-messages/messenger.ts';
 import type { PaymentHub } from '../../lightning/payments/hub.ts';
+import type { Rates } from '../../lightning/rates/rates.ts';
 import { offerEvent, payoutEvent } from '../api/payments/offer-views.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import type { NodeOptions } from '../node-options.ts';
 
-type Earlier = { readonly payments: PaymentHub; readonly messenger: Messenger } & Pick<ChannelParts, 'channels'>;
+interface Earlier extends Pick<ChannelParts, 'channels'> {
+  readonly payments: PaymentHub;
+  readonly rates: Rates;
+  readonly messenger: Messenger;
+}
 
 /** Makes the part for offers and payouts (BOLT 12). */
-export function createOffers(options: NodeOptions, { payments, messenger, channels }: Earlier): OfferHub {
+export function createOffers(options: NodeOptions, { payments, rates, messenger, channels }: Earlier): OfferHub {
   const { database, clock, randomBytes, signer, chainHash, events, logger } = options;
   return new OfferHub({
     database,
     desk: payments.desk,
+    rates,
     messenger,
     signer: signer.offers,
     clock,

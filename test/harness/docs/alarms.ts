@@ -10,6 +10,7 @@ const topics = [
   'Watchtowers',
   'The chain backend',
   'Tor',
+  'Exchange rates',
 ] as const;
 
 interface Entry {
@@ -138,6 +139,11 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     topic: 'Watchtowers',
     meaning: 'The node has not reached one of its watchtowers for 5 minutes.',
     see: towers,
+  },
+  rate_refused: {
+    topic: 'Exchange rates',
+    meaning: 'Sales in a currency are refused, because its exchange rate is missing, too old or implausible.',
+    see: '[prices in other currencies](../payments/currencies.md#when-a-sale-is-refused)',
   },
   tor_away: {
     topic: 'Tor',

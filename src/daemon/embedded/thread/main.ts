@@ -1,7 +1,3 @@
-/**
- * Runs as the thread of `openNode`: a daemon without signals, variables or V8's flags, which belong to the app. An
- * uncaught error ends this thread at once, as it would end a daemon.
- */
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import { readSeed } from '../../../adapters/files/open-seed.ts';
 import { userPath } from '../../../adapters/files/paths.ts';
@@ -11,10 +7,15 @@ import { ConfigError, loadConfig } from '../../config/config.ts';
 import { runDaemon } from '../../run-daemon.ts';
 import { startNode } from '../../start-node.ts';
 import type { ThreadData, ToApp, ToThread } from '../messages.ts';
+/**
+ * Runs as the thread of `openNode`: a daemon without signals, variables or V8's flags, which belong to the app. An
+ * uncaught error ends this thread at once, as it would end a daemon.
+ */
+import { appRateSources } from './app-rates.ts';
 import { endingOf } from './endings.ts';
 import { ThreadServer } from './thread-server.ts';
 
-async function run(port: MessagePort, { options, hasLog }: ThreadData): Promise<void> {
+async function run(port: MessagePort, { options, hasLog, rateFunctions }: ThreadData): Promise<void> {
   const { dataDir, passphrase, restoreSeedFile, restoreBackupFile, rescanFrom, rescanGap, ...settings } = options;
   const post = (message: ToApp): void => port.postMessage(message, []);
   const { config, warnings } = loadConfig({ dataDir, options: settings, passphrase });
@@ -23,12 +24,15 @@ async function run(port: MessagePort, { options, hasLog }: ThreadData): Promise<
   for (const warning of warnings) logger.warn(warning);
   const stopping = new AbortController();
   let server: ThreadServer | undefined;
-  port.on('message', (message: ToThread) => (message.type === 'stop' ? stopping.abort() : server?.receive(message)));
+  port.on('message', (message: ToThread) => {
+    if (message.type === 'stop') stopping.abort();
+    else if (message.type !== 'rate') server?.receive(message);
+  });
   await runDaemon({
     config,
     logger,
     version: packageVersion(),
-    startNode,
+    startNode: (given, log, signal, files) => startNode(given, log, signal, files, appRateSources(port, rateFunctions)),
     recovery: {
       ...(restoreSeedFile !== undefined && { seedWords: userPath(restoreSeedFile) }),
       ...(restoreBackupFile !== undefined && { backup: userPath(restoreBackupFile) }),

@@ -37,7 +37,7 @@ export class ThreadServer {
     this.#answerer = new Answerer(parts.api, parts.events, systemClock);
   }
 
-  receive(message: Exclude<ToThread, { type: 'stop' }>): void {
+  receive(message: Exclude<ToThread, { type: 'stop' | 'rate' }>): void {
     if (message.type === 'cancel') {
       this.#cancels.get(message.id)?.();
       this.#cancels.delete(message.id);

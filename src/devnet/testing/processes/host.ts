@@ -29,6 +29,8 @@ export interface ProcessOptions {
   readonly seed: string;
   /** The default is the embedded chain, or a bitcoind if another implementation takes part. */
   readonly chain: ChainKind | undefined;
+  /** Further flags for the nodes' daemons. */
+  readonly flags?: readonly string[];
 }
 
 /** An event's line in the story is cut after so many characters. */
@@ -67,7 +69,7 @@ export class ProcessHost {
     if (chain === 'bitcoind' && findBitcoind() === undefined) throw new NoBitcoindError();
     const host = new ProcessHost(options.seed, programPath('janitor'));
     try {
-      await host.#bringUp(origin, chain);
+      await host.#bringUp(origin, chain, options.flags);
       return host;
     } catch (error) {
       await host.stop();
@@ -117,7 +119,7 @@ export class ProcessHost {
     return (this.#stopped ??= this.#stop());
   }
 
-  async #bringUp(origin: Topology | SavedMesh, chain: ChainKind): Promise<void> {
+  async #bringUp(origin: Topology | SavedMesh, chain: ChainKind, flags: readonly string[] = []): Promise<void> {
     const { seed, state } = this;
     const group = this.#group;
     const layout = 'image' in origin ? nodesOf(origin) : origin;
@@ -125,7 +127,7 @@ export class ProcessHost {
     const settings = { nodes: layout.nodes.length, topology: 'mesh', layout, seed, chain, ports } as const;
     state.save(settings);
     if ('image' in origin) await unpack(origin, { group, state, kind: chain });
-    const cluster = (this.#cluster = await startCluster({ group, state, settings }));
+    const cluster = (this.#cluster = await startCluster({ group, state, settings, flags }));
     const traffic = (this.#traffic = new Traffic(cluster.nodes, new HashSeeded(`${seed} traffic`)));
     traffic.follow(layout);
     const dashboard = (this.#dashboard = await startDashboard({

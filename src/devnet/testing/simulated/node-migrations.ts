@@ -13,6 +13,7 @@ import { paymentsMigrations } from '../../../lightning/payments/schema.ts';
 import { tipMigrations } from '../../../lightning/payments/tips/tip-store.ts';
 import { blobMigrations } from '../../../lightning/peers/held-blobs.ts';
 import { peerMigrations } from '../../../lightning/peers/peer-store.ts';
+import { rateMigrations } from '../../../lightning/rates/rate-store.ts';
 import { liquidityMigrations } from '../../../lightning/routing/liquidity/liquidity-store.ts';
 import { chainMigrations } from '../../../node/chain/chain-feed.ts';
 import { updateMigrations } from '../../../node/network/channel-updates.ts';
@@ -45,6 +46,7 @@ export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   tips: tipMigrations,
   'payment keys': paymentKeyMigrations,
   books: booksMigrations,
+  rates: rateMigrations,
   mail: mailMigrations,
   offers: offersMigrations,
   'backup copies': copyMigrations,

@@ -2,32 +2,26 @@ import { bytesOf } from '../../../../protocols/hex.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { findHash } from '../refs/find-hash.ts';
+import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
 import { defined, invoiceView, newInvoiceView } from './payment-views.ts';
 
 /** The parts of a node that these methods use. */
-export interface HoldInvoicesApiParts {
+export interface HoldInvoicesApiParts extends PricingParts {
   readonly payments: Pick<PaymentHub, 'cancelInvoice' | 'createInvoice' | 'searchHashes' | 'settleInvoice'>;
 }
 
 /** The API's methods for invoices whose owner decides how they end. */
 export const holdInvoicesApi = ({
   payments,
+  rates,
 }: HoldInvoicesApiParts): Pick<NodeApi, 'holdinvoice' | 'settleinvoice' | 'cancelinvoice'> => ({
-  holdinvoice: async ({ paymentHash, holdBlocks, descriptionHash, ...terms }, caller) => {
+  holdinvoice: async ({ paymentHash, holdBlocks, ...input }, caller) => {
     const hold = {
       ...(paymentHash !== undefined && { paymentHash: bytesOf(paymentHash) }),
       ...(holdBlocks !== undefined && { blocks: holdBlocks }),
     };
-    return newInvoiceView(
-      await payments.createInvoice({
-        ...defined(terms),
-        ...defined({
-          tokenId: caller?.id,
-          descriptionHash: descriptionHash === undefined ? undefined : bytesOf(descriptionHash),
-        }),
-        hold,
-      }),
-    );
+    const terms = await invoiceTermsOf({ rates }, input);
+    return newInvoiceView(await payments.createInvoice(defined({ hold, tokenId: caller?.id, ...terms })));
   },
   settleinvoice: async ({ paymentHash, preimage }, caller) =>
     invoiceView(

@@ -6,6 +6,7 @@ import type { Output } from '../../../api/contract.ts';
 import type { NodeEvent } from '../../../api/events.ts';
 import type { Token } from '../../../api/tokens/token.ts';
 import type { Code } from '../../../lightning/offers/code-store.ts';
+import { fiatPriceOf } from '../../../lightning/offers/offer-price.ts';
 import type { OwnOffer } from '../../../lightning/offers/offers.ts';
 import type { Payout } from '../../../lightning/offers/payouts.ts';
 import { defined, seconds } from './payment-views.ts';
@@ -18,7 +19,8 @@ export function offerView(offer: OwnOffer): Output<'offer'> {
     offerId: id,
     offer: text,
     status: state,
-    amountMsat: fields.offerAmount,
+    amountMsat: fields.offerCurrency === undefined ? fields.offerAmount : undefined,
+    price: fiatPriceOf(fields),
     maxQuantity: fields.offerQuantityMax,
     singleUse: isSingleUse,
     uses,

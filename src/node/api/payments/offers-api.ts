@@ -7,6 +7,7 @@ import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { findCode } from '../refs/find-code.ts';
+import { priceIn } from './invoice-terms.ts';
 import { fetchedView, offerView, payoutView } from './offer-views.ts';
 import { defined, invoiceView } from './payment-views.ts';
 
@@ -20,7 +21,15 @@ export interface OffersApiParts {
 export function offersApi({ offers: hub, payments }: OffersApiParts): Pick<NodeApi, keyof typeof offersMethods> {
   return {
     offer: async ({ singleUse: isSingleUse, ...terms }, caller) =>
-      offerView(await hub.offers.create({ ...terms, isSingleUse, isBlinded: isBlinded(terms), tokenId: caller?.id })),
+      offerView(
+        await hub.offers.create({
+          ...terms,
+          price: priceIn(terms),
+          isSingleUse,
+          isBlinded: isBlinded(terms),
+          tokenId: caller?.id,
+        }),
+      ),
     offers: async ({ offerId, ...query }) => {
       const { codes, ...page } = listed(hub.offers.store, 'offer', offerId, query);
       return defined({ ...page, offers: codes.map(offerView) });

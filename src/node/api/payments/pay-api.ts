@@ -2,19 +2,24 @@ import { fromString } from 'uint8arrays';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { writeBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
 import { readOffer, type Offer } from '../../../../protocols/offer/offer.ts';
+import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import type { Input, NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { formatMsat } from '../../../common/amounts.ts';
+import { formatPrice, invoicedMsat } from '../../../common/currencies.ts';
 import { kindOf } from '../../../common/input/payment-code.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { FetchTerms } from '../../../lightning/offers/fetch-invoice.ts';
 import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
+import { fiatPriceOf } from '../../../lightning/offers/offer-price.ts';
 import { noAddresses } from '../../../lightning/payments/addresses/addresses.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { PaymentKey } from '../../../lightning/payments/payment-keys.ts';
 import { DEFAULT_TIMEOUT_SECONDS } from '../../../lightning/payments/payment-request.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
+import { RateError } from '../../../lightning/rates/rate.ts';
+import type { Rates } from '../../../lightning/rates/rates.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import type { NodeNames } from '../reads.ts';
 import { defined, paymentView } from './payment-views.ts';
@@ -23,6 +28,7 @@ import { defined, paymentView } from './payment-views.ts';
 export interface PayApiParts extends NodeNames {
   readonly options: Pick<NodeOptions, 'addresses' | 'clock'>;
   readonly payments: Pick<PaymentHub, 'pay' | 'paymentOfKey'>;
+  readonly rates: Pick<Rates, 'get' | 'settings'>;
   readonly offers: Pick<OfferHub, 'fetchInvoice'>;
 }
 
@@ -88,16 +94,36 @@ async function invoiceOfAddress(node: PayApiParts, code: string, terms: FetchTer
   return invoiceOfOffer(node, offer, { ...terms, bip353Name: found.bip353Name, timeoutSeconds: secondsLeft() });
 }
 
-async function invoiceOfOffer({ offers, options: { clock } }: PayApiParts, offer: Offer, terms: FetchTerms) {
-  // The issuer converts the price as it likes. Nobody would see that amount before it is paid.
-  if (offer.offerCurrency !== undefined && terms.amountMsat === undefined) {
+async function invoiceOfOffer({ offers, rates, options: { clock } }: PayApiParts, offer: Offer, terms: FetchTerms) {
+  const secondsLeft = countdown(clock, terms);
+  const isConverted = offer.offerCurrency !== undefined && terms.amountMsat === undefined;
+  const check = isConverted ? await conversionCheck(rates, offer, terms) : undefined;
+  const invoice = await offers.fetchInvoice(offer, { ...terms, timeoutSeconds: secondsLeft() });
+  check?.(invoice.invoiceAmountMsat);
+  return { invoice: writeBolt12Invoice(invoice), isNew: true, timeoutSeconds: secondsLeft() };
+}
+
+/**
+ * Returns the function that refuses an amount above what an offer's price is worth at this node's own rate. The issuer
+ * converts as it likes, and nobody would see that amount before it is paid.
+ */
+async function conversionCheck(rates: PayApiParts['rates'], offer: Offer, { quantity = 1 }: FetchTerms) {
+  const price = fiatPriceOf(offer, BigInt(quantity));
+  if (price === undefined || rates.settings.sources.length === 0) {
     const hint =
       '`runnel fetchinvoice <offer>` shows what the issuer asks now; pay that invoice, or name --amount <sat>';
     throw new ApiError('invalid', 'amount_missing', "the offer's price is in another currency than bitcoin", { hint });
   }
-  const secondsLeft = countdown(clock, terms);
-  const invoice = writeBolt12Invoice(await offers.fetchInvoice(offer, terms));
-  return { invoice, isNew: true, timeoutSeconds: secondsLeft() };
+  const worthMsat = invoicedMsat(price, (await rates.get(price.currency)).rate);
+  const percent = rates.settings.maxSpreadPercent;
+  return (askedMsat: Msat): void => {
+    if (askedMsat <= toMsat(toSatCeil((worthMsat * BigInt(100 + percent)) / 100n))) return;
+    const asked = `the issuer asks ${formatMsat(askedMsat)} sat for ${formatPrice(price)}`;
+    throw new RateError(
+      'rate_exceeded',
+      `${asked}, over ${percent} % more than the ${formatMsat(worthMsat)} sat at your rate`,
+    );
+  };
 }
 
 /** Returns a function that tells how much of the caller's time is left, and at least a second. */

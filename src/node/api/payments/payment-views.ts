@@ -8,6 +8,7 @@ import { aliasOf, nodeName } from '../channels/shown-channel.ts';
 import type { NodeNames } from '../reads.ts';
 import { attemptFailureText, failureText } from './failure-text.ts';
 import { learntView, type NodeName } from './learnt-view.ts';
+import { priceView } from './rates-api.ts';
 import { recordsView } from './record-views.ts';
 import { requestFactsOf } from './request-facts.ts';
 
@@ -47,6 +48,7 @@ export function invoiceView(invoice: InvoiceRecord): Output<'settleinvoice'> {
     ...(invoice.descriptionHash && { descriptionHash: hexOf(invoice.descriptionHash) }),
     ...(label !== undefined && { label }),
     ...(amountMsat !== undefined && { amountMsat }),
+    ...(invoice.price && { price: priceView(invoice.price) }),
     status,
     ...(tokenId !== undefined && { tokenId }),
     ...(isTemporary && { temporary: true }),

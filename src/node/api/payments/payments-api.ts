@@ -1,4 +1,4 @@
-import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { isAllowed } from '../../../api/rights.ts';
@@ -10,6 +10,7 @@ import type { OwnChannels } from '../reads.ts';
 import { findCode } from '../refs/find-code.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
+import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
 import { pageOf } from './list-query.ts';
 import { defined, invoiceView, newInvoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
@@ -24,7 +25,7 @@ const notOwn = (paymentHash: string): ApiError =>
   new ApiError('notFound', 'payment_unknown', `this token made no payment with the payment hash ${paymentHash}`);
 
 /** The parts of a node that these methods use. */
-export interface PaymentsApiParts extends KnownNodes, OwnChannels {
+export interface PaymentsApiParts extends KnownNodes, OwnChannels, PricingParts {
   readonly channels: OwnChannels['channels'];
   readonly offers: Pick<OfferHub, 'offers'>;
   readonly payments: Pick<
@@ -46,17 +47,11 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
   const { payments } = node;
   const view = (payment: PaymentRecord): PaymentView => paymentView(payment, node);
   return {
-    invoice: async ({ temporary: isTemporary = false, descriptionHash, ...terms }, caller) =>
-      newInvoiceView(
-        await payments.createInvoice(
-          defined({
-            isTemporary,
-            tokenId: caller?.id,
-            descriptionHash: descriptionHash === undefined ? undefined : bytesOf(descriptionHash),
-            ...terms,
-          }),
-        ),
-      ),
+    invoice: async (input, caller) => {
+      const terms = await invoiceTermsOf(node, input);
+      const isTemporary = input.temporary === true;
+      return newInvoiceView(await payments.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms })));
+    },
     invoices: async ({ paymentHash, label, status, offer, ...query }, caller) => {
       if (label !== undefined) {
         const invoice = payments.invoiceLabelled(label);

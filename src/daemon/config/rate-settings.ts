@@ -1,0 +1,46 @@
+/** Declares the table `[rates]` of the configuration. */
+import { z } from 'zod';
+import { EXCHANGES, readSource } from '../../adapters/rates/source-text.ts';
+import { readableBy } from '../../api/contract/rates.ts';
+import { scaled } from '../../common/currencies.ts';
+import { InputError } from '../../common/input/errors.ts';
+import { namesCurrency, readFiatPrice } from '../../common/input/prices.ts';
+import { DEFAULT_RATE_SETTINGS as DEFAULTS, type RateBounds } from '../../lightning/rates/rate.ts';
+import { integer, list } from './values.ts';
+
+const MAX_SOURCES = 16;
+const BOUNDS_EXAMPLE = '50000-200000usd';
+
+function readBounds(text: string): RateBounds {
+  const wrong = new InputError('invalid_amount', `expected the lowest and the highest rate, as in ${BOUNDS_EXAMPLE}`);
+  const [from = '', to, ...more] = text.split(/[-–]|\.\./);
+  if (to === undefined || more.length > 0) throw wrong;
+  const { amount: highest, currency } = readFiatPrice(to);
+  const low = readFiatPrice(namesCurrency(from) ? from : from + currency);
+  if (low.currency !== currency || scaled(low.amount) > scaled(highest)) throw wrong;
+  return { currency, lowest: low.amount, highest };
+}
+
+export const rateSettings = z
+  .strictObject({
+    sources: list(readableBy(readSource, 'kraken'), MAX_SOURCES, 'kraken')
+      .default([])
+      .describe(
+        `Sources of exchange rates: ${[...EXCHANGES.keys()].join(', ')}, <URL>#<path in its JSON>, or fixed:100000usd ` +
+          'for trying (default: none, and nothing is fetched)',
+      ),
+    minSources: integer(1, MAX_SOURCES).default(DEFAULTS.minSources).describe('Sources that must answer and agree'),
+    maxAgeSeconds: integer(60, 604_800)
+      .default(DEFAULTS.maxAgeSeconds)
+      .describe('Seconds after which a rate is too old for a sale'),
+    maxSpreadPercent: integer(0, 100)
+      .default(DEFAULTS.maxSpreadPercent)
+      .describe("Percent by which two rates may differ and still agree: those of two sources, or yours and a payee's"),
+    maxJumpPercent: integer(1, 1_000_000)
+      .default(DEFAULTS.maxJumpPercent)
+      .describe('Percent by which a rate may move within an hour; twice as much within four hours'),
+    bounds: list(readableBy(readBounds, BOUNDS_EXAMPLE).transform(readBounds), 256, BOUNDS_EXAMPLE)
+      .default([])
+      .describe(`Lowest and highest rate to believe for a currency, such as ${BOUNDS_EXAMPLE}`),
+  })
+  .describe('Prices in other currencies');
