@@ -33,7 +33,8 @@ export const proxyVerb: LocalVerb = {
   summary: 'Charge for the requests to a server in any language',
   description:
     'The proxy asks clients to pay, and passes on the requests that are paid for. An answer with a status from 400 on ' +
-    'costs nothing. A price is 2sat, 250msat, "up to 5sat", 1sat/second, 1msat/byte or free. The file of prices has a ' +
+    'costs nothing. A price is 2sat, 250msat, 0.10usd, "up to 5sat", 1sat/second, 1msat/byte or free. ' +
+    'The file of prices has a ' +
     'line for each route, such as "GET /quote/*: 250 msat". The proxy runs until Ctrl-C.',
   example,
   args: [],

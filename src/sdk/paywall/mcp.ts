@@ -9,7 +9,10 @@ import { Served } from './visit/served.ts';
 import type { Meter } from './visit/visit.ts';
 
 /** A tool's result is sent as a whole, so no time or size of it can cost something. */
-export type ToolPrice = Extract<Price, { readonly msat: unknown } | { readonly maxMsat: unknown }>;
+export type ToolPrice = Extract<
+  Price,
+  { readonly msat: unknown } | { readonly price: unknown } | { readonly maxMsat: unknown }
+>;
 
 /** What the SDK tells a tool beside the arguments. */
 export interface ToolExtra {

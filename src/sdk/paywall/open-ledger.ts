@@ -4,6 +4,7 @@ import { Cashier } from './admission/cashier.ts';
 import { ChallengeRate } from './admission/challenge-rate.ts';
 import { Challenger } from './admission/challenges.ts';
 import { CreditHolders } from './admission/credit-holders.ts';
+import { Quotes } from './admission/quotes.ts';
 import { Refunds } from './admission/refunds.ts';
 import { SalesReporter } from './admission/sales-reporter.ts';
 import { Seller } from './admission/seller.ts';
@@ -62,13 +63,15 @@ export function openLedger(options: CheckedOptions): OpenLedger | undefined {
     onProblem: onDiskProblem,
   });
   const rate = new ChallengeRate(clock, challengesPerMinute);
+  const quotes = new Quotes(database, seller, clock);
   const cashier = new Cashier({
     pauseMs: terms.pauseMs,
     credits: new CreditHolders({ rootKey, ledger, refunds, clock }),
     streams: streams.holders,
     ledger,
     answers: new KeptAnswers(database, clock),
-    challenger: new Challenger({ ...terms, rootKey, name, seller, rate, streamTerms: streams.offer }),
+    challenger: new Challenger({ ...terms, rootKey, name, seller, quotes, rate, streamTerms: streams.offer }),
+    quotes,
     rate,
     clock,
     onProblem: onDiskProblem,
@@ -78,6 +81,7 @@ export function openLedger(options: CheckedOptions): OpenLedger | undefined {
     idle: () => ledger.idle(),
     async close() {
       refunds.stop();
+      quotes.stop();
       await checker.stop();
       await ledger.idle();
       await reporter.stop();

@@ -1,4 +1,7 @@
-import type { Msat } from '../../../protocols/units.ts';
+import { MAX_MSAT, type Msat } from '../../../protocols/units.ts';
+import { priceMsat, scaled, type FiatPrice } from '../../common/currencies.ts';
+import { InputError } from '../../common/input/errors.ts';
+import { readFiatPrice } from '../../common/input/prices.ts';
 import { PaywallError } from './errors.ts';
 
 interface Terms {
@@ -9,9 +12,10 @@ interface Terms {
 }
 
 /**
- * What a request costs, in millisatoshi.
+ * What a request costs. Amounts are in millisatoshi.
  *
  * - `msat`: a fixed price
+ * - `price`: a fixed price in another currency, such as `'0.10usd'`, at the node's exchange rate
  * - `maxMsat`: what the handler charges with `meter.charge()`, at most this
  * - `msatPerSecond`: by the time from the handler's start to the end of the answer
  * - `msatPerByte`: by the size of the answer's body
@@ -19,6 +23,7 @@ interface Terms {
 export type Price = Terms &
   (
     | { readonly msat: Msat }
+    | { readonly price: string }
     | { readonly maxMsat: Msat }
     | { readonly msatPerSecond: Msat }
     | { readonly msatPerByte: Msat }
@@ -27,11 +32,19 @@ export type Price = Terms &
 /** A price, or a function that finds it for each request. */
 export type PriceOf<Request> = Price | ((request: Request) => Price | Promise<Price>);
 
-const UNITS = { msat: 'request', maxMsat: 'maximum', msatPerSecond: 'second', msatPerByte: 'byte' } as const;
+const UNITS = {
+  msat: 'request',
+  maxMsat: 'maximum',
+  msatPerSecond: 'second',
+  msatPerByte: 'byte',
+  price: 'request',
+} as const;
 
 /** A price that was checked. */
 export interface Tariff {
   readonly unit: (typeof UNITS)[keyof typeof UNITS];
+  /** A price in another currency. Until the cashier converts it (`atRate`), the amounts are more than anybody can pay. */
+  readonly price?: FiatPrice | undefined;
   readonly rateMsat: Msat;
   /** A request begins only if this much is free. */
   readonly entryMsat: Msat;
@@ -60,7 +73,8 @@ export function tariffOf(price: Price): Tariff {
     );
   }
   const [name, unit] = found;
-  const rateMsat = amountOf(name, (price as unknown as Record<string, unknown>)[name]);
+  const value = (price as unknown as Record<string, unknown>)[name];
+  const rateMsat = name === 'price' ? MAX_MSAT : amountOf(name, value);
   const { creditMsat, description } = price;
   const [entryMsat, usualCreditMsat] = {
     request: [rateMsat, rateMsat],
@@ -75,8 +89,28 @@ export function tariffOf(price: Price): Tariff {
     usualCreditMsat,
     creditMsat: creditMsat === undefined ? undefined : amountOf('creditMsat', creditMsat),
     description,
+    price: name === 'price' ? fiatPriceOf(value) : undefined,
   };
 }
+
+function fiatPriceOf(value: unknown): FiatPrice {
+  if (typeof value !== 'string') throw wrongPrice(`price: expected text such as '0.10usd', got ${String(value)}`);
+  try {
+    return readFiatPrice(value, { isFine: true });
+  } catch (error) {
+    throw error instanceof InputError ? wrongPrice(`price: ${error.message}`) : error;
+  }
+}
+
+/** Converts a tariff's price in another currency. Without such a price or without a rate, it stays as it is. */
+export function atRate(tariff: Tariff, rate: string | undefined): Tariff {
+  if (tariff.price === undefined || rate === undefined) return tariff;
+  const rateMsat = priceMsat(tariff.price, rate);
+  return { ...tariff, rateMsat, entryMsat: rateMsat, usualCreditMsat: rateMsat };
+}
+
+/** Returns the number by which tariffs of one unit and one currency are compared. */
+export const costOf = ({ price, rateMsat }: Tariff): bigint => (price === undefined ? rateMsat : scaled(price.amount));
 
 /** Returns the function that finds the tariff of a request. A price that is no function is checked at once. */
 export function tariffFinder<Request>(price: PriceOf<Request>): (request: Request) => Tariff | Promise<Tariff> {

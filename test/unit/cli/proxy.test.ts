@@ -12,7 +12,8 @@ describe('runnel proxy', () => {
     ['--to http://127.0.0.1:3000/api --price 1', 'without a path'],
     ['--to localhost:8402 --price 1', 'the port of the proxy itself'],
     ['--to 3000', 'expected --price or --prices'],
-    ['--to 3000 --price 1usd', '--price: expected an amount in sat'],
+    ['--to 3000 --price 1coin', '--price: expected an amount in sat'],
+    ['--to 3000 --price 1usd/second', 'only the fixed price of a request may be in another currency'],
     ['--to 3000 --price 1 --listen everywhere', '--listen: expected a port'],
   ])('refuses %s', async (flags, message) => {
     const { status, stderr } = await runnel('proxy', ...flags.split(' '));

@@ -6,7 +6,7 @@ import type { KeptAnswers, PaidBefore } from '../credit/kept-answers.ts';
 import type { Ledger } from '../credit/ledger.ts';
 import { paidHeaders } from '../http/headers.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
-import type { Tariff } from '../prices.ts';
+import { atRate, type Tariff } from '../prices.ts';
 import type { StreamHolders } from '../streams/stream-holders.ts';
 import { Bill } from '../visit/bill.ts';
 import { LocalServed } from '../visit/local-served.ts';
@@ -20,6 +20,7 @@ import type { Challenger } from './challenges.ts';
 import type { CreditHolders } from './credit-holders.ts';
 import type { Holder, HolderSearch } from './holder.ts';
 import type { KeyedRun } from './keyed-run.ts';
+import type { Quotes } from './quotes.ts';
 import { receiptOf } from './receipts.ts';
 import { Refusal } from './refusal.ts';
 import { RepeatedRequests } from './repeated-requests.ts';
@@ -35,6 +36,7 @@ export interface CashierOptions {
   readonly ledger: Ledger;
   readonly answers: KeptAnswers;
   readonly challenger: Challenger;
+  readonly quotes: Quotes;
   readonly rate: ChallengeRate;
   readonly clock: Clock;
   /** A paused answer ends if no payment comes in this time. */
@@ -74,10 +76,14 @@ export class Cashier {
    * `resumedMsat` is given for a request that another process had admitted before it ended: the request has paid at
    * least so much there.
    */
-  async admit(request: PaidRequest, tariff: Tariff, resumedMsat?: Msat): Promise<Admission> {
+  async admit(request: PaidRequest, asked: Tariff, resumedMsat?: Msat): Promise<Admission> {
+    const authorization = request.header('authorization');
+    // The rate comes first: an account may leave the memory during a wait.
+    const price = authorization === undefined ? undefined : asked.price;
+    const tariff = atRate(asked, price && (await this.#options.quotes.best(price.currency)));
     let customer: string | undefined;
     try {
-      const search = this.#searchFor(request.header('authorization'));
+      const search = this.#searchFor(authorization);
       let holder = search();
       for (; holder instanceof Promise; holder = search()) await holder;
       if (holder === undefined) throw new Refusal('payment-required', 'This request costs money.');

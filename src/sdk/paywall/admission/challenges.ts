@@ -2,19 +2,21 @@ import { problemOf } from '../../../../protocols/http402/problems.ts';
 import { maxOf, minOf, toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import type { CreditAccount } from '../credit/credit-account.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
-import type { Tariff } from '../prices.ts';
+import { atRate, type Tariff } from '../prices.ts';
 import type { NodeTerms } from '../streams/node-terms.ts';
 import { problemAnswer, type Answer } from './answer.ts';
 import type { ChallengeRate } from './challenge-rate.ts';
 import { Descriptions } from './descriptions.ts';
 import { writeChallenges } from './offers.ts';
+import type { Quotes } from './quotes.ts';
 import type { Refusal } from './refusal.ts';
-import type { Seller } from './seller.ts';
+import type { ConvertedAt, Seller } from './seller.ts';
 
 export interface ChallengerOptions {
   readonly rootKey: Uint8Array;
   readonly name: string;
   readonly seller: Seller;
+  readonly quotes: Quotes;
   readonly rate: ChallengeRate;
   readonly creditMsat: Msat | undefined;
   readonly maxCreditMsat: Msat;
@@ -34,18 +36,26 @@ export class Challenger {
     this.#options = options;
   }
 
-  /** Answers 402 with the ways to pay, 429 to a client that asks too often, or 503 while the node is away. */
+  /** Answers 402 with the ways to pay, 429 to a client that asks too often, or 503 without the node or its rate. */
   async refuse(
     request: PaidRequest,
-    tariff: Tariff,
+    asked: Tariff,
     { problem, message: detail, options }: Refusal,
     customer: string | undefined,
   ): Promise<Answer> {
-    const { rate } = this.#options;
+    const { rate, quotes } = this.#options;
     const { account, more, retrySeconds } = options;
     if (!rate.admits(request.address, customer)) return tooMany;
+    let convertedAt: ConvertedAt;
+    if (asked.price !== undefined) {
+      const { currency } = asked.price;
+      const current = await quotes.current(currency);
+      if (current === undefined) return unavailable;
+      convertedAt = { currency, rate: current };
+    }
+    const tariff = atRate(asked, convertedAt?.rate);
     const amountMsat = this.#amountFor(request, tariff, account);
-    const challenges = await this.#write(request, tariff, amountMsat, account);
+    const challenges = await this.#write(request, tariff, amountMsat, account, convertedAt);
     if (challenges === undefined) return unavailable;
     return problemAnswer(
       402,
@@ -54,6 +64,7 @@ export class Challenger {
         detail,
         description: tariff.description,
         priceMsat: String(tariff.rateMsat),
+        price: tariff.price,
         per: tariff.unit,
         creditMsat: String(amountMsat),
         ...(account && { leftMsat: String(account.leftMsat) }),
@@ -72,11 +83,14 @@ export class Challenger {
     tariff: Tariff,
     amountMsat: Msat,
     account: CreditAccount | undefined,
+    convertedAt: ConvertedAt,
   ): Promise<string[] | undefined> {
-    const { rootKey, seller, name, streamTerms } = this.#options;
+    const { rootKey, seller, name } = this.#options;
+    // A stream channel has no invoice that could record a rate, and its payer relies on a price that stays.
+    const streamTerms = convertedAt === undefined ? this.#options.streamTerms : undefined;
     for (;;) {
       const description = this.#descriptions.cut(tariff.description ?? name);
-      const invoice = await seller.invoice(amountMsat, description);
+      const invoice = await seller.invoice(amountMsat, description, convertedAt);
       if (invoice === undefined) return undefined;
       await streamTerms?.ready;
       // The payment that begins a credit gives it its id (`CreditHolders`).

@@ -1,15 +1,18 @@
 import type { Refund } from '../../../../machines/credit/credit.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/errors.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client, Input } from '../../client/client.ts';
 import { PaywallError } from '../errors.ts';
 
 /** An unpaid invoice lasts this long. People with a wallet on their phone need some minutes. */
-const INVOICE_SECONDS = 900;
+export const INVOICE_SECONDS = 900;
 /** A client that waits for a price waits no longer than this for the node. */
 const NODE_TIMEOUT_MS = 10_000;
 /** The node answers after this time, even if the refund is still in flight. */
 const REFUND_SECONDS = 30;
+
+/** The exchange rate by which an amount was found. The node records it with the invoice. */
+export type ConvertedAt = Input<'invoice'>['convertedAt'];
 
 export interface SellerInvoice {
   readonly invoice: string;
@@ -51,9 +54,9 @@ export class Seller {
   }
 
   /** Returns undefined if the node makes no invoice now. */
-  async invoice(amountMsat: Msat, description: string): Promise<SellerInvoice | undefined> {
+  async invoice(amountMsat: Msat, description: string, convertedAt?: ConvertedAt): Promise<SellerInvoice | undefined> {
     const made = await this.ask('makes no invoice', (client, signal) =>
-      client.invoice({ amountMsat, description, expirySeconds: INVOICE_SECONDS, temporary: true }, signal),
+      client.invoice({ amountMsat, description, expirySeconds: INVOICE_SECONDS, temporary: true, convertedAt }, signal),
     );
     if (made?.invoice === undefined) return undefined;
     const { invoice, paymentHash, createdAt, expiresAt = createdAt + INVOICE_SECONDS } = made;

@@ -98,4 +98,15 @@ export const paywallMigrations: readonly Migration[] = [
       ALTER TABLE answers ADD COLUMN is_redirect INTEGER NOT NULL DEFAULT 0;
     `,
   },
+  {
+    name: 'exchange rates at which prices were stated',
+    sql: `
+      CREATE TABLE quotes (
+        currency TEXT NOT NULL,
+        rate TEXT NOT NULL,
+        until_ms INTEGER NOT NULL,
+        PRIMARY KEY (currency, rate, until_ms)
+      ) STRICT, WITHOUT ROWID;
+    `,
+  },
 ];

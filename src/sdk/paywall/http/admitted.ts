@@ -1,6 +1,7 @@
 /** Remembers on a request that it is being paid for. So its handler finds the meter, and no second price charges it. */
+import { formatPrice } from '../../../common/currencies.ts';
 import { PaywallError } from '../errors.ts';
-import type { Tariff } from '../prices.ts';
+import { costOf, type Tariff } from '../prices.ts';
 import type { Meter } from '../visit/visit.ts';
 
 export interface Admitted {
@@ -41,7 +42,8 @@ export function admittedBefore(request: object, later: Tariff): Admitted | undef
   const admitted = (request as Marked)[ADMITTED];
   if (admitted === undefined || admitted.tariff.rateMsat === 0n) return undefined;
   const first = admitted.tariff;
-  if (later.rateMsat === 0n || (later.unit === first.unit && later.rateMsat <= first.rateMsat)) return admitted;
+  const isComparable = later.unit === first.unit && later.price?.currency === first.price?.currency;
+  if (later.rateMsat === 0n || (isComparable && costOf(later) <= costOf(first))) return admitted;
   throw new PaywallError(
     'paywall_price',
     `the request has two prices, first ${textOf(first)} and then ${textOf(later)}, and can pay only one: ` +
@@ -49,5 +51,5 @@ export function admittedBefore(request: object, later: Tariff): Admitted | undef
   );
 }
 
-const textOf = ({ unit, rateMsat }: Tariff): string =>
-  unit === 'maximum' ? `at most ${rateMsat} msat` : `${rateMsat} msat a ${unit}`;
+const textOf = ({ unit, rateMsat, price }: Tariff): string =>
+  unit === 'maximum' ? `at most ${rateMsat} msat` : `${price ? formatPrice(price) : `${rateMsat} msat`} a ${unit}`;

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { readDataFile } from '../../../adapters/files/data-file.ts';
 import { withoutInvisible } from '../../../common/input/clean.ts';
 import { InputError } from '../../../common/input/errors.ts';
-import { tariffOf, type Price, type Tariff } from '../prices.ts';
+import { costOf, tariffOf, type Price, type Tariff } from '../prices.ts';
 import { readPrice } from './price-text.ts';
 import { pathReadings } from './readings.ts';
 
@@ -121,10 +121,12 @@ function resembles({ segments, isSubtree }: Rule, folded: readonly string[]): bo
 
 const fold = (text: string): string => text.normalize('NFKC').toUpperCase().toLowerCase();
 
-/** Returns the dearest of some rules, or undefined if they cannot be compared, as seconds and bytes cannot. */
+/** Returns the dearest of some rules, or undefined if they cannot be compared, like seconds and bytes, or sat and USD. */
 export function dearestOf(rules: readonly Rule[]): Rule | undefined {
   const paid = rules.filter(({ tariff }) => tariff.rateMsat > 0n);
-  const units = new Set(paid.map(({ tariff: { unit } }) => (unit === 'maximum' ? 'request' : unit)));
+  const units = new Set(
+    paid.map(({ tariff: { unit, price } }) => price?.currency ?? (unit === 'maximum' ? 'request' : unit)),
+  );
   if (units.size > 1) return undefined;
-  return paid.toSorted((a, b) => Number(b.tariff.rateMsat - a.tariff.rateMsat))[0] ?? rules[0];
+  return paid.toSorted((a, b) => Number(costOf(b.tariff) - costOf(a.tariff)))[0] ?? rules[0];
 }

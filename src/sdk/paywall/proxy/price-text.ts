@@ -1,12 +1,14 @@
-/** Prices as people write them on the command line and in a file. */
 import { formatMsat } from '../../../common/amounts.ts';
+/** Prices as people write them on the command line and in a file. */
+import { formatPrice } from '../../../common/currencies.ts';
 import { readAmountMsat } from '../../../common/input/amounts.ts';
 import { pastedWord } from '../../../common/input/clean.ts';
 import { InputError } from '../../../common/input/errors.ts';
+import { namesCurrency, readFiatPrice } from '../../../common/input/prices.ts';
 import { tariffOf, type Price } from '../prices.ts';
 
-const FORMS = 'expected a price such as 2sat, 250msat, "up to 5sat", 1sat/second, 1msat/byte or free';
-const PRICE = /^(up ?to |max |at most )?(\d.*?)(?: ?(?:\/|\bper |\ban? ) ?(request|second|sec|s|byte))?$/i;
+const FORMS = 'expected a price such as 2sat, 250msat, 0.10usd, "up to 5sat", 1sat/second, 1msat/byte or free';
+const PRICE = /^(up ?to |max |at most )?(.+?)(?: ?(?:\/|\bper |\ban? ) ?(request|second|sec|s|byte))?$/i;
 
 /** Reads a price. A number without a unit is in sat. Throws `InputError`. */
 export function readPrice(text: string): Price {
@@ -14,7 +16,16 @@ export function readPrice(text: string): Price {
   if (/^free$/i.test(words)) return { msat: 0n };
   const [, upTo, amount = '', unit = 'request'] = PRICE.exec(words) ?? [];
   const per = unit.toLowerCase();
-  if (!/^[^a-z/]+[a-z]*$/i.test(amount) || (upTo !== undefined && per !== 'request')) {
+  if (namesCurrency(amount) && !/sat|btc/i.test(amount)) {
+    if (upTo !== undefined || per !== 'request')
+      throw new InputError(
+        'invalid_amount',
+        'expected sat or msat: only the fixed price of a request may be in another currency',
+      );
+    readFiatPrice(amount, { isFine: true });
+    return { price: amount };
+  }
+  if (!/^\d[^a-z/]*[a-z]*$/i.test(amount) || (upTo !== undefined && per !== 'request')) {
     throw new InputError('invalid_amount', FORMS);
   }
   const msat = readAmountMsat(amount, { unit: 'sat', isWholeSat: false });
@@ -24,8 +35,8 @@ export function readPrice(text: string): Price {
 
 /** Writes a price in a form that `readPrice` reads. */
 export function priceText(price: Price): string {
-  const { unit, rateMsat } = tariffOf(price);
+  const { unit, rateMsat, price: fiat } = tariffOf(price);
   if (rateMsat === 0n) return 'free';
-  const amount = `${formatMsat(rateMsat)} sat`;
+  const amount = fiat ? formatPrice(fiat) : `${formatMsat(rateMsat)} sat`;
   return unit === 'maximum' ? `up to ${amount} a request` : `${amount} a ${unit}`;
 }

@@ -20,7 +20,7 @@ describe('a price', () => {
     expect(readPrice(priceText(price))).toEqual(price);
   });
 
-  it.each(['', '-1', '$5', '5 usd', '1,000', '1.000', '0.5 msat', '1sat/minute', 'up to 1sat/byte'])(
+  it.each(['', '-1', '$5', '5 usx', 'up to 5 usd', '1,000', '1.000', '0.5 msat', '1sat/minute', 'up to 1sat/byte'])(
     'is not guessed from %j',
     (text) => expect(() => readPrice(text)).toThrow('expected'),
   );
