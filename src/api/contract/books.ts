@@ -1,4 +1,3 @@
-/** The node's books for a period. `runnel audit report` shows them. */
 import { z } from 'zod';
 import type { Msat } from '../../../protocols/units.ts';
 import { entryKinds } from '../../services/accounting/entry.ts';
@@ -6,6 +5,8 @@ import { blockHeight, count, hash32, nodeId, shortChannelId, since, unixMs, unti
 import { withIso } from '../iso-times.ts';
 import { methodForPrograms } from '../method.ts';
 import { ALICE, BOB, CHANNEL, HASH, SCID } from './examples.ts';
+/** The node's books for a period. `runnel audit report` shows them. */
+import { exchangeRate, fiatPrice } from './rates.ts';
 
 /** Sums over a long time may exceed all bitcoin, so these amounts have no upper limit. */
 const amount = (description: string): z.ZodCodec<z.ZodString, z.ZodType<Msat, Msat>> =>
@@ -133,6 +134,10 @@ export const booksMethods = {
           blockHeight: blockHeight.optional(),
           description: z.string().optional(),
           label: z.string().optional(),
+          price: fiatPrice
+            .optional()
+            .meta({ description: 'Price of the invoice; of several parts only the first has it' }),
+          exchangeRate: exchangeRate.optional().meta({ description: 'Rate at which that price was converted' }),
         }),
       ),
       next: cursor.optional().meta({ description: '`cursor` of the next page; absent on the last page' }),

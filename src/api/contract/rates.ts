@@ -42,7 +42,7 @@ export const convertedAt = z.strictObject({ currency, rate }).optional().meta({
   description: 'Recent answer of `rate` by which the caller has found `amountMsat`; the invoice records it',
 });
 
-const exchangeRate = z.object(rateFacts).meta({ id: 'ExchangeRate' });
+export const exchangeRate = z.object(rateFacts).meta({ id: 'ExchangeRate' });
 const input = z.strictObject({
   currency: readableBy(readCurrency, 'usd').meta({ description: 'Code of the currency, such as usd' }),
 });

@@ -19,6 +19,11 @@ const COLUMNS = [
   'block',
   'label',
   'description',
+  'price',
+  'currency',
+  'rate',
+  'rate_source',
+  'rate_time',
 ] as const;
 
 type Line = Partial<Record<(typeof COLUMNS)[number], CsvCell>>;
@@ -53,7 +58,7 @@ export async function* entriesCsv(
   yield CSV_START + csvLine(COLUMNS);
   for (const each of accounts) yield ofAccount(since, each, { kind: 'openingBalance', balance_msat: each.openingMsat });
   for await (const entries of pages) {
-    const lines = entries.map(({ timeMs, account, amountMsat, blockHeight, ...rest }) => {
+    const lines = entries.map(({ timeMs, account, amountMsat, blockHeight, price, exchangeRate, ...rest }) => {
       const balanceMsat = (balances.get(account) ?? 0n) + amountMsat;
       balances.set(account, balanceMsat);
       const name = names.get(account) ?? account;
@@ -62,6 +67,11 @@ export async function* entriesCsv(
         amount_msat: amountMsat,
         balance_msat: balanceMsat,
         block: blockHeight,
+        price: price?.amount,
+        currency: exchangeRate?.currency,
+        rate: exchangeRate?.rate,
+        rate_source: exchangeRate?.source,
+        rate_time: timeCell(exchangeRate && exchangeRate.ratedAt * 1_000, zone),
         ...rest,
       });
     });

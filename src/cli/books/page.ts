@@ -1,6 +1,7 @@
-/** Writes the books as one page of HTML, which has no script and loads nothing. */
 import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
+/** Writes the books as one page of HTML, which has no script and loads nothing. */
+import { formatPrice } from '../../common/currencies.ts';
 import { timeInZone } from '../../common/local-time.ts';
 import { escapeMarkup } from '../../common/markup.ts';
 import { cut, harmless } from '../../common/text.ts';
@@ -65,7 +66,7 @@ function entriesMarkup({ accounts, sums }: Summary, { zone }: ZonedPeriod, entri
     entry.amountMsat,
     partyName(entry),
     cut(entry.reference, REFERENCE_LENGTH),
-    cut([entry.label, entry.description].filter(Boolean).join(': '), DESCRIPTION_LENGTH),
+    cut([entry.label, entry.description].filter(Boolean).join(': '), DESCRIPTION_LENGTH) + priceNote(entry),
   ]);
   const isCut = count > entries.length;
   const title = isCut ? `The first ${grouped(String(entries.length))} of ${grouped(String(count))} entries` : 'Entries';
@@ -116,3 +117,6 @@ function amountMarkup(amountMsat: Msat): string {
 
 /** Narrow spaces separate thousands, since countries disagree on points and commas. */
 const grouped = (digits: string): string => digits.replace(/\B(?=(\d{3})+$)/g, '\u202f');
+
+const priceNote = ({ price, exchangeRate }: Entry): string =>
+  price && exchangeRate ? ` (${formatPrice(price)} at ${exchangeRate.rate}, ${exchangeRate.source})` : '';

@@ -97,6 +97,11 @@ export const tables: { readonly [Verb in CsvVerb]: (input: Input<Verb>) => Table
         offer_id: ({ offerId }) => offerId,
         quantity: ({ quantity }) => quantity,
         payer_note: ({ payerNote }) => payerNote,
+        price: ({ price }) => price?.amount,
+        currency: ({ price }) => price?.currency,
+        rate: ({ price }) => price?.rate,
+        rate_source: ({ price }) => price?.source,
+        rate_time: ({ price }) => isoOfSeconds(price?.ratedAt),
       },
     ),
   forwards: () =>

@@ -7,6 +7,7 @@ import { statementOf } from '../../services/accounting/statement.ts';
 import { Sums } from '../../services/accounting/sums.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { aliasOf } from './channels/shown-channel.ts';
+import { rateView } from './payments/rates-api.ts';
 import type { NodeNames } from './reads.ts';
 import { readBlockTimes, type BlockTimeParts } from './transactions-api.ts';
 
@@ -42,7 +43,11 @@ export function booksApi(node: BooksApiParts): Pick<NodeApi, 'books' | 'bookentr
       const parties = new Set(entries.map(({ counterparty }) => counterparty));
       const aliases = new Map([...parties].map((counterparty) => [counterparty, nameOf(node, counterparty)]));
       return {
-        entries: entries.map((entry) => ({ alias: aliases.get(entry.counterparty), ...entry })),
+        entries: entries.map(({ exchangeRate, ...entry }) => ({
+          alias: aliases.get(entry.counterparty),
+          exchangeRate: exchangeRate && rateView(exchangeRate),
+          ...entry,
+        })),
         ...(nextMs !== undefined && { next: cursorOf(books, nextMs) }),
       };
     },

@@ -1,5 +1,7 @@
-/** Defines the lines of a node's books, and the accounts in which they stand. */
 import type { DisplayTxid, Msat } from '../../../protocols/units.ts';
+/** Defines the lines of a node's books, and the accounts in which they stand. */
+import type { FiatPrice } from '../../common/currencies.ts';
+import type { ExchangeRate } from '../../lightning/rates/rate.ts';
 
 /** The kinds of entries, in the order in which a report lists them. docs/operating/accounting.md explains each. */
 export const entryKinds = [
@@ -45,6 +47,9 @@ export interface BookEntry {
   readonly blockHeight?: number | undefined;
   readonly description?: string | undefined;
   readonly label?: string | undefined;
+  /** Of the parts of one payment only the first has the price, so that prices can be added up. All have the rate. */
+  readonly price?: FiatPrice | undefined;
+  readonly exchangeRate?: ExchangeRate | undefined;
 }
 
 /** An entry that a transaction causes. Its time is that of its block, which is asked for later. */

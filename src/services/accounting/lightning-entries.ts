@@ -1,7 +1,8 @@
-/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
 import { hexOf } from '../../../protocols/hex.ts';
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
+/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
+import type { Conversion } from '../../lightning/rates/rate.ts';
 import type { BookedChannel } from './booked-channel.ts';
 import { UNASSIGNED, type BookEntry } from './entry.ts';
 import type { ChannelAmount, JournalReceipts } from './journal-receipts.ts';
@@ -57,6 +58,7 @@ interface InvoiceRow extends Described {
   readonly received_msat: Msat;
   readonly is_rebalance: number;
   readonly created_ms: number;
+  readonly price: string | null;
   readonly taken_parts: string | null;
 }
 
@@ -122,7 +124,7 @@ export class LightningEntries {
       `SELECT paid_ms AS time_ms, payment_hash, description, received_msat, ${labelOf('invoice', 'invoices')},
          EXISTS (SELECT 1 FROM payments p WHERE p.payment_hash = invoices.payment_hash AND p.payee = ?
            AND p.state <> 'failed') AS is_rebalance,
-         created_ms, taken_parts
+         created_ms, taken_parts, price
        FROM ${INVOICES} WHERE ${RECEIVED}`,
       nodeId,
       fromMs,
@@ -131,8 +133,8 @@ export class LightningEntries {
     const entries: BookEntry[] = [];
     for (const row of invoices) {
       const kind = row.is_rebalance === 1 ? 'rebalance' : 'receipt';
-      for (const { channelIndex, amountMsat } of await this.#partsOf(row))
-        entries.push({ kind, amountMsat, ...this.#channel(channelIndex), ...described(row) });
+      for (const [part, { channelIndex, amountMsat }] of (await this.#partsOf(row)).entries())
+        entries.push({ kind, amountMsat, ...this.#channel(channelIndex), ...described(row), ...priced(row, part) });
     }
     return entries;
   }
@@ -187,6 +189,12 @@ export class LightningEntries {
     const channel = channelIndex === null ? undefined : this.#sources.channels.get(channelIndex);
     return { account: channel?.account ?? UNASSIGNED, counterparty: channel?.peer };
   }
+}
+
+function priced({ price }: InvoiceRow, part: number): Pick<BookEntry, 'price' | 'exchangeRate'> | undefined {
+  if (price === null) return undefined;
+  const { amount, ...exchangeRate } = JSON.parse(price) as Conversion;
+  return { price: part === 0 ? { amount, currency: exchangeRate.currency } : undefined, exchangeRate };
 }
 
 const described = (row: Described) => ({

@@ -13,7 +13,7 @@ export const ratesApi = ({
   acceptrate: async ({ currency }) => rateView(await rates.accept(readCurrency(currency))),
 });
 
-const rateView = ({ currency, rate, source, timeMs }: ExchangeRate): Output<'rate'> => ({
+export const rateView = ({ currency, rate, source, timeMs }: ExchangeRate): Output<'rate'> => ({
   currency,
   rate,
   source,
