@@ -1,3 +1,4 @@
+import { decimalsOf } from '../common/currencies.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 
 /** Throws `NotDoneError` for a damaged argument: Node.js has put U+FFFD in the place of bytes that are not UTF-8. */
@@ -6,4 +7,17 @@ export function requireUtf8(args: readonly string[]): void {
   if (index === -1) return;
   const message = `argument ${index + 1} is not UTF-8, so some of its letters are lost`;
   throw new NotDoneError(exitStatus.usage, 'invalid_encoding', message, 'use a terminal or a script in UTF-8');
+}
+
+/** In lower case, codes such as `cup` and `pen` are more likely the description of an offer. */
+const isCurrencyWord = (word: string): boolean =>
+  decimalsOf(word) !== undefined || /^(usd|eur|gbp|chf|jpy|cad|aud|euros?|dollars?|yen|\p{Sc})$/iu.test(word);
+
+/** Joins the two words of a price without quotes. Otherwise `runnel offer 2.50 USD` would offer "USD" for 2.5 sat. */
+export function withPriceJoined(args: readonly string[]): readonly string[] {
+  const verb = args.findIndex((arg) => /^(invoice|holdinvoice|offer|order|receive)$/.test(arg));
+  const [number = '', word = ''] = verb === -1 ? [] : args.slice(verb + 1);
+  return /^[0-9][0-9.,]*$/.test(number) && isCurrencyWord(word)
+    ? args.toSpliced(verb + 1, 2, `${number} ${word}`)
+    : args;
 }

@@ -4,7 +4,7 @@ import { packageVersion } from '../adapters/process/version.ts';
 import { abridged } from '../common/input/error-size.ts';
 import { json } from '../common/text.ts';
 import { dataDirectory } from '../daemon/config/data-directory.ts';
-import { requireUtf8 } from './arguments.ts';
+import { requireUtf8, withPriceJoined } from './arguments.ts';
 import type { Lookup } from './completion/complete.ts';
 import { addConnectionOptions, findNode, type ConnectionFlags } from './connection.ts';
 import { exitStatus, exitStatusHelp, reportFailure, type ExitStatus } from './exit.ts';
@@ -108,7 +108,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
 
   try {
     requireUtf8(args);
-    await program.parseAsync(withFlagVerbs(args), { from: 'user' });
+    await program.parseAsync(withFlagVerbs(withPriceJoined(args)), { from: 'user' });
     return exitStatus.done;
   } catch (error) {
     if (!(error instanceof CommanderError)) return reportFailure(error, settings());

@@ -1,6 +1,7 @@
 import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../api/contract/decode.ts';
 /** Renders what invoices, offers and payer proofs say. */
 import { formatMsat } from '../../common/amounts.ts';
+import { formatPrice, priceOfMinorUnits } from '../../common/currencies.ts';
 import { list, paragraph, time } from '../../common/text.ts';
 import { anyOr } from './payments.ts';
 
@@ -72,9 +73,10 @@ function renderBolt12(decoded: DecodedBolt12): string {
   return proof === undefined ? fields : `${fields}\n\n${paragraph(PROVEN)}`;
 }
 
-/** The price stays in the smallest unit. Node.js knows the decimals that people use, which are not always ISO 4217's. */
-const renderPrice = ({ currency, amount }: NonNullable<DecodedBolt12['price']>): string =>
-  `${amount} in the smallest unit of ${currency}`;
+function renderPrice({ currency, amount }: NonNullable<DecodedBolt12['price']>): string {
+  const price = priceOfMinorUnits(amount, currency);
+  return price === undefined ? `${amount} in the smallest unit of ${currency}` : formatPrice(price);
+}
 
 function renderPath({ firstNode, firstChannel, hops, terms }: DecodedBolt12['blindedPaths'][number]): string {
   const start = firstNode ?? `end ${firstChannel?.direction} of channel ${firstChannel?.shortChannelId}`;
