@@ -89,8 +89,16 @@ const runnel = (dataDir: string, ...args: string[]) =>
   run(process.execPath, [programPath('runnel'), '--datadir', dataDir, ...args]);
 
 describe('a node in this process', { timeout: TIMEOUT_MS }, () => {
+  const rateOf = async (currency: string) =>
+    currency === 'USD' ? { rate: 80_000, time: new Date() } : Promise.reject(new Error('no market'));
+  const rates = { sources: [rateOf] };
   let node: EmbeddedNode;
-  beforeAll(async () => void (node = await open('first', { alias: 'from an option' })), TIMEOUT_MS);
+  beforeAll(async () => void (node = await open('first', { alias: 'from an option', rates })), TIMEOUT_MS);
+
+  it('converts prices by a function of the app, and passes its failure on', async () => {
+    expect(await node.rate({ currency: 'usd' })).toMatchObject({ rate: '80000.00', source: 'function' });
+    await expect(node.invoice({ price: '2eur' })).rejects.toThrow('function: Error: no market');
+  });
 
   it('answers with bigints and events, and opens no API port although its file names one', async () => {
     expect(await node.getinfo()).toMatchObject({ alias: 'from an option', apiPort: 0, syncedToChain: true });

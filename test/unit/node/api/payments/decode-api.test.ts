@@ -62,7 +62,7 @@ it('a price in a currency is not taken for millisatoshis', async () => {
   const { json, text } = await decoded(writeOffer({ ...coffee, offerCurrency: 'USD' }));
   expect(json).toMatchObject({ price: { currency: 'USD', amount: '5000' } });
   expect(json).not.toHaveProperty('amountMsat');
-  expect(text).toContain('5000 in the smallest unit of USD');
+  expect(text).toContain('50.00 USD');
 });
 
 it('a request, a refund and an invoice show what is to be paid, and until when', async () => {
