@@ -32,7 +32,7 @@ it('takes a price in place of the amount, also as two words', async () => {
 
 it('exports the rate with each part of a payment, and the price once', async () => {
   const { buyer, shop } = await openShop();
-  const { invoice } = await shop.invoice({ price: '120usd' });
+  const { invoice } = await shop.invoice({ price: '70usd' });
   expect((await buyer.pay({ invoice })).status).toBe('succeeded');
   const priced = async (...args: string[]): Promise<string[][]> => {
     const [titles = [], ...lines] = parseCsv((await runnel(...args, '--csv')).stdout);
@@ -40,9 +40,9 @@ it('exports the rate with each part of a payment, and the price once', async () 
     return lines.filter((line) => line.includes('USD')).map((line) => line.slice(first, first + 5));
   };
   const rate = ['USD', '100000.00', 'fixed', expect.stringMatching(/^20\d\d-.*T/)];
-  expect(await priced('invoices')).toEqual([['120.00', ...rate]]);
+  expect(await priced('invoices')).toEqual([['70.00', ...rate]]);
   const [first, ...others] = await priced('audit', 'report');
-  expect(first).toEqual(['120.00', ...rate]);
+  expect(first).toEqual(['70.00', ...rate]);
   expect(others.length).toBeGreaterThan(0);
   expect(others).toEqual(others.map(() => ['', ...rate]));
 });

@@ -15,7 +15,7 @@ const PART_BYTES = 1_000;
 const PART_MS = 500;
 
 /** Few of these prices are whole satoshis. */
-export function priceOf({ tier, item, isFine, restMsat = 0n }: Wish): Price {
+export function priceOf({ tier, item, isFine, restMsat = 0n }: Wish): Exclude<Price, { price: string }> {
   const msat = (tier === 'basic' ? 1_001n : 1_200_500n) * (isFine ? 3n : 1n);
   if (item === 'rest') return { msat: restMsat };
   if (item === 'metered') return { maxMsat: msat };
