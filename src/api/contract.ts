@@ -17,6 +17,7 @@ import { mailMethods } from './contract/mail.ts';
 import { messagesMethods } from './contract/messages.ts';
 import { momentsMethods } from './contract/moments.ts';
 import { nodeMethods } from './contract/node.ts';
+import { nwcMethods } from './contract/nwc.ts';
 import { offersMethods } from './contract/offers.ts';
 import { openingsMethods } from './contract/openings.ts';
 import { overviewMethods } from './contract/overview.ts';
@@ -87,6 +88,7 @@ export const contract = {
   ...graphMethods,
   ...mailMethods,
   ...messagesMethods,
+  ...nwcMethods,
   ...tokensMethods,
 };
 

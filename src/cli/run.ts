@@ -45,9 +45,12 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     warned(output);
   };
   const printQr = async (output: unknown): Promise<void> => {
-    if (call.qr === undefined) return;
+    // A new connection is shown only once, so its code comes unasked.
+    const isUnasked = call.name === 'createnwc' && !settings.json && call.out === undefined;
+    const wish = call.qr ?? (isUnasked ? { isShown: true } : undefined);
+    if (wish === undefined) return;
     const { qrText, showQr } = await import('./qr.ts');
-    showQr(qrText(contract[call.name], output), call.qr, settings);
+    showQr(qrText(contract[call.name], output), wish, settings);
   };
 
   const ask = settings.json ? undefined : settings.surroundings.ask;

@@ -30,6 +30,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
       'stream proof',
     ],
   ],
+  ['Wallet apps', ['nwc create', 'nwc list', 'nwc revoke']],
   ['Routes and fees', ['route', 'probe', 'probes', 'graph', 'forwards']],
   ['Private messages', ['message', 'inbox', 'reply', 'clearinbox', 'mailaddress']],
   ['Signed messages', ['signmessage', 'verifymessage', 'payerproof']],

@@ -17,7 +17,13 @@ const PATIENCE_MS = 10_000;
 const LAST_CALLS_MS = 5_000;
 
 /** These methods are no GET and still need no chain. A leaked token must not have to wait for one. */
-const withoutChain: ReadonlySet<MethodName> = new Set(['createtoken', 'revoketoken', 'signmessage', 'verifymessage']);
+const withoutChain: ReadonlySet<MethodName> = new Set([
+  'createtoken',
+  'revoketoken',
+  'revokenwc',
+  'signmessage',
+  'verifymessage',
+]);
 
 export interface NodeLifeOptions {
   /** Says what the node does until it is up, and afterwards which blocks it lacks. */

@@ -39,6 +39,7 @@ import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
 import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
+import { nostrOf } from './nostr.ts';
 import { openTower } from './open-tower.ts';
 import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
@@ -121,6 +122,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}, a
       chainHash,
       network,
       towerTransport: new TcpTowerTransport(systemClock, dialer),
+      nostr: nostrOf(config, dialer),
       tor: onion?.info,
       addresses,
       rates: { ...config.rates, sources: rateSources },

@@ -67,6 +67,7 @@ export class NodeLifecycle {
     signal.throwIfAborted();
     for (const channel of channels.all()) peers.want(hexOf(channel.data.remoteNodeId));
     peerStreams.start();
+    this.#parts.nwc.start();
     for (const channel of channels.all()) balanceFees.policyChanged(channel);
     // The announcer knows the channels once the turn that restores them is on disk.
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
@@ -87,6 +88,7 @@ export class NodeLifecycle {
     parts.peerStreams.stop(reason);
     parts.messenger.stop(reason);
     parts.mail.stop();
+    parts.nwc.stop();
     parts.peerStorage.stop();
     parts.peers.stop();
     parts.announcer.stop();

@@ -22,6 +22,7 @@ import type { RateSettings } from '../lightning/rates/rate.ts';
 import type { Weights } from '../lightning/routing/weights.ts';
 import type { StreamMargins } from '../services/stream-channels/margins.ts';
 import type { Recovery } from './channels/backups.ts';
+import type { NostrTransport } from './nwc/transport.ts';
 import type { ChosenPolicy } from './policies/forwarding-policies.ts';
 
 /** A node needs these things from outside. A simulation passes another clock, network and chain than a daemon. */
@@ -49,6 +50,8 @@ export interface NodeOptions {
   readonly addresses?: Addresses | undefined;
   /** The sources and checks of exchange rates. Without them the node converts no prices. */
   readonly rates?: RateSettings | undefined;
+  /** Reaches Nostr relays. Without it the node serves no wallet apps. */
+  readonly nostr?: NostrTransport | undefined;
   /** Turns an address to listen at, such as `0.0.0.0:9735`, into those that peers can dial. Default: itself. */
   readonly dialable?: (address: string) => string[];
   /** Returns the state of Tor, if the node uses it. Its mode and addresses never change. */

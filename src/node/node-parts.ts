@@ -13,6 +13,7 @@ import type { ChainParts } from './chain/create-chain.ts';
 import type { ChannelParts } from './channels/create-channels.ts';
 import type { NetworkParts } from './network/create-network.ts';
 import type { NodeOptions } from './node-options.ts';
+import type { NwcConnections } from './nwc/connections.ts';
 import type { PeerStreamParts } from './streams/create-peer-streams.ts';
 import type { StreamParts } from './streams/create-streams.ts';
 
@@ -22,6 +23,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly dispatcher: Dispatcher;
   readonly messenger: Messenger;
   readonly mail: Mail;
+  readonly nwc: NwcConnections;
   readonly tokens: TokenStore;
   readonly payments: PaymentHub;
   readonly rates: Rates;

@@ -14,6 +14,7 @@ import { createNetwork } from './network/create-network.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodeParts } from './node-parts.ts';
+import { NwcConnections } from './nwc/connections.ts';
 import { createOffers } from './payments/create-offers.ts';
 import { createPayments } from './payments/create-payments.ts';
 import { createPeerStreams } from './streams/create-peer-streams.ts';
@@ -52,6 +53,7 @@ export function createNode(options: NodeOptions): Node {
     ...network,
     messenger,
     mail: createMail(options, { messenger, tokens }),
+    nwc: new NwcConnections(options, tokens, () => node),
     tokens,
     payments,
     rates,
@@ -67,5 +69,6 @@ export function createNode(options: NodeOptions): Node {
   streams.streams.start(streamListener(parts));
   chain.endings.start((channelIndex, id) => payments.upstreamExpiry(channelIndex, id));
   dispatcher.start(turnHandlers(parts));
-  return Object.assign(new NodeLifecycle(parts, stopping), parts);
+  const node: Node = Object.assign(new NodeLifecycle(parts, stopping), parts);
+  return node;
 }

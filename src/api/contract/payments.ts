@@ -258,6 +258,9 @@ export const paymentsMethods = {
       nodeId: nodeRef,
       amountMsat: msat.meta({ description: 'Amount that the node receives' }),
       records: recordsToSend,
+      preimage: preimage.optional().meta({
+        description: '32 secret random bytes in hex; a preimage pays only once (default: the node makes one)',
+      }),
       ...limitsOfPayment,
       label: paymentLabel,
     }),

@@ -7,9 +7,9 @@ import { method } from '../method.ts';
 import { rights } from '../rights.ts';
 import { topic } from './mail.ts';
 
-const period = z.enum(Object.keys(periodsMs) as [Period, ...Period[]]);
+export const period = z.enum(Object.keys(periodsMs) as [Period, ...Period[]]);
 
-const tokenName = z
+export const tokenName = z
   .string()
   .trim()
   .min(1, { error: 'expected a name' })
@@ -25,7 +25,7 @@ const budget = z.object({
   leftMsat: msat.meta({ description: 'What the token may spend now' }),
 });
 
-const token = z
+export const token = z
   .object({
     id: count.meta({ description: 'Number of the token; the payments that it made have it as `tokenId`' }),
     name: z.string(),

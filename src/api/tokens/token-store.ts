@@ -66,7 +66,7 @@ export interface TokenStoreOptions {
   readonly randomBytes: RandomBytes;
 }
 
-/** A token without a name is called by its rights and its number. */
+/** A token without a name is called by a stem, which is its rights by default, and its number. */
 export interface NewToken extends Omit<TokenLimits, 'name'> {
   readonly name: string | undefined;
 }
@@ -87,12 +87,12 @@ export class TokenStore {
   }
 
   /** Makes a token. Its secret is not shown again. Throws `TokenError` `token_name_taken`. */
-  create(limits: NewToken): { readonly token: Token; readonly secret: string } {
+  create(limits: NewToken, stem: string = limits.can.join('-')): { readonly token: Token; readonly secret: string } {
     const { database, clock, randomBytes } = this.#options;
     const { can, budget, topics, expiresAtMs } = limits;
     // Rows are never deleted.
     const id = this.#byId.size + 1;
-    const name = limits.name ?? `${can.join('-')}-${id}`;
+    const name = limits.name ?? `${stem}-${id}`;
     if (this.list().some((token) => token.name === name)) {
       throw new TokenError('token_name_taken', `a token with the name ${name} is in use`, { name });
     }
@@ -132,6 +132,13 @@ export class TokenStore {
   find(secret: string): Token | undefined {
     const token = this.#bySecret.get(hexOf(hashOf(secret)));
     return token && this.valid(token.id);
+  }
+
+  /** Returns the token with this number, also if it has expired or was revoked. */
+  get(id: number): Token {
+    const token = this.#byId.get(id);
+    if (token === undefined) throw unknown(id);
+    return token;
   }
 
   isValid({ id }: Token): boolean {

@@ -43,12 +43,14 @@ export interface NodeSigner {
   authenticateMessagePath(data: Uint8Array): Uint8Array;
   /**
    * Returns the node's secret key, 32 bytes. It must leave the signer, since libp2p's noise handshake signs with the key
-   * itself. Only the onion service's key, the payers' keys of stream channels and the revocation keys for towers leave it
-   * too.
+   * itself. Only the keys of the onion service and for wallet apps, the payers' keys of stream channels and the
+   * revocation keys for towers leave it too.
    */
   libp2pPrivateKey(): Uint8Array;
   /** Returns the Ed25519 secret key of the node's onion service, 32 bytes. Tor needs it, and it can move no money. */
   onionServiceKey(): Uint8Array;
+  /** Returns the Nostr secret key with which the node answers the wallet app that has this key. It can move no money. */
+  walletConnectKey(clientKey: Uint8Array): Uint8Array;
 }
 
 /** Encrypts backups of the channels (XChaCha20-Poly1305) with a key of its own, which derives from the seed. */

@@ -51,6 +51,7 @@ function nodeSigner({ nodeKey, onionServiceKey }: KeyTree): NodeSigner {
     authenticateMessagePath: (data) => hmacSha256(messagePathKey, data),
     libp2pPrivateKey: () => Uint8Array.from(nodeKey),
     onionServiceKey,
+    walletConnectKey: (clientKey) => hmacSha256(hmacSha256(fromString('runnel wallet connect'), nodeKey), clientKey),
   };
 }
 

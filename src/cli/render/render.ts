@@ -15,6 +15,7 @@ import { renderCode } from './codes.ts';
 import { renderCleared, renderInbox, renderSent } from './mail.ts';
 import { renderSignature, renderSigner } from './messages.ts';
 import { renderMoment } from './moment.ts';
+import { renderNewNwc, renderNwcs, renderRevokedNwc } from './nwc.ts';
 import { renderCollected, renderFetched, renderOffer, renderOffers, renderPayout, renderPayouts } from './offers.ts';
 import { renderForwards, renderOverview } from './overview.ts';
 import {
@@ -217,6 +218,9 @@ const renderers: Renderers = {
   forwards: renderForwards,
   signmessage: renderSignature,
   verifymessage: renderSigner,
+  createnwc: renderNewNwc,
+  nwcs: renderNwcs,
+  revokenwc: renderRevokedNwc,
   createtoken: ({ token }) => token,
   tokens: renderTokens,
   showtoken: ({ token }) => (token === undefined ? 'This token may do all.' : renderTokens({ tokens: [token] })),

@@ -1,3 +1,7 @@
+/**
+ * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
+ * flag, its check, its default and its help all come from here.
+ */
 import { z } from 'zod';
 import { DEFAULT_UPDATE_RATE } from '../../../machines/forwarding/balance-fee.ts';
 import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
@@ -8,10 +12,7 @@ import { logLevel } from '../../api/contract/node.ts';
 import { nodeId } from '../../api/fields.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
 import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
-/**
- * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
- * flag, its check, its default and its help all come from here.
- */
+import { nwcSettings } from './nwc-settings.ts';
 import { rateSettings } from './rate-settings.ts';
 import { torSettings } from './tor-settings.ts';
 import {
@@ -275,6 +276,7 @@ export const configSchema = z.strictObject({
     })
     .describe('Terms of stream channels'),
   rates: rateSettings,
+  nwc: nwcSettings,
   addresses: z
     .strictObject({
       resolver: resolver

@@ -13,6 +13,7 @@ import { FIRST_USABLE_HEIGHT } from './foreign/shared-chain.ts';
 import { layoutOf } from './layout.ts';
 import { Links } from './links/links.ts';
 import { NodeProcess } from './node-process.ts';
+import { startNostrRelay } from './nostr-relay.ts';
 import { freePorts, isPortFree, reservePorts } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
 import { programPath } from './programs.ts';
@@ -74,6 +75,7 @@ export async function startCluster({
   const listed = layoutOf(settings).nodes;
   const foreign = implementationsOf(listed);
   const isMixed = foreign.length > 0;
+  const nostrRelay = await startNostrRelay(group, state);
   const [p2pPort] = await freePorts(1);
   const chain = await ChainProcess.start(group, {
     p2pPort,
@@ -117,7 +119,7 @@ export async function startCluster({
     const [ownPort] = apiPort === 0 ? await freePorts(1) : [apiPort];
     const { name, implementation } = given;
     if (implementation !== undefined && !isMixed) throw notMixed(implementation);
-    const own = [...flags, ...(isMixed ? MIXED_FLAGS : []), ...flagsOf(given)];
+    const own = ['--nwc-relays', nostrRelay, ...flags, ...(isMixed ? MIXED_FLAGS : []), ...flagsOf(given)];
     const options = { ...optionsOf(name, ownPort), ...ports, implementation, flags: own };
     const node = await NodeProcess.start(group, options);
     try {

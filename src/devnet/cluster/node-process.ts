@@ -30,11 +30,12 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
     // The detours of an earlier run lead to a proxy that is gone.
     const detours = detoursPath(options.dataDir);
     rmSync(detours, { force: true });
-    const own =
+    const warp = (): string[] => ['--nwc-clock-ahead-seconds', String(Math.round(group.warpedSeconds))];
+    const own = (): string[] =>
       implementation === undefined
-        ? [...listen, '--detours-file', detours, ...flags]
+        ? [...listen, '--detours-file', detours, ...warp(), ...flags]
         : [...programFlags(implementation), '--port', String(lightningPort || port)];
-    const node = new NodeProcess(group, options, () => ['--alias', name, ...own, ...restoreFlags(options.dataDir)]);
+    const node = new NodeProcess(group, options, () => ['--alias', name, ...own(), ...restoreFlags(options.dataDir)]);
     await node.restart();
     return node;
   }

@@ -141,6 +141,7 @@ export class ProcessGroup {
   warpedSeconds = 0;
   readonly #running = new Set<ManagedProcess>();
   readonly #onFailure: (failed: ManagedProcess) => void;
+  readonly #afterStop: (() => Promise<void>)[] = [];
   #isStopping = false;
   readonly #onExit = (): void => {
     for (const child of this.#running) child.killNow();
@@ -155,6 +156,11 @@ export class ProcessGroup {
   /** True if no process is left. */
   get isEmpty(): boolean {
     return this.#running.size === 0;
+  }
+
+  /** Has `stop` close something that serves the processes from this one. */
+  afterStop(close: () => Promise<void>): void {
+    this.#afterStop.push(close);
   }
 
   start(options: ProcessOptions): ManagedProcess {
@@ -180,6 +186,7 @@ export class ProcessGroup {
     const [first, ...rest] = this.#running;
     await Promise.all(rest.map((child) => child.stop()));
     await first?.stop();
+    await Promise.all(this.#afterStop.splice(0).map((close) => close()));
     process.off('exit', this.#onExit);
   }
 

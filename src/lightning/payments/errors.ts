@@ -21,6 +21,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `idempotency_key_taken`: the key has led to a payment with other terms
  * - `label_taken`: another invoice has the label
  * - `preimage_wrong`, `preimage_missing`: the preimage is not that of the hold invoice, or nobody gave it
+ * - `preimage_used`: a keysend has the preimage of a payment that has succeeded
  * - `chain_old`: the chain has had no block for hours, so an HTLC may have expired
  * - `invoice_not_accepted`: no payment is held that the owner could take
  * - `invoice_not_open`: the invoice is paid, and so cannot be canceled
@@ -55,6 +56,7 @@ export type PaymentErrorCode =
   | 'label_taken'
   | 'preimage_wrong'
   | 'preimage_missing'
+  | 'preimage_used'
   | 'chain_old'
   | 'invoice_not_accepted'
   | 'invoice_not_open'

@@ -178,7 +178,12 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
 
   /** Begins to pay a node that made no invoice (bLIP 3). Resolves and rejects as `pay` does. */
   async keysend({ label, ...request }: KeysendRequest & Label, tokenId?: number): Promise<PaymentRecord> {
-    const plan = (): PaymentPlan => planKeysend(request, this.#options.randomBytes, this.#actors.moment());
+    const plan = (): PaymentPlan => {
+      const planned = planKeysend(request, this.#options.randomBytes, this.#actors.moment());
+      if (request.preimage !== undefined && this.#actors.payments.stateOf(planned.paymentHash) === 'succeeded')
+        throw new PaymentError('preimage_used', 'a payment with this preimage has succeeded before');
+      return planned;
+    };
     return this.getPayment(await this.#begin(plan, tokenId, label));
   }
 

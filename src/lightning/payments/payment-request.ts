@@ -44,6 +44,8 @@ export interface KeysendRequest extends PaymentLimits {
   readonly amountMsat: Msat;
   /** Records that the payee gets with the payment, as `checkCustomRecords` allows them. */
   readonly customRecords?: readonly RawRecord[];
+  /** The preimage in hex, if the caller chooses it. */
+  readonly preimage?: string;
 }
 
 /** A request for a route that is not paid. */
@@ -169,7 +171,7 @@ export function planKeysend(
 ): PaymentPlan {
   const { customRecords = [] } = request;
   checkCustomRecords(customRecords);
-  const keysendPreimage = randomBytes(32);
+  const keysendPreimage = request.preimage === undefined ? randomBytes(32) : bytesOf(request.preimage);
   const details: PayeeDetails = { keysendPreimage, ...(customRecords.length > 0 && { customRecords }) };
   const unasked = planUnasked(request, sha256(keysendPreimage), details, { nowMs, blockHeight });
   return { ...unasked, purpose: 'payment', isKeysend: true };

@@ -13,6 +13,7 @@ import { graphApi } from './graph-api.ts';
 import { infoApi } from './info-api.ts';
 import { mailApi } from './mail-api.ts';
 import { messagesApi } from './messages-api.ts';
+import { nwcApi } from './nwc-api.ts';
 import { overviewApi } from './overview-api.ts';
 import { decodeApi } from './payments/decode-api.ts';
 import { forwardsApi } from './payments/forwards-api.ts';
@@ -65,6 +66,7 @@ export function nodeApi(node: Node): NodeApi {
     ...graphApi(node),
     ...mailApi(node),
     ...messagesApi(node),
+    ...nwcApi(node),
     ...decodeApi(node),
     ...paymentsApi(node),
     ...payApi(node),

@@ -1,6 +1,6 @@
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
-import type { NodeApi, Output } from '../../api/contract.ts';
-import type { TokenStore } from '../../api/tokens/token-store.ts';
+import type { Input, NodeApi, Output } from '../../api/contract.ts';
+import type { NewToken, TokenStore } from '../../api/tokens/token-store.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import type { Budget } from '../../lightning/payments/budget.ts';
 import type { PaymentHub } from '../../lightning/payments/hub.ts';
@@ -19,14 +19,8 @@ export interface TokensApiParts {
 export function tokensApi(node: TokensApiParts): Pick<NodeApi, 'createtoken' | 'tokens' | 'showtoken' | 'revoketoken'> {
   const { tokens, options } = node;
   return {
-    createtoken: async ({ name, can, budgetSat, per = 'total', topics, expirySeconds }) => {
-      const { token, secret } = tokens.create({
-        name,
-        can: [...new Set(can)],
-        budget: budgetSat === undefined ? undefined : { amountMsat: toMsat(budgetSat), per },
-        topics: topics && [...new Set(topics)],
-        expiresAtMs: expirySeconds === undefined ? undefined : options.clock.now() + expirySeconds * 1_000,
-      });
+    createtoken: async (input) => {
+      const { token, secret } = tokens.create(newTokenOf(input, options.clock.now()));
       return { ...tokenView(node, token), token: secret };
     },
     tokens: async () => ({ tokens: tokens.list().map((token) => tokenView(node, token)) }),
@@ -35,7 +29,18 @@ export function tokensApi(node: TokensApiParts): Pick<NodeApi, 'createtoken' | '
   };
 }
 
-function tokenView({ payments, options }: TokensApiParts, token: Token): TokenView {
+export function newTokenOf(input: Input<'createtoken'>, nowMs: number): NewToken {
+  const { name, can, budgetSat, per = 'total', topics, expirySeconds } = input;
+  return {
+    name,
+    can: [...new Set(can)],
+    budget: budgetSat === undefined ? undefined : { amountMsat: toMsat(budgetSat), per },
+    topics: topics && [...new Set(topics)],
+    expiresAtMs: expirySeconds === undefined ? undefined : nowMs + expirySeconds * 1_000,
+  };
+}
+
+export function tokenView({ payments, options }: TokensApiParts, token: Token): TokenView {
   const { id, name, can, budget, topics, createdAtMs, expiresAtMs } = token;
   return {
     id,

@@ -20,6 +20,7 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   'peer-copy': async () => (await import('../../../machines/backup/peer-copy.machine.ts')).peerCopyMachine,
   'bitcoin-peer': async () => (await import('../../../machines/light/bitcoin-peer.machine.ts')).bitcoinPeerMachine,
   'light-chain': async () => (await import('../../../machines/light/light-chain.machine.ts')).lightChainMachine,
+  'nostr-relay': async () => (await import('../../../machines/nwc/relay-link.machine.ts')).relayLinkMachine,
   credit: async () => (await import('../../../machines/credit/credit.machine.ts')).creditMachine,
   tip: async () => (await import('../../../machines/tip/tip.machine.ts')).tipMachine,
   'stream-payer': async () => (await import('../../../machines/stream/stream-payer.machine.ts')).streamPayerMachine,

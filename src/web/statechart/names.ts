@@ -13,6 +13,7 @@ export const chartTitles = {
   'peer-copy': 'Copy of the backup at a peer',
   'bitcoin-peer': 'Bitcoin peer of a light node',
   'light-chain': 'Chain of a light node',
+  'nostr-relay': 'Nostr relay',
   credit: 'Credit of a paywall',
   tip: 'Tip',
   'stream-payer': 'Stream channel of its payer',

@@ -17,6 +17,7 @@ import { rateMigrations } from '../../../lightning/rates/rate-store.ts';
 import { liquidityMigrations } from '../../../lightning/routing/liquidity/liquidity-store.ts';
 import { chainMigrations } from '../../../node/chain/chain-feed.ts';
 import { updateMigrations } from '../../../node/network/channel-updates.ts';
+import { nwcMigrations } from '../../../node/nwc/store.ts';
 import { booksMigrations } from '../../../node/payments/create-payments.ts';
 import { policyMigrations } from '../../../node/policies/forwarding-policies.ts';
 import { mailMigrations } from '../../../services/mail/inbox.ts';
@@ -48,6 +49,7 @@ export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   books: booksMigrations,
   rates: rateMigrations,
   mail: mailMigrations,
+  nwc: nwcMigrations,
   offers: offersMigrations,
   'backup copies': copyMigrations,
   'peer storage': blobMigrations,

@@ -118,6 +118,8 @@ export class MeshNode extends MeshProgram<Node> {
   protected launch(process: MeshProcess): Launched<Node> {
     if (this.#world.watchesConduct) this.#conduct = new Conduct(this, this.#world);
     const node = this.#make(process);
+    // The sockets to Nostr relays are real, and must end with the simulated process.
+    this.endListeners.add(() => node.nwc.stop());
     return { running: node, start: () => node.start(), stop: () => node.stop() };
   }
 

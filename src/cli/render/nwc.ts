@@ -1,0 +1,33 @@
+/** Renders the connections of wallet apps for people. */
+import { harmless, table } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
+import { renderTokens } from './tokens.ts';
+
+export function renderNewNwc({ uri, name, can, budget, relays }: Output<'createnwc'>): string {
+  const period = budget?.per === 'total' ? 'in all' : `per ${budget?.per}`;
+  const words: Readonly<Record<string, string>> = {
+    read: 'see all transactions',
+    invoice: 'receive',
+    pay: `spend ${budget?.budgetSat} sat ${period}`,
+  };
+  return [
+    uri,
+    '',
+    `The connection ${name} may ${can.map((right) => words[right]).join(' and ')}.`,
+    'Paste it into the app, or scan its code. Keep it secret: it is not shown again.',
+    ...relays.filter(({ connected }) => !connected).map(({ url, problem }) => `${url} does not work now: ${problem}.`),
+  ]
+    .map(harmless)
+    .join('\n');
+}
+
+export function renderNwcs({ connections }: Output<'nwcs'>): string {
+  if (connections.length === 0)
+    return 'No wallet app is connected; `runnel nwc create --budget-sat 10000 --per day` connects one.';
+  const relays = connections.flatMap(({ name, relays }) =>
+    relays.map(({ url, connected, problem }) => [name, url, connected ? 'connected' : 'not connected', problem]),
+  );
+  return `${renderTokens({ tokens: connections })}\n\n${table(['NAME', 'RELAY', 'STATE', 'PROBLEM'], relays, '')}`;
+}
+
+export const renderRevokedNwc = ({ name }: Output<'revokenwc'>): string => `The connection ${name} is revoked.`;
