@@ -61,6 +61,7 @@ export async function runDaemon({
   if (node === undefined) return;
   const stopAsked = new AbortController();
   let server: ApiServer | undefined;
+  let publicPort: Server | undefined;
   let further: Server | undefined;
   let failure: { readonly error: unknown } | undefined;
   try {
@@ -71,6 +72,7 @@ export async function runDaemon({
     const api = apiOf(node, { version, logger, place, stop: () => stopAsked.abort() });
     // The node holds the folder's lock now, so an address in the folder is that of a daemon that was killed.
     removeApiFile(config.dataDir);
+    publicPort = await servePublic(api, node, { config, logger });
     if (hasApiPort) {
       server = await serveHttp(api, node, { config, logger, version });
       writeApiFile(config.dataDir, server.port);
@@ -93,7 +95,7 @@ export async function runDaemon({
   }
   const told = systemd.stopping();
   try {
-    await stopInOrder(config.dataDir, [server, further], node);
+    await stopInOrder(config.dataDir, [server, publicPort, further], node);
   } catch (error) {
     // The first error matters to the user.
     if (failure === undefined) failure = { error };
@@ -126,6 +128,17 @@ async function serveHttp(
     version,
     logger: logger.child({ component: 'api' }),
   });
+}
+
+async function servePublic(
+  api: Api,
+  node: RunningNode,
+  { config, logger }: Pick<DaemonOptions, 'config' | 'logger'>,
+): Promise<Server | undefined> {
+  const { listen } = config.public;
+  if (listen === undefined) return undefined;
+  const { openPublicPort } = await import('./public/public-port.ts');
+  return openPublicPort(api, node.events, { ...config.public, listen }, logger.child({ component: 'public' }));
 }
 
 /** Starts the node. Returns undefined if the process was asked to end before the node was up. */

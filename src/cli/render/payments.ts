@@ -73,7 +73,8 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     anyOr(invoice.amountMsat),
     invoice.receivedMsat === undefined ? undefined : formatMsat(invoice.receivedMsat),
     time(invoice.createdAt),
-    cut(invoice.description ?? '', DESCRIPTION_WIDTH),
+    // The description may hold a payer's comment, which the owner reads by naming the invoice.
+    cut(invoice.description ?? '', invoices.length === 1 ? Infinity : DESCRIPTION_WIDTH),
     invoice.label,
     ...(hasPrices ? [invoice.price && formatPrice(invoice.price)] : []),
     invoice.offerId?.slice(0, SHORT_DIGITS),

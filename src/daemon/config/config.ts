@@ -13,6 +13,7 @@ import { abridged, firstProblems } from '../../common/input/error-size.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { configKeys, type ConfigKey } from './keys.ts';
 import { readPassphrase, type Passphrase } from './passphrase.ts';
+import { publicContradictions } from './public-settings.ts';
 import { configSchema } from './schema.ts';
 import { parseToml, tomlFault } from './toml.ts';
 import { torContradictions, withTorDefaults } from './tor-rules.ts';
@@ -102,6 +103,7 @@ export function loadConfig(sources: {
   const isSet = (name: string): boolean => entries.has(name);
   const config = withTorDefaults(result.data, isSet);
   problems.push(...contradictions(config), ...torContradictions(config, isSet));
+  problems.push(...publicContradictions(config.public, config.tower.only));
   const warnings = unknownVariables(environment);
   if (sources.passphrase !== undefined && options.passphraseFile !== undefined)
     problems.push('passphrase and passphraseFile: expected one of these options, got both');

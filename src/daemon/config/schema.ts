@@ -13,6 +13,11 @@ import { nodeId } from '../../api/fields.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
 import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
 import { nwcSettings } from './nwc-settings.ts';
+import { publicSettings } from './public-settings.ts';
+/**
+ * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
+ * flag, its check, its default and its help all come from here.
+ */
 import { rateSettings } from './rate-settings.ts';
 import { torSettings } from './tor-settings.ts';
 import {
@@ -130,6 +135,7 @@ export const configSchema = z.strictObject({
       keyFile: file.optional().describe('Private key of that certificate, as PEM'),
     })
     .describe('The API for other machines'),
+  public: publicSettings,
   passphraseFile: file.optional().describe('File whose first line is the passphrase that encrypts the seed'),
   chain: z
     .strictObject({

@@ -50,6 +50,7 @@ export function torContradictions(config: Settings, isSet: IsSet): string[] {
     'lightning.listen': lightning.listen,
     'tower.listen': tower.enabled || tower.only ? [tower.listen] : [],
     'remote.listen': remote.listen,
+    'public.listen': [config.public.listen],
     'chain.rpc_url': [rpcHost],
   };
   for (const [name, values] of Object.entries(local)) {

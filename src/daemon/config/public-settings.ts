@@ -1,0 +1,38 @@
+/** Declares the table `[public]` of the configuration. */
+import { z } from 'zod';
+import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
+import { addressName, publicUrl } from '../../common/input/own-address.ts';
+import { list, toggle } from './values.ts';
+
+const LISTEN_ERROR = 'expected host:port such as 127.0.0.1:9780';
+
+export const publicSettings = z
+  .strictObject({
+    listen: z
+      .string({ error: LISTEN_ERROR })
+      .refine((text) => fromHostPort(text) !== undefined, { error: LISTEN_ERROR })
+      .optional()
+      .describe('Address of a plain HTTP port for payers, as host:port; it has nothing of the API (default: none)'),
+    url: publicUrl.optional().describe('URL at which payers reach that port, such as https://example.com'),
+    names: list(addressName, 1_000, 'alice')
+      .default([])
+      .describe('Names of your Lightning addresses: alice gives alice@example.com'),
+    behindProxy: toggle.describe("Take each client's IP address from the X-Forwarded-For of a proxy in front"),
+  })
+  .describe('The public port');
+
+/** Returns a line for each setting that needs another one. */
+export function publicContradictions(
+  { listen, url, names }: z.output<typeof publicSettings>,
+  isTowerOnly: boolean,
+): string[] {
+  return [
+    listen === undefined &&
+      (url !== undefined || names.length > 0) &&
+      `public.listen: ${LISTEN_ERROR}, since public.url and public.names have no effect without it`,
+    url === undefined &&
+      names.length > 0 &&
+      'public.url: expected a URL such as https://example.com, whose host is the domain of public.names',
+    listen !== undefined && isTowerOnly && 'public.listen and tower.only: a watchtower without a node cannot be paid',
+  ].filter((problem) => problem !== false);
+}

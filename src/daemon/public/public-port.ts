@@ -1,0 +1,35 @@
+/** Says what a node serves at `public.listen`. */
+import { Answerer } from '../../api/answerer.ts';
+import type { Api } from '../../api/contract.ts';
+import type { NodeEvents } from '../../api/events.ts';
+import { Hangup } from '../../common/hangup.ts';
+import type { Logger } from '../../common/logging.ts';
+import { systemClock } from '../../common/runtime/clock.ts';
+import { addressRouter } from '../../sdk/checkout/address-router.ts';
+import type { Router } from '../../sdk/checkout/public-routes.ts';
+import { typedMethods, type Methods } from '../../sdk/client/client-methods.ts';
+import type { Config } from '../config/config.ts';
+import { startPublicServer, type PublicServer } from './public-server.ts';
+
+function routersOf(node: Methods, { url, names }: Config['public'], logger: Logger): Router[] {
+  const onProblem = ({ message }: Error): void => logger.warn(`a payer was turned away: ${message}`);
+  return url === undefined ? [] : [addressRouter(node, { url, names }, onProblem)];
+}
+
+/** Throws `ApiError` if the port cannot be opened. */
+export async function openPublicPort(
+  api: Api,
+  events: NodeEvents,
+  settings: Config['public'] & { readonly listen: string },
+  logger: Logger,
+): Promise<Pick<PublicServer, 'close'>> {
+  // The routers call the node as an app does, so the contract checks whatever they pass on from strangers.
+  const answerer = new Answerer(api, events, systemClock);
+  const node = typedMethods('this node', (name, json) =>
+    answerer.answer({ name, json, caller: undefined, hangup: new Hangup() }),
+  );
+  const routers = routersOf(node, settings, logger);
+  const server = await startPublicServer({ routers, logger, clock: systemClock, ...settings });
+  logger.info({ port: server.port, url: settings.url, names: settings.names }, 'the public port is open');
+  return { close: () => server.close().finally(() => answerer.close()) };
+}
