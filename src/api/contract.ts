@@ -34,6 +34,7 @@ import { quiescenceMethods } from './contract/quiescence.ts';
  * interface that the node implements all derive from this table.
  */
 import { ratesMethods } from './contract/rates.ts';
+import { receiveMethods } from './contract/receive.ts';
 import { refundsMethods } from './contract/refunds.ts';
 import { routesMethods } from './contract/routes.ts';
 import { salesMethods } from './contract/sales.ts';
@@ -75,6 +76,7 @@ export const contract = {
   ...holdInvoicesMethods,
   ...ratesMethods,
   ...offersMethods,
+  ...receiveMethods,
   ...purchasesMethods,
   ...salesMethods,
   ...refundsMethods,

@@ -53,7 +53,7 @@ export function showQr(
   if (columns < rows.length) {
     surroundings.err(
       `The QR code needs ${rows.length} columns, and this terminal has ${columns}. ` +
-        'Widen it, or write a picture with --qr-file code.png.\n',
+        "Zoom out and run `runnel qr '<text>'`, or add --qr-file code.png for a picture.\n",
     );
     return;
   }

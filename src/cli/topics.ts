@@ -31,6 +31,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
     ],
   ],
   ['Wallet apps', ['nwc create', 'nwc list', 'nwc revoke']],
+  ['Links, QR codes and addresses', ['receive', 'qr', 'dnsrecord']],
   ['Routes and fees', ['route', 'probe', 'probes', 'graph', 'forwards']],
   ['Private messages', ['message', 'inbox', 'reply', 'clearinbox', 'mailaddress']],
   ['Signed messages', ['signmessage', 'verifymessage', 'payerproof']],

@@ -8,6 +8,7 @@ import { fieldOf, jsonFromText, type Field } from '../api/text-input.ts';
 import { parseSeconds } from '../common/durations.ts';
 import { feerateProblem, parseFeerate } from '../common/feerates.ts';
 import { readAmountMsat } from '../common/input/amounts.ts';
+import { amountIn } from '../common/input/bitcoin-address.ts';
 import { firstProblems } from '../common/input/error-size.ts';
 import { InputError } from '../common/input/errors.ts';
 /** Derives the CLI's verbs from the API's contract: arguments, options, help, and the input that they make. */
@@ -184,7 +185,7 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
   if (spec.cli.writesFile !== undefined) command.option('--out <file>', 'Write to this file instead of printing');
   if (spec.cli.qr !== undefined) {
     command.option('--qr', 'Also show a QR code, for a phone to scan');
-    command.option('--qr-file <file>', 'Write the QR code to this .png or .svg file', pictureFile);
+    command.addOption(qrFileOption());
   }
 
   return command.action(async () => {
@@ -224,6 +225,9 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
   });
 }
 
+export const qrFileOption = (): Option =>
+  new Option('--qr-file <file>', 'Write the QR code to this .png or .svg file').argParser(pictureFile);
+
 function pictureFile(path: string): string {
   if (/\.(png|svg)$/i.test(path)) return path;
   throw new InvalidArgumentError('Expected the name of a file that ends in .png or .svg.');
@@ -232,6 +236,10 @@ function pictureFile(path: string): string {
 /** Turns what a user writes into the input of a method whose fields are not words of their own. */
 const arrangers: Partial<Record<VerbName, (given: Record<string, unknown>) => Record<string, unknown>>> = {
   connect: splitAddress,
+  withdraw: (given) =>
+    given.all === true
+      ? given
+      : { ...given, amountSat: given.amountSat ?? amountIn(String(given.address))?.toString() },
   openmany: (given) => ({
     ...given,
     channels: readChannels(given.channels as string[], (text) => fromText(fieldOf(sat), '', text)),

@@ -189,7 +189,8 @@ export const walletMethods = {
     summary: 'Send bitcoin from the on-chain wallet to an address',
     description:
       'Name an amount, or --all for the whole confirmed balance less the fee. The wallet keeps 10,000 sat for each ' +
-      'channel (100,000 sat at most), or more while HTLCs are in flight, to pay fees when channels close.',
+      'channel (100,000 sat at most), or more while HTLCs are in flight, to pay fees when channels close. On the ' +
+      'command line, a `bitcoin:` link gives the amount unless you name one.',
     http: { method: 'POST', path: '/v1/wallet/withdraw' },
     needs: 'all',
     input: z

@@ -13,6 +13,7 @@ import { fetchVerb } from './fetch.ts';
 import { initVerb } from './init.ts';
 import { passphraseVerb } from './passphrase.ts';
 import { proxyVerb } from './proxy.ts';
+import { qrVerb } from './qr.ts';
 import { serviceVerb } from './service.ts';
 import { simulateVerb } from './simulate.ts';
 import { statechartVerb } from './statechart.ts';
@@ -61,6 +62,7 @@ const localVerbs: readonly LocalVerb[] = [
   dashboardVerb,
   fetchVerb,
   proxyVerb,
+  qrVerb,
   passphraseVerb,
   serviceVerb,
   streamOpenVerb,

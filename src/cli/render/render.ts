@@ -33,6 +33,7 @@ import { renderProbeOutcome, renderProbes } from './probes.ts';
  * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
  */
 import { renderRate } from './rates.ts';
+import { renderDnsRecord, renderReceive } from './receive.ts';
 import { renderMatches } from './search.ts';
 import { renderSequence } from './sequence.ts';
 import { renderStreamPayment, renderStreams } from './streams.ts';
@@ -180,6 +181,8 @@ const renderers: Renderers = {
   cancelinvoice: renderInvoice,
   offer: renderOffer,
   offers: renderOffers,
+  receive: renderReceive,
+  dnsrecord: renderDnsRecord,
   disableoffer: renderOffer,
   rate: renderRate,
   acceptrate: renderRate,

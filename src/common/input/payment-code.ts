@@ -51,8 +51,10 @@ export function codeIn(text: string, wanted: readonly CodeKind[]): string {
   const address = word.replace(/^(?:(₿)|⚡\ufe0f?)\s*/u, '$1').replace(/\.$/, '');
   if (/^₿?[!-~]+$/.test(address) && kindOf(address.toLowerCase()) === 'address') return address.toLowerCase();
   if (/^lnurlp:/i.test(word)) return `lnurlp${word.slice(6)}`;
-  const invoice = invoiceIn(text);
-  const others = REQUIRES_MORE.test(word) ? [] : [...bolt12CodesIn(text), ...lnurlsIn(text)];
+  // The texts of a link are for people, and a code that they quote is not the one to pay.
+  const codes = /^bitcoin:/i.test(word) ? text.replaceAll(/(?<=[?&])(?:message|label)=[^&\s]*/gi, '') : text;
+  const invoice = invoiceIn(codes);
+  const others = REQUIRES_MORE.test(word) ? [] : [...bolt12CodesIn(codes), ...lnurlsIn(codes)];
   const found = [...new Set([...others, invoice])].filter((code) => kindOf(code) !== undefined);
   const kind = wanted.find((each) => found.some((code) => kindOf(code) === each)) ?? kindOf(found[0] ?? '');
   const [code, another] = found.filter((each) => kindOf(each) === kind);

@@ -25,6 +25,7 @@ import { payerProofApi } from './payments/payer-proof-api.ts';
 import { paymentsApi } from './payments/payments-api.ts';
 import { probesApi } from './payments/probes-api.ts';
 import { ratesApi } from './payments/rates-api.ts';
+import { receiveApi } from './payments/receive-api.ts';
 import { refundsApi } from './payments/refunds-api.ts';
 import { routesApi } from './payments/routes-api.ts';
 import { sequenceApi } from './payments/sequence-api.ts';
@@ -44,7 +45,7 @@ import { walletApi } from './wallet-api.ts';
 
 /** All methods of the API for one node. A server offers them over HTTP; tests call them directly. */
 export function nodeApi(node: Node): NodeApi {
-  return withReserveWarnings(node, {
+  const api: NodeApi = withReserveWarnings(node, {
     ...infoApi(node),
     ...overviewApi(node),
     ...walletApi(node),
@@ -71,6 +72,7 @@ export function nodeApi(node: Node): NodeApi {
     ...paymentsApi(node),
     ...payApi(node),
     ...offersApi(node),
+    ...receiveApi(node, () => api),
     ...holdInvoicesApi(node),
     ...ratesApi(node),
     ...purchasesApi(node),
@@ -86,4 +88,5 @@ export function nodeApi(node: Node): NodeApi {
     ...keepHtlcsApi(node),
     ...tokensApi(node),
   });
+  return api;
 }

@@ -23,6 +23,7 @@ it.each([
   ['payout 1000 coffee', exampleOutput('payout').request!.toUpperCase()],
   ['payouts', exampleOutput('payout').request!.toUpperCase()],
   ['newaddress', exampleOutput('newaddress').address.toUpperCase()],
+  ['receive 1000', exampleOutput('receive').uri],
   ['getinfo', `${exampleOutput('getinfo').nodeId}@127.0.0.1:9735`],
 ])('`runnel %s --qr` adds a code that scans on a light and on a dark terminal', async (words, text) => {
   await start();
@@ -30,6 +31,30 @@ it.each([
   expect([status, scanTerminal(stdout, 'light'), scanTerminal(stdout, 'dark')]).toEqual([0, text, text]);
   expect(stdout).toContain((await runnel(...words.split(' '))).stdout);
 });
+
+it('`runnel qr` needs no node, and keeps the case of a text', async () => {
+  expect(scanTerminal((await runnel('qr', '₿Alice@example.com')).stdout)).toBe('₿Alice@example.com');
+});
+
+const { address } = exampleOutput('newaddress');
+
+it.each([
+  [[`BITCOIN:${address.toUpperCase()}?AMOUNT=0.00029&LIGHTNING=${INVOICE}`], { amountSat: 29_000n }],
+  [[`bitcoin:${address}?message=amount%3D5&amount=1.000`], { amountSat: 100_000_000n }],
+  [[`bitcoin:${address}?amount=1`, '700'], { amountSat: 700n }],
+  [[`bitcoin:${address}?amount=1`, '--all'], { all: true }],
+])('`runnel withdraw` reads the scanned link of %j', async (words, input) => {
+  await start();
+  await runnel('withdraw', ...words);
+  expect(fake.calls.find(({ name }) => name === 'withdraw')?.input).toEqual({ address, ...input });
+});
+
+it.each(['1,5', '1e3', '-1', '.', '0.000000001', '1&amount=2', '1&req-more=1'])(
+  '`runnel withdraw` does not guess what amount=%s means',
+  async (amount) => {
+    expect(await runnel('withdraw', `bitcoin:${address}?amount=${amount}`)).toMatchObject({ status: 2 });
+  },
+);
 
 it('keeps the code out of JSON', async () => {
   await start();

@@ -1,0 +1,23 @@
+import type { Output } from '../../api/contract.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { list, time } from '../../common/text.ts';
+
+export const renderReceive = (made: Output<'receive'>): string =>
+  list({
+    link: made.uri,
+    'amount (sat)': made.amountMsat === undefined ? 'any' : formatMsat(made.amountMsat),
+    description: made.description,
+    label: made.label,
+    address: made.address,
+    'payment hash': made.paymentHash,
+    'no offer': made.offerProblem,
+    expires: time(made.expiresAt),
+  });
+
+/** The whole text can be pasted into a zone file, where a semicolon begins a comment. */
+export const renderDnsRecord = ({ record, offerId }: Output<'dnsrecord'>): string =>
+  [
+    '; Add this record to a zone that is signed with DNSSEC.',
+    `; \`runnel offers ${offerId.slice(0, 16)}\` shows what it has received.`,
+    record,
+  ].join('\n');
