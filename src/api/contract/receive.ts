@@ -6,7 +6,7 @@ import { ADDRESS, INVOICE } from './examples.ts';
 import { exampleInvoice, invoiceTerms, newInvoice } from './invoices.ts';
 import { offerId } from './offer-fields.ts';
 
-const { amountMsat, description, expirySeconds, label } = invoiceTerms;
+const { amountMsat, price, description, expirySeconds, label } = invoiceTerms;
 const OFFER = 'lno1qgs0example0offer0shortened0here';
 const RECORD_NAME = 'alice.user._bitcoin-payment.example.com.';
 
@@ -24,6 +24,7 @@ export const receiveMethods = {
     needs: 'all',
     input: z.strictObject({
       amountMsat,
+      price,
       description,
       expirySeconds,
       label,

@@ -1,11 +1,15 @@
 import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
+import { formatPrice } from '../../common/currencies.ts';
 import { list, time } from '../../common/text.ts';
+import { renderRate } from './rates.ts';
 
 export const renderReceive = (made: Output<'receive'>): string =>
   list({
     link: made.uri,
     'amount (sat)': made.amountMsat === undefined ? 'any' : formatMsat(made.amountMsat),
+    price: made.price && formatPrice(made.price),
+    rate: made.price && renderRate(made.price),
     description: made.description,
     label: made.label,
     address: made.address,

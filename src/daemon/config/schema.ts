@@ -14,10 +14,6 @@ import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
 import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
 import { nwcSettings } from './nwc-settings.ts';
 import { publicSettings } from './public-settings.ts';
-/**
- * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
- * flag, its check, its default and its help all come from here.
- */
 import { rateSettings } from './rate-settings.ts';
 import { torSettings } from './tor-settings.ts';
 import {

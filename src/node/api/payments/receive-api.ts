@@ -1,9 +1,8 @@
 import { toSatCeil, type Msat } from '../../../../protocols/units.ts';
-import type { Input, NodeApi, Output } from '../../../api/contract.ts';
+import type { NodeApi, Output } from '../../../api/contract.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import type { OwnOffer } from '../../../lightning/offers/offers.ts';
-import { DEFAULT_EXPIRY_SECONDS } from '../../../lightning/payments/invoice-maker.ts';
 
 const RECORD_TTL_SECONDS = 3_600;
 
@@ -12,10 +11,10 @@ export function receiveApi(
   { offers: { offers } }: { readonly offers: Pick<OfferHub, 'offers'> },
   api: () => Pick<NodeApi, 'invoice' | 'newaddress'>,
 ): Pick<NodeApi, 'receive' | 'dnsrecord'> {
-  async function offerFor(
-    amountMsat: Msat | undefined,
-    { description, label, expirySeconds = DEFAULT_EXPIRY_SECONDS }: Input<'receive'>,
-  ): Promise<Pick<Output<'receive'>, 'offer' | 'offerProblem'>> {
+  /** The offer asks for the invoice's amount, not for its price, so that every way of the link costs the same. */
+  async function offerFor(invoice: Output<'invoice'>): Promise<Pick<Output<'receive'>, 'offer' | 'offerProblem'>> {
+    const { amountMsat, description, label, createdAt, expiresAt } = invoice;
+    const expirySeconds = expiresAt && expiresAt - createdAt;
     try {
       // BOLT 12, "Requirements For Offers": an amount needs a description.
       const terms = { amountMsat, description: description?.toWellFormed() || 'Payment', label, expirySeconds };
@@ -34,7 +33,7 @@ export function receiveApi(
   return {
     receive: async ({ withoutOffer, ...terms }) => {
       const invoice = await api().invoice(terms);
-      const offered = withoutOffer === true ? {} : await offerFor(invoice.amountMsat, terms);
+      const offered = withoutOffer === true ? {} : await offerFor(invoice);
       const ways = { address: (await api().newaddress({})).address, ...offered, ...invoice };
       return { uri: uriOf(ways), ...ways };
     },

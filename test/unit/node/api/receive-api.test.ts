@@ -12,7 +12,12 @@ import { scanTerminal } from '../../../harness/qr.ts';
 let mesh: MeshWith<'ann' | 'shop' | 'lonely'>;
 
 beforeAll(async () => {
-  mesh = await startMesh({ seed: 'receive', nodes: ['ann', 'shop', 'lonely'], channels: [['ann', 'shop']] });
+  mesh = await startMesh({
+    seed: 'receive',
+    rates: { sources: ['fixed:100000usd'] },
+    nodes: ['ann', 'shop', 'lonely'],
+    channels: [['ann', 'shop']],
+  });
 }, 60_000);
 afterAll(() => mesh.stop());
 
@@ -47,6 +52,14 @@ describe('receive', () => {
   ])('writes %s msat as "%s"', async (amountMsat, text) => {
     const { uri, address, invoice } = await mesh.shop.receive({ amountMsat, withoutOffer: true });
     expect(uri).toBe(`bitcoin:${address}?${text}lightning=${invoice}`);
+  });
+
+  it('converts a price once, and lets the offer expire with that rate', async () => {
+    const { uri, price, offer } = await mesh.shop.receive({ price: '2.50usd' });
+    expect([parseBip21(uri)?.amountSats, price?.amount]).toEqual([2_500, '2.50']);
+    const [made] = (await mesh.shop.offers({ offerId: offer })).offers;
+    expect(made?.amountMsat).toBe(2_500_000n);
+    expect(made!.expiresAt! - made!.createdAt).toBeOneOf([900, 901]);
   });
 
   it('works on a node without channels, and says what is missing', async () => {
