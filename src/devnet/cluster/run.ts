@@ -42,6 +42,9 @@ interface Running {
   readonly dashboard: Dashboard | undefined;
 }
 
+/** With these, prices in other currencies can be tried without any network. */
+const PLAY_RATES = ['--rates-sources', 'fixed:100000usd,fixed:90000eur'];
+
 /** A program that uses the nodes, such as a shop. The cluster makes no payments of its own then. */
 export interface Guest {
   /** Called before anything is started. Resolves with further flags for the daemons. */
@@ -67,7 +70,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   const given = options.file === undefined ? saved && nodesOf(saved) : await readTopology(options.file);
   const foreign = options.with ?? implementationsOf(given?.nodes ?? []);
   const chain = chainFor(foreign, options.given.has('chain') || foreign.length === 0 ? options.chain : undefined);
-  const flags = (await guest?.prepare()) ?? [];
+  const flags = [...PLAY_RATES, ...((await guest?.prepare()) ?? [])];
   const progress = new Progress((text) => (options.json ? process.stderr : process.stdout).write(text));
   const state = new StateFolder(options.keep);
   let onFailure: (failed: ManagedProcess) => void = () => {};
