@@ -1,4 +1,4 @@
-import type { Hangup } from '../common/hangup.ts';
+import { Hangup } from '../common/hangup.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { safeDecode } from './compiled.ts';
 import { contract, type Api, type MethodName, type Output } from './contract.ts';
@@ -29,6 +29,7 @@ export interface MethodCall {
 export class Answerer {
   readonly #api: Api;
   readonly #waiters: PaymentWaiters;
+  readonly #longPolls = new Set<Hangup>();
 
   constructor(api: Api, events: NodeEvents, clock: Clock) {
     this.#api = api;
@@ -44,6 +45,8 @@ export class Answerer {
       throw invalidRequest([...problems, ...(error === undefined ? [] : problemsOf(error))]);
     }
     const call = this.#api[name] as (input: unknown, caller: Token | undefined, hangup: Hangup) => Promise<unknown>;
+    if ((input as { waitSeconds?: number }).waitSeconds !== undefined)
+      return outputJson(spec.output, await this.#longPoll(hangup, (own) => call(input, caller, own)));
     const look = awaited[name];
     const { timeoutSeconds = PAY_TIMEOUT_SECONDS } = input as { timeoutSeconds?: number };
     const output = await (look === undefined
@@ -57,9 +60,25 @@ export class Answerer {
     return outputJson(spec.output, output);
   }
 
-  /** Answers the calls that wait for a payment with its present state. */
+  /** Answers the calls that wait with the present state. */
   close(): void {
     this.#waiters.close();
+    for (const poll of this.#longPolls) poll.announce();
+  }
+
+  /** Runs a call with a hangup that `close` announces too, so that its wait does not delay the node's stop. */
+  async #longPoll(hangup: Hangup, call: (own: Hangup) => Promise<unknown>): Promise<unknown> {
+    const own = new Hangup();
+    const passOn = (): void => own.announce();
+    if (hangup.hasHappened) passOn();
+    hangup.listeners.add(passOn);
+    this.#longPolls.add(own);
+    try {
+      return await call(own);
+    } finally {
+      hangup.listeners.delete(passOn);
+      this.#longPolls.delete(own);
+    }
   }
 }
 

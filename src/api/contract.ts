@@ -7,6 +7,7 @@ import { channelsMethods } from './contract/channels.ts';
 import { decodeMethods } from './contract/decode.ts';
 import { doctorMethods } from './contract/doctor.ts';
 import { feeEstimatesMethods } from './contract/fee-estimates.ts';
+import { feedMethods } from './contract/feed.ts';
 import { forwardsMethods } from './contract/forwards.ts';
 import { graphMethods } from './contract/graph.ts';
 import { holdInvoicesMethods } from './contract/hold-invoices.ts';
@@ -46,6 +47,7 @@ import { tokensMethods } from './contract/tokens.ts';
 import { towerMethods } from './contract/tower.ts';
 import { towersMethods } from './contract/towers.ts';
 import { walletMethods } from './contract/wallet.ts';
+import { webhooksMethods } from './contract/webhooks.ts';
 import type { Token } from './tokens/token.ts';
 
 /** The methods in the order in which the OpenAPI description lists them. */
@@ -83,6 +85,8 @@ export const contract = {
   ...streamsMethods,
   ...tipsMethods,
   ...labelsMethods,
+  ...feedMethods,
+  ...webhooksMethods,
   ...probesMethods,
   ...routesMethods,
   ...forwardsMethods,

@@ -8,6 +8,7 @@ import { createClient, type Client, type ClientOptions, type Input, type Output 
 import { canPrintCsv, type CsvVerb } from './csv/verbs.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import { checkFee } from './fee-check.ts';
+import { followFeed } from './feed.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress, followChannel, followInvoice, followPayment, showing, type Progress } from './follow.ts';
 import { checkDelivery, followInbox, NOT_HIDDEN } from './mail.ts';
@@ -89,6 +90,8 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     checkInvoice(found);
   } else if (call.waiting !== undefined && call.name === 'inbox') {
     await followInbox(client, call.input as Input<'inbox'>, settings.json, settings.surroundings.out);
+  } else if (call.waiting !== undefined && call.name === 'feed') {
+    await followFeed(client, call.input as Input<'feed'>, settings.json, settings.surroundings.out);
   } else if (call.csv === true && canPrintCsv(call.name)) {
     if (settings.json || call.qr !== undefined)
       throw new UsageError(

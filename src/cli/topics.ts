@@ -32,6 +32,10 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ],
   ['Wallet apps', ['nwc create', 'nwc list', 'nwc revoke']],
   ['Links, QR codes and addresses', ['receive', 'qr', 'dnsrecord']],
+  [
+    'Events about money',
+    ['feed', 'webhook create', 'webhook list', 'webhook test', 'webhook replay', 'webhook delete'],
+  ],
   ['Routes and fees', ['route', 'probe', 'probes', 'graph', 'forwards']],
   ['Private messages', ['message', 'inbox', 'reply', 'clearinbox', 'mailaddress']],
   ['Signed messages', ['signmessage', 'verifymessage', 'payerproof']],

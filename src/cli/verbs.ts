@@ -30,6 +30,7 @@ const waitingVerbs: Partial<Record<VerbName, readonly { flag: string; waiting: W
     { flag: '--wait', waiting: 'reached', help: 'Wait until the closing transaction is in a block' },
     { flag: '--wait-resolved', waiting: 'resolved', help: 'Wait until all money is back and 100 blocks confirm it' },
   ],
+  feed: [{ flag: '--follow', waiting: 'resolved', help: 'Go on printing events as they happen, until Ctrl-C' }],
   inbox: [{ flag: '--follow', waiting: 'resolved', help: 'Go on printing messages as they arrive, until Ctrl-C' }],
   invoices: [
     {
@@ -53,6 +54,7 @@ const groupSummaries: Readonly<Record<string, string>> = {
   stream: 'Open and close stream channels, through which a payment is one signature',
   token: 'Make, list and revoke tokens with limits, for shops, apps and Prometheus',
   tower: 'Use watchtowers that punish cheaters while this node is away, or be one (`runneld --tower`)',
+  webhook: 'Have events about money posted to your server, signed and until it acknowledges them',
 };
 
 /** A command and its name: one word, or its group's word and its own. */

@@ -23,6 +23,10 @@ const withoutChain: ReadonlySet<MethodName> = new Set([
   'revokenwc',
   'signmessage',
   'verifymessage',
+  'createwebhook',
+  'testwebhook',
+  'replaywebhook',
+  'deletewebhook',
 ]);
 
 export interface NodeLifeOptions {

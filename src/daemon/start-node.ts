@@ -17,6 +17,7 @@ import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { joinNetworks } from '../adapters/tcp/joined-network.ts';
 import { TcpTowerTransport } from '../adapters/tcp/tower-transport.ts';
 import { SignaturePool } from '../adapters/threads/signature-pool.ts';
+import { httpSender } from '../adapters/webhooks/http-sender.ts';
 import { EventHub } from '../api/events.ts';
 import { CHAIN_HASHES } from '../bitcoin/chain/chain-hashes.ts';
 import type { Logger } from '../common/logging.ts';
@@ -123,6 +124,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}, a
       network,
       towerTransport: new TcpTowerTransport(systemClock, dialer),
       nostr: nostrOf(config, dialer),
+      sendWebhook: httpSender({ dialer }),
       tor: onion?.info,
       addresses,
       rates: { ...config.rates, sources: rateSources },

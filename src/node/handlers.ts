@@ -115,7 +115,8 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
   return {
     channels,
     payments,
-    others: [parts.offers, feed, streams, backups, parts.towers.revoked],
+    // The money feed comes last, since it records what the others write.
+    others: [parts.offers, feed, streams, backups, parts.towers.revoked, parts.webhooks, parts.moneyFeed],
     onDiscarded(error) {
       logger.error({ err: error }, 'a turn was discarded: nothing of it was written or sent');
       for (const channelIndex of channels.takeReloaded())

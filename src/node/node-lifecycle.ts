@@ -42,6 +42,7 @@ export class NodeLifecycle {
     // This must come before the channels repeat their notices: the payments must know by then what they last asked of
     // each channel.
     await payments.start();
+    this.#parts.webhooks.start();
   }
 
   /** Processes the blocks that the node missed, and then joins the mesh. */
@@ -89,6 +90,7 @@ export class NodeLifecycle {
     parts.messenger.stop(reason);
     parts.mail.stop();
     parts.nwc.stop();
+    parts.webhooks.stop();
     parts.peerStorage.stop();
     parts.peers.stop();
     parts.announcer.stop();

@@ -20,6 +20,7 @@ import type { TowerTransport } from '../lightning/network/tower-transport.ts';
 import type { Addresses } from '../lightning/payments/addresses/addresses.ts';
 import type { RateSettings } from '../lightning/rates/rate.ts';
 import type { Weights } from '../lightning/routing/weights.ts';
+import type { WebhookSender } from '../services/feed/webhook-sender.ts';
 import type { StreamMargins } from '../services/stream-channels/margins.ts';
 import type { Recovery } from './channels/backups.ts';
 import type { NostrTransport } from './nwc/transport.ts';
@@ -56,6 +57,8 @@ export interface NodeOptions {
   readonly dialable?: (address: string) => string[];
   /** Returns the state of Tor, if the node uses it. Its mode and addresses never change. */
   readonly tor?: (() => TorInfo) | undefined;
+  /** Posts webhooks. Without it each attempt fails. */
+  readonly sendWebhook?: WebhookSender;
   /** The version of Runnel, which audit files name. */
   readonly version: string;
   readonly clock: Clock;

@@ -6,6 +6,8 @@ import type { Messenger } from '../lightning/onion-messages/messenger.ts';
 import type { Sales } from '../lightning/payments/http-records/sales.ts';
 import type { PaymentHub } from '../lightning/payments/hub.ts';
 import type { Rates } from '../lightning/rates/rates.ts';
+import type { MoneyFeed } from '../services/feed/money-feed.ts';
+import type { Webhooks } from '../services/feed/webhooks.ts';
 import type { Mail } from '../services/mail/mail.ts';
 import type { Towers } from '../services/watchtower/client/towers.ts';
 import type { PeerStorage } from './backup/peer-storage.ts';
@@ -29,6 +31,8 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly rates: Rates;
   readonly offers: OfferHub;
   readonly sales: Sales;
+  readonly moneyFeed: MoneyFeed;
+  readonly webhooks: Webhooks;
   readonly peerStorage: PeerStorage;
   readonly towers: Towers;
 }

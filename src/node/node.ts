@@ -3,10 +3,12 @@ import { TokenStore } from '../api/tokens/token-store.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Sales } from '../lightning/payments/http-records/sales.ts';
 import { Rates } from '../lightning/rates/rates.ts';
+import { MoneyFeed } from '../services/feed/money-feed.ts';
 import { PeerStorage } from './backup/peer-storage.ts';
 import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
+import { createWebhooks } from './feed/create-webhooks.ts';
 import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
 import { createMail } from './network/create-mail.ts';
 import { createMessenger } from './network/create-messenger.ts';
@@ -33,13 +35,23 @@ export function createNode(options: NodeOptions): Node {
   const stopping = new AbortController();
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
+  const moneyFeed = new MoneyFeed(options);
   const channels = createChannels(options);
   const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
-  const chain = createChain(options, { ...channels, ...rows, dispatcher }, stopping.signal);
+  const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed }, stopping.signal);
   const network = createNetwork(options, { nodeId, dispatcher, ...rows, ...channels, ...chain });
   const messenger = createMessenger(options, { nodeId, ...channels, ...network });
   const tokens = new TokenStore(options);
-  const payments = createPayments(options, { nodeId, dispatcher, tokens, ...rows, ...channels, ...chain, ...network });
+  const payments = createPayments(options, {
+    nodeId,
+    dispatcher,
+    tokens,
+    moneyFeed,
+    ...rows,
+    ...channels,
+    ...chain,
+    ...network,
+  });
   const sales = new Sales(options.database);
   const streams = createStreams(options, { dispatcher, payments, ...rows, ...channels, ...chain });
   const peerStreams = createPeerStreams(options, { dispatcher, ...streams, ...channels, ...chain, ...network });
@@ -59,6 +71,18 @@ export function createNode(options: NodeOptions): Node {
     rates,
     offers: createOffers(options, { payments, rates, messenger, ...channels }),
     sales,
+    moneyFeed,
+    webhooks: createWebhooks({
+      options,
+      nodeId,
+      dispatcher,
+      moneyFeed,
+      payments,
+      ...rows,
+      ...channels,
+      ...chain,
+      ...network,
+    }),
     peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }),
     towers: createTowers(options, { dispatcher, ...channels, ...chain }),
     ...streams,

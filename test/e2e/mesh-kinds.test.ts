@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { findBitcoind } from '../../src/devnet/cluster/bitcoind.ts';
 import { startMesh, type MeshWith, type TestNode } from '../../src/devnet/testing/testing.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
+import { startReceiver, status } from '../harness/webhook-receiver.ts';
 
 const kinds = [
   { kind: 'in one process', options: {}, runs: true },
@@ -44,6 +45,24 @@ for (const { kind, options, runs } of kinds) {
     afterAll(async () => {
       await mesh.stop();
       rmSync(folder, { recursive: true });
+    });
+
+    it('posts a webhook although its receiver was down and the node was killed', async () => {
+      const receiver = await startReceiver();
+      receiver.answer = (response) => response.destroy();
+      const { id, secret } = await mesh.bob.createwebhook({ url: receiver.url, types: ['invoice.paid'] });
+      const { next: after } = await mesh.bob.feed();
+      await pay(mesh.alice, mesh.bob, 1_000n);
+      await eventually(async () => expect(receiver.requests).not.toEqual([]));
+      await mesh.kill('bob');
+      receiver.answer = status(200);
+      await mesh.restart('bob');
+      await eventually(async () => expect((await mesh.bob.webhooks()).webhooks).toMatchObject([{ delivered: 1 }]));
+      await mesh.bob.deletewebhook({ id });
+      const { value: event } = await mesh.bob.follow({ after, types: ['invoice.paid'] }).next();
+      expect(receiver.verified(secret).at(-1)).toMatchObject({ id: event?.id, data: { receivedMsat: '1000' } });
+      expect(new Set(receiver.requests.map(({ headers, body }) => headers['webhook-id'] + body)).size).toBe(1);
+      await pay(mesh.bob, mesh.alice, 1_000n);
     });
 
     it('pays, also after a crash, at the same URL', async () => {

@@ -20,6 +20,7 @@ import { ApiError, ConnectionError, createClient, findApi } from '../../src/sdk/
 import { payer } from '../../src/sdk/pay/payer.ts';
 import { paywall } from '../../src/sdk/paywall/paywall.ts';
 import { chainKind, compilePrograms, repo } from '../harness/cluster/programs.ts';
+import { startReceiver } from '../harness/webhook-receiver.ts';
 
 const TIMEOUT_MS = 180_000;
 const patiently = { timeout: 60_000 };
@@ -110,6 +111,20 @@ describe('a node in this process', { timeout: TIMEOUT_MS }, () => {
     events.close();
     expect(findApi(node.dataDir)).toBeUndefined();
     await expect(runnel(node.dataDir, 'getinfo')).rejects.toThrow('the option apiPort');
+  });
+
+  it('posts webhooks and follows its feed until it is closed', async () => {
+    const [shop, receiver] = [await open('webhooks'), await startReceiver()];
+    const { secret } = await shop.createwebhook({ url: receiver.url });
+    const feed = shop.follow();
+    const first = feed.next();
+    // The invoice's payee has no channel.
+    await shop.pay({ invoice: (await node.invoice({ amountMsat: 1_000n })).invoice });
+    expect((await first).value).toMatchObject({ type: 'payment.failed', data: { amountMsat: 1_000n } });
+    await vi.waitFor(() => expect(receiver.verified(secret)).toMatchObject([{ type: 'payment.failed' }]), patiently);
+    const ending = failure(feed.next());
+    await shop.close();
+    expect(await ending).toMatchObject({ kind: 'unavailable' });
   });
 
   it('has a stream of calls, whose end leaves the node open', async () => {

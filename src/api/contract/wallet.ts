@@ -58,7 +58,7 @@ const utxo = z
   })
   .meta({ id: 'Utxo' });
 
-const transaction = z
+export const transaction = z
   .object({
     txid,
     kind: z.enum(['deposit', 'withdrawal', 'channelOpen', 'channelClose', 'sweep', 'fee']).meta({

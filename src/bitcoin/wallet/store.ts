@@ -56,6 +56,24 @@ export class WalletStore {
     return row && { amountSat: row.amount_sat, chain: row.chain, index: row.address_index };
   }
 
+  /** Returns our outputs of a transaction, spent or not. */
+  outputsOf(txid: DisplayTxid): StoredTransaction['outputs'] {
+    const sql = 'SELECT * FROM wallet_outputs WHERE txid = ? ORDER BY output_index';
+    return this.#database
+      .all<Pick<CoinRow, 'output_index' | 'amount_sat' | 'chain' | 'address_index'>>(sql, txid)
+      .map((row) => ({
+        outputIndex: row.output_index,
+        amountSat: row.amount_sat,
+        chain: row.chain,
+        index: row.address_index,
+      }));
+  }
+
+  /** Returns the txids of our transactions in a block. */
+  txidsAt(height: number): string[] {
+    return this.#txids('SELECT txid FROM wallet_transactions WHERE block_height = ?', height);
+  }
+
   /** Returns the unspent outputs, oldest first. */
   coins(): Coin[] {
     return this.#database

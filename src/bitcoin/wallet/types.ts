@@ -3,6 +3,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { Payment } from './coin-selection.ts';
+import type { Movement } from './history.ts';
 import type { Replaceable } from './records.ts';
 
 /** The wallet's balance. Each unspent output counts in exactly one field. */
@@ -117,4 +118,9 @@ export interface WalletOptions {
    * The mutual closes of channels that wait for a block. They may pay this wallet, which cannot know their fees itself.
    */
   readonly waitingCloses?: () => readonly PaidTransaction[];
+}
+
+/** A transaction of the wallet in a block, with its outputs that pay the wallet. */
+export interface BlockMovement extends Movement {
+  readonly outputs: readonly { readonly outpoint: string; readonly address: string; readonly amountSat: Sat }[];
 }

@@ -21,6 +21,7 @@ import { checkFeerate, Spender } from './spender.ts';
 import { WalletStore } from './store.ts';
 import { signInputs } from './transaction-builder.ts';
 import type {
+  BlockMovement,
   FeeBump,
   FeeReserve,
   FundedTransaction,
@@ -210,6 +211,21 @@ export class Wallet implements SweepWallet {
       address: this.#addresses.addressOf(this.#addresses.scriptAt(coin)),
       confirmations: this.#coins.confirmations(coin),
       reserved: coin.reference !== undefined,
+    }));
+  }
+
+  /** Returns the wallet's transactions in a block. */
+  movementsAt(height: number): BlockMovement[] {
+    const txids = this.#store.txidsAt(height);
+    if (txids.length === 0) return [];
+    const { movements } = this.history.page({ txids, limit: txids.length, offset: 0 });
+    return movements.toReversed().map((movement) => ({
+      outputs: this.#store.outputsOf(movement.txid).map((output) => ({
+        outpoint: `${movement.txid}:${output.outputIndex}`,
+        address: this.#addresses.addressOf(this.#addresses.scriptAt(output)),
+        amountSat: output.amountSat,
+      })),
+      ...movement,
     }));
   }
 

@@ -12,6 +12,7 @@ import {
   renderQuiescent,
 } from './channels.ts';
 import { renderCode } from './codes.ts';
+import { renderFeed, renderNewWebhook, renderReplay, renderWebhooks } from './feed.ts';
 import { renderCleared, renderInbox, renderSent } from './mail.ts';
 import { renderSignature, renderSigner } from './messages.ts';
 import { renderMoment } from './moment.ts';
@@ -224,6 +225,12 @@ const renderers: Renderers = {
   createnwc: renderNewNwc,
   nwcs: renderNwcs,
   revokenwc: renderRevokedNwc,
+  feed: renderFeed,
+  createwebhook: renderNewWebhook,
+  webhooks: renderWebhooks,
+  testwebhook: ({ status }) => `The receiver acknowledged the test with status ${status}.`,
+  replaywebhook: renderReplay,
+  deletewebhook: ({ id }) => `Webhook ${id} is deleted.`,
   createtoken: ({ token }) => token,
   tokens: renderTokens,
   showtoken: ({ token }) => (token === undefined ? 'This token may do all.' : renderTokens({ tokens: [token] })),

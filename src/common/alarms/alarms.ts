@@ -29,6 +29,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `channel_frozen`: a fault in this node has frozen a channel until the next start;
  * - `channel_jammed`: forwards from one peer stay in a channel and take that peer's share of it;
  * - `rate_refused`: sales in a currency are refused, since its exchange rate is missing or implausible;
+ * - `webhook_failing`: the receiver of a webhook has not acknowledged an event for ten minutes;
  * - `tor_away`: Tor does not answer, has no circuit, or does not offer an onion service of this daemon;
  * - `chain_away`: the chain backend does not answer, so the node cannot see deadlines pass;
  * - `chain_old`: the chain backend answers, but has had no new block for longer than is plausible.
@@ -60,6 +61,7 @@ export type AlarmCode =
   | 'channel_frozen'
   | 'channel_jammed'
   | 'rate_refused'
+  | 'webhook_failing'
   | 'tor_away'
   | 'chain_away'
   | 'chain_old';

@@ -40,6 +40,11 @@ export class LiveActor<Event, Effect, State, Data> {
     return this.#effects;
   }
 
+  /** The state and data that the disk has, or undefined for a new actor. */
+  get saved(): { readonly state: State; readonly data: Data } | undefined {
+    return this.#saved;
+  }
+
   get isChanged(): boolean {
     return this.#saved?.state !== this.state || this.#saved.data !== this.data;
   }

@@ -4,14 +4,17 @@ import { eventSchema } from '../../api/events.ts';
 import { typedMethods, type Methods } from '../../sdk/client/client-methods.ts';
 import type { Calls, Client } from '../../sdk/client/client.ts';
 import { EventQueue, typesQuery } from '../../sdk/client/event-subscription.ts';
+import { withFollow } from '../../sdk/client/follow-feed.ts';
 import type { NodeThread } from './node-thread.ts';
 
 /** Makes the typed client of the node in a thread. */
 export function threadClient(thread: NodeThread): Client {
+  const methods = typedMethods(thread.url, (method, input, signal) =>
+    thread.ask({ type: 'call', method, input: JSON.stringify(input) }, signal),
+  );
   return {
-    ...typedMethods(thread.url, (method, input, signal) =>
-      thread.ask({ type: 'call', method, input: JSON.stringify(input) }, signal),
-    ),
+    // A thread that has ended does not come back.
+    ...withFollow(methods, 0),
     async events(types) {
       let cancel: (() => void) | undefined;
       const queue = new EventQueue(thread.url, () => cancel?.());

@@ -21,6 +21,7 @@ import {
   storedInvoice,
   type LiveInvoice,
 } from './live-invoice.ts';
+import { invoiceChange, type MoneyListener } from './money-changes.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from './records.ts';
 import { chainOld, notAccepted, preimageFor } from './settling.ts';
@@ -49,6 +50,7 @@ export interface InvoicesOptions extends InvoiceMakerOptions {
   readonly onReceived: PaymentsListener['received'];
   /** Called once it is on disk that the HTLCs which paid an invoice have ended. */
   readonly onSettled: (paymentHash: Uint8Array) => void;
+  readonly onMoney?: MoneyListener;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
@@ -223,6 +225,8 @@ export class Invoices {
       const { actor, key, savedParts } = invoice;
       if (actor.isChanged) {
         store.save(storedInvoice(invoice), savedParts);
+        const change = invoiceChange(actor);
+        if (change !== undefined) this.#options.onMoney?.(change);
         invoice.savedParts = actor.markSaved().data.parts;
       }
       if (actor.state === 'open' || actor.isFinished) this.#live.delete(key);

@@ -29,7 +29,7 @@ export interface PaymentActorsOptions
   extends
     Omit<InvoiceMakerOptions, 'signer'>,
     Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince'>,
-    Pick<InvoicesOptions, 'onSettled'>,
+    Pick<InvoicesOptions, 'onSettled' | 'onMoney'>,
     Pick<LanesOptions, 'peerShares'> {
   readonly stores: PaymentStores;
   readonly labels: Labels;

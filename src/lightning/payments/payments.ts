@@ -25,6 +25,7 @@ import {
   type LivePayment,
 } from './live-payment.ts';
 import { LivePayments } from './live-payments.ts';
+import { paymentChange, type MoneyListener } from './money-changes.ts';
 import { makePartOnion } from './part-onion.ts';
 import {
   isUnknownToPayee,
@@ -59,6 +60,7 @@ export interface PaymentsOptions {
   readonly onRebalancingFailed: (paymentHash: Uint8Array) => void;
   readonly onEnded: PaymentsListener['ended'];
   readonly publish: (notice: PaymentsNotice) => void;
+  readonly onMoney?: MoneyListener;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
@@ -203,6 +205,9 @@ export class Payments {
       const stored = storedPayment(payment);
       store.save(stored, payment.saved);
       if (purchases.buyerOf(payment) !== undefined) purchases.save(stored);
+      // A failed payment is loaded once for each part that a block settles after all.
+      const change = paymentChange(stored, (this.#written.get(payment.key) ?? actor.saved)?.state);
+      if (change !== undefined) this.#options.onMoney?.(change);
       payment.saved = { parts: actor.markSaved().data.parts, search: payment.search };
       this.#written.set(payment.key, stored);
     }

@@ -9,6 +9,7 @@ import { openApi } from './channels/open-api.ts';
 import { quiescenceApi } from './channels/quiescence-api.ts';
 import { pendingApi } from './closing/pending-api.ts';
 import { feeEstimatesApi } from './fee-estimates-api.ts';
+import { feedApi } from './feed-api.ts';
 import { graphApi } from './graph-api.ts';
 import { infoApi } from './info-api.ts';
 import { mailApi } from './mail-api.ts';
@@ -42,6 +43,7 @@ import { salesApi } from './trade/sales-api.ts';
 import { streamsApi } from './trade/streams-api.ts';
 import { transactionsApi } from './transactions-api.ts';
 import { walletApi } from './wallet-api.ts';
+import { webhooksApi } from './webhooks-api.ts';
 
 /** All methods of the API for one node. A server offers them over HTTP; tests call them directly. */
 export function nodeApi(node: Node): NodeApi {
@@ -82,6 +84,8 @@ export function nodeApi(node: Node): NodeApi {
     ...streamsApi(node),
     ...peerStreamsApi(node),
     ...tipsApi(node),
+    ...feedApi(node),
+    ...webhooksApi(node),
     ...probesApi(node),
     ...routesApi(node),
     ...forwardsApi(node),

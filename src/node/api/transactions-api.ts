@@ -44,7 +44,7 @@ const TIME_PATIENCE_MS = 2_000;
 
 /** The API's history of the on-chain wallet. */
 export function transactionsApi(node: TransactionsApiParts): Pick<NodeApi, 'transactions' | 'labeltx'> {
-  const channelsNow = transactionsOfChannels(node);
+  const viewsOf = transactionViews(node);
   return {
     transactions: async ({ since, until, channel, limit = DEFAULT_LIMIT, offset = 0, cursor }) => {
       await readBlockTimes(node, since !== undefined || until !== undefined);
@@ -57,25 +57,7 @@ export function transactionsApi(node: TransactionsApiParts): Pick<NodeApi, 'tran
         untilMs: until !== undefined && until < node.options.clock.now() ? until : undefined,
         txids: channel === undefined ? undefined : [...transactionsOf(node, findChannel(node, channel)).roles.keys()],
       });
-      const channels = channelsNow();
-      const nets = new Map(movements.map(({ txid, receivedSat, spentSat }) => [txid, receivedSat - spentSat]));
-      const rows = channels.flatMap(({ outputs }) => outputs);
-      const fees = sweepFees(rows, nets);
-      const ofTowers = new Set(
-        rows.flatMap((row) =>
-          row.spend && punisherOf(row, node.wallet.history) === 'tower' ? displayTxid(row.spend.txid) : [],
-        ),
-      );
-      const streams = streamTransactions(node, [...nets.keys()]);
-      const tip = node.wallet.tipHeight() ?? 0;
-      return {
-        total,
-        transactions: movements.map((movement) => ({
-          ...transactionView(movement, channels, streams.get(movement.txid), fees.get(movement.txid), tip),
-          ...(ofTowers.has(movement.txid) && { byTower: true }),
-        })),
-        ...(next !== undefined && { next }),
-      };
+      return { total, transactions: viewsOf(movements), ...(next !== undefined && { next }) };
     },
     labeltx: async ({ txid: ref, label }) => {
       const txid = findWalletTransaction(node.wallet, ref);
@@ -85,6 +67,28 @@ export function transactionsApi(node: TransactionsApiParts): Pick<NodeApi, 'tran
         });
       return { txid, ...(label !== '' && { label }) };
     },
+  };
+}
+
+/** Returns the function that shows the wallet's transactions, with what they did for channels. */
+export function transactionViews(node: TransactionsApiParts): (movements: readonly Movement[]) => WalletTransaction[] {
+  const channelsNow = transactionsOfChannels(node);
+  return (movements) => {
+    const channels = channelsNow();
+    const nets = new Map(movements.map(({ txid, receivedSat, spentSat }) => [txid, receivedSat - spentSat]));
+    const rows = channels.flatMap(({ outputs }) => outputs);
+    const fees = sweepFees(rows, nets);
+    const ofTowers = new Set(
+      rows.flatMap((row) =>
+        row.spend && punisherOf(row, node.wallet.history) === 'tower' ? displayTxid(row.spend.txid) : [],
+      ),
+    );
+    const streams = streamTransactions(node, [...nets.keys()]);
+    const tip = node.wallet.tipHeight() ?? 0;
+    return movements.map((movement) => ({
+      ...transactionView(movement, channels, streams.get(movement.txid), fees.get(movement.txid), tip),
+      ...(ofTowers.has(movement.txid) && { byTower: true }),
+    }));
   };
 }
 

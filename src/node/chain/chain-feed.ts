@@ -9,7 +9,9 @@ import type { Turn } from '../../common/runtime/turn.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
+import { walletEntry } from '../feed/feed-events.ts';
 import { BlockWatch } from './block-watch.ts';
 
 export const chainMigrations: readonly Migration[] = [
@@ -31,6 +33,7 @@ export const chainMigrations: readonly Migration[] = [
 export class ChainFeed {
   readonly #database: Database;
   readonly #wallet: Wallet;
+  readonly #moneyFeed: Pick<MoneyFeed, 'add'>;
   readonly #channels: ChannelManager;
   readonly #streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
   /** Whether the next blocks are those that the node missed while it was down: see `BlockConnected.wasMissed`. */
@@ -46,11 +49,13 @@ export class ChainFeed {
   constructor(options: {
     database: Database;
     wallet: Wallet;
+    moneyFeed: Pick<MoneyFeed, 'add'>;
     channels: ChannelManager;
     streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
   }) {
     this.#database = options.database;
     this.#wallet = options.wallet;
+    this.#moneyFeed = options.moneyFeed;
     this.#channels = options.channels;
     this.#streams = options.streams;
     this.#database.migrate('chain', chainMigrations);
@@ -152,7 +157,7 @@ export class ChainFeed {
   persist(): void {
     if (this.#rewound !== undefined) this.#wallet.rewindTo(this.#rewound);
     if (this.#frozenAt !== this.#savedFrozenAt) this.#saveFrozenAt();
-    for (const event of this.#pending) this.#wallet.handleChainEvent(event);
+    for (const event of this.#pending) this.#tellWallet(event);
     if (this.#tip === undefined || this.#tip === this.#savedTip) return;
     this.#database.run(
       'INSERT OR REPLACE INTO chain_tip (id, height, hash) VALUES (0, ?, ?)',
@@ -173,6 +178,19 @@ export class ChainFeed {
     this.#rewound = undefined;
     this.#tip = this.#savedTip;
     this.#frozenAt = this.#savedFrozenAt;
+  }
+
+  /** The node reads some blocks twice, so only a transaction that is new to its block is an event of the money feed. */
+  #tellWallet(event: ChainEvent): void {
+    const { height } = event.block;
+    const before = this.#wallet.movementsAt(height);
+    this.#wallet.handleChainEvent(event);
+    const known = new Set(before.map(({ txid }) => txid));
+    const isReversed = event.type !== 'blockConnected';
+    const moved = isReversed
+      ? before.toReversed()
+      : this.#wallet.movementsAt(height).filter(({ txid }) => !known.has(txid));
+    for (const movement of moved) this.#moneyFeed.add(() => walletEntry(movement, isReversed));
   }
 
   #saveFrozenAt(): void {

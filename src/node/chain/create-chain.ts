@@ -8,6 +8,7 @@ import { Alarms } from '../../common/alarms/alarms.ts';
 import { ChainAlarms } from '../../common/alarms/chain-alarms.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
 import { alarmEvent } from '../channels/channel-events.ts';
 import { SpareScript } from '../channels/spare-script.ts';
@@ -65,7 +66,13 @@ export function createChain(
     channels,
     streams,
     dispatcher,
-  }: { readonly channels: ChannelManager; readonly streams: Streams; readonly dispatcher: Dispatcher },
+    moneyFeed,
+  }: {
+    readonly channels: ChannelManager;
+    readonly streams: Streams;
+    readonly dispatcher: Dispatcher;
+    readonly moneyFeed: MoneyFeed;
+  },
   stopping: AbortSignal,
 ): ChainParts {
   const { database, signer, chain, chainName, clock, logger, events, schedule } = options;
@@ -89,7 +96,7 @@ export function createChain(
     reserveFeeratePerKw: () => reserve.feeratePerKw,
     waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
   });
-  const feed = new ChainFeed({ database, wallet, channels, streams });
+  const feed = new ChainFeed({ database, wallet, channels, streams, moneyFeed });
   const follower = new ChainFollower({
     chain,
     startChain,

@@ -6,11 +6,13 @@ import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { Migration } from '../../common/storage/database.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
 import { PaymentHub } from '../../lightning/payments/hub.ts';
+import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
 import { nodeName } from '../api/channels/shown-channel.ts';
 import type { ChainParts } from '../chain/create-chain.ts';
 import { channelDirectory } from '../channels/channel-directory.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
+import { paymentEntry } from '../feed/feed-events.ts';
 import type { NetworkParts } from '../network/create-network.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from './payment-events.ts';
@@ -20,6 +22,7 @@ type Earlier = {
   readonly dispatcher: Dispatcher;
   readonly tokens: TokenStore;
   readonly streams: Streams;
+  readonly moneyFeed: MoneyFeed;
 } & Pick<ChannelParts, 'channels' | 'policies'> &
   Pick<ChainParts, 'feed' | 'alarms' | 'reserve' | 'wallet'> &
   Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements'>;
@@ -68,6 +71,7 @@ export function createPayments(
     dispatcher,
     tokens,
     streams,
+    moneyFeed,
     channels,
     policies,
     feed,
@@ -82,7 +86,7 @@ export function createPayments(
   }: Earlier,
 ): PaymentHub {
   const { database, clock, randomBytes, signer, chainName, channelPolicy, events, logger, isChainOld } = options;
-  const payments = new PaymentHub({
+  const payments: PaymentHub = new PaymentHub({
     database,
     tokens,
     lockedSince: (tokenId, sinceMs) => streams.lockedSince(tokenId, sinceMs),
@@ -125,6 +129,7 @@ export function createPayments(
       const purchase = payments.purchases.get(notice.payment.paymentHash);
       if (purchase !== undefined) events.publish(purchaseEvent(purchase, clock.now()));
     },
+    onMoney: (change) => moneyFeed.add(() => paymentEntry({ payments, gossip }, change)),
     onUnexpected: (unexpected) => logger.warn({ ...unexpected }, 'an actor got an event that it does not handle'),
   });
   database.migrate('books', booksMigrations);

@@ -6,6 +6,7 @@ import type { EventType } from '../../api/events.ts';
 import { openCalls, type Calls } from './calls-client.ts';
 import { typedMethods, type Methods } from './client-methods.ts';
 import { subscribe, type EventSubscription } from './event-subscription.ts';
+import { withFollow, type Follow } from './follow-feed.ts';
 import { requestOf } from './request.ts';
 import { send, type ClientOptions } from './transport.ts';
 
@@ -13,6 +14,8 @@ export { findApi } from '../../adapters/files/access.ts';
 export type { Calls } from './calls-client.ts';
 export type { Input, MethodName, Output } from '../../api/contract.ts';
 export type { Decoded } from '../../api/contract/decode.ts';
+export type { FeedEvent, FeedType, WebhookPayload } from '../../api/contract/feed.ts';
+export type { FollowOptions } from './follow-feed.ts';
 export { ApiError, ConnectionError, type ErrorKind } from '../../api/errors.ts';
 export type { EventSubscription } from './event-subscription.ts';
 export type { EventType, NodeEvent } from '../../api/events.ts';
@@ -26,6 +29,8 @@ export interface Client extends Methods {
    * missed.
    */
   events(types?: readonly EventType[]): Promise<EventSubscription>;
+  /** Yields each event about money after an id, and then each new one. It goes on after a restart of the node. */
+  follow: Follow;
   /** Opens a stream with the same methods, for many calls. It keeps the process alive until it is closed. */
   calls(): Promise<Calls>;
 }
@@ -39,5 +44,5 @@ export function createClient(options: ClientOptions): Client {
     if (status !== 200) throw errorOfAnswer(options.url, status, json);
     return json;
   });
-  return { ...methods, events: (types) => subscribe(options, types), calls: () => openCalls(options) };
+  return { ...withFollow(methods), events: (types) => subscribe(options, types), calls: () => openCalls(options) };
 }

@@ -11,6 +11,7 @@ const topics = [
   'The chain backend',
   'Tor',
   'Exchange rates',
+  'Apps',
 ] as const;
 
 interface Entry {
@@ -166,6 +167,11 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     topic: 'Watchtowers',
     meaning: 'This watchtower has seen a revoked commitment in a channel of one of its clients.',
     see: '[when a peer cheats](../operating/towers.md#when-a-peer-cheats)',
+  },
+  webhook_failing: {
+    topic: 'Apps',
+    meaning: 'The receiver of a webhook has not acknowledged an event for ten minutes.',
+    see: '[webhooks](../building/webhooks.md#retries-and-limits)',
   },
   chain_away: {
     topic: 'The chain backend',

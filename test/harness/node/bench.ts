@@ -90,7 +90,13 @@ export class Bench {
     this.channels.start(this.#world());
     this.wallet = new Wallet({ database, signer: signer.onchain, network: 'regtest', gapLimit: 2 });
     const streams = { all: () => [], blockConnected: () => {}, revertTo: () => {} };
-    this.feed = new ChainFeed({ database, wallet: this.wallet, channels: this.channels, streams });
+    this.feed = new ChainFeed({
+      database,
+      wallet: this.wallet,
+      channels: this.channels,
+      streams,
+      moneyFeed: { add: () => {} },
+    });
     this.dispatcher = new Dispatcher({
       database: { reading: (work) => work(), transaction: (work) => this.#transaction(work) },
       schedule: (run) => void (this.#scheduled = run),

@@ -10,12 +10,13 @@ import { parseTypes } from '../../../daemon/http/event-stream.ts';
 import { typedMethods } from '../../../sdk/client/client-methods.ts';
 import type { Calls, Client } from '../../../sdk/client/client.ts';
 import { EventQueue, typesQuery } from '../../../sdk/client/event-subscription.ts';
+import { withFollow } from '../../../sdk/client/follow-feed.ts';
 import type { NodeLife } from './node-life.ts';
 
 /** `lifeNow` throws `ConnectionError` while the node is down. */
 export function directClient(url: string, lifeNow: () => NodeLife): Client {
   return {
-    ...typedMethods(url, async (name, input, signal) => call(url, lifeNow(), name, input, signal)),
+    ...withFollow(typedMethods(url, async (name, input, signal) => call(url, lifeNow(), name, input, signal))),
     events: async (types) => subscribe(url, lifeNow(), types),
     calls: async () => openCalls(url, lifeNow()),
   };

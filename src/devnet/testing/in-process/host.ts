@@ -12,6 +12,7 @@ import type { World } from './node-life.ts';
 import { optionsOf, wordsOf } from './node-options.ts';
 import { MeshNostr } from './nostr.ts';
 import { caughtUp, Pace, todayMs } from './pace.ts';
+import { meshSender } from './webhook-sender.ts';
 
 export interface HostOptions {
   readonly seed: string;
@@ -229,7 +230,7 @@ export class MeshHost {
   }
 
   #optionsOf(settings: TopologyNode): MeshNode['options'] {
-    const options = { ...optionsOf(settings), nostr: this.#nostr };
+    const options = { ...optionsOf(settings), nostr: this.#nostr, sendWebhook: meshSender(() => this.#world.pace) };
     return this.#options.adjust?.(options) ?? options;
   }
 

@@ -20,6 +20,7 @@ import { updateMigrations } from '../../../node/network/channel-updates.ts';
 import { nwcMigrations } from '../../../node/nwc/store.ts';
 import { booksMigrations } from '../../../node/payments/create-payments.ts';
 import { policyMigrations } from '../../../node/policies/forwarding-policies.ts';
+import { feedMigrations } from '../../../services/feed/schema.ts';
 import { mailMigrations } from '../../../services/mail/inbox.ts';
 import { streamMigrations } from '../../../services/stream-channels/stream-store.ts';
 import { lndTowerMigrations } from '../../../services/watchtower/client/lnd/schema.ts';
@@ -30,6 +31,7 @@ import { towerMigrations } from '../../../services/watchtower/client/tower-store
  * of their result, since running them for each would cost a third of a mesh's start.
  */
 export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
+  feed: feedMigrations,
   channels: channelMigrations,
   forwarding_policies: policyMigrations,
   streams: streamMigrations,

@@ -1,0 +1,37 @@
+/**
+ * Says what a turn has done to the money of an invoice or payment. It compares what the turn writes with what the disk
+ * had, so a notice that a channel repeats after a restart is no change.
+ */
+import type { Msat } from '../../../protocols/units.ts';
+import type { LiveInvoice } from './live-invoice.ts';
+import type { StoredPayment } from './payment-store.ts';
+
+export interface MoneyChange {
+  readonly type: `invoice.${'accepted' | 'canceled' | 'paid' | 'reversed'}` | `payment.${'succeeded' | 'failed'}`;
+  readonly paymentHash: Uint8Array;
+  /** The token with limits that made the payment. */
+  readonly tokenId?: number | undefined;
+  /** The invoice has received or lost this amount. */
+  readonly amountMsat?: Msat;
+}
+
+/** Called within the transaction that writes the change. */
+export type MoneyListener = (change: MoneyChange) => void;
+
+export function invoiceChange({ saved, state, data }: LiveInvoice['actor']): MoneyChange | undefined {
+  const { paymentHash, receivedMsat = 0n } = data;
+  const gainMsat = receivedMsat - (saved?.data.receivedMsat ?? 0n);
+  if (gainMsat > 0n) return { type: 'invoice.paid', paymentHash, amountMsat: gainMsat };
+  if (gainMsat < 0n) return { type: 'invoice.reversed', paymentHash, amountMsat: -gainMsat };
+  if (state === saved?.state) return undefined;
+  if (state === 'held') return { type: 'invoice.accepted', paymentHash };
+  return saved?.state === 'held' ? { type: 'invoice.canceled', paymentHash } : undefined;
+}
+
+export function paymentChange(
+  { state, data, tokenId }: StoredPayment,
+  before: StoredPayment['state'] | undefined,
+): MoneyChange | undefined {
+  if (state === before || data.purpose !== 'payment' || (state !== 'succeeded' && state !== 'failed')) return undefined;
+  return { type: `payment.${state}`, paymentHash: data.paymentHash, tokenId };
+}

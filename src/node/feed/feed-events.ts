@@ -1,0 +1,62 @@
+/** Turns what a turn has changed into entries of the feed, and entries into the events that the API shows. */
+import { bytesOf } from '../../../protocols/hex.ts';
+import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import type { FeedEvent, FeedType } from '../../api/contract/feed.ts';
+import type { BlockMovement } from '../../bitcoin/wallet/wallet.ts';
+import type { PaymentHub } from '../../lightning/payments/hub.ts';
+import type { MoneyChange } from '../../lightning/payments/money-changes.ts';
+import type { FeedEntry, NewEntry } from '../../services/feed/money-feed.ts';
+import { invoiceView, paymentView, seconds } from '../api/payments/payment-views.ts';
+import type { NodeNames } from '../api/reads.ts';
+import { transactionViews, type TransactionsApiParts } from '../api/transactions-api.ts';
+
+type PaymentParts = NodeNames & { readonly payments: Pick<PaymentHub, 'getInvoice' | 'getPayment'> };
+export type FeedEventParts = PaymentParts & TransactionsApiParts;
+
+/**
+ * Nearly all entries are of paid invoices and successful payments, whose rows stay, so they need no copy. A failed
+ * payment is replaced when it is tried again, and a hold invoice moves on.
+ */
+export function paymentEntry(
+  node: PaymentParts,
+  { type, paymentHash: subject, tokenId, amountMsat }: MoneyChange,
+): NewEntry {
+  if (type === 'invoice.paid' || type === 'payment.succeeded') return { type, subject, tokenId, amountMsat };
+  const { payments } = node;
+  const view =
+    type === 'payment.failed'
+      ? paymentView(payments.getPayment(subject), node)
+      : invoiceView(payments.getInvoice(subject));
+  const snapshot = encodeJson(type === 'invoice.reversed' ? { reversedMsat: amountMsat, ...view } : view);
+  return { type, subject, tokenId, snapshot };
+}
+
+export function walletEntry(movement: BlockMovement, isReversed: boolean): NewEntry {
+  const { txid, receivedSat, spentSat } = movement;
+  const type: FeedType = isReversed ? 'onchain.reversed' : spentSat > receivedSat ? 'onchain.sent' : 'onchain.received';
+  return { type, subject: bytesOf(txid), snapshot: encodeJson(movement) };
+}
+
+/** Returns the function that shows entries. It takes many at once, since transactions need a look at all channels. */
+export function feedEvents(node: FeedEventParts): (entries: readonly FeedEntry[]) => FeedEvent[] {
+  const viewsOf = transactionViews(node);
+  return (entries) => {
+    const onchain = entries.filter(({ type }) => type.startsWith('onchain.'));
+    const movements = onchain.map(({ snapshot = '' }) => decodeJson(snapshot) as BlockMovement);
+    const views = movements.length === 0 ? [] : viewsOf(movements);
+    const transactions = new Map(onchain.map(({ id }, at) => [id, { outputs: movements[at]?.outputs, ...views[at] }]));
+    return entries.map((entry) => {
+      const { id, type, timeMs } = entry;
+      const data = transactions.get(id) ?? paymentData(node, entry);
+      return { id, type, timestamp: new Date(timeMs).toISOString(), data } as FeedEvent;
+    });
+  };
+}
+
+function paymentData(node: PaymentParts, { type, subject, snapshot, amountMsat, timeMs }: FeedEntry): unknown {
+  if (snapshot !== undefined) return decodeJson(snapshot);
+  if (type === 'payment.succeeded') return paymentView(node.payments.getPayment(subject), node);
+  // The chain may have taken the payment back since. That is an event of its own, and must not count twice.
+  const view = invoiceView(node.payments.getInvoice(subject));
+  return { ...view, status: 'paid', receivedMsat: amountMsat, paidAt: view.paidAt ?? seconds(timeMs) };
+}

@@ -1,0 +1,51 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { FeedEvent, FeedType } from '../../api/contract/feed.ts';
+import { ApiError } from '../../api/errors.ts';
+import type { Methods } from './client-methods.ts';
+
+export interface FollowOptions<Type extends FeedType = FeedType> {
+  /** The id of the last event that the caller has handled. Without it, the feed begins with its first event. */
+  readonly after?: number | undefined;
+  readonly types?: readonly Type[] | undefined;
+  /** Ends the loop, without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** A node that is away is asked again so many times, a second apart, before the loop throws (default 300). */
+  readonly retries?: number;
+}
+
+export type Follow = <Type extends FeedType = FeedType>(
+  options?: FollowOptions<Type>,
+) => AsyncGenerator<FeedEvent & { type: Type }, void>;
+
+/** Proxies often end a request that is silent for 30 or 60 seconds. */
+const WAIT_SECONDS = 25;
+const RETRY_MS = 1_000;
+
+/** A proxy before a node that restarts answers with a page of its own, which counts as `bad_answer`. */
+const mayPass = (error: unknown): boolean =>
+  error instanceof ApiError && error.kind === 'unavailable' && error.code !== 'untrusted';
+
+/** Adds `follow` to the methods of a client. */
+export function withFollow(methods: Methods, defaultRetries = 300): Methods & { follow: Follow } {
+  async function* follow({ after = 0, types, signal, retries = defaultRetries }: FollowOptions = {}): AsyncGenerator<
+    FeedEvent,
+    void
+  > {
+    const isAborted = (): boolean => signal?.aborted === true;
+    for (let next = after, failures = 0; !isAborted();) {
+      try {
+        // After a failure the call does not wait, so that it shows at once that the node is back.
+        const waitSeconds = failures === 0 ? WAIT_SECONDS : 0;
+        const page = await methods.feed({ after: next, waitSeconds, ...(types && { types: [...types] }) }, signal);
+        for (const event of page.events) if (!isAborted()) yield event;
+        next = page.next;
+        failures = 0;
+      } catch (error) {
+        if (isAborted()) return;
+        if (!mayPass(error) || ++failures > retries) throw error;
+        await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
+      }
+    }
+  }
+  return { ...methods, follow: follow as Follow };
+}
