@@ -180,6 +180,15 @@ describe('the package', () => {
         await node.close();`;
       expect(await run(at('from file'), process.execPath, '--input-type=module', '-e', app)).toMatch(/^lnbcrt\w+\n$/);
 
+      // The packages of Nostr relays that the tests use are absent here.
+      const connect = `import { startMesh } from 'runnel/testing';
+        const mesh = await startMesh({ nodes: ['alice'] });
+        console.log((await mesh.alice.createnwc()).uri);
+        await mesh.stop();`;
+      const connection = /^nostr\+walletconnect:/;
+      expect(await run(at('from file'), process.execPath, '--input-type=module', '-e', connect)).toMatch(connection);
+      expect(await alice('nwc', 'create')).toMatch(connection);
+
       expect(await alice('statechart', 'channel')).toContain('<title id="title">');
       const { channels } = JSON.parse(await alice('channels', '--json')) as { channels: [{ channelId: string }] };
       await alice('audit', 'export', channels[0].channelId, '--out', at('channel.audit'));

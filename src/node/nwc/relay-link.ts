@@ -47,6 +47,8 @@ export class RelayLink {
   readonly #listeners = new Map<string, Listener>();
   /** The relay has not confirmed these events, so they are sent again on the next socket. */
   readonly #unconfirmed = new BoundedMap<string, NostrEvent>(MAX_UNCONFIRMED);
+  /** The relay has refused these events for their rate, so they are sent again with the next ping. */
+  readonly #postponed = new BoundedMap<string, true>(MAX_UNCONFIRMED);
   /** The relay has yet to answer these ids: of the subscription, and of info events with their wallet keys. */
   readonly #awaited = new Map<string, string>();
   /** The relay has taken the info events of these wallet keys on the present socket. */
@@ -114,11 +116,11 @@ export class RelayLink {
       case 'subscribe':
         return this.#subscribe();
       case 'resend':
-        for (const id of this.#unconfirmed.keys()) this.#send('EVENT', this.#unconfirmed.get(id));
-        return;
+        return this.#resend(this.#unconfirmed.keys());
       case 'ping':
         // A proxy may answer the pings of WebSocket for a relay that hangs. Only the relay answers a query.
         this.#send('REQ', PING, { kinds: [KINDS.info], authors: [...this.#listeners.keys()].slice(0, 1), limit: 1 });
+        this.#resend(this.#postponed.keys());
         return this.#announce();
       case 'hangUp':
         this.#cancelTimer();
@@ -143,6 +145,11 @@ export class RelayLink {
       onMessage: (text) => this.#read(text),
       onClose: (reason) => this.drop(reason),
     });
+  }
+
+  #resend(ids: Iterable<string>): void {
+    for (const id of ids) if (this.#unconfirmed.has(id)) this.#send('EVENT', this.#unconfirmed.get(id));
+    this.#postponed.clear();
   }
 
   #subscribe(): void {
@@ -192,7 +199,8 @@ export class RelayLink {
       this.#refusals.delete(walletKey);
       if (this.#awaited.has(id)) this.#announced.add(walletKey);
     } else this.#refusals.set(walletKey, `it refused an event: ${reason}`);
-    this.#unconfirmed.delete(id);
+    if (!isAccepted && reason.startsWith('rate-limited:')) this.#postponed.set(id, true);
+    else this.#unconfirmed.delete(id);
     this.#answered(id);
   }
 

@@ -71,6 +71,7 @@ describe('a token with limits', () => {
       'close',
       'setpolicy',
       'stop',
+      'createnwc',
       'createtoken',
       'revoketoken',
     ] as const;

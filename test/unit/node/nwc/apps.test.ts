@@ -134,7 +134,7 @@ describe('a connection', () => {
   });
 
   it('is told what is wrong with a request', async () => {
-    const { bob, app } = await connected({ budgetSat: 100_000_000n });
+    const { alice, bob, app } = await connected({ budgetSat: 100_000_000n });
     const pubkey = bob.nodeId;
     for (const [method, params, code, text] of [
       ['constructor', {}, 'NOT_IMPLEMENTED', 'lacks'],
@@ -143,6 +143,7 @@ describe('a connection', () => {
       ['pay_keysend', { pubkey, amount: 1.5 }, 'OTHER', 'amount: expected a whole number'],
       ['pay_keysend', { pubkey, amount: 1, tlv_records: [{ type: 2, value: '00' }] }, 'OTHER', '65536'],
       ['pay_keysend', { pubkey, amount: 50_000_000_000 }, 'INSUFFICIENT_BALANCE', /^\D+$/],
+      ['pay_invoice', { invoice: (await alice.invoice()).invoice, amount: 1 }, 'PAYMENT_FAILED', 'self'],
       ['make_invoice', { amount: -1 }, 'OTHER', 'amount'],
       ['make_invoice', { description: '⚡'.repeat(300) }, 'OTHER', '639'],
       ['lookup_invoice', null, 'OTHER', 'expected payment_hash or invoice'],

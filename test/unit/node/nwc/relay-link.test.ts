@@ -84,6 +84,18 @@ it('offers a refused info event again', () => {
   expect(status()).toEqual({ url: 'ws://relay.test', connected: true });
 });
 
+it('sends an event again that the relay has refused for its rate, but no other', () => {
+  const { clock, link, last, say, accept } = linked();
+  accept();
+  for (const reason of ['rate-limited', 'blocked']) {
+    link.publish(eventOf(reason));
+    say('OK', reason, false, `${reason}: no`);
+  }
+  last().sent.length = 0;
+  clock.advance(30_000);
+  expect(last().sent.filter(([type]) => type === 'EVENT')).toEqual([['EVENT', eventOf('rate-limited')]]);
+});
+
 it('sends the last 256 events again unless the relay has confirmed them', () => {
   const { clock, link, last, say, accept } = linked();
   accept();
