@@ -72,7 +72,7 @@ it(
       return node;
     };
     const bare = await open([]);
-    const hint = expect.stringMatching(/--relay wss:.*nwc\.relays/);
+    const hint = expect.stringMatching(/with relays, such as wss:.*nwc\.relays/);
     await expect(bare.createnwc()).rejects.toMatchObject({ code: 'nwc_relay_missing', hint });
     await bare.close();
 

@@ -38,7 +38,7 @@ export class NotFound extends NwcError {
 
 /** NIP-47, "Metadata": relays need carry only 64 kB. Padding and base64 make 55 kB of this much. */
 const MAX_PAGE_BYTES = 40_000;
-const MAX_PAGE_LENGTH = 50;
+const [USUAL_PAGE_LENGTH, MAX_PAGE_LENGTH] = [20, 50];
 const MAX_DESCRIPTION_BYTES = 639;
 /** Apps that mean "for ever" send times that do not fit in milliseconds. */
 const LAST_SECOND = 2 ** 40;
@@ -128,13 +128,14 @@ function listTransactions({ wallet, token, params }: Call): object {
     fromMs: Math.min(asked.from ?? 0, LAST_SECOND) * 1_000,
     untilMs: Math.min(asked.until ?? Infinity, LAST_SECOND) * 1_000 + 999,
     offset: asked.offset ?? 0,
-    limit: Math.min(asked.limit ?? Infinity, MAX_PAGE_LENGTH),
+    limit: Math.min(asked.limit ?? USUAL_PAGE_LENGTH, MAX_PAGE_LENGTH),
   });
+  const page = keys.flatMap((key) => wallet.transaction(token, key) ?? []);
+  if (byteLength(JSON.stringify(page)) <= MAX_PAGE_BYTES) return { transactions: page };
+  // LNbits takes a short page for the last one, so the texts go before any transaction does.
+  const bare = page.map((transaction) => ({ ...transaction, description: '', metadata: undefined }));
   let bytes = 0;
-  const transactions = keys
-    .flatMap((key) => wallet.transaction(token, key) ?? [])
-    .filter((transaction) => (bytes += byteLength(JSON.stringify(transaction))) <= MAX_PAGE_BYTES);
-  return { transactions };
+  return { transactions: bare.filter((each) => (bytes += byteLength(JSON.stringify(each))) <= MAX_PAGE_BYTES) };
 }
 
 function termsOf(asked: z.output<typeof schemas.makeInvoice>): Input<'invoice'> {

@@ -58,7 +58,7 @@ export class NwcConnections {
         'nwc_relay_missing',
         'node and app need a Nostr relay to meet at, and none is set',
         {
-          hint: 'name one, as in `--relay wss://relay.getalby.com/v1`, or set nwc.relays for all new connections',
+          hint: 'name one with --relay, such as wss://relay.getalby.com/v1, or in the setting nwc.relays',
         },
       );
     }

@@ -67,6 +67,7 @@ export function outcomeOf(wallet: Wallet, token: Token, paymentHash: string): ob
     if (tokenId !== token.id) return new NwcError('OTHER', 'the node has paid this before, not for this connection');
     return { preimage: preimage && hexOf(preimage), fees_paid: Number(feeMsat), payment_hash: paymentHash };
   }
+  if (payment.payee === wallet.node.nodeId) return new NwcError('PAYMENT_FAILED', 'the node cannot pay itself');
   if (attempts.length === 0 && amountMsat > wallet.spendableMsat())
     return new NwcError('INSUFFICIENT_BALANCE', "the node's channels cannot send this much");
   // The full text names the node's peers and what its channels hold.

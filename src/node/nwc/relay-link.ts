@@ -104,7 +104,7 @@ export class RelayLink {
     const now = this.#chart.getSnapshot();
     const { problem } = now.context;
     if (problem !== undefined && before === undefined)
-      this.#logger.warn({ relay: this.url, problem }, 'a Nostr relay failed; the node keeps trying');
+      this.#logger.warn({ relay: this.url, problem }, 'a Nostr relay failed');
     if (now.matches('dialling') || now.matches({ open: 'subscribing' })) return;
     for (const resolve of this.#onVerdict.splice(0)) resolve();
   }

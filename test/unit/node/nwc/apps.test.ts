@@ -158,16 +158,18 @@ describe('a connection', () => {
 
   it('pages through transactions in answers that a relay of 64 kB carries', async () => {
     const app = albyApp((await connected({})).uri);
-    for (let amount = 1; amount <= 12; amount++)
-      await app.makeInvoice({ amount, metadata: { comment: 'x'.repeat(amount === 1 ? 5_000 : 4_000) } });
+    const description = 'x'.repeat(639);
+    for (let amount = 1; amount <= 30; amount++)
+      await app.makeInvoice({ amount, description, metadata: { comment: 'x'.repeat(amount === 1 ? 5_000 : 4_000) } });
     const list = async (query: object) => (await app.listTransactions({ unpaid: true, ...query })).transactions;
     const first = await list({ limit: 300 });
     const all = [...first, ...(await list({ offset: first.length }))];
-    expect(first.length).toBeLessThan(12);
-    expect(all.map(({ amount }) => amount)).toEqual([12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1]);
-    expect(all[11]).not.toHaveProperty('metadata');
+    expect(first.length).toBeLessThan(30);
+    expect(await list({ limit: 20 })).toHaveLength(20);
+    expect(all.map(({ amount }) => amount)).toEqual(Array.from({ length: 30 }, (_, index) => 30 - index));
+    expect(all.slice(-2).map((each) => 'metadata' in each)).toEqual([true, false]);
     const newest = all[0]!.created_at;
-    expect(await list({ from: newest, until: newest, limit: 1 })).toEqual([all[0]]);
+    expect(await list({ from: newest, until: newest, limit: 1 })).toMatchObject([{ amount: 30, description }]);
     for (const query of [{ unpaid: false }, { type: 'outgoing' }, { from: newest + 1 }, { until: 1 }])
       expect(await list(query)).toEqual([]);
   });
