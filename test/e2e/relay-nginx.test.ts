@@ -35,7 +35,8 @@ describeWithNginx('a relay behind nginx', () => {
     vi.stubEnv('NODE_EXTRA_CA_CERTS', nginx.certificate);
     relay!.handlers.isKept = () => true;
     const [bob, alice] = await Promise.all([
-      daemons.start('bob', chain, '--relay-via', `${relay!.id}@${outside}/tls/ws`).client(),
+      // Bob announces an address that does not lead to him, as behind a NAT. His real one could overtake the relay.
+      daemons.start('bob', chain, '--announce', outside, '--relay-via', `${relay!.id}@${outside}/tls/ws`).client(),
       daemons.start('alice', chain).client(),
     ]);
     await expect.poll(async () => (await bob.getinfo()).reachability?.relays).toEqual([relay!.id]);
