@@ -57,6 +57,8 @@ compile() {
   rm -rf dist/.built dist/charts
   vite build --logLevel warn && vite build --config vite.viewer.config.ts --logLevel warn && vite build --mode demo --logLevel warn &
   pages=$!
+  esbuild src/web/checkout/main.tsx --bundle --minify --target=es2022 --tsconfig=tsconfig.dashboard.json --loader:.css=text \
+    --log-level=warning --outfile=dist/checkout/element.js || status=1
   tsc -p tsconfig.build.json --declaration false && node dist/scripts/bundle-programs.js &&
     node dist/src/web/statechart/generate.js dashboard dist/charts || status=1
   # The build of the dashboard empties its folder, so the charts move there afterwards.

@@ -21,6 +21,7 @@ import { nodeMethods } from './contract/node.ts';
 import { nwcMethods } from './contract/nwc.ts';
 import { offersMethods } from './contract/offers.ts';
 import { openingsMethods } from './contract/openings.ts';
+import { ordersMethods } from './contract/orders.ts';
 import { overviewMethods } from './contract/overview.ts';
 import { payerProofMethods } from './contract/payer-proof.ts';
 import { paymentsMethods } from './contract/payments.ts';
@@ -76,6 +77,7 @@ export const contract = {
   ...paymentsMethods,
   ...payerProofMethods,
   ...holdInvoicesMethods,
+  ...ordersMethods,
   ...ratesMethods,
   ...offersMethods,
   ...receiveMethods,

@@ -1,6 +1,6 @@
 /** Groups the verbs of `runnel` by what people want to do. Help and documentation show them in this order. */
 export const topics: readonly (readonly [topic: string, verbs: readonly string[]])[] = [
-  ['To start', ['init', 'daemon', 'cluster', 'chain', 'demo shop', 'demo radio']],
+  ['To start', ['init', 'daemon', 'cluster', 'chain', 'demo checkout', 'demo shop', 'demo radio']],
   ['The node', ['getinfo', 'overview', 'doctor', 'search', 'dashboard', 'debuglevel', 'stop', 'passphrase', 'service']],
   [
     'The wallet',
@@ -8,7 +8,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ],
   ['Peers', ['connect', 'disconnect', 'peers']],
   ['Channels', ['open', 'open --many', 'channels', 'channel', 'setpolicy', 'quiesce', 'close', 'pending']],
-  ['Being paid', ['invoice', 'invoices', 'holdinvoice', 'settleinvoice', 'cancelinvoice', 'refund']],
+  ['Being paid', ['invoice', 'invoices', 'order', 'holdinvoice', 'settleinvoice', 'cancelinvoice', 'refund']],
   ['Prices in other currencies', ['rate', 'acceptrate']],
   ['Paying', ['decode', 'pay', 'keysend', 'payments', 'payment', 'label', 'rebalance', 'tip', 'tips', 'canceltips']],
   [

@@ -1,5 +1,6 @@
 import { setLogLevel } from '../adapters/process/pino-logger.ts';
 import { methodNames, type Api, type MethodName, type Output } from '../api/contract.ts';
+import { CHECKOUT_PATH } from '../api/contract/orders.ts';
 import type { Token } from '../api/tokens/token.ts';
 import type { Logger } from '../common/logging.ts';
 import type { Config } from './config/config.ts';
@@ -12,19 +13,34 @@ export type Place = Pick<Output<'getinfo'>, 'apiPort' | 'remote'>;
 /** Returns the node's methods, together with those that the daemon itself answers. */
 export function apiOf(
   node: Pick<RunningNode, 'api' | 'startup' | 'sync' | 'premises'>,
-  daemon: { readonly version: string; readonly logger: Logger; place(): Place; stop(): void },
+  daemon: {
+    readonly version: string;
+    readonly logger: Logger;
+    readonly publicUrl?: string | undefined;
+    place(): Place;
+    stop(): void;
+  },
 ): Api {
   const withSync = async <Answer extends object>(answer: Promise<Answer>): Promise<Answer> => {
     const [plain, sync] = await Promise.all([answer, node.sync?.()]);
     return sync === undefined ? plain : { ...plain, sync };
   };
-  const own: Pick<Api, 'getinfo' | 'overview' | 'towerguests' | 'doctor' | 'stop' | 'debuglevel'> = {
+  const withPage = (order: Output<'order'>): Output<'order'> =>
+    daemon.publicUrl === undefined
+      ? order
+      : { ...order, url: new URL(`${CHECKOUT_PATH}/${order.orderId}`, daemon.publicUrl).href };
+  const own: Pick<
+    Api,
+    'order' | 'showorder' | 'getinfo' | 'overview' | 'towerguests' | 'doctor' | 'stop' | 'debuglevel'
+  > = {
     getinfo: async (input) => {
       const [info, startup] = await Promise.all([withSync(node.api.getinfo(input)), node.startup()]);
       return { ...info, version: daemon.version, ...daemon.place(), startup };
     },
     overview: (input, caller) => withSync(node.api.overview(input, caller)),
     towerguests: (input, caller) => withSync(node.api.towerguests(input, caller)),
+    order: (input, caller) => node.api.order(input, caller).then(withPage),
+    showorder: (input, caller) => node.api.showorder(input, caller).then(withPage),
     doctor: async () => ({ checks: await examine(node) }),
     stop: async () => {
       const startup = await node.startup();

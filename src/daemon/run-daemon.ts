@@ -69,7 +69,7 @@ export async function runDaemon({
       apiPort: server?.port ?? (hasApiPort ? config.apiPort : 0),
       ...(server?.remote && { remote: server.remote }),
     });
-    const api = apiOf(node, { version, logger, place, stop: () => stopAsked.abort() });
+    const api = apiOf(node, { version, logger, place, publicUrl: config.public.url, stop: () => stopAsked.abort() });
     // The node holds the folder's lock now, so an address in the folder is that of a daemon that was killed.
     removeApiFile(config.dataDir);
     publicPort = await servePublic(api, node, { config, logger });

@@ -5,6 +5,7 @@ import type { OfferHub } from '../lightning/offers/offer-hub.ts';
 import type { Messenger } from '../lightning/onion-messages/messenger.ts';
 import type { Sales } from '../lightning/payments/http-records/sales.ts';
 import type { PaymentHub } from '../lightning/payments/hub.ts';
+import type { Orders } from '../lightning/payments/orders.ts';
 import type { Rates } from '../lightning/rates/rates.ts';
 import type { MoneyFeed } from '../services/feed/money-feed.ts';
 import type { Webhooks } from '../services/feed/webhooks.ts';
@@ -30,6 +31,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly payments: PaymentHub;
   readonly rates: Rates;
   readonly offers: OfferHub;
+  readonly orders: Orders;
   readonly sales: Sales;
   readonly moneyFeed: MoneyFeed;
   readonly webhooks: Webhooks;

@@ -2,6 +2,7 @@ import { hexOf } from '../../protocols/hex.ts';
 import { TokenStore } from '../api/tokens/token-store.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Sales } from '../lightning/payments/http-records/sales.ts';
+import { Orders } from '../lightning/payments/orders.ts';
 import { Rates } from '../lightning/rates/rates.ts';
 import { MoneyFeed } from '../services/feed/money-feed.ts';
 import { PeerStorage } from './backup/peer-storage.ts';
@@ -70,6 +71,7 @@ export function createNode(options: NodeOptions): Node {
     payments,
     rates,
     offers: createOffers(options, { payments, rates, messenger, ...channels }),
+    orders: new Orders(options.database),
     sales,
     moneyFeed,
     webhooks: createWebhooks({

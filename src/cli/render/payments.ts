@@ -64,6 +64,11 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
   });
 }
 
+export function renderOrder(order: Output<'order'>): string {
+  const inApp = `/checkout/${order.orderId} in an app with runnel/checkout. With public.listen and public.url, the node serves it.`;
+  return `${renderInvoice(order)}\n\nThe buyer pays at ${order.url ?? inApp}`;
+}
+
 export function renderInvoices({ invoices, total }: Output<'invoices'>): string {
   const hasRequests = invoices.some(({ offerId }) => offerId !== undefined);
   const hasPrices = invoices.some(({ price }) => price !== undefined);

@@ -22,6 +22,7 @@ import { renderForwards, renderOverview } from './overview.ts';
 import {
   renderInvoice,
   renderInvoices,
+  renderOrder,
   renderOutcome,
   renderPayment,
   renderPayments,
@@ -177,6 +178,7 @@ const renderers: Renderers = {
   toweruninvite: renderUninvited,
   invoice: renderInvoice,
   invoices: renderInvoices,
+  order: renderOrder,
   holdinvoice: renderInvoice,
   settleinvoice: renderInvoice,
   cancelinvoice: renderInvoice,

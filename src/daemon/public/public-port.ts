@@ -1,11 +1,13 @@
-/** Says what a node serves at `public.listen`. */
 import { Answerer } from '../../api/answerer.ts';
 import type { Api } from '../../api/contract.ts';
+/** Says what a node serves at `public.listen`. */
+import { CHECKOUT_PATH } from '../../api/contract/orders.ts';
 import type { NodeEvents } from '../../api/events.ts';
 import { Hangup } from '../../common/hangup.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import { addressRouter } from '../../sdk/checkout/address-router.ts';
+import { orderRouter } from '../../sdk/checkout/order-routes.ts';
 import type { Router } from '../../sdk/checkout/public-routes.ts';
 import { typedMethods, type Methods } from '../../sdk/client/client-methods.ts';
 import type { Config } from '../config/config.ts';
@@ -13,7 +15,9 @@ import { startPublicServer, type PublicServer } from './public-server.ts';
 
 function routersOf(node: Methods, { url, names }: Config['public'], logger: Logger): Router[] {
   const onProblem = ({ message }: Error): void => logger.warn(`a payer was turned away: ${message}`);
-  return url === undefined ? [] : [addressRouter(node, { url, names }, onProblem)];
+  const name = url === undefined ? undefined : new URL(url).hostname;
+  const orders = orderRouter({ path: CHECKOUT_PATH, name, show: (orderId) => node.showorder({ orderId }), onProblem });
+  return url === undefined ? [orders] : [orders, addressRouter(node, { url, names }, onProblem)];
 }
 
 /** Throws `ApiError` if the port cannot be opened. */

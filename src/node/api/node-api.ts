@@ -21,6 +21,7 @@ import { forwardsApi } from './payments/forwards-api.ts';
 import { holdInvoicesApi } from './payments/hold-invoices-api.ts';
 import { keepHtlcsApi } from './payments/keep-htlcs-api.ts';
 import { offersApi } from './payments/offers-api.ts';
+import { ordersApi } from './payments/orders-api.ts';
 import { payApi } from './payments/pay-api.ts';
 import { payerProofApi } from './payments/payer-proof-api.ts';
 import { paymentsApi } from './payments/payments-api.ts';
@@ -76,6 +77,7 @@ export function nodeApi(node: Node): NodeApi {
     ...offersApi(node),
     ...receiveApi(node, () => api),
     ...holdInvoicesApi(node),
+    ...ordersApi(node),
     ...ratesApi(node),
     ...purchasesApi(node),
     ...salesApi(node),

@@ -80,6 +80,7 @@ export function withReserveWarnings(
     openstream: (input, caller, hangup) =>
       (caller === undefined ? spending(api.openstream) : api.openstream)(input, caller, hangup),
     close: spending(api.close),
+    order: receiving(api.order),
     invoice: receiving(api.invoice),
     holdinvoice: receiving(api.holdinvoice),
   };

@@ -8,6 +8,7 @@ import { Quotes } from './admission/quotes.ts';
 import { Refunds } from './admission/refunds.ts';
 import { SalesReporter } from './admission/sales-reporter.ts';
 import { Seller } from './admission/seller.ts';
+import { BrowserCashier } from './browser/browser-cashier.ts';
 import { openPaywallFolder } from './credit/folder.ts';
 import { KeptAnswers } from './credit/kept-answers.ts';
 import { Ledger } from './credit/ledger.ts';
@@ -20,7 +21,7 @@ import { VoucherChecker } from './streams/voucher-checker.ts';
 
 /** The parts of a paywall that only the process has which keeps its folder. */
 export interface OpenLedger {
-  readonly cashier: Cashier;
+  readonly cashier: BrowserCashier;
   /** Resolves when nothing waits for the disk any more. */
   idle(): Promise<void>;
   /** Writes down what is under way, reports the last sales, and gives up the folder. */
@@ -64,20 +65,23 @@ export function openLedger(options: CheckedOptions): OpenLedger | undefined {
   });
   const rate = new ChallengeRate(clock, challengesPerMinute);
   const quotes = new Quotes(database, seller, clock);
+  const credits = new CreditHolders({ rootKey, ledger, refunds, clock });
+  const challenger = new Challenger({ ...terms, rootKey, name, seller, quotes, rate, streamTerms: streams.offer });
   const cashier = new Cashier({
     pauseMs: terms.pauseMs,
-    credits: new CreditHolders({ rootKey, ledger, refunds, clock }),
+    credits,
     streams: streams.holders,
     ledger,
     answers: new KeptAnswers(database, clock),
-    challenger: new Challenger({ ...terms, rootKey, name, seller, quotes, rate, streamTerms: streams.offer }),
+    challenger,
     quotes,
     rate,
     clock,
     onProblem: onDiskProblem,
   });
+  const parts = { cashier, credits, challenger, ledger, seller, rate };
   return {
-    cashier,
+    cashier: new BrowserCashier({ rootKey, name, clock, isBehindProxy: terms.proxies > 0, ...parts }),
     idle: () => ledger.idle(),
     async close() {
       refunds.stop();

@@ -8,6 +8,7 @@ import { gossipMigrations } from '../../../lightning/gossip/schema.ts';
 import { offersMigrations } from '../../../lightning/offers/schema.ts';
 import { tradeMigrations } from '../../../lightning/payments/http-records/schema.ts';
 import { labelMigrations } from '../../../lightning/payments/labels.ts';
+import { orderMigrations } from '../../../lightning/payments/orders.ts';
 import { paymentKeyMigrations } from '../../../lightning/payments/payment-keys.ts';
 import { paymentsMigrations } from '../../../lightning/payments/schema.ts';
 import { tipMigrations } from '../../../lightning/payments/tips/tip-store.ts';
@@ -53,6 +54,7 @@ export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   mail: mailMigrations,
   nwc: nwcMigrations,
   offers: offersMigrations,
+  orders: orderMigrations,
   'backup copies': copyMigrations,
   'peer storage': blobMigrations,
   towers: towerMigrations,

@@ -45,6 +45,13 @@ export interface CashierOptions {
   readonly onProblem: (error: unknown) => void;
 }
 
+/** Stands in for the headers of a client that pays by cookie, and answers it where its credit is too small. */
+export interface CookieClient {
+  readonly search: HolderSearch;
+  readonly key: string | undefined;
+  readonly refuse: () => Promise<Admission>;
+}
+
 /** A request whose credential is valid. */
 interface Order {
   readonly request: PaidRequest;
@@ -76,24 +83,26 @@ export class Cashier {
    * `resumedMsat` is given for a request that another process had admitted before it ended: the request has paid at
    * least so much there.
    */
-  async admit(request: PaidRequest, asked: Tariff, resumedMsat?: Msat): Promise<Admission> {
+  async admit(request: PaidRequest, asked: Tariff, resumedMsat?: Msat, cookie?: CookieClient): Promise<Admission> {
     const authorization = request.header('authorization');
     // The rate comes first: an account may leave the memory during a wait.
-    const price = authorization === undefined ? undefined : asked.price;
+    const price = (cookie === undefined ? authorization : cookie.search()) === undefined ? undefined : asked.price;
     const tariff = atRate(asked, price && (await this.#options.quotes.best(price.currency)));
     let customer: string | undefined;
     try {
-      const search = this.#searchFor(authorization);
+      const search = cookie?.search ?? this.#searchFor(authorization);
       let holder = search();
       for (; holder instanceof Promise; holder = search()) await holder;
       if (holder === undefined) throw new Refusal('payment-required', 'This request costs money.');
       const { account, pays } = holder;
       if (pays === 'now') this.#options.rate.paid(request.address, account.id);
       if (pays !== 'whenSpent' || account.spentMsat > 0n) customer = account.id;
-      const admission = holder.answer(request, tariff) ?? this.#serve({ request, tariff, holder, resumedMsat });
+      const key = cookie?.key ?? request.header('idempotency-key');
+      const admission = holder.answer(request, tariff) ?? this.#serve({ request, tariff, holder, resumedMsat }, key);
       return admission instanceof Promise ? await admission : admission;
     } catch (error) {
-      return this.#options.challenger.refuse(request, tariff, refusalOf(error), customer);
+      const refusal = refusalOf(error);
+      return cookie?.refuse() ?? this.#options.challenger.refuse(request, tariff, refusal, customer);
     }
   }
 
@@ -105,11 +114,10 @@ export class Cashier {
     return streams.search(authorization) ?? (() => credits.find(authorization));
   }
 
-  #serve(order: Order): Admission | Promise<Admission> {
-    const { request, tariff } = order;
+  #serve(order: Order, key: string | undefined): Admission | Promise<Admission> {
+    const { tariff } = order;
     // A free request gets here only if its credential says that it buys nothing. Nobody would close its bill.
     if (tariff.rateMsat === 0n) throw new Refusal('malformed-credential', 'This request is free: send no credential.');
-    const key = request.header('idempotency-key');
     return key === undefined ? this.#sell(order) : this.#serveOnce(order, key);
   }
 

@@ -24,6 +24,13 @@ export interface ChallengerOptions {
   readonly streamTerms: NodeTerms | undefined;
 }
 
+interface Due {
+  /** The tariff at the present exchange rate. */
+  readonly tariff: Tariff;
+  readonly amountMsat: Msat;
+  readonly convertedAt: ConvertedAt;
+}
+
 /**
  * Asks for payments. Nothing about a challenge is stored here: it says all that is needed later, and proves that this
  * paywall made it.
@@ -43,18 +50,10 @@ export class Challenger {
     { problem, message: detail, options }: Refusal,
     customer: string | undefined,
   ): Promise<Answer> {
-    const { rate, quotes } = this.#options;
     const { account, more, retrySeconds } = options;
-    if (!rate.admits(request.address, customer)) return tooMany;
-    let convertedAt: ConvertedAt;
-    if (asked.price !== undefined) {
-      const { currency } = asked.price;
-      const current = await quotes.current(currency);
-      if (current === undefined) return unavailable;
-      convertedAt = { currency, rate: current };
-    }
-    const tariff = atRate(asked, convertedAt?.rate);
-    const amountMsat = this.#amountFor(request, tariff, account);
+    const due = await this.due(request, asked, account, customer);
+    if ('status' in due) return due;
+    const { tariff, amountMsat, convertedAt } = due;
     const challenges = await this.#write(request, tariff, amountMsat, account, convertedAt);
     if (challenges === undefined) return unavailable;
     return problemAnswer(
@@ -75,6 +74,27 @@ export class Challenger {
         ...(retrySeconds !== undefined && { 'retry-after': String(retrySeconds) }),
       },
     );
+  }
+
+  /** Counts a new invoice against the limits and says what it must ask for, or returns the answer that refuses it. */
+  async due(
+    request: PaidRequest,
+    asked: Tariff,
+    account: CreditAccount | undefined,
+    customer: string | undefined,
+  ): Promise<Due | Answer> {
+    const { rate, quotes } = this.#options;
+    if (!rate.admits(request.address, customer)) return tooMany;
+    let convertedAt: ConvertedAt;
+    if (asked.price !== undefined) {
+      const { currency } = asked.price;
+      const current = await quotes.current(currency);
+      if (current === undefined) return unavailable;
+      convertedAt = { currency, rate: current };
+    }
+    const tariff = atRate(asked, convertedAt?.rate);
+    const amountMsat = this.#amountFor(request, tariff, account);
+    return { tariff, amountMsat, convertedAt };
   }
 
   /** Has the node make an invoice, and writes the challenges for it. Returns undefined while the node is away. */

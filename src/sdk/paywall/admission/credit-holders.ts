@@ -50,6 +50,14 @@ export class CreditHolders {
     return new CreditHolder(account, proof, hasPaid, this.#options);
   }
 
+  /** Returns the holder of a browser's credit. Its receipts name the credit, since a cookie names no payment. */
+  ofCookie(creditId: string): Holder | undefined {
+    const account = this.#options.ledger.find(creditId);
+    return (
+      account && new CreditHolder(account, { action: 'spend', creditId, paymentHash: creditId }, false, this.#options)
+    );
+  }
+
   #accountOf({ creditId, sessionId, paymentHash, amountMsat }: Proof): CreditAccount {
     const { ledger } = this.#options;
     const session = sessionId === undefined ? undefined : ledger.ownerOf(sessionId);

@@ -21,7 +21,8 @@ export const isCopyForPayment = (prefer: string | undefined, authorization: stri
   asksForPrice(prefer) || asksForNothing(authorization);
 
 /** Reads the preference `price-only` (RFC 7240), with which a payer asks for an invoice. */
-const asksForPrice = (prefer: string | undefined): boolean => /(?:^|,)\s*price-only\s*(?:$|[,;])/i.test(prefer ?? '');
+export const asksForPrice = (prefer: string | undefined): boolean =>
+  /(?:^|,)\s*price-only\s*(?:$|[,;])/i.test(prefer ?? '');
 
 /** Tells whether a credential is only about its money. */
 function asksForNothing(authorization: string | undefined): boolean {

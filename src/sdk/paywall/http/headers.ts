@@ -15,7 +15,7 @@ const EXPOSED = 'WWW-Authenticate, Payment-Receipt';
  * A cache that keeps an answer all the same gives it to nobody with another credential (RFC 9111, section 4.1). Runnel's
  * payer has a new key for each request, so a browser's cache never shows it an old receipt.
  */
-const VARY = 'Authorization, Idempotency-Key';
+const VARY = 'Authorization, Idempotency-Key, Cookie';
 
 /**
  * Tells whether a header, named in lower case, speaks to CDNs only. They obey it in place of `Cache-Control` (RFC 9213,
@@ -50,7 +50,7 @@ export function commonHeaders(own: Own, headers: Record<string, string> = {}): R
 
 /**
  * Lets pages of other sites read an answer, as far as the app has not decided that by itself. They need no permission of
- * their own: who has paid gets the answer, and browsers send no cookies along. Adds to `headers`, and returns them.
+ * their own: who has paid gets the answer, and no cookie pays for their requests. Adds to `headers`, and returns them.
  */
 export function corsHeaders(own: Own, headers: Record<string, string> = {}): Record<string, string> {
   // CORS middleware that refuses a page says only that its answer depends on the origin.

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Cashier } from '../admission/cashier.ts';
+import type { BrowserCashier } from '../browser/browser-cashier.ts';
 import { PaywallError } from '../errors.ts';
 import type { CheckedOptions } from '../options.ts';
 import type { Tariff } from '../prices.ts';
@@ -17,13 +17,13 @@ interface FollowerVisit {
 
 /** The leader's side of the connection with one follower: it keeps the accounts of that process's requests. */
 export class FollowerSession {
-  readonly #cashier: Cashier;
+  readonly #cashier: BrowserCashier;
   readonly #onProblem: CheckedOptions['onProblem'];
   readonly #socket: MessageSocket<ToLeader, ToFollower>;
   readonly #visits = new Map<number, FollowerVisit>();
   #state: 'serving' | 'handingOver' | 'ended' = 'serving';
 
-  constructor(socket: Socket, cashier: Cashier, options: CheckedOptions) {
+  constructor(socket: Socket, cashier: BrowserCashier, options: CheckedOptions) {
     this.#cashier = cashier;
     this.#onProblem = options.onProblem;
     this.#socket = new MessageSocket(socket, (message) => void this.#hear(message));

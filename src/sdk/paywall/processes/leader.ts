@@ -1,6 +1,6 @@
 import { chmodSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
-import type { Cashier } from '../admission/cashier.ts';
+import type { BrowserCashier } from '../browser/browser-cashier.ts';
 import { openLedger } from '../open-ledger.ts';
 import type { CheckedOptions } from '../options.ts';
 import { FollowerSession } from './follower-session.ts';
@@ -8,7 +8,7 @@ import { socketIn, type SocketAddress } from './socket.ts';
 
 /** The process that keeps the folder of a paywall, for itself and for the followers. */
 export interface Leader {
-  readonly cashier: Cashier;
+  readonly cashier: BrowserCashier;
   close(): Promise<void>;
 }
 

@@ -1,7 +1,8 @@
-/** What a follower asks of the leader, and what it hears. */
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Answer } from '../admission/answer.ts';
 import type { PauseNotice } from '../admission/holder.ts';
+/** What a follower asks of the leader, and what it hears. */
+import { BROWSER_HEADERS } from '../browser/browser-request.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import type { CheckedOptions } from '../options.ts';
 import type { Tariff } from '../prices.ts';
@@ -15,7 +16,7 @@ export const shopOf = ({ name, place }: CheckedOptions): string =>
   `the shop "${name}" of the node at ${place} (protocol ${VERSION})`;
 
 /** The leader reads only these headers. */
-const HEADERS = ['authorization', 'idempotency-key', 'prefer', 'accept-payment', 'content-length'];
+const HEADERS = ['authorization', 'idempotency-key', 'prefer', 'accept-payment', 'content-length', ...BROWSER_HEADERS];
 
 export interface RequestCopy extends Omit<PaidRequest, 'header' | 'route'> {
   readonly headers: Readonly<Record<string, string | undefined>>;

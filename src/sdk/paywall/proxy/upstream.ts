@@ -1,8 +1,10 @@
-/** Passes requests to the server behind the proxy, and its answers back. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { proxyFetch } from 'httpxy';
+/** Passes requests to the server behind the proxy, and its answers back. */
+import { PAYMENT_CREDENTIAL } from '../browser/browser-request.ts';
+import { withoutPaywallCookies } from '../browser/cookies.ts';
 import { MAX_KEPT_BYTES } from '../credit/kept-answers.ts';
 import { headerName } from './readings.ts';
 
@@ -13,7 +15,6 @@ export const CHARGE_HEADER = 'runnel-charge-msat';
 const HOP_BY_HOP = /^(connection|keep-alive|proxy-.*|te|trailer|upgrade|http2-settings|expect)$/;
 /** By these a client could make the upstream take another path than the one that it pays for, or another sender. */
 const STEERING = /^(x-(original|rewrite)-ur[il]|x-forwarded-.*|forwarded|x-real-ip|x-script-name|proxy)$/;
-const CREDENTIAL = /(^|,)\s*(L402|LSAT|Payment)\s/i;
 
 /** An answer of unknown length that ends within this time is sent as a whole. */
 const GATHER_MS = 50;
@@ -46,9 +47,11 @@ export async function askUpstream(
 ): Promise<UpstreamAnswer> {
   const headers: Record<string, string> = {};
   for (const [name, value] of Object.entries(request.headers)) {
-    const isCredential = name === 'authorization' && CREDENTIAL.test(String(value));
+    const isCredential = name === 'authorization' && PAYMENT_CREDENTIAL.test(String(value));
     if (!isCredential && !HOP_BY_HOP.test(name) && !STEERING.test(headerName(name))) headers[name] = String(value);
   }
+  headers.cookie = withoutPaywallCookies(headers.cookie ?? '');
+  if (headers.cookie === '') delete headers.cookie;
   headers.host = to.host;
   headers['x-forwarded-proto'] = sender.protocol;
   if (request.headers.host !== undefined) headers['x-forwarded-host'] = request.headers.host;

@@ -81,7 +81,7 @@ describe('an app that allows shared caches to keep everything', () => {
     for (const answer of answers) {
       expect([...answer.headers.keys()].filter((name) => name.endsWith('-control'))).toEqual(['cache-control']);
       expect(answer.headers.get('x-accel-expires')).toBe('0');
-      expect(answer.headers.get('vary')).toBe('Accept, Authorization, Idempotency-Key');
+      expect(answer.headers.get('vary')).toBe('Accept, Authorization, Idempotency-Key, Cookie');
     }
   });
 

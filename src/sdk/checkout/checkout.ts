@@ -1,0 +1,101 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { RunnelError } from '../../../protocols/errors.ts';
+/** Be paid by people: `import { checkout, lightningAddress } from 'runnel/checkout'`. */
+import { CHECKOUT_PATH } from '../../api/contract/orders.ts';
+import { systemClock } from '../../common/runtime/clock.ts';
+import { ApiError, type Input, type Output } from '../client/client.ts';
+import { ChallengeRate, type ChallengeLimits } from '../paywall/admission/challenge-rate.ts';
+import { Seller } from '../paywall/admission/seller.ts';
+import { PaywallError } from '../paywall/errors.ts';
+import { Proxies } from '../paywall/http/paid-request.ts';
+import { checkOptions, type PaywallOptions } from '../paywall/options.ts';
+import { orderRouter } from './order-routes.ts';
+import { publicRoutes, type PublicRoutes } from './public-routes.ts';
+
+export { PaywallError } from '../paywall/errors.ts';
+export { lightningAddress, type LightningAddressOptions } from './lightning-address.ts';
+export type { PublicRoutes } from './public-routes.ts';
+
+/** `order` waits these times before it asks a node again that did not answer. */
+const RETRY_MS = [100, 200, 400, 800, 1_600];
+/** It begins no further try after this time, since a buyer is waiting. */
+const PATIENCE_MS = 10_000;
+
+export interface CheckoutOptions extends Pick<
+  PaywallOptions,
+  'node' | 'token' | 'fingerprint' | 'behindProxy' | 'onProblem'
+> {
+  /** The shop's name, which the page shows. */
+  readonly name?: string;
+  /** The path below which the pages lie. The default is `/checkout`. */
+  readonly path?: string;
+  /** How many orders buyers may cause. The default is 60 for each buyer and 3,000 in all. */
+  readonly ordersPerMinute?: Partial<ChallengeLimits>;
+}
+
+/** The `url` is the path of the order's page in the app. */
+export type Order = Output<'order'> & { readonly url: string };
+
+/** The buyer's request in node:http, Express or Fastify, or the buyer's IP address. */
+export type Buyer =
+  | string
+  | {
+      readonly socket: { readonly remoteAddress?: string | undefined };
+      readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+    };
+
+export interface Checkout extends PublicRoutes {
+  /** Makes an order. Rejects with `TooManyOrdersError`, or with the node's `ApiError`. */
+  order(terms: Input<'order'>, buyer?: Buyer): Promise<Order>;
+}
+
+export class TooManyOrdersError extends RunnelError {
+  /** Express and Fastify answer with this status. */
+  readonly status = 429;
+
+  constructor() {
+    super('too_many_orders', 'too many orders were made: try again in a minute');
+  }
+}
+
+/** Makes a checkout. The node keeps the orders, so any process of an app serves any buyer. Throws `PaywallError`. */
+export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...options }: CheckoutOptions): Checkout {
+  if (!/^(\/[\w.~-]+)+\/?$/.test(path))
+    throw new PaywallError('paywall_option', `path: expected a path such as /checkout; got ${path}`);
+  const prefix = path.replace(/\/$/, '');
+  const checked = checkOptions({ ...options, challengesPerMinute: ordersPerMinute });
+  const [seller, proxies] = [new Seller(checked), new Proxies(checked.proxies)];
+  const rate = new ChallengeRate(systemClock, checked.challengesPerMinute);
+  const router = orderRouter({
+    path: prefix,
+    name,
+    show: (orderId) => seller.call((client, signal) => client.showorder({ orderId }, signal)),
+    onProblem: (error) => seller.report('shows no order', error),
+  });
+  const addressOf = (buyer: Buyer | undefined): string | undefined =>
+    typeof buyer === 'object'
+      ? proxies.addressOf(buyer.socket.remoteAddress, buyer.headers['x-forwarded-for']?.toString())
+      : buyer;
+  return {
+    ...publicRoutes(router, proxies),
+    async order(terms, buyer) {
+      if (!rate.admits(addressOf(buyer), undefined)) throw new TooManyOrdersError();
+      const order = await patiently(() => seller.call((client, signal) => client.order(terms, signal)));
+      return { ...order, url: `${prefix}/${order.orderId}` };
+    },
+  };
+}
+
+/** Repeating is safe: an order whose answer was lost is found by its label, or no buyer ever sees it. */
+async function patiently<Result>(call: () => Promise<Result>): Promise<Result> {
+  const endMs = systemClock.now() + PATIENCE_MS;
+  for (const delayMs of RETRY_MS) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!(error instanceof ApiError && error.kind === 'unavailable') || systemClock.now() > endMs) throw error;
+      await sleep(delayMs);
+    }
+  }
+  return call();
+}
