@@ -51,7 +51,7 @@ export default defineConfig(({ mode }) => ({
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
     rollupOptions: {
-      ...(mode === 'demo' && { input: ['src/web/demo/shop.html', 'src/web/demo/radio.html'] }),
+      ...(mode === 'demo' && { input: ['checkout', 'shop', 'radio'].map((name) => `src/web/demo/${name}.html`) }),
       onwarn(warning, warn) {
         // Comments of zod that the bundler cannot use change nothing in the result.
         if (warning.code !== 'INVALID_ANNOTATION') warn(warning);

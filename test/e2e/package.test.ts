@@ -238,8 +238,8 @@ describe('the example shop, in a project of its own', { timeout: TIMEOUT_MS }, (
   });
 
   it.each([
-    ['delivers before the payment is final', "status !== 'paid'", "status === 'open'", 'can still go back'],
-    ['takes a refund in flight for failed', "payment.status === 'inFlight'", 'false', 'still in flight'],
+    ['delivers before the payment is final', "event.type === 'invoice.paid'", 'true', 'can still go back'],
+    ['forgets what it has delivered', 'delivered.add(order);', '', 'comes twice'],
   ])('fails its tests if it %s', async (_, right, wrong, test) => {
     const { said } = await withBug(shop(), right, wrong, () => typed(shop(), `npm test -- shop.test -t '${test}'`));
     expect(said).toMatch(/AssertionError[^]*Tests +1 failed|Tests +1 failed[^]*AssertionError/);

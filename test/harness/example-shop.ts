@@ -82,12 +82,13 @@ const TEN_TESTS = `import { expect } from 'vitest';
   export function tenTests(file: number) {
     const test = shopTest();
     for (let index = 0; index < 10; index++) {
-      test(\`test \${index} of file \${file}\`, async ({ mesh, shop, deliveries }) => {
+      test(\`test \${index} of file \${file}\`, async ({ mesh, shop }) => {
         const node = mesh.reliable('shop');
         expect(await node.invoices()).toMatchObject({ total: 0 });
         expect(await node.channels()).toMatchObject({ channels: [{ localMsat: 500_000_000n, connection: 'online' }] });
-        expect(await mesh.customer.pay({ invoice: await shop.invoice('one') })).toMatchObject({ status: 'succeeded' });
-        await expect.poll(() => deliveries, { interval: 10 }).toEqual(['one']);
+        const { invoice, label } = await shop.buy();
+        expect(await mesh.customer.pay({ invoice })).toMatchObject({ status: 'succeeded' });
+        await expect.poll(() => shop.deliveries, { interval: 10 }).toEqual([label]);
         if (index % 5 === 1) await mesh.kill('hub');
         if (index % 5 === 2) await mesh.shutDown('shop');
         if (index % 5 === 3) await mesh.customer.close({ channel: mesh.hub.nodeId, force: true });

@@ -1,9 +1,6 @@
-import { startServer } from './server.ts';
+import { shop } from './shop.ts';
 
-const { RUNNEL_NODE: url = 'http://127.0.0.1:9737', RUNNEL_TOKEN: token, PORT: port = '8080' } = process.env;
-if (token === undefined) {
-  console.error('Set RUNNEL_TOKEN to a token of `runnel token create --can invoice,refund`.');
-  process.exit(2);
-}
-const server = await startServer({ url, token }, Number(port));
-console.log(`The shop is open at ${server.url}`);
+const { RUNNEL_NODE: node = 'http://127.0.0.1:9737', RUNNEL_TOKEN: token, WEBHOOK_SECRET, PORT = 8080 } = process.env;
+if (!WEBHOOK_SECRET) throw new Error('Set WEBHOOK_SECRET to the secret of `runnel webhook create`.');
+const app = shop({ node, token }, WEBHOOK_SECRET, (order) => console.log(`One coffee for ${order}`));
+app.listen(Number(PORT), '127.0.0.1').on('listening', () => console.log(`Open at http://127.0.0.1:${PORT}`));

@@ -1,7 +1,6 @@
 /** Shows what `unreliable` is for: a shop that passes on a good day, and delivers twice on a bad one. */
 import { ConnectionError, type Client } from 'runnel/client';
 import { expect, onTestFinished } from 'vitest';
-import { PRICE_MSAT } from '../src/shop.ts';
 import { shopTest } from './fixtures.ts';
 
 // Streams break as often as they can, so that every seed shows the bug.
@@ -49,7 +48,7 @@ async function buyAll(customer: Client, invoiceOf: (order: string) => Promise<st
 }
 
 const invoiceBy = (node: Client) => async (label: string) =>
-  (await node.invoice({ amountMsat: PRICE_MSAT, label })).invoice ?? '';
+  (await node.invoice({ price: '2.50usd', label })).invoice ?? '';
 
 test('a forgetful shop looks right on a reliable node', async ({ mesh }) => {
   const deliveries = forgetfulShop(mesh.reliable('shop'));
@@ -64,7 +63,13 @@ test('a forgetful shop delivers twice on an unreliable node', async ({ mesh }) =
   expect(deliveries.length).toBeGreaterThan(ORDERS.length);
 });
 
-test('our shop delivers once on an unreliable node', async ({ mesh, shop, deliveries }) => {
-  await buyAll(mesh.customer, (order) => shop.invoice(order), deliveries);
+test('a shop that follows the feed delivers once on an unreliable node', async ({ mesh }) => {
+  const deliveries: string[] = [];
+  const following = (async () => {
+    for await (const { data } of mesh.shop.follow({ types: ['invoice.paid'] })) {
+      if (deliveries.push(data.label ?? '') === ORDERS.length) break;
+    }
+  })();
+  await Promise.all([following, buyAll(mesh.customer, invoiceBy(mesh.reliable('shop')), deliveries)]);
   expect(deliveries).toEqual(ORDERS);
 });

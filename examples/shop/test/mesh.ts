@@ -4,5 +4,6 @@ export const meshOptions = {
     ['customer', 'hub', 1_000_000n],
     ['hub', 'shop', 1_000_000n],
   ],
+  rates: { sources: ['fixed:100000usd'] },
   unreliable: { seed: 'monday', nodes: ['shop'] },
 } as const;

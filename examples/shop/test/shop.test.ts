@@ -1,50 +1,54 @@
-import type { FixtureMesh } from 'runnel/vitest';
 import { expect } from 'vitest';
-import { PRICE_MSAT, type Shop } from '../src/shop.ts';
 import { shopTest } from './fixtures.ts';
 
 const test = shopTest();
 
-test('delivers an order that is paid, and no other', async ({ mesh, shop, deliveries }) => {
-  await shop.invoice('unpaid');
-  await mesh.customer.pay({ invoice: await shop.invoice('paid') });
-  await expect.poll(() => deliveries).toEqual(['paid']);
+test('delivers an order that is paid, and no other', async ({ mesh, shop }) => {
+  await shop.buy();
+  const { invoice, label } = await shop.buy();
+  expect(await mesh.customer.pay({ invoice })).toMatchObject({ status: 'succeeded', amountMsat: 2_500_000n });
+  await expect.poll(() => shop.deliveries).toEqual([label]);
 });
 
-test('makes one invoice for an order, however often it is asked', async ({ mesh, shop }) => {
-  const invoices = [await shop.invoice('a'), await shop.invoice('a'), await shop.invoice('a')];
-  expect(new Set(invoices).size).toBe(1);
-  expect(await mesh.reliable('shop').invoices()).toMatchObject({ total: 1 });
+test('makes one order for a purchase, also where answers of the node get lost', async ({ mesh, shop }) => {
+  for (let count = 0; count < 5; count++) await shop.buy();
+  expect(await mesh.reliable('shop').invoices()).toMatchObject({ total: 5 });
 });
 
-// This shop misses no event once it has delivered, so it is sure to hear of the payment that is held.
-const hearingAll = shopTest({ faults: ['repeatedEvent', 'lateEvent'] });
-hearingAll('delivers nothing while the payment can still go back', async ({ mesh, shop, deliveries }) => {
-  await mesh.customer.pay({ invoice: await shop.invoice('first') });
-  await expect.poll(() => deliveries).toContain('first');
+test('delivers once when a webhook comes twice', async ({ mesh, shop }) => {
+  const node = mesh.reliable('shop');
+  const acknowledged = async () => (await node.webhooks()).webhooks[0]?.delivered;
+  const { invoice, label } = await shop.buy();
+  await mesh.customer.pay({ invoice });
+  await expect.poll(acknowledged).toBe(1);
 
+  const { events } = await node.feed({ types: ['invoice.paid'] });
+  await node.replaywebhook({ id: shop.webhookId, event: events[0]?.id });
+  await expect.poll(acknowledged).toBe(2);
+  expect(shop.deliveries).toEqual([label]);
+});
+
+test('delivers nothing while the payment can still go back', async ({ mesh, shop }) => {
   // A hold invoice keeps its payment from becoming final.
   const node = mesh.reliable('shop');
-  const { invoice = '', paymentHash } = await node.holdinvoice({ amountMsat: PRICE_MSAT, label: 'order-held' });
+  const { invoice, paymentHash } = await node.holdinvoice({ price: '2.50usd', label: 'coffee-held' });
   const paying = mesh.customer.pay({ invoice });
-  await expect.poll(async () => (await node.invoices({ paymentHash })).invoices[0]?.status).toBe('accepted');
+  await expect.poll(async () => (await node.webhooks()).webhooks[0]?.delivered).toBe(1);
   await node.cancelinvoice({ paymentHash });
   expect(await paying).toMatchObject({ status: 'failed' });
-
-  await mesh.customer.pay({ invoice: await shop.invoice('next') });
-  await expect.poll(() => deliveries).toContain('next');
-  expect(deliveries).toEqual(['first', 'next']);
+  expect(shop.deliveries).toEqual([]);
 });
 
-test('pays a refund once', refunds);
-
-const onSlowNode = shopTest({ faults: ['stuckPayment'], percent: 100 });
-onSlowNode('waits for a refund that is still in flight', refunds);
-
-async function refunds({ mesh, shop }: { mesh: FixtureMesh<'customer'>; shop: Shop }): Promise<void> {
-  await mesh.customer.pay({ invoice: await shop.invoice('cold') });
-  await mesh.settle();
-  const { invoice = '' } = await mesh.customer.invoice({ description: 'my money back' });
-  expect(await shop.refund('cold', invoice)).toBe(true);
-  expect(await mesh.reliable('shop').payments()).toMatchObject({ total: 1, payments: [{ status: 'succeeded' }] });
-}
+test('delivers nothing for a webhook that a buyer has written', async ({ shop }) => {
+  const { label } = await shop.buy();
+  const answer = await fetch(`${shop.url}/webhook`, {
+    method: 'POST',
+    headers: {
+      'webhook-id': '1',
+      'webhook-timestamp': String(Math.floor(Date.now() / 1_000)),
+      'webhook-signature': `v1,${'A'.repeat(43)}=`,
+    },
+    body: JSON.stringify({ type: 'invoice.paid', data: { label } }),
+  });
+  expect([answer.ok, shop.deliveries]).toEqual([false, []]);
+});

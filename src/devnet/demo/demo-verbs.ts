@@ -1,4 +1,4 @@
-/** `runnel demo shop` and `runnel demo radio` run something to play with in a cluster of its own. */
+/** Each command of `runnel demo` runs something to play with in a cluster of its own. */
 import { Command } from 'commander';
 import { integer, parseOptions } from '../cluster/options.ts';
 import type { Guest } from '../cluster/run.ts';
@@ -13,6 +13,16 @@ interface Demo {
   /** Makes the program that uses the cluster. It is loaded only when it is needed, so that help answers at once. */
   readonly load: () => Promise<(options: DemoOptions) => Guest>;
 }
+
+const checkout: Demo = {
+  name: 'checkout',
+  summary: 'Open a shop that sells to people, with a QR code and a price in dollars',
+  description:
+    "Starts three nodes on a chain of their own, and shows a shop's checkout page, its web component and a paid " +
+    'article. A button lets one of the nodes pay. The money is play money. Ctrl+C ends all.',
+  nodes: 3,
+  load: async () => (await import('./checkout.ts')).createCheckout,
+};
 
 const shop: Demo = {
   name: 'shop',
@@ -36,7 +46,7 @@ const radio: Demo = {
 
 /** Makes the commands by their words. */
 export const createDemoVerbs = (): { readonly words: string; readonly command: Command }[] =>
-  [shop, radio].map((demo) => ({ words: `demo ${demo.name}`, command: createDemoCommand(demo) }));
+  [checkout, shop, radio].map((demo) => ({ words: `demo ${demo.name}`, command: createDemoCommand(demo) }));
 
 function createDemoCommand({ name, summary, description, nodes, load }: Demo): Command {
   return new Command(name)

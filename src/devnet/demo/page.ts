@@ -31,14 +31,14 @@ export async function choosePort(wanted: number | undefined): Promise<number> {
 /** The page loads only its own files, and talks to its server and to nodes on this machine. */
 const PAGE_HEADERS = {
   'Content-Security-Policy':
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; " +
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; frame-src 'self'; " +
     "connect-src 'self' http://127.0.0.1:*; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
   'X-Content-Type-Options': 'nosniff',
   'Referrer-Policy': 'no-referrer',
 };
 
 /** Serves the built pages, with this one at `/`, and the drawings of the statecharts. */
-export async function servePages(app: FastifyInstance, first: 'shop.html' | 'radio.html'): Promise<void> {
+export async function servePages(app: FastifyInstance, first: `${string}.html`): Promise<void> {
   await app.register(async (scope) => {
     scope.addHook('onRequest', async (_, reply) => void reply.headers(PAGE_HEADERS));
     await scope.register(fastifyStatic, { root: builtFolder('demo', first), index: first });

@@ -17,7 +17,7 @@ export type Router = (request: PublicRequest) => Answer | Promise<Answer> | unde
 
 export interface PublicRoutes {
   /** A middleware for Express, and a listener for node:http. Other requests go to `next`, or get 404 without it. */
-  readonly middleware: (request: IncomingMessage, response: ServerResponse, next?: (error?: unknown) => void) => void;
+  readonly middleware: (request: IncomingMessage, response: ServerResponse, next?: (error?: Error) => void) => void;
   /** A handler for the standard's `Request`, as in Hono or Next.js. `context` tells the client's address, as for the paywall. */
   readonly fetch: (request: Request, context?: unknown) => Promise<Response>;
 }
