@@ -17,7 +17,7 @@ export function createCheckout(options: DemoOptions): Guest {
   return {
     async prepare() {
       port = await choosePort(options.port);
-      return ['--api-origins', originOf(port), '--rates-sources', 'fixed:100000usd'];
+      return ['--api-origins', originOf(port)];
     },
     async open({ nodes }, _state, dashboard) {
       const [buyer, seller] = [nodes.at(0), nodes.at(-1)];
