@@ -1,3 +1,7 @@
+/**
+ * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
+ * interface that the node implements all derive from this table.
+ */
 import type { z } from 'zod';
 import type { Hangup } from '../common/hangup.ts';
 import { auditMethods } from './contract/audit.ts';
@@ -31,10 +35,6 @@ import { pendingMethods } from './contract/pending.ts';
 import { probesMethods } from './contract/probes.ts';
 import { purchasesMethods } from './contract/purchases.ts';
 import { quiescenceMethods } from './contract/quiescence.ts';
-/**
- * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
- * interface that the node implements all derive from this table.
- */
 import { ratesMethods } from './contract/rates.ts';
 import { receiveMethods } from './contract/receive.ts';
 import { refundsMethods } from './contract/refunds.ts';

@@ -1,3 +1,4 @@
+/** Derives the CLI's verbs from the API's contract: arguments, options, help, and the input that they make. */
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
 import { toSatFloor } from '../../protocols/units.ts';
@@ -11,7 +12,6 @@ import { readAmountMsat } from '../common/input/amounts.ts';
 import { amountIn } from '../common/input/bitcoin-address.ts';
 import { firstProblems } from '../common/input/error-size.ts';
 import { InputError } from '../common/input/errors.ts';
-/** Derives the CLI's verbs from the API's contract: arguments, options, help, and the input that they make. */
 import { namesCurrency } from '../common/input/prices.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';

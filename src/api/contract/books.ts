@@ -1,3 +1,4 @@
+/** The node's books for a period. `runnel audit report` shows them. */
 import { z } from 'zod';
 import type { Msat } from '../../../protocols/units.ts';
 import { entryKinds } from '../../services/accounting/entry.ts';
@@ -5,7 +6,6 @@ import { blockHeight, count, hash32, nodeId, shortChannelId, since, unixMs, unti
 import { withIso } from '../iso-times.ts';
 import { methodForPrograms } from '../method.ts';
 import { ALICE, BOB, CHANNEL, HASH, SCID } from './examples.ts';
-/** The node's books for a period. `runnel audit report` shows them. */
 import { exchangeRate, fiatPrice } from './rates.ts';
 
 /** Sums over a long time may exceed all bitcoin, so these amounts have no upper limit. */

@@ -1,3 +1,4 @@
+/** Methods that make and list invoices. */
 import { z } from 'zod';
 import {
   reserveWarning,
@@ -19,7 +20,6 @@ import { HASH, INVOICE } from './examples.ts';
 import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
 import { requestFacts } from './offer-fields.ts';
-/** Methods that make and list invoices. */
 import { convertedAt, convertedPrice, priceInput } from './rates.ts';
 import { records } from './records.ts';
 

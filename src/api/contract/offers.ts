@@ -1,3 +1,4 @@
+/** Methods for offers and payouts (BOLT 12). */
 import { z } from 'zod';
 import { code, codeRef, count, integer, msat, nodeId, paymentHash, u64, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
@@ -8,7 +9,6 @@ import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
 import { offerId, payerFlags, payerTerms, payoutId, requestFacts, shownText } from './offer-fields.ts';
 import { limitFlags, limitsOfPayment, tokenId } from './payments.ts';
-/** Methods for offers and payouts (BOLT 12). */
 import { fiatPrice, priceInput } from './rates.ts';
 
 export const offerStatus = z.enum(['active', 'used', 'disabled', 'expired']).meta({ id: 'OfferStatus' });

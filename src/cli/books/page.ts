@@ -1,6 +1,6 @@
+/** Writes the books as one page of HTML, which has no script and loads nothing. */
 import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
-/** Writes the books as one page of HTML, which has no script and loads nothing. */
 import { formatPrice } from '../../common/currencies.ts';
 import { timeInZone } from '../../common/local-time.ts';
 import { escapeMarkup } from '../../common/markup.ts';

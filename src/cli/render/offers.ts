@@ -1,5 +1,5 @@
-import { formatMsat } from '../../common/amounts.ts';
 /** Renders offers and payouts for people. */
+import { formatMsat } from '../../common/amounts.ts';
 import { formatPrice } from '../../common/currencies.ts';
 import { cut, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';

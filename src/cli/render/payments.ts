@@ -1,7 +1,7 @@
+/** Renders invoices, payments and routes for people. */
 import type { Msat } from '../../../protocols/units.ts';
 import { isPayeeHidden } from '../../api/hidden-payee.ts';
 import { formatMsat } from '../../common/amounts.ts';
-/** Renders invoices, payments and routes for people. */
 import { formatPrice } from '../../common/currencies.ts';
 import { cut, harmless, list, paragraph, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';

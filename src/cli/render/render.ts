@@ -1,3 +1,6 @@
+/**
+ * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
+ */
 import type { Output, VerbName } from '../../api/contract.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { harmless, list, section, table, time } from '../../common/text.ts';
@@ -31,9 +34,6 @@ import {
 } from './payments.ts';
 import { renderAlarms, renderPending } from './pending.ts';
 import { renderProbeOutcome, renderProbes } from './probes.ts';
-/**
- * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
- */
 import { renderRate } from './rates.ts';
 import { renderDnsRecord, renderReceive } from './receive.ts';
 import { renderMatches } from './search.ts';

@@ -1,10 +1,10 @@
+/** Holds the app's end of the thread in which a node runs. This file needs no schemas, so the thread starts early. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { ApiError, ConnectionError } from '../../api/api-error.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
-/** Holds the app's end of the thread in which a node runs. This file needs no schemas, so the thread starts early. */
 import { callRateFunction, type RateFunction } from '../config/rate-functions.ts';
 import type { Failure, Request, ThreadData, ToApp, ToThread } from './messages.ts';
 import type { NodeOptions, ThreadOptions } from './options.ts';

@@ -1,9 +1,9 @@
+/** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
 import { randomBytes } from 'node:crypto';
 import type { RateOptions } from '../../daemon/config/rate-functions.ts';
 import { chainKinds, type ChainKind } from '../cluster/choices.ts';
 import { readTopology } from '../topology/file.ts';
 import { topologyOf, type Topology, type TopologyInput } from '../topology/topology.ts';
-/** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
 import type { HostOptions } from './in-process/host.ts';
 import { startInProcess } from './in-process/mesh.ts';
 import { MeshError } from './mesh-error.ts';

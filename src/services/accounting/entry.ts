@@ -1,5 +1,5 @@
-import type { DisplayTxid, Msat } from '../../../protocols/units.ts';
 /** Defines the lines of a node's books, and the accounts in which they stand. */
+import type { DisplayTxid, Msat } from '../../../protocols/units.ts';
 import type { FiatPrice } from '../../common/currencies.ts';
 import type { ExchangeRate } from '../../lightning/rates/rate.ts';
 

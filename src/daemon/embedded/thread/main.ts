@@ -1,3 +1,7 @@
+/**
+ * Runs as the thread of `openNode`: a daemon without signals, variables or V8's flags, which belong to the app. An
+ * uncaught error ends this thread at once, as it would end a daemon.
+ */
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import { readSeed } from '../../../adapters/files/open-seed.ts';
 import { userPath } from '../../../adapters/files/paths.ts';
@@ -7,10 +11,6 @@ import { ConfigError, loadConfig } from '../../config/config.ts';
 import { runDaemon } from '../../run-daemon.ts';
 import { startNode } from '../../start-node.ts';
 import type { ThreadData, ToApp, ToThread } from '../messages.ts';
-/**
- * Runs as the thread of `openNode`: a daemon without signals, variables or V8's flags, which belong to the app. An
- * uncaught error ends this thread at once, as it would end a daemon.
- */
 import { appRateSources } from './app-rates.ts';
 import { endingOf } from './endings.ts';
 import { ThreadServer } from './thread-server.ts';

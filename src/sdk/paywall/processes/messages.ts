@@ -1,7 +1,7 @@
+/** What a follower asks of the leader, and what it hears. */
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Answer } from '../admission/answer.ts';
 import type { PauseNotice } from '../admission/holder.ts';
-/** What a follower asks of the leader, and what it hears. */
 import { BROWSER_HEADERS } from '../browser/browser-request.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import type { CheckedOptions } from '../options.ts';

@@ -1,5 +1,5 @@
-import { formatMsat } from '../../../common/amounts.ts';
 /** Prices as people write them on the command line and in a file. */
+import { formatMsat } from '../../../common/amounts.ts';
 import { formatPrice } from '../../../common/currencies.ts';
 import { readAmountMsat } from '../../../common/input/amounts.ts';
 import { pastedWord } from '../../../common/input/clean.ts';

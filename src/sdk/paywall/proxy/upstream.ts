@@ -1,8 +1,8 @@
+/** Passes requests to the server behind the proxy, and its answers back. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { proxyFetch } from 'httpxy';
-/** Passes requests to the server behind the proxy, and its answers back. */
 import { PAYMENT_CREDENTIAL } from '../browser/browser-request.ts';
 import { withoutPaywallCookies } from '../browser/cookies.ts';
 import { MAX_KEPT_BYTES } from '../credit/kept-answers.ts';
