@@ -33,7 +33,7 @@ describeInBrowser('a person who pays', () => {
     app.get('/thanks', (_, response) => response.send('Thanks from the shop'));
     app.get('/form', (_, response) => response.send('<form method=post><button name=q value=42>Send</button></form>'));
     app.post('/form', pay.express({ msat: 2_000n }), express.urlencoded(), ({ body }, response) =>
-      response.send(`Got ${body.q}`),
+      response.send(`Got ${Object.values(body!)}`),
     );
     app.get('/read/:id', pay.express({ msat: 2_000n, description: HOSTILE }), ({ params }, response) =>
       response.send(`Article ${Object.values(params)}`),

@@ -100,6 +100,12 @@ describeWithNginx("a node's own Lightning address", () => {
     const scanned = scanTerminal(await runnel(payee, 'receive', '2100', '--qr'));
     expect(await runnel(payer, 'pay', scanned!)).toContain('succeeded');
 
+    const page = /The buyer pays at (\S+)/.exec(await runnel(payee, 'order', '21'))?.[1];
+    expect(page).toContain(`https://${host}/checkout/`);
+    expect(await (await fetchShop(page!)).text()).toContain('<title>Pay shop.test</title>');
+    expect(await (await fetchShop(`${page}/status`)).json()).toMatchObject({ status: 'open', amountMsat: '21000' });
+    expect((await fetchShop(`/checkout/${'0'.repeat(32)}`)).status).toBe(404);
+
     const forged = await fetchShop(PATH, { host: 'evil.test', 'x-forwarded-host': 'evil.test' });
     expect(await forged.json()).toMatchObject({ callback: `https://${host}${PATH}/callback` });
     const unknown = await fetchShop(`${PATH}/verify/${'0'.repeat(64)}/${'0'.repeat(64)}`);

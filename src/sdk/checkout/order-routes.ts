@@ -1,5 +1,5 @@
 /** Answers the buyer's browser: the page of an order, its status, and the script of the web component. */
-import { ApiError } from '../../api/api-error.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
 import type { Output } from '../../api/contract.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import { problemAnswer, type Answer } from '../paywall/admission/answer.ts';
@@ -28,7 +28,7 @@ export function orderRouter({ path: prefix, name, show, onProblem }: OrderRoutes
     try {
       return viewOf(await show(orderId), name);
     } catch (error) {
-      if (error instanceof ApiError && error.code === 'order_unknown') return 404;
+      if (error instanceof RunnelError && error.code === 'order_unknown') return 404;
       onProblem(error as Error);
       return 503;
     }

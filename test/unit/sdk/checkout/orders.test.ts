@@ -1,5 +1,8 @@
 /** Orders on whole nodes, and a buyer who pays late, twice or too much, and pokes at the public routes. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
+import { encodeInvoice } from '../../../../protocols/invoice/encode.ts';
+import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { startMesh, type TestMesh, type TestNode } from '../../../../src/devnet/testing/testing.ts';
 import { checkout, type Checkout, type CheckoutOptions } from '../../../../src/sdk/checkout/checkout.ts';
 import { invoiceFacts } from '../../../../src/sdk/checkout/payment-page.ts';
@@ -16,11 +19,16 @@ const open = (options: Partial<CheckoutOptions> = {}) =>
 const get = (path: string, routes = pay, clientAddress?: string) =>
   routes.fetch(new Request(`https://shop.example${path}`), { clientAddress });
 const statusOf = async ({ url }: { url: string }) => (await get(`${url}/status`)).json();
-const outcome = (payer: TestNode, invoice: string, amountMsat?: bigint) =>
-  payer.pay({ invoice, amountMsat }).then(
-    ({ status }) => status,
-    ({ code }) => code,
+
+/** Pays as a wallet that ignores the invoice's terms. Runnel's payer keeps to them, so it gets a rewritten invoice. */
+async function outcome(payer: TestNode, text: string, terms: { amountMsat?: bigint; expirySeconds?: number } = {}) {
+  const invoice = encodeInvoice({ ...decodeInvoice(text), ...terms }, (hash) =>
+    signerOf('shop').node.signInvoice(hash),
   );
+  const { status, attempts } = await payer.pay({ invoice });
+  expect(attempts).not.toEqual([]);
+  return status;
+}
 
 beforeAll(async () => {
   compilePrograms();
@@ -78,10 +86,10 @@ describe('an order', () => {
     expect(await shop!.showorder({ orderId })).toMatchObject({ receivedMsat: 5_000n });
   });
 
-  it('takes up to twice its amount', async () => {
+  it('takes no less than its amount, and up to twice as much', async () => {
     const { invoice, orderId } = await pay.order({ amountMsat: 5_000n });
-    expect(await outcome(friend!, invoice, 10_001n)).not.toBe('succeeded');
-    expect(await outcome(buyer!, invoice, 10_000n)).toBe('succeeded');
+    for (const amountMsat of [4_999n, 10_001n]) expect(await outcome(friend!, invoice, { amountMsat })).toBe('failed');
+    expect(await outcome(buyer!, invoice, { amountMsat: 10_000n })).toBe('succeeded');
     expect(await shop!.showorder({ orderId })).toMatchObject({ amountMsat: 5_000n, receivedMsat: 10_000n });
   });
 
@@ -101,7 +109,7 @@ describe('an order', () => {
     const terms = { amountMsat: 1_000n, label: 'late', cancelUrl: '/cart' };
     const first = await pay.order(terms);
     await mesh.wait(901_000);
-    expect(await outcome(buyer!, first.invoice)).not.toBe('succeeded');
+    expect(await outcome(buyer!, first.invoice, { expirySeconds: 9_000 })).toBe('failed');
     expect(await statusOf(first)).toEqual({ status: 'expired', amountMsat: '1000', cancelUrl: '/cart' });
     const [second, same] = await Promise.all([pay.order(terms), pay.order(terms)]);
     expect(same.url).toBe(second.url);
