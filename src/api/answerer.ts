@@ -30,6 +30,7 @@ export class Answerer {
   readonly #api: Api;
   readonly #waiters: PaymentWaiters;
   readonly #longPolls = new Set<Hangup>();
+  #isClosed = false;
 
   constructor(api: Api, events: NodeEvents, clock: Clock) {
     this.#api = api;
@@ -62,12 +63,14 @@ export class Answerer {
 
   /** Answers the calls that wait with the present state. */
   close(): void {
+    this.#isClosed = true;
     this.#waiters.close();
     for (const poll of this.#longPolls) poll.announce();
   }
 
   /** Runs a call with a hangup that `close` announces too, so that its wait does not delay the node's stop. */
   async #longPoll(hangup: Hangup, call: (own: Hangup) => Promise<unknown>): Promise<unknown> {
+    if (this.#isClosed) throw new ApiError('unavailable', 'node_stopping', 'the node is stopping');
     const own = new Hangup();
     const passOn = (): void => own.announce();
     if (hangup.hasHappened) passOn();

@@ -209,7 +209,13 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
         app.server.closeAllConnections();
         listeners?.closeAllConnections();
       });
+      // A long poll is answered only now, and its connection would then stay open for the whole grace.
+      const sweeping = setInterval(() => {
+        app.server.closeIdleConnections();
+        listeners?.closeIdleConnections();
+      }, 20).unref();
       await Promise.all([app.close(), listeners?.close()]);
+      clearInterval(sweeping);
       cancel();
     },
   };

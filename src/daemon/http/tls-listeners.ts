@@ -102,6 +102,10 @@ export class TlsListeners {
     );
   }
 
+  closeIdleConnections(): void {
+    for (const { server } of this.#servers) server.closeIdleConnections();
+  }
+
   closeAllConnections(): void {
     for (const socket of this.#connections) socket.destroy();
   }

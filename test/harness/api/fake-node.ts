@@ -10,6 +10,7 @@ import { contract, methodNames, type Api, type MethodName } from '../../../src/a
 import { EventHub } from '../../../src/api/events.ts';
 import { TokenStore } from '../../../src/api/tokens/token-store.ts';
 import type { Token } from '../../../src/api/tokens/token.ts';
+import type { Hangup } from '../../../src/common/hangup.ts';
 import type { Logger } from '../../../src/common/logging.ts';
 import { systemClock, type Clock } from '../../../src/common/runtime/clock.ts';
 import { startApiServer, type ApiServer } from '../../../src/daemon/http/server.ts';
@@ -37,10 +38,10 @@ export function fakeNode(overrides: Partial<Api> = {}): FakeNode {
   const api = Object.fromEntries(
     methodNames.map((name) => [
       name,
-      async (input: never, caller?: Token) => {
+      async (input: never, caller?: Token, hangup?: Hangup) => {
         calls.push({ name, input, ...(caller && { caller: caller.id }) });
-        const override = overrides[name] as ((input: never) => Promise<unknown>) | undefined;
-        return override === undefined ? exampleOutput(name) : override(input);
+        const override = overrides[name];
+        return override === undefined ? exampleOutput(name) : override(input, caller, hangup);
       },
     ]),
   ) as unknown as Api;

@@ -4,6 +4,7 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { contract, methodNames } from '../../../../src/api/contract.ts';
 import { ApiError } from '../../../../src/api/errors.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
+import { createClient } from '../../../../src/sdk/client/client.ts';
 import { exampleOutput, fakeNode, TOKEN } from '../../../harness/api/fake-node.ts';
 import { ask, exampleRequest, fake, post, server, start, stop } from '../../../harness/api/http.ts';
 
@@ -223,6 +224,26 @@ describe('the server', () => {
     expect(clock.runNext()).toBe(true);
     await closed;
     expect(await answer).toBe('ECONNRESET');
+  });
+
+  it('answers a long poll when it closes, and needs no grace for that', async () => {
+    let asked = (): void => {};
+    const called = new Promise<void>((resolve) => (asked = resolve));
+    const page = { events: [], next: 0 };
+    await start(
+      {
+        feed: (_, __, hangup) =>
+          new Promise((resolve) => {
+            hangup?.listeners.add(() => void setImmediate(resolve, page));
+            asked();
+          }),
+      },
+      new VirtualClock(),
+    );
+    const answer = createClient({ url: server?.url ?? '', token: TOKEN }).feed({ waitSeconds: 120 });
+    await called;
+    await server?.close();
+    expect(await answer).toEqual(page);
   });
 
   it('closes with idle connections open', async () => {

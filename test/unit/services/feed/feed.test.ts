@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { followFeed } from '../../../../src/cli/feed.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { nodeApi } from '../../../../src/node/api/node-api.ts';
 import { createClient, type Client, type Input } from '../../../../src/sdk/client/client.ts';
@@ -188,3 +189,27 @@ it.each(['a', 'b'])(
     }
   },
 );
+
+it('reports no transaction again when the node reads old blocks once more', async () => {
+  const mesh = await meshOf('ab', 'feed rescan');
+  const node = mesh.named('a');
+  const before = await apiOf(mesh, node).feed({ after: 0 });
+  expect(before.events).not.toEqual([]);
+  node.crash();
+  node.recovery = { scanFromHeight: 1 };
+  await mesh.settle();
+  expect(await apiOf(mesh, node).feed({ after: 0 })).toEqual(before);
+});
+
+it("`feed --follow` prints old and new events, with a stranger's text as text", async () => {
+  const { alice, bob } = await pair();
+  await pay(alice, bob);
+  const lines: string[] = [];
+  const following = followFeed(alice, { types: ['payment.succeeded'] }, false, (line) => {
+    if (lines.push(line) === 2) throw new Error('the reader has gone');
+  }).catch(String);
+  await eventually(() => expect(lines).toHaveLength(1));
+  await alice.pay({ invoice: (await bob.invoice({ amountMsat: 1_500n, description: 'a\u001b[2J\nb' })).invoice });
+  expect(await following).toContain('has gone');
+  expect(lines[1]).toMatch(/^\d{15} .* payment\.succeeded +1\.50* sat {2}[0-9a-f]{12} {2}a\ufffd\[2J\ufffdb\n$/);
+});
