@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { encodeInvoice } from '../../../../protocols/invoice/encode.ts';
-import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
+import { wordsOf } from '../../../../src/devnet/testing/in-process/node-options.ts';
+import { signerOfWords } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { startMesh, type TestMesh, type TestNode } from '../../../../src/devnet/testing/testing.ts';
 import { checkout, type Checkout, type CheckoutOptions } from '../../../../src/sdk/checkout/checkout.ts';
 import { invoiceFacts } from '../../../../src/sdk/checkout/payment-page.ts';
@@ -23,7 +24,7 @@ const statusOf = async ({ url }: { url: string }) => (await get(`${url}/status`)
 /** Pays as a wallet that ignores the invoice's terms. Runnel's payer keeps to them, so it gets a rewritten invoice. */
 async function outcome(payer: TestNode, text: string, terms: { amountMsat?: bigint; expirySeconds?: number } = {}) {
   const invoice = encodeInvoice({ ...decodeInvoice(text), ...terms }, (hash) =>
-    signerOf('shop').node.signInvoice(hash),
+    signerOfWords(wordsOf('shop')).node.signInvoice(hash),
   );
   const { status, attempts } = await payer.pay({ invoice });
   expect(attempts).not.toEqual([]);
