@@ -1,6 +1,7 @@
+/** Be paid by people: `import { checkout, lightningAddress } from 'runnel/checkout'`. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RunnelError } from '../../../protocols/errors.ts';
-/** Be paid by people: `import { checkout, lightningAddress } from 'runnel/checkout'`. */
 import { CHECKOUT_PATH } from '../../api/contract/orders.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import { ApiError, type Input, type Output } from '../client/client.ts';

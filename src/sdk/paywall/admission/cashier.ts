@@ -9,7 +9,7 @@ import type { PaidRequest } from '../http/paid-request.ts';
 import { atRate, type Tariff } from '../prices.ts';
 import type { StreamHolders } from '../streams/stream-holders.ts';
 import { Bill } from '../visit/bill.ts';
-import { LocalServed } from '../visit/local-served.ts';
+import { LocalServed, type ServedOptions } from '../visit/local-served.ts';
 import { FixedPriceVisit, FreeVisit, OpenPriceVisit } from '../visit/priced.ts';
 import type { Served } from '../visit/served.ts';
 import { ByByteVisit, BySecondVisit } from '../visit/streamed.ts';
@@ -48,7 +48,9 @@ export interface CashierOptions {
 /** Stands in for the headers of a client that pays by cookie, and answers it where its credit is too small. */
 export interface CookieClient {
   readonly search: HolderSearch;
+  /** The key must differ for each price in another currency. */
   readonly key: string | undefined;
+  readonly keeps: ServedOptions['keeps'];
   readonly refuse: () => Promise<Admission>;
 }
 
@@ -58,6 +60,7 @@ interface Order {
   readonly tariff: Tariff;
   readonly holder: Holder;
   readonly resumedMsat: Msat | undefined;
+  readonly cookie: CookieClient | undefined;
 }
 
 /** Whose request is served. */
@@ -65,6 +68,7 @@ interface ServedFor {
   readonly holder: Holder;
   readonly run?: KeyedRun | undefined;
   readonly isKept?: boolean;
+  readonly keeps?: ServedOptions['keeps'];
   /** What the receipt says of a price that is not fixed. */
   readonly price?: Pick<Receipt, 'unitType' | 'rateMsat'> | undefined;
 }
@@ -98,7 +102,8 @@ export class Cashier {
       if (pays === 'now') this.#options.rate.paid(request.address, account.id);
       if (pays !== 'whenSpent' || account.spentMsat > 0n) customer = account.id;
       const key = cookie?.key ?? request.header('idempotency-key');
-      const admission = holder.answer(request, tariff) ?? this.#serve({ request, tariff, holder, resumedMsat }, key);
+      const admission =
+        holder.answer(request, tariff) ?? this.#serve({ request, tariff, holder, resumedMsat, cookie }, key);
       return admission instanceof Promise ? await admission : admission;
     } catch (error) {
       const refusal = refusalOf(error);
@@ -132,8 +137,10 @@ export class Cashier {
     if (repetition.type === 'answered') return this.#withReceipt(repetition.answer, holder, repetition.before);
     const { run } = repetition;
     const paidMsat = run.before?.spentMsat ?? 0n;
+    // A reload stays free however the exchange rate has moved.
+    const isPaid = order.cookie && tariff.price ? paidMsat > 0n : paidMsat >= tariff.rateMsat;
     // The price may depend on more than the address. A repeated request pays what exceeds the first payment.
-    if (tariff.unit !== 'request' || paidMsat < tariff.rateMsat) return this.#sell(order, run);
+    if (tariff.unit !== 'request' || !isPaid) return this.#sell(order, run);
     return this.#served(new FreeVisit(account.leftMsat, paidMsat), { holder, run });
   }
 
@@ -156,7 +163,7 @@ export class Cashier {
     // Other answers are only begun when they are kept, and not paid for.
     const isKept = run !== undefined && (tariff.unit === 'request' || tariff.unit === 'maximum');
     const price = tariff.unit === 'request' ? undefined : { unitType: tariff.unit, rateMsat: String(tariff.rateMsat) };
-    return this.#served(this.#visitFor(tariff, bill), { holder, run, isKept, price });
+    return this.#served(this.#visitFor(tariff, bill), { holder, run, isKept, keeps: order.cookie?.keeps, price });
   }
 
   #visitFor({ unit, rateMsat }: Tariff, bill: Bill): Visit {
@@ -165,12 +172,13 @@ export class Cashier {
     return new (unit === 'second' ? BySecondVisit : ByByteVisit)(bill, rateMsat, this.#options);
   }
 
-  #served(visit: Visit, { holder, run, isKept = false, price }: ServedFor): Served {
+  #served(visit: Visit, { holder, run, isKept = false, keeps, price }: ServedFor): Served {
     const { clock, onProblem } = this.#options;
     return new LocalServed({
       visit,
       run,
       isKept,
+      keeps,
       receipt: () => receiptOf(holder, clock, visit.meter.chargedMsat, price),
       pauseNotice: (missingMsat) => holder.pauseNotice(missingMsat),
       onProblem,

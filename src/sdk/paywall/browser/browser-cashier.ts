@@ -50,9 +50,9 @@ export class BrowserCashier {
       // Otherwise any site could use up a visitor's credit by opening one paid address after another.
       if (kind === 'foreignLink' && freeMsat > 0n) return this.#pages.confirmation(tariff, freeMsat);
       const key = kind === 'script' ? undefined : reloadKey(request, tariff);
-      const admission = await cashier.admit(request, tariff, resumedMsat, { search, key, refuse });
+      const admission = await cashier.admit(request, tariff, resumedMsat, { search, key, keeps, refuse });
       if (admission instanceof Served || !isUselessRepeat(admission)) return admission;
-      return cashier.admit(request, tariff, resumedMsat, { search, key: undefined, refuse });
+      return cashier.admit(request, tariff, resumedMsat, { search, key: undefined, keeps, refuse });
     };
     if (kind === 'script' || kind === 'part') return serve(() => cashier.admit(request, tariff));
     return serve(async () => {
@@ -63,12 +63,22 @@ export class BrowserCashier {
   }
 }
 
-/** A reload counts as a repeated request. So it costs nothing, and gains nothing that a program could not have too. */
-function reloadKey({ mayHaveBody, method, target }: PaidRequest, { unit }: Tariff): string | undefined {
+/** A reload counts as a repeated request. So it costs nothing, within the limits for those. */
+function reloadKey({ mayHaveBody, method, target }: PaidRequest, { unit, price }: Tariff): string | undefined {
   if (mayHaveBody || unit === 'second' || unit === 'byte') return undefined;
-  return createHash('sha256').update(`${method} ${target}`).digest('base64url');
+  return createHash('sha256')
+    .update(JSON.stringify([method, target, price]))
+    .digest('base64url');
 }
 
-/** Tells whether the repetitions are used up, or the kept answer was only a part, or is one that must always be new. */
-const isUselessRepeat = ({ status, headers }: Answer): boolean =>
-  [206, 304, 409, 422].includes(status) || (status < 400 && /\bno-store\b/i.test(String(headers['cache-control'])));
+const mustBeNew = ({ status, headers }: Answer): boolean =>
+  status < 400 && /\bno-store\b/i.test(String(headers['cache-control']));
+
+/**
+ * A range, a redirect or "not modified" would not suit the next load, for which the handler runs again instead. An
+ * answer that must be new is kept only to show that the next load has to pay.
+ */
+const keeps = (answer: Answer): boolean => answer.status === 200 || mustBeNew(answer);
+
+/** Tells whether the repetitions are used up, or the kept answer is one that must always be new. */
+const isUselessRepeat = (answer: Answer): boolean => [409, 422].includes(answer.status) || mustBeNew(answer);

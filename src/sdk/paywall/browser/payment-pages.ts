@@ -1,5 +1,5 @@
 /** Asks a person for a payment, and adds it to the browser's credit once the node says that it has arrived. */
-import { toSatCeil, type Msat } from '../../../../protocols/units.ts';
+import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/api-error.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { formatGroupedMsat } from '../../../common/short-amounts.ts';
@@ -125,7 +125,8 @@ export class PaymentPages {
     const account = creditId === undefined ? undefined : ledger.find(creditId);
     const due = await challenger.due(request, tariff, account, account?.id);
     if ('status' in due) return due.status;
-    const { amountMsat, convertedAt } = due;
+    const { convertedAt } = due;
+    const amountMsat = shortfallOf(due.tariff, due.amountMsat, account?.freeMsat) ?? due.amountMsat;
     const made = await seller.invoice(amountMsat, this.#descriptions.cut(tariff.description ?? name), convertedAt);
     return made === undefined ? 503 : { status: 'open', amountMsat, price: convertedAt, ...made };
   }
@@ -151,6 +152,13 @@ export class PaymentPages {
     }
     return invoice ?? 503;
   }
+}
+
+/** A person who paid for one page and comes back at a lower rate owes the difference, and not the price again. */
+function shortfallOf({ price, rateMsat }: Tariff, dueMsat: Msat, freeMsat = 0n): Msat | undefined {
+  if (price === undefined || toSatCeil(dueMsat) > toSatCeil(rateMsat)) return undefined;
+  // A smaller credit is change from rounding, on which several tabs would count at once.
+  return freeMsat < rateMsat && 2n * freeMsat > rateMsat ? toMsat(toSatCeil(rateMsat - freeMsat)) : undefined;
 }
 
 /** The page shows a price in another currency as its amount only if the invoice is for just that price. */

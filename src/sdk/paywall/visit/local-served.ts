@@ -13,6 +13,8 @@ export interface ServedOptions {
   readonly run?: KeyedRun | undefined;
   /** True if a whole answer is kept with its key. */
   readonly isKept: boolean;
+  /** If this is given, only the answers that it accepts are kept. */
+  readonly keeps?: ((answer: Answer) => boolean) | undefined;
   /** Describes a pause of the body to the client. A request that never costs anything has none. */
   readonly pauseNotice: (missingMsat: Msat) => PauseNotice | undefined;
   /** Hears why a debit could not be written. */
@@ -41,8 +43,11 @@ export class LocalServed extends Served {
   }
 
   async begin(wholeAnswer: () => Answer | undefined, status = 200): Promise<Begun> {
-    const { visit, receipt, run, isKept, onProblem } = this.#options;
-    run?.begin(status, isKept ? wholeAnswer : undefined);
+    const { visit, receipt, run, isKept, keeps, onProblem } = this.#options;
+    run?.begin(status, () => {
+      const answer = isKept ? wholeAnswer() : undefined;
+      return answer && keeps?.(answer) === false ? undefined : answer;
+    });
     try {
       await visit.begin();
     } catch (error) {

@@ -2,8 +2,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { startMesh, type TestMesh } from '../../../../src/devnet/testing/testing.ts';
+import { Quotes } from '../../../../src/sdk/paywall/admission/quotes.ts';
 import { withoutPaywallCookies } from '../../../../src/sdk/paywall/browser/cookies.ts';
 import type { PaywallOptions, Price } from '../../../../src/sdk/paywall/paywall.ts';
 import { compilePrograms } from '../../../harness/cluster/programs.ts';
@@ -11,15 +12,20 @@ import { paywallFor } from '../../../harness/paywall/mesh-paywall.ts';
 import { receiptOf } from '../../../harness/paywall/shop.ts';
 
 let mesh: TestMesh;
+let euros = 100_000;
 beforeAll(async () => {
   compilePrograms();
-  mesh = await startMesh({ channels: [['buyer', 'shop']], rates: { sources: ['fixed:97000usd'] } });
+  mesh = await startMesh({
+    channels: [['buyer', 'shop']],
+    rates: { sources: [(currency) => (currency === 'EUR' ? euros : 97_000)] },
+  });
 }, 600_000);
 afterAll(() => mesh.stop());
 
 function site(options: Partial<PaywallOptions> = {}, price: Price = { msat: 2_000n }) {
   let runs = 0;
-  return paywallFor(mesh.node('shop'), { onProblem() {}, ...options }).fetch(price, ({ url }) => {
+  return paywallFor(mesh.node('shop'), { onProblem() {}, ...options }).fetch(price, ({ url, headers: asked }) => {
+    if (asked.has('x-status')) return new Response(null, { status: Number(asked.get('x-status')) });
     const headers: Record<string, string> = url.endsWith('live') ? { 'cache-control': 'no-store' } : {};
     return new Response(`goods ${++runs}`.padEnd(url.endsWith('large') ? 70_000 : 0), { headers });
   });
@@ -96,6 +102,28 @@ it('charges nothing for a reload, unless the answer must be new or was repeated 
   expect(await leftAfter(11, '/large')).toBe('12000');
   expect(await leftAfter(1, '/large')).toBe('10000');
   expect(await leftAfter(2, '/a', { 'sec-fetch-dest': 'empty' })).toBe('6000');
+});
+
+it.each([206, 302, 304])('gives the whole page for the payment of an answer with status %i', async (status) => {
+  const browser = new Browser(site());
+  await browser.buy('/a');
+  expect(await browser.get('/a', { 'x-status': String(status) })).toMatchObject({ status });
+  expect(await browser.get('/a')).toMatchObject({ status: 200, text: 'goods 1' });
+});
+
+it('asks nobody for the price again after the exchange rate has fallen', async () => {
+  const handler = site({}, { price: '1eur' });
+  const [reader, latecomer] = [new Browser(handler), new Browser(handler)];
+  for (const browser of [reader, latecomer]) await browser.buy('/large');
+  expect((await reader.get('/large')).status).toBe(200);
+  euros = 99_000;
+  await mesh.wait(60_000);
+  // The earlier rate stands no longer.
+  const best = vi.spyOn(Quotes.prototype, 'best').mockResolvedValue('99000.00');
+  onTestFinished(() => best.mockRestore());
+  expect.soft((await reader.get('/large')).status).toBe(200);
+  expect((await latecomer.buy('/large')).view.amountMsat).toBe('11000');
+  expect((await latecomer.get('/large')).status).toBe(200);
 });
 
 it('credits a payment once, however many browsers claim it at the same time', async () => {
