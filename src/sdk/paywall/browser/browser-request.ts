@@ -2,7 +2,7 @@
 import type { PaidRequest } from '../http/paid-request.ts';
 
 /** The headers that only the cashier for browsers reads. */
-export const BROWSER_HEADERS = ['cookie', 'sec-fetch-site', 'sec-fetch-dest', 'sec-purpose'];
+export const BROWSER_HEADERS = ['cookie', 'sec-fetch-site', 'sec-fetch-dest', 'sec-fetch-mode', 'sec-purpose'];
 
 /**
  * - `page`: the person opens an address from the site itself, from a bookmark or by typing
@@ -29,5 +29,7 @@ export function browserRequestOf(request: PaidRequest): BrowserRequest | undefin
     return destination === 'document' && request.method === 'GET' ? 'foreignLink' : undefined;
   }
   if (destination === 'document' || destination === 'iframe') return 'page';
-  return destination === 'empty' ? 'script' : 'part';
+  if (destination !== 'empty') return 'part';
+  // A download has no destination, and neither has a page that a service worker passes on.
+  return request.header('sec-fetch-mode') === 'navigate' ? 'page' : 'script';
 }

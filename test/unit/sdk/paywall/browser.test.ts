@@ -98,6 +98,7 @@ it('charges nothing for a reload, unless the answer must be new or was repeated 
   };
   expect(await leftAfter(20, '/a')).toBe('18000');
   expect(await browser.get('/a')).toMatchObject({ text: 'goods 1' });
+  expect(await leftAfter(2, '/a', { 'sec-fetch-dest': 'empty', 'sec-fetch-mode': 'navigate' })).toBe('18000');
   expect(await leftAfter(2, '/live')).toBe('14000');
   expect(await leftAfter(11, '/large')).toBe('12000');
   expect(await leftAfter(1, '/large')).toBe('10000');
