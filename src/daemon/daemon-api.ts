@@ -2,6 +2,7 @@ import { setLogLevel } from '../adapters/process/pino-logger.ts';
 import { methodNames, type Api, type MethodName, type Output } from '../api/contract.ts';
 import { CHECKOUT_PATH } from '../api/contract/orders.ts';
 import type { Token } from '../api/tokens/token.ts';
+import type { Hangup } from '../common/hangup.ts';
 import type { Logger } from '../common/logging.ts';
 import type { Config } from './config/config.ts';
 import { examine } from './doctor/examine.ts';
@@ -53,9 +54,9 @@ export function apiOf(
       return Promise.resolve({ level: level ?? (daemon.logger.level as Config['log']['level']) });
     },
   };
-  type Method = (input: unknown, caller?: Token) => Promise<unknown>;
+  type Method = (input: unknown, caller?: Token, hangup?: Hangup) => Promise<unknown>;
   const all = { ...(own as Partial<Record<MethodName, Method>>) };
   const nodes = node.api as unknown as Record<MethodName, Method>;
-  for (const name of methodNames) all[name] ??= (input, caller) => nodes[name](input, caller);
+  for (const name of methodNames) all[name] ??= (input, caller, hangup) => nodes[name](input, caller, hangup);
   return all as unknown as Api;
 }

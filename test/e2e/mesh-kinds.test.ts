@@ -1,7 +1,10 @@
 /** Makes the same calls on a mesh in one process and on meshes of processes. */
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { findBitcoind } from '../../src/devnet/cluster/bitcoind.ts';
 import { startMesh, type MeshWith, type TestNode } from '../../src/devnet/testing/testing.ts';
@@ -63,6 +66,17 @@ for (const { kind, options, runs } of kinds) {
       expect(receiver.verified(secret).at(-1)).toMatchObject({ id: event?.id, data: { receivedMsat: '1000' } });
       expect(new Set(receiver.requests.map(({ headers, body }) => headers['webhook-id'] + body)).size).toBe(1);
       await pay(mesh.bob, mesh.alice, 1_000n);
+    });
+
+    it.runIf(kind === 'on processes')('answers a call that waits for the feed when its node stops', async () => {
+      const { next } = await mesh.bob.feed();
+      const headers = { authorization: `Bearer ${mesh.bob.token}`, expect: '100-continue' };
+      const waiting = get(`${mesh.bob.url}/v1/feed?after=${next}&waitSeconds=120`, { headers, agent: false });
+      // The node has the request once it says to continue.
+      await once(waiting, 'continue');
+      const [[response]] = await Promise.all([once(waiting, 'response'), mesh.shutDown('bob')]);
+      await mesh.restart('bob');
+      expect(await json(response)).toEqual({ events: [], next });
     });
 
     it('pays, also after a crash, at the same URL', async () => {
