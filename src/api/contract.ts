@@ -28,6 +28,7 @@ import { openingsMethods } from './contract/openings.ts';
 import { ordersMethods } from './contract/orders.ts';
 import { overviewMethods } from './contract/overview.ts';
 import { payerProofMethods } from './contract/payer-proof.ts';
+import { paymentEstimatesMethods } from './contract/payment-estimates.ts';
 import { paymentsMethods } from './contract/payments.ts';
 import { peerBackupsMethods } from './contract/peer-backups.ts';
 import { peersMethods } from './contract/peers.ts';
@@ -75,6 +76,7 @@ export const contract = {
   ...invoicesMethods,
   ...decodeMethods,
   ...paymentsMethods,
+  ...paymentEstimatesMethods,
   ...payerProofMethods,
   ...holdInvoicesMethods,
   ...ordersMethods,

@@ -14,8 +14,8 @@ const TENTH = 10n;
 function estimateFor({ name, input }: VerbCall): Input<'estimatefee'> | undefined {
   switch (name) {
     case 'withdraw': {
-      const { label: _label, ...withdrawal } = input as Input<'withdraw'>;
-      return { action: 'withdraw', ...withdrawal };
+      const { address, amountSat, all, feeratePerKw } = input as Input<'withdraw'>;
+      return { action: 'withdraw', address, amountSat, all, feeratePerKw };
     }
     case 'consolidate': {
       const { belowSat, feeratePerKw } = input as Input<'consolidate'>;

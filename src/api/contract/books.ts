@@ -7,6 +7,7 @@ import { withIso } from '../iso-times.ts';
 import { methodForPrograms } from '../method.ts';
 import { ALICE, BOB, CHANNEL, HASH, SCID } from './examples.ts';
 import { exchangeRate, fiatPrice } from './rates.ts';
+import { day } from './lists.ts';
 
 /** Sums over a long time may exceed all bitcoin, so these amounts have no upper limit. */
 const amount = (description: string): z.ZodCodec<z.ZodString, z.ZodType<Msat, Msat>> =>
@@ -111,6 +112,25 @@ export const booksMethods = {
         counterparties: [{ counterparty: BOB, alias: 'bob', sums: exampleBalances.sums }],
         cursor: '1775030400001.120.1767225600000',
       },
+    },
+  }),
+  bookdays: methodForPrograms({
+    summary: 'Add up the accounting entries of each day of a period',
+    description: 'The days add up to the `sums` of `books`. Days without an entry are left out.',
+    http: { method: 'GET', path: '/v1/books/days' },
+    needs: ['read'],
+    input: z.strictObject({
+      ...period,
+      zone: z
+        .string()
+        .max(64)
+        .optional()
+        .meta({ description: "Time zone of the days, such as Europe/Berlin (default: the node's)" }),
+    }),
+    output: z.object({ days: z.array(z.object({ day, sums })) }),
+    example: {
+      input: { ...QUARTER, zone: 'UTC' },
+      output: { days: [{ day: '2026-02-02', sums: exampleBalances.sums }] },
     },
   }),
   bookentries: methodForPrograms({

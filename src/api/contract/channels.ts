@@ -21,6 +21,7 @@ import { method } from '../method.ts';
 import { channelState } from './channel-state.ts';
 import { channelDetail, channelSummary, journalEntry, localPolicy } from './channel-types.ts';
 import { ADDRESS, BOB, CHANNEL, FUNDING_TXID, HASH, OUTPOINT, SCID, SECRET } from './examples.ts';
+import { keyFlag, spendingKey } from './idempotency.ts';
 import { openingOptions } from './openings.ts';
 
 const exampleSummary = {
@@ -194,11 +195,17 @@ export const channelsMethods = {
         description:
           'Feerate of the funding transaction, in sat per 1,000 weight units (default: an estimate for 6 blocks)',
       }),
+      idempotencyKey: spendingKey,
     }),
     output: z.object({ channelId, fundingOutpoint: outpoint, fundingTxid: txid, reserveWarning }),
     cli: {
       args: ['nodeId', 'amountSat'],
-      flags: { pushMsat: '--push-msat <msat>', feeratePerKw: '--feerate <feerate>', closeTo: '--close-to <address>' },
+      flags: {
+        pushMsat: '--push-msat <msat>',
+        feeratePerKw: '--feerate <feerate>',
+        closeTo: '--close-to <address>',
+        ...keyFlag,
+      },
       example: `runnel open ${BOB} 100000`,
     },
     example: {

@@ -48,6 +48,9 @@ export const feeEstimatesMethods = {
       amountSat: sat.meta({
         description: 'Amount that the fee is paid for: what is sent, the capacity of the channels, or what returns',
       }),
+      feeratePerKw: z.int().optional().meta({
+        description: 'Feerate that the node chose for a withdrawal or an opening; absent if the call named one',
+      }),
       reserveWarning: reserveWarning.meta({
         description: 'Present if the action would leave HTLCs in flight without the coins that their claims need',
       }),

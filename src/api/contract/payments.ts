@@ -18,6 +18,7 @@ import {
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB, HASH, INVOICE, PREIMAGE, SCID } from './examples.ts';
+import { keyFlag, paymentKey } from './idempotency.ts';
 import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
 import { payerFlags, payerTerms, requestFacts } from './offer-fields.ts';
@@ -233,10 +234,7 @@ export const paymentsMethods = {
       ...limitsOfPayment,
       maxParts,
       label: paymentLabel,
-      idempotencyKey: label.optional().meta({
-        description:
-          'Your name for this one payment. A call that repeats it pays nothing, unless the payment has failed',
-      }),
+      idempotencyKey: paymentKey,
       purchase: purchaseTerms.optional().meta({
         description: 'What the payment buys by HTTP. `GET /v1/purchases` lists it, with its challenge',
       }),
@@ -244,7 +242,7 @@ export const paymentsMethods = {
     output: payment,
     cli: {
       args: ['invoice'],
-      flags: { amountMsat: '--amount <sat>', idempotencyKey: '--idempotency-key <key>', ...payerFlags, ...limitFlags },
+      flags: { amountMsat: '--amount <sat>', ...keyFlag, ...payerFlags, ...limitFlags },
       example: `runnel pay ${INVOICE} --max-fee 10`,
     },
     example: { input: { invoice: INVOICE, maxFeeMsat: '10000' }, output: examplePayment },
@@ -263,11 +261,12 @@ export const paymentsMethods = {
       }),
       ...limitsOfPayment,
       label: paymentLabel,
+      idempotencyKey: paymentKey,
     }),
     output: payment,
     cli: {
       args: ['nodeId', 'amountMsat'],
-      flags: { amountMsat: '<sat>', records: '--data <type=hex>', ...limitFlags },
+      flags: { amountMsat: '<sat>', records: '--data <type=hex>', ...keyFlag, ...limitFlags },
       example: `runnel keysend ${BOB} 1000`,
     },
     example: {

@@ -20,6 +20,7 @@ import {
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ADDRESS, CHANNEL, FUNDING_TXID, HASH, OUTPOINT, SCID } from './examples.ts';
+import { keyFlag, spendingKey } from './idempotency.ts';
 import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
 
@@ -205,6 +206,8 @@ export const walletMethods = {
           .optional()
           .meta({ description: 'Feerate in sat per 1,000 weight units (default: an estimate for 6 blocks)' }),
         label: label.optional().meta({ description: 'Name for the transaction that only you see' }),
+        maxTotalSat: sat.optional().meta({ description: 'Send nothing if amount and fee together would exceed this' }),
+        idempotencyKey: spendingKey,
       })
       .refine((input) => (input.amountSat === undefined) === (input.all === true), {
         error: 'expected either an amount or all, and not both',
@@ -213,7 +216,7 @@ export const walletMethods = {
     output: z.object({ txid, amountSat: sat, feeSat: sat, rawTransaction: hex, warning, reserveWarning }),
     cli: {
       args: ['address', 'amountSat'],
-      flags: { feeratePerKw: '--feerate <feerate>' },
+      flags: { ...keyFlag, feeratePerKw: '--feerate <feerate>' },
       example: `runnel withdraw ${ADDRESS} 50000`,
     },
     example: {

@@ -188,4 +188,10 @@ export const walletMigrations: readonly Migration[] = [
       ALTER TABLE wallet_state ADD COLUMN reused_change INTEGER NOT NULL DEFAULT 0;
     `,
   },
+  {
+    name: 'idempotency keys of withdrawals and openings',
+    sql: `
+      CREATE TABLE wallet_spending_keys (key TEXT PRIMARY KEY, terms TEXT NOT NULL, answer TEXT, failure TEXT) STRICT;
+    `,
+  },
 ];

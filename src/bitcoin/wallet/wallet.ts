@@ -18,6 +18,7 @@ import { Ledger } from './ledger.ts';
 import type { Coin, HistoryEntry, Outpoint, Replaceable } from './records.ts';
 import { ReservationStore } from './reservation-store.ts';
 import { checkFeerate, Spender } from './spender.ts';
+import { SpendingKeys } from './spending-keys.ts';
 import { WalletStore } from './store.ts';
 import { signInputs } from './transaction-builder.ts';
 import type {
@@ -70,6 +71,7 @@ export class Wallet implements SweepWallet {
   #available: { readonly feeratePerKw: number; readonly amountSat: Sat } | undefined;
   readonly #waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
   readonly history: WalletHistory;
+  readonly spendingKeys: SpendingKeys;
 
   constructor({
     database,
@@ -83,6 +85,7 @@ export class Wallet implements SweepWallet {
     this.#database = database;
     this.#store = new WalletStore(database);
     this.history = new WalletHistory(database);
+    this.spendingKeys = new SpendingKeys(database);
     this.#reservations = new ReservationStore(database);
     this.#bumps = new BumpStore(database);
     this.#signer = signer;

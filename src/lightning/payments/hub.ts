@@ -177,14 +177,21 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /** Begins to pay a node that made no invoice (bLIP 3). Resolves and rejects as `pay` does. */
-  async keysend({ label, ...request }: KeysendRequest & Label, tokenId?: number): Promise<PaymentRecord> {
-    const plan = (): PaymentPlan => {
-      const planned = planKeysend(request, this.#options.randomBytes, this.#actors.moment());
-      if (request.preimage !== undefined && this.#actors.payments.stateOf(planned.paymentHash) === 'succeeded')
+  async keysend(
+    { label, key, ...request }: KeysendRequest & Label & Pick<PayOnce, 'key'>,
+    tokenId?: number,
+  ): Promise<PaymentRecord> {
+    const once = (): Uint8Array => {
+      const earlier = key && this.#standingOf(key);
+      if (earlier !== undefined) return earlier;
+      const plan = planKeysend(request, this.#options.randomBytes, this.#actors.moment());
+      if (request.preimage !== undefined && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
         throw new PaymentError('preimage_used', 'a payment with this preimage has succeeded before');
-      return planned;
+      const paymentHash = this.#pay(plan, tokenId, label);
+      if (key !== undefined) this.#actors.keys.set(key, paymentHash);
+      return paymentHash;
     };
-    return this.getPayment(await this.#begin(plan, tokenId, label));
+    return this.getPayment(await this.#actors.begin(once));
   }
 
   /** Notes a tip, whose payees get their shares at the end of the minute. Rejects with `PaymentError`. */

@@ -2,6 +2,7 @@ import { sumOf } from '../../../protocols/units.ts';
 import type { Input, NodeApi, Output } from '../../api/contract.ts';
 import { invalidRequest } from '../../api/errors.ts';
 import { Books, type BooksSources, type Cutoff, type Period } from '../../services/accounting/books.ts';
+import { sumsByDay } from '../../services/accounting/days.ts';
 import { JournalReceipts } from '../../services/accounting/journal-receipts.ts';
 import { statementOf } from '../../services/accounting/statement.ts';
 import { Sums } from '../../services/accounting/sums.ts';
@@ -19,7 +20,7 @@ export type BooksApiParts = Pick<BooksSources, 'nodeId' | 'channelStore' | 'stre
 const MOST_COUNTERPARTIES = 1_000;
 
 /** The API's methods for the books. */
-export function booksApi(node: BooksApiParts): Pick<NodeApi, 'books' | 'bookentries'> {
+export function booksApi(node: BooksApiParts): Pick<NodeApi, 'books' | 'bookdays' | 'bookentries'> {
   const journalReceipts = new JournalReceipts(node.channelStore);
   /** The pages of a report share the books that were read for it. */
   let last: Books | undefined;
@@ -33,6 +34,11 @@ export function booksApi(node: BooksApiParts): Pick<NodeApi, 'books' | 'bookentr
     books: async (input) => {
       const period = periodOf(input);
       return summaryOf(node, await read(), period);
+    },
+    bookdays: async ({ zone, ...input }) => {
+      const [period, zoneName] = [periodOf(input), zoneOf(zone)];
+      const days = await sumsByDay(await read(), period, zoneName);
+      return { days: [...days].map(([day, sums]) => ({ day, sums: sums.list() })) };
     },
     bookentries: async ({ cursor, ...input }) => {
       const period = periodOf(input);
@@ -57,6 +63,15 @@ export function booksApi(node: BooksApiParts): Pick<NodeApi, 'books' | 'bookentr
 function periodOf({ since = 0, until = Number.MAX_SAFE_INTEGER - 1 }: Input<'books'>): Period {
   if (until < since) throw invalidRequest([{ field: 'until', message: 'expected a time that is not before `since`' }]);
   return { fromMs: since, endMs: until + 1 };
+}
+
+/** Returns the zone's own spelling, since a format is kept in memory for each name. */
+function zoneOf(timeZone: string | undefined): string {
+  try {
+    return new Intl.DateTimeFormat('en-US', { timeZone }).resolvedOptions().timeZone;
+  } catch {
+    throw invalidRequest([{ field: 'zone', message: 'expected a time zone such as Europe/Berlin or UTC' }]);
+  }
 }
 
 const cursorOf = ({ cutoff }: Books, fromMs: number): string => `${cutoff.timeMs}.${cutoff.height}.${fromMs}`;

@@ -58,7 +58,8 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
         feeratePerKw: feerate,
         reference: REFERENCE,
       });
-      return { feeSat, amountSat: transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n };
+      const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
+      return { feeSat, amountSat: sentSat, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
     });
   };
 
@@ -80,7 +81,7 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const outputs = Array.from({ length: numChannels }, () => ({ script: FUNDING_SCRIPT, amountSat: share }));
     return rehearsed(() => {
       const { feeSat } = wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE });
-      return { feeSat, amountSat };
+      return { feeSat, amountSat, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
     });
   };
 

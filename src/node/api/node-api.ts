@@ -24,6 +24,7 @@ import { offersApi } from './payments/offers-api.ts';
 import { ordersApi } from './payments/orders-api.ts';
 import { payApi } from './payments/pay-api.ts';
 import { payerProofApi } from './payments/payer-proof-api.ts';
+import { paymentEstimatesApi } from './payments/payment-estimates-api.ts';
 import { paymentsApi } from './payments/payments-api.ts';
 import { probesApi } from './payments/probes-api.ts';
 import { ratesApi } from './payments/rates-api.ts';
@@ -36,6 +37,7 @@ import { peerBackupsApi } from './peer-backups-api.ts';
 import { peersApi } from './peers-api.ts';
 import { withReserveWarnings } from './reserve-warnings.ts';
 import { searchApi } from './search-api.ts';
+import { withSpendingKeys } from './spend-once.ts';
 import { tokensApi } from './tokens-api.ts';
 import { towersApi } from './towers-api.ts';
 import { peerStreamsApi } from './trade/peer-streams-api.ts';
@@ -51,11 +53,10 @@ export function nodeApi(node: Node): NodeApi {
   const api: NodeApi = withReserveWarnings(node, {
     ...infoApi(node),
     ...overviewApi(node),
-    ...walletApi(node),
+    ...withSpendingKeys(node.wallet.spendingKeys, { ...walletApi(node), ...openApi(node) }),
     ...transactionsApi(node),
     ...peersApi(node),
     ...channelsApi(node),
-    ...openApi(node),
     ...quiescenceApi(node),
     ...feeEstimatesApi(node),
     ...momentsApi(node),
@@ -74,6 +75,7 @@ export function nodeApi(node: Node): NodeApi {
     ...decodeApi(node),
     ...paymentsApi(node),
     ...payApi(node),
+    ...paymentEstimatesApi(node),
     ...offersApi(node),
     ...receiveApi(node, () => api),
     ...holdInvoicesApi(node),

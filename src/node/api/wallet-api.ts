@@ -1,4 +1,5 @@
 import type { NodeApi } from '../../api/contract.ts';
+import { ApiError } from '../../api/errors.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -50,13 +51,18 @@ export function walletApi(
         reserved,
       })),
     }),
-    withdraw: async ({ address, amountSat, feeratePerKw, label }) => {
+    withdraw: async ({ address, amountSat, feeratePerKw, label, maxTotalSat }) => {
       const feerate = await feerateOf(feeratePerKw);
       const reference = `withdraw-${clock.now()}-${withdrawals++}`;
       const built = node.wallet.buildSend({ address, amountSat: amountSat ?? 'all', feeratePerKw: feerate, reference });
       const { transaction, txid, outputIndexes, feeSat } = built;
-      const more = await send(built, amountSat === undefined, label);
       const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
+      if (maxTotalSat !== undefined && sentSat + feeSat > maxTotalSat) {
+        node.wallet.release(reference);
+        const message = `amount and fee would be ${sentSat + feeSat} sat, more than the ${maxTotalSat} sat allowed`;
+        throw new ApiError('refused', 'total_exceeded', message, { hint: 'nothing was sent; estimate the fee again' });
+      }
+      const more = await send(built, amountSat === undefined, label);
       return { txid, amountSat: sentSat, feeSat, rawTransaction: transaction.toHex(), ...more };
     },
     consolidate: async ({ belowSat, feeratePerKw, label }) => {

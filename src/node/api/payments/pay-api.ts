@@ -59,7 +59,7 @@ export function payApi(node: PayApiParts): Pick<NodeApi, 'pay'> {
 }
 
 /** The limits of fee and time are no terms of a key: a payer may raise them when it tries again. */
-function keyOf(
+export function keyOf(
   key: string,
   { invoice, amountMsat, quantity = 1, payerNote }: Input<'pay'>,
   tokenId?: number,
@@ -69,7 +69,7 @@ function keyOf(
 }
 
 /** Returns the invoice that a code is or leads to, and the time that is left to pay it. */
-async function invoiceToPay(node: PayApiParts, code: string, terms: FetchTerms) {
+export async function invoiceToPay(node: PayApiParts, code: string, terms: FetchTerms) {
   const kind = kindOf(code);
   if (kind === 'offer') return invoiceOfOffer(node, readOffer(code), terms);
   if (kind === 'address' || kind === 'lnurl') return invoiceOfAddress(node, code, terms);

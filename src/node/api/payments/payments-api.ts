@@ -12,6 +12,7 @@ import { findHash } from '../refs/find-hash.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
 import { pageOf } from './list-query.ts';
+import { keyOf } from './pay-api.ts';
 import { defined, invoiceView, newInvoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
 
@@ -71,9 +72,11 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
       await payments.setLabel(found, label === '' ? undefined : label);
       return { paymentHash: hexOf(found), ...(label !== '' && { label }) };
     },
-    keysend: async ({ nodeId, records = [], ...input }, caller) => {
+    keysend: async ({ nodeId, records = [], idempotencyKey, ...input }, caller) => {
       const request = { ...defined(input), nodeId: findPayee(node, nodeId), customRecords: records.map(readRecord) };
-      return view(await payments.keysend(request, caller?.id));
+      const terms = { invoice: [request.nodeId, ...records].join(), amountMsat: input.amountMsat };
+      const once = idempotencyKey === undefined ? {} : { key: keyOf(idempotencyKey, terms, caller?.id) };
+      return view(await payments.keysend({ ...once, ...request }, caller?.id));
     },
     payments: async ({ status, ...query }, caller) => {
       const own = seesAll(caller) ? undefined : caller?.id;

@@ -1,0 +1,66 @@
+/** Lets a caller whose answer was lost repeat a withdrawal or an opening, without spending twice. */
+import { z } from 'zod';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { contract, type NodeApi } from '../../api/contract.ts';
+import { ApiError } from '../../api/errors.ts';
+import type { KeyedCall, SpendingKeys } from '../../bitcoin/wallet/spending-keys.ts';
+
+type Spending = Pick<NodeApi, 'withdraw' | 'open'>;
+
+/** Writes a call's idempotency key before the call begins, so that no crash lets a key spend a second time. */
+export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, api: Methods): Methods {
+  const running = new Map<string, Promise<unknown>>();
+
+  const once =
+    <Input extends { readonly idempotencyKey?: string | undefined }, Output>(
+      spend: (input: Input) => Promise<Output>,
+      output: z.ZodType<Output>,
+    ) =>
+    async (input: Input): Promise<Output> => {
+      const key = input.idempotencyKey;
+      if (key === undefined) return spend(input);
+      const terms = termsOf(input);
+      const earlier = keys.get(key);
+      if (earlier !== undefined) {
+        if (earlier.terms !== terms) {
+          const message = `the idempotency key ${JSON.stringify(key)} was used for a call with other fields`;
+          throw new ApiError('conflict', 'idempotency_key_taken', message);
+        }
+        return (running.get(key) as Promise<Output> | undefined) ?? z.decode(output, answerOf(earlier));
+      }
+      keys.begin(key, terms);
+      const call = spend(input).then(
+        (answer) => {
+          keys.end(key, { answer: JSON.stringify(z.encode(output, answer)) });
+          return answer;
+        },
+        (error: unknown) => {
+          if (error instanceof RunnelError) keys.end(key, { failure: error.message });
+          throw error;
+        },
+      );
+      running.set(key, call);
+      return call.finally(() => running.delete(key));
+    };
+
+  return { ...api, withdraw: once(api.withdraw, contract.withdraw.output), open: once(api.open, contract.open.output) };
+}
+
+const termsOf = (input: object): string =>
+  JSON.stringify(
+    Object.entries(input)
+      .flatMap(([field, value]) => (value === undefined ? [] : `${field}=${value}`))
+      .sort(),
+  );
+
+function answerOf({ answer, failure }: KeyedCall): unknown {
+  if (answer !== null) return JSON.parse(answer);
+  if (failure !== null) {
+    throw new ApiError('conflict', 'first_call_failed', `the first call with this key failed: ${failure}`, {
+      hint: 'another try needs a new idempotency key',
+    });
+  }
+  throw new ApiError('conflict', 'first_call_interrupted', 'the first call with this key was interrupted', {
+    hint: '`runnel transactions` shows whether it spent anything; another try needs a new idempotency key',
+  });
+}
