@@ -18,7 +18,10 @@ function apiMethods(): Plugin {
     load(id) {
       if (id !== `\0${METHODS}`) return undefined;
       const routes = methodNames.map((name) => [name, `${contract[name].http.method} ${contract[name].http.path}`]);
-      return `export const routes = ${JSON.stringify(Object.fromEntries(routes))};`;
+      const needs = methodNames.map((name) => [name, contract[name].needs]);
+      return Object.entries({ routes, needs })
+        .map(([name, entries]) => `export const ${name} = ${JSON.stringify(Object.fromEntries(entries))};`)
+        .join('');
     },
   };
 }

@@ -11,6 +11,7 @@ import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
+import { scans, submits } from '../harness/owner.ts';
 
 const TIMEOUT_MS = 90_000;
 const [alice, bob, carol] = [0, 1, 2];
@@ -94,6 +95,8 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       await visitor.press('Enter');
       await visitor.fills('Amount in sat', '25000');
       await visitor.press('Enter');
+      await visitor.sees('Pay at most 25 250 sat');
+      await visitor.press('Tab', 'Tab', 'Enter');
       await visitor.sees(/^25.000(\.000)? sat paid, for a fee of 3\.500 sat/);
       await visitor.goTo('#/@alice/payments');
       await visitor.page.getByRole('rowheader').getByRole('link').first().click();
@@ -138,11 +141,22 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.seesHeading('Its messages');
   });
 
+  it("shows a node's invoice as a QR code, and then as paid and as income", { timeout: TIMEOUT_MS }, async () => {
+    await visitor.goTo('#/@bob/invoices');
+    await submits(visitor, 'Receive', { Amount: '1200' });
+    await cluster.nodes[alice]!.client.pay({ invoice: await scans(visitor) });
+    await visitor.sees('✓ Paid');
+    await visitor.clicks('button', 'Done');
+    await visitor.clicks('link', 'Income');
+    await visitor.sees(/^Payments received1.200 sat$/);
+  });
+
   it('opens a channel, and sees it become usable', { timeout: TIMEOUT_MS }, async () => {
     await select('Nodes', /^carol/);
     await visitor.clicks('button', 'Open channel');
     await visitor.fills('Capacity in sat', '500000');
-    await visitor.clicks('button', /^Open$/);
+    await visitor.clicks('button', 'Review');
+    await visitor.clicks('button', /^Open for 500/);
     await visitor.sees('The channel with carol is being opened');
     await broadcast();
     await mine(6);

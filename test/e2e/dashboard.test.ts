@@ -45,6 +45,14 @@ const paymentHash = contract.payment.example.output.paymentHash;
 /** Every text that comes from others is hostile. */
 const hostile: Partial<Api> = {
   pay: async () => ({ ...exampleOutput('pay'), alreadyPaid: true }),
+  showtoken: async () => ({ all: true }),
+  offers: async () => ({ total: 1, offers: [{ ...exampleOutput('offer'), description: HOSTILE }] }),
+  peerbackups: async () =>
+    answer('peerbackups', (all) => ({ ...all, copies: all.copies.map((copy) => ({ ...copy, alias: HOSTILE })) })),
+  nwcs: async () => ({
+    connections: [{ ...exampleOutput('revokenwc'), relays: [{ url: HOSTILE, connected: false, problem: HOSTILE }] }],
+  }),
+  webhooks: async () => ({ webhooks: [{ ...exampleOutput('deletewebhook'), lastError: HOSTILE }] }),
   getinfo: async () => answer('getinfo', (info) => ({ ...info, alias: HOSTILE })),
   overview: async () =>
     answer('overview', (view) => ({
@@ -126,11 +134,19 @@ const places: readonly (readonly [hash: string, heading: RegExp])[] = [
   ['#/payments', /^Payments$/],
   [`#/payment/${paymentHash}`, /^Payment/],
   ['#/invoices', /^Invoices$/],
+  ['#/offers', /^Offers$/],
+  ['#/wallet', /^On-chain wallet$/],
+  ['#/backup', /^Your copy$/],
+  ['#/income', /^Payments received$/],
+  ['#/connections', /^Wallet apps$/],
+  ['#/webhooks', /^Webhooks$/],
   ['#/trade', /^Sold by route$/],
   ['#/streams', /^Streams$/],
   ['#/charts', /^Statecharts$/],
   ['#/chart/htlc', /^HTLC$/],
 ];
+
+const TOUR = { timeout: places.length * 2_500 };
 
 describeInBrowser("a node's dashboard", () => {
   let browser: Browser;
@@ -215,11 +231,12 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.sees('enter the token');
   });
 
-  it('shows all that strangers have written as text, and loads nothing from elsewhere', async () => {
+  it('shows all that strangers have written as text, and loads nothing from elsewhere', TOUR, async () => {
     await open();
     for (const [hash, heading] of places) {
       await visitor.goTo(hash);
       await visitor.seesHeading(heading);
+      await expect.poll(() => visitor.page.getByText('Loading …').count()).toBe(0);
       expect(await visitor.page.locator('img').count()).toBe(0);
       expect(await visitor.page.evaluate('document.body.innerText')).not.toMatch(/\p{Cf}/u);
     }
@@ -250,16 +267,16 @@ describeInBrowser("a node's dashboard", () => {
         expect(await visitor.accessibilityProblems(rules), hash).toEqual([]);
       }
       await visitor.goTo('#/overview');
-      await visitor.clicks('button', 'Pay an invoice');
+      await visitor.clicks('button', 'Send');
       expect(await visitor.accessibilityProblems(rules), 'a dialog').toEqual([]);
       await visitor.press('Escape');
       await visitor.clicks('button', 'Sign out');
       expect(await visitor.accessibilityProblems(rules), 'the form for the token').toEqual([]);
     },
-    120_000,
+    places.length * 10_000,
   );
 
-  it('has nothing that is wider than the page, down to 360 pixels', async () => {
+  it('has nothing that is wider than the page, down to 360 pixels', TOUR, async () => {
     await open();
     for (const [hash, heading] of places) {
       await visitor.goTo(hash);
@@ -304,6 +321,7 @@ describeInBrowser("a node's dashboard", () => {
     await server.close();
     const why = { text: 'The peer ended the channel.', evidence: [] };
     await startNode({
+      showtoken: async () => ({ all: true }),
       channel: async () =>
         answer('channel', (channel) => ({
           ...channel,
@@ -361,6 +379,7 @@ describeInBrowser("a node's dashboard", () => {
     await open();
     await visitor.goTo(`#/channel/${channelId}`);
     await visitor.clicks('button', 'Close …');
+    await visitor.sees(/^Our balance, before fees[0-9]/);
     await visitor.clicks('button', /^Close$/);
     await visitor.sees('Working …');
     await visitor.find('button', 'Working …').click({ force: true });
@@ -373,23 +392,20 @@ describeInBrowser("a node's dashboard", () => {
 
   it('pays an invoice, with amounts as they were typed', async () => {
     await open();
-    await visitor.clicks('button', 'Pay an invoice');
-    await visitor.fills('Invoice', contract.pay.example.input.invoice);
-    await visitor.page
-      .locator('dialog')
-      .getByText('Until')
-      .or(visitor.page.locator('dialog').getByText('Expired'))
-      .waitFor();
+    await visitor.clicks('button', 'Send');
+    await visitor.fills('To', contract.pay.example.input.invoice);
+    await visitor.sees('It asks for 1 000 sat');
     await visitor.fills('Amount in sat', '1.2345');
-    await visitor.find('button', /^Pay$/).click();
+    await visitor.clicks('button', 'Review');
     await visitor.sees('expected an amount in sat');
     await visitor.press('Escape');
-    await visitor.clicks('button', 'Pay an invoice');
+    await visitor.clicks('button', 'Send');
     expect(await visitor.page.getByText('expected an amount in sat').count()).toBe(0);
-    await visitor.fills('Invoice', contract.pay.example.input.invoice);
+    await visitor.fills('To', contract.pay.example.input.invoice);
     await visitor.fills('Amount in sat', '1500.25');
-    await visitor.find('button', /^Pay$/).click();
-    await visitor.sees(/This invoice was paid before, .*Nothing was sent now/);
+    await visitor.clicks('button', 'Review');
+    await visitor.clicks('button', /^Pay at most/);
+    await visitor.sees(/sat were paid before, .*Nothing was sent now/);
     expect(fake.calls.filter(({ name }) => name === 'pay')).toMatchObject([{ input: { amountMsat: 1_500_250n } }]);
   });
 
@@ -407,16 +423,20 @@ describeInBrowser("a node's dashboard", () => {
       },
     });
     await open();
-    await visitor.clicks('button', 'Pay an invoice');
-    await visitor.fills('Invoice', contract.offer.example.output.offer);
+    await visitor.clicks('button', 'Send');
+    await visitor.fills('To', contract.offer.example.output.offer);
     await visitor.fills('Quantity', '3');
     await visitor.fills('Note', 'with milk');
-    await visitor.find('button', /^Pay$/).click();
+    await visitor.clicks('button', 'Review');
+    await visitor.clicks('button', /^Pay at most/);
     await visitor.sees('the node is stopping');
-    await visitor.find('button', /^Pay$/).click();
+    await visitor.clicks('button', 'Try again');
     await visitor.sees(/paid, for a fee/);
     const [first, second] = fake.calls.filter(({ name }) => name === 'pay').map(({ input }) => input);
-    expect(first).toMatchObject({ quantity: 3, payerNote: 'with milk', idempotencyKey: expect.any(String) });
+    expect(fake.calls.filter(({ name }) => name === 'estimatepayment')).toMatchObject([
+      { input: { quantity: 3, payerNote: 'with milk' } },
+    ]);
+    expect(first).toMatchObject({ maxFeeMsat: 10_000n, idempotencyKey: expect.any(String) });
     expect(second).toEqual(first);
   });
 
@@ -438,6 +458,7 @@ describeInBrowser("a node's dashboard", () => {
       },
     });
     await open();
+    await visitor.clicks('link', 'Income');
     await visitor.clicks('link', 'Trade');
     await visitor.sees('/quote/10');
     await visitor.clicks('button', 'Smaller');

@@ -7,8 +7,10 @@ import { startDashboard } from '../../src/devnet/cluster/dashboard.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
+import { startMesh } from '../../src/devnet/testing/testing.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster } from '../harness/cluster/programs.ts';
+import { submits } from '../harness/owner.ts';
 
 const folder = process.env.RUNNEL_SCREENSHOTS;
 
@@ -132,6 +134,44 @@ describeInBrowser('the pictures in docs/screenshots', () => {
       await dashboard.close();
       await cluster.stop();
       rmSync(logs, { recursive: true });
+    }
+  });
+
+  it.skipIf(folder === undefined)("are taken of a shop's month", { timeout: 400_000 }, async () => {
+    const mesh = await startMesh({
+      seed: 'month',
+      date: new Date(Date.now() - 29 * 86_400_000),
+      channels: [
+        ['alice', 'shop', 10_000_000n],
+        ['shop', 'bob', 10_000_000n],
+        ['bob', 'carol', 10_000_000n],
+      ],
+      rates: { sources: ['fixed:100000usd'] },
+    });
+    const { alice, shop, carol } = mesh;
+    const browser = await startBrowser();
+    try {
+      for (let day = 1; day < 30; day++) {
+        await mesh.warp('1d');
+        await mesh.settle();
+        const amountMsat = BigInt(20 + 2 * day + ((day * day * 17) % 41)) * 850_000n;
+        await alice.pay({ invoice: (await shop.invoice({ amountMsat, description: 'Coffee beans' })).invoice });
+        const { invoice } = await carol.invoice({ amountMsat: BigInt(10 + ((day * 53) % 67)) * 1_000_000n });
+        await (day % 3 === 0 ? shop : alice).pay({ invoice });
+        if (day % 7 === 0) await shop.withdraw({ address: (await carol.newaddress()).address, amountSat: 200_000n });
+      }
+      const owner = await Visitor.open(browser, `${shop.url}/#token=${shop.token}&to=/income`, { height: 800 });
+      await owner.seesHeading('Payments received');
+      await owner.page.screenshot({ path: join(folder!, 'income.png') });
+      await owner.page.emulateMedia({ colorScheme: 'dark' });
+      await owner.goTo('#/overview');
+      await submits(owner, 'Receive', { Amount: '2.50usd', Description: 'Espresso' });
+      await owner.sees('Waiting for the payment');
+      await owner.page.screenshot({ path: join(folder!, 'receive.png') });
+      expect(owner.offences).toEqual([]);
+    } finally {
+      await browser.close();
+      await mesh.stop();
     }
   });
 });

@@ -6,8 +6,8 @@ import { blockHeight, count, hash32, nodeId, shortChannelId, since, unixMs, unti
 import { withIso } from '../iso-times.ts';
 import { methodForPrograms } from '../method.ts';
 import { ALICE, BOB, CHANNEL, HASH, SCID } from './examples.ts';
-import { exchangeRate, fiatPrice } from './rates.ts';
 import { day } from './lists.ts';
+import { exchangeRate, fiatPrice } from './rates.ts';
 
 /** Sums over a long time may exceed all bitcoin, so these amounts have no upper limit. */
 const amount = (description: string): z.ZodCodec<z.ZodString, z.ZodType<Msat, Msat>> =>

@@ -14,6 +14,7 @@ import type { Weights } from '../routing/weights.ts';
 import { blindedTails, ownInvoice, type PathReader } from './blinded-tails.ts';
 import { checkCustomRecords } from './custom-records.ts';
 import { PaymentError } from './errors.ts';
+import { defaultMaxFeeMsat } from './fee-limit.ts';
 import type { PurchaseTerms } from './http-records/purchases.ts';
 import { checkAmount } from './invoice-maker.ts';
 import { readPayable, type Payable, type PayerNetwork } from './payable.ts';
@@ -91,17 +92,11 @@ export interface Moment {
 export const DEFAULT_TIMEOUT_SECONDS = 60;
 const DEFAULT_MAX_ATTEMPTS = 100;
 const DEFAULT_MAX_PARTS = 16;
-const MIN_DEFAULT_FEE_MSAT = 5_000n;
 /**
  * The final CLTV delta of a spontaneous payment, whose payee has not said how many blocks it needs. Eclair refuses
  * fewer than 30, and Core Lightning gives 42.
  */
 const KEYSEND_FINAL_CLTV_DELTA = 42;
-
-export const defaultMaxFeeMsat = (amountMsat: Msat): Msat => {
-  const percent = amountMsat / 100n;
-  return percent > MIN_DEFAULT_FEE_MSAT ? percent : MIN_DEFAULT_FEE_MSAT;
-};
 
 const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_CLTV }: PaymentLimits) => ({
   maxFeeMsat: maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),

@@ -5,17 +5,11 @@ import { formatMsat } from '../../common/amounts.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { costOf } from './budgets.ts';
 import { PaymentError } from './errors.ts';
+import { defaultMaxFeeMsat } from './fee-limit.ts';
 import { statusOf } from './invoice-record.ts';
 import { hashKey, type InvoiceStore, type StoredInvoice } from './invoice-store.ts';
 import type { LivePayment } from './live-payment.ts';
-import {
-  defaultMaxFeeMsat,
-  planInvoice,
-  type Moment,
-  type Payer,
-  type PaymentLimits,
-  type PaymentPlan,
-} from './payment-request.ts';
+import { planInvoice, type Moment, type Payer, type PaymentLimits, type PaymentPlan } from './payment-request.ts';
 import type { PaymentStore } from './payment-store.ts';
 import type { PaymentRouter } from './search-routes.ts';
 import { SettledInvoices } from './settled-invoices.ts';

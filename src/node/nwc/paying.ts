@@ -5,7 +5,7 @@ import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { minOf, type Msat } from '../../../protocols/units.ts';
 import { isAllowed } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
-import { defaultMaxFeeMsat } from '../../lightning/payments/payment-request.ts';
+import { defaultMaxFeeMsat } from '../../lightning/payments/fee-limit.ts';
 import type { PaymentRecord } from '../../lightning/payments/records.ts';
 import { paymentView } from '../api/payments/payment-views.ts';
 import type { Call } from './commands.ts';

@@ -4,8 +4,10 @@ import type { View } from '../../devnet/cluster/dashboard-route.ts';
 import { replace, route, routeNode } from './api/location.ts';
 import { clusterMesh, implementationOf, isCluster, isTowerOnly, served, viewedNode } from './api/server.ts';
 import { token } from './api/session.ts';
+import { rights } from './state/rights.ts';
 import { Lazy } from './ui/lazy.tsx';
-import { Header, LostNotice, homeHref } from './ui/shell.tsx';
+import { sectionOf } from './ui/pages.ts';
+import { Header, LimitsNotice, LostNotice, Tabs, homeHref } from './ui/shell.tsx';
 import { Waiting } from './ui/states.tsx';
 import { Toasts } from './ui/toasts.tsx';
 import { TokenForm } from './ui/token-form.tsx';
@@ -22,6 +24,13 @@ const loads: Readonly<Record<View, () => Promise<ComponentType>>> = {
   sequence: async () => (await import('./views/sequence/sequence.tsx')).SequencePage,
   search: async () => (await import('./views/search/search.tsx')).SearchPage,
   invoices: async () => (await import('./views/payments/invoices.tsx')).Invoices,
+  offers: async () => (await import('./views/payments/offers.tsx')).Offers,
+  wallet: async () => (await import('./views/wallet/wallet.tsx')).Wallet,
+  backup: async () => (await import('./views/wallet/backup.tsx')).Backup,
+  income: async () => (await import('./views/income/income.tsx')).Income,
+  tokens: async () => (await import('./views/apps/tokens.tsx')).Tokens,
+  connections: async () => (await import('./views/apps/connections.tsx')).Connections,
+  webhooks: async () => (await import('./views/apps/webhooks.tsx')).Webhooks,
   trade: async () => (await import('./views/trade/trade.tsx')).Trade,
   streams: async () => (await import('./views/streams/streams.tsx')).Streams,
   charts: async () => (await import('./views/charts.tsx')).Charts,
@@ -32,6 +41,13 @@ const notOfForeign = async () => (await import('./views/foreign.tsx')).NotOfFore
 /** A node of another implementation has these pages in the place of the usual ones. */
 const foreignLoads: Partial<typeof loads> = {
   channel: async () => (await import('./views/foreign.tsx')).ForeignChannel,
+  offers: notOfForeign,
+  wallet: notOfForeign,
+  backup: notOfForeign,
+  income: notOfForeign,
+  tokens: notOfForeign,
+  connections: notOfForeign,
+  webhooks: notOfForeign,
   trade: notOfForeign,
   streams: notOfForeign,
 };
@@ -61,6 +77,8 @@ export function App() {
       <LessonBar />
       <main id="main" tabIndex={-1}>
         <LostNotice />
+        <LimitsNotice />
+        <Tabs />
         <CurrentView />
       </main>
       <Toasts />
@@ -68,20 +86,12 @@ export function App() {
   );
 }
 
-const OF_A_NODE: ReadonlySet<View> = new Set([
-  'channels',
-  'channel',
-  'payments',
-  'payment',
-  'invoices',
-  'trade',
-  'streams',
-]);
+const isOfNode = (view: View | undefined): boolean => view !== 'overview' && sectionOf(view) !== undefined;
 
 const OF_ALL_NODES: ReadonlySet<View> = new Set(['mesh', 'sequence', 'search']);
 
 const isWithoutNode = (view: View | undefined): boolean =>
-  view !== undefined && OF_A_NODE.has(view) && isCluster.value && routeNode.value === undefined;
+  isOfNode(view) && isCluster.value && routeNode.value === undefined;
 
 function CurrentView() {
   const { view, id, node } = route.value ?? {};
@@ -113,12 +123,23 @@ function CurrentView() {
       </>
     );
   }
-  if (isTowerOnly.value && (OF_ALL_NODES.has(view) || OF_A_NODE.has(view))) {
+  if (isTowerOnly.value && (OF_ALL_NODES.has(view) || isOfNode(view))) {
     return (
       <>
         <h1>This daemon is only a tower</h1>
         <p>
           It has no channels and no wallet. The <a href={homeHref()}>overview</a> shows for whom it watches.
+        </p>
+      </>
+    );
+  }
+  if (sectionOf(view)?.isForOwner === true && rights()?.all !== true) {
+    if (rights() === undefined) return <Waiting />;
+    return (
+      <>
+        <h1>Only the owner has this page</h1>
+        <p>
+          Open the link that <code>runnel dashboard</code> prints on the node's machine.
         </p>
       </>
     );

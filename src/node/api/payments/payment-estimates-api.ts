@@ -6,9 +6,9 @@ import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { kindOf } from '../../../common/input/payment-code.ts';
 import { PaymentError, stillInFlight } from '../../../lightning/payments/errors.ts';
+import { defaultMaxFeeMsat } from '../../../lightning/payments/fee-limit.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { paymentHashOf } from '../../../lightning/payments/payable.ts';
-import { defaultMaxFeeMsat } from '../../../lightning/payments/payment-request.ts';
 import type { Router } from '../../../lightning/routing/router.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
 import { invoiceToPay, type PayApiParts } from './pay-api.ts';
@@ -25,9 +25,9 @@ export function paymentEstimatesApi(node: PaymentEstimatesParts): Pick<NodeApi, 
   return {
     async estimatepayment({ invoice: code, maxFeeMsat, ...terms }, _, hangup) {
       const { desk } = node.payments;
-      // `pay` refuses an offer in another currency, whose amount nobody would see. Here the caller sees it.
+      // Without rates, `pay` refuses an offer in another currency, since nobody would see its amount. This caller does.
       const invoice =
-        kindOf(code) === 'offer'
+        kindOf(code) === 'offer' && node.rates.settings.sources.length === 0
           ? writeBolt12Invoice(await node.offers.fetchInvoice(readOffer(code), { hangup, ...terms }))
           : (await invoiceToPay(node, code, { hangup, ...terms })).invoice;
       const paymentHash = paymentHashOf(invoice);

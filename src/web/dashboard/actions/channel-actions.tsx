@@ -1,40 +1,53 @@
 /** Opens, connects and closes channels. */
+import type { ComponentChildren } from 'preact';
+import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
+import { isForeign } from '../api/server.ts';
 import type { NodeClient } from '../api/types.ts';
-import { Field, FormAction } from '../ui/action.tsx';
+import { nameOr, satText } from '../lib/text.ts';
+import { Check, Field, Form, FormAction } from '../ui/action.tsx';
+import { DialogButton, Step } from '../ui/dialog.tsx';
+import { Facts } from '../ui/panel.tsx';
+import { Loaded, Warnings } from '../ui/states.tsx';
+import { useLoader } from '../ui/use-loader.ts';
 import { satField, optionalMsat } from './fields.ts';
-import { useReserveCheck, warned } from './reserve.ts';
+import { openingQuote } from './quotes.ts';
+import { SpendAction } from './spend-action.tsx';
+import { warned } from './spending.ts';
 
-export function OpenChannel({
-  client,
-  nodeId,
-  name,
-}: {
+const NodeField = () => <Field name="node" label="Node" required hint="<node id>@<host>:<port>, or the id alone" />;
+
+/** Changes nothing if the node is connected already. */
+function connect(client: NodeClient, node = '') {
+  const [nodeId = '', address] = node.trim().split('@');
+  return client.call('connect', { nodeId, address });
+}
+
+/** Asks for the peer too, unless `nodeId` and `name` are given. */
+export function OpenChannel(props: {
   readonly client: NodeClient;
-  readonly nodeId: string;
-  readonly name: string;
+  readonly nodeId?: string;
+  readonly name?: string;
+  readonly class?: string;
 }) {
-  const checkReserve = useReserveCheck(client);
+  const { client, name } = props;
   return (
-    <FormAction
-      title={`Open a channel with ${name}`}
+    <SpendAction
+      client={client}
+      needs="open"
+      title={name === undefined ? 'Open a channel' : `Open a channel with ${name}`}
       button="Open channel"
-      submit="Open"
-      act={async (fields) => {
-        const amountSat = satField(fields, 'amountSat');
-        const pushMsat = optionalMsat(fields, 'pushSat');
-        // A channel needs a connection to its peer. If there already is one, this call changes nothing.
-        await client.call('connect', { nodeId });
-        await checkReserve({ action: 'open', amountSat });
-        const opened = await client.call('open', {
-          nodeId,
-          amountSat,
-          ...(pushMsat !== undefined && { pushMsat }),
+      class={props.class}
+      quote={async (fields) => {
+        const terms = {
+          amountSat: satField(fields, 'amountSat'),
+          pushMsat: optionalMsat(fields, 'pushSat'),
           ...(fields.private === 'on' && { private: true }),
-        });
-        warned(opened);
-        return `The channel with ${name} is being opened: it waits for blocks`;
+        };
+        const { nodeId, alias } = await connect(client, props.nodeId ?? fields.node);
+        return openingQuote(client, name ?? nameOr(alias, nodeId), { nodeId, ...terms });
       }}
     >
+      {props.nodeId === undefined && <NodeField />}
       <Field
         name="amountSat"
         label="Capacity in sat"
@@ -48,10 +61,8 @@ export function OpenChannel({
         inputMode="decimal"
         hint="The peer keeps this amount. Leave it empty to give nothing."
       />
-      <label class="check">
-        <input type="checkbox" name="private" /> Do not announce it to the network
-      </label>
-    </FormAction>
+      <Check name="private">Do not announce it to the network</Check>
+    </SpendAction>
   );
 }
 
@@ -67,6 +78,7 @@ export function ConnectPeer({
   return (
     <FormAction
       title={`Connect to ${name}`}
+      needs="connect"
       button="Connect"
       submit="Connect"
       act={async ({ address = '' }) => {
@@ -84,13 +96,13 @@ export function ConnectAnyPeer({ client }: { readonly client: NodeClient }) {
     <FormAction
       title="Connect to a node"
       submit="Connect"
-      act={async ({ node = '' }) => {
-        const [nodeId = '', address] = node.trim().split('@');
-        await client.call('connect', { nodeId, ...(address !== undefined && { address }) });
+      needs="connect"
+      act={async ({ node }) => {
+        await connect(client, node);
         return 'Connected';
       }}
     >
-      <Field name="node" label="Node" required hint="<node id>@<host>:<port>, or the id alone" />
+      <NodeField />
     </FormAction>
   );
 }
@@ -105,47 +117,85 @@ interface Closing {
 
 const who = (actor: string | undefined): string => (actor === undefined ? '' : `${actor}: `);
 
-export function CloseChannel({ client, channelId, peerName, actor }: Closing) {
+export function CloseChannel(props: Closing) {
+  const { peerName, actor } = props;
   return (
-    <FormAction
+    <DialogButton
+      needs="close"
       title={`${who(actor)}Close the channel with ${peerName} cooperatively?`}
       button="Close …"
-      submit="Close"
-      act={async () => {
-        await client.call('close', { channel: channelId });
-        return `${who(actor)}Closing the channel with ${peerName} cooperatively`;
-      }}
     >
-      <p>
-        Both sides sign a transaction that pays each its balance. This node pays the fee if the peer has
-        option_simple_close, and otherwise the side that opened the channel does. The channel cannot be used any more,
-        and this cannot be undone.
-      </p>
-    </FormAction>
+      <CloseForm {...props} done={`${who(actor)}Closing the channel with ${peerName} cooperatively`}>
+        <p>
+          Both sides sign a transaction that pays each its balance. This node pays the fee if the peer has
+          option_simple_close, and otherwise the side that opened the channel does. The channel cannot be used any more,
+          and this cannot be undone.
+        </p>
+      </CloseForm>
+    </DialogButton>
   );
 }
 
-export function ForceClose({ client, channelId, peerName, actor }: Closing) {
-  const checkReserve = useReserveCheck(client);
+export function ForceClose(props: Closing) {
+  const { peerName, actor } = props;
   return (
-    <FormAction
+    <DialogButton
+      needs="close"
       title={`${who(actor)}Force close the channel with ${peerName}?`}
       button="Force close …"
       class="danger"
-      submit="Force close"
-      isDangerous
-      act={async () => {
-        await checkReserve({ action: 'close', channel: channelId, force: true });
-        warned(await client.call('close', { channel: channelId, force: true }));
-        return `${who(actor)}The channel with ${peerName} is being closed without it`;
-      }}
     >
-      <p>
-        {actor ?? 'This node'} closes the channel without the peer. Its money stays locked until a delay is over, which
-        was agreed on when the channel was opened. HTLCs in flight are resolved on chain, which costs more fees. This
-        cannot be undone.
-      </p>
-      <p>If the peer is online, a cooperative close is cheaper and faster.</p>
-    </FormAction>
+      <CloseForm {...props} force done={`${who(actor)}The channel with ${peerName} is being closed without it`}>
+        <p>
+          {actor ?? 'This node'} closes the channel without the peer. Its money stays locked until a delay is over,
+          which was agreed on when the channel was opened. HTLCs in flight are resolved on chain, which costs more fees.
+          This cannot be undone.
+        </p>
+        <p>If the peer is online, a cooperative close is cheaper and faster.</p>
+      </CloseForm>
+    </DialogButton>
+  );
+}
+
+/** Names the balance and the fee before it offers the button. A channel closes only once, so the call needs no key. */
+function CloseForm(
+  props: Closing & { readonly force?: true; readonly done: string; readonly children: ComponentChildren },
+) {
+  const { client, channelId: channel, force } = props;
+  const loader = useLoader(
+    `${client.name} ${channel}`,
+    async (abort) => {
+      const { channels } = await client.call('channels', {}, abort);
+      // A missing estimate must not keep the owner from closing.
+      const estimate = isForeign(client)
+        ? undefined
+        : await client.call('estimatefee', { action: 'close', channel, force }, abort).catch(() => undefined);
+      return { localMsat: channels.find(({ channelId }) => channelId === channel)?.localMsat, ...estimate };
+    },
+    () => false,
+  );
+  const act = async (): Promise<string> => {
+    warned(await client.call('close', { channel, force }));
+    return props.done;
+  };
+  return (
+    <Loaded from={loader}>
+      {({ localMsat, feeSat, reserveWarning }) => (
+        <Step>
+          <Form submit={force ? 'Force close' : 'Close'} isDangerous={force === true} act={act}>
+            {props.children}
+            <div class="bill">
+              <Facts
+                pairs={{
+                  'Expected fee': feeSat === undefined ? 'not known' : satText(satToMsat(feeSat)),
+                  'Our balance, before fees': localMsat && satText(msatOf(localMsat)),
+                }}
+              />
+            </div>
+            <Warnings texts={[reserveWarning]} />
+          </Form>
+        </Step>
+      )}
+    </Loaded>
   );
 }

@@ -1,8 +1,10 @@
-/** Converts the fields of forms to the API's input. Throws `ApiFailure`, which the form shows. */
+/** Converts the fields of forms to the API's input. Throws `ApiFailure` or `InputError`, which the form shows. */
 import { toSatFloor, type Msat } from '../../../../protocols/units.ts';
+import { parseFeerate } from '../../../common/feerates.ts';
 import { readAmountMsat, type AmountField } from '../../../common/input/amounts.ts';
-import { InputError } from '../../../common/input/errors.ts';
+import { namesCurrency } from '../../../common/input/prices.ts';
 import { ApiFailure } from '../api/failure.ts';
+import { uriAmountMsat } from '../lib/payee.ts';
 
 export type Fields = Readonly<Record<string, string>>;
 
@@ -18,17 +20,42 @@ export function countField(fields: Fields, name: string): number {
   throw new ApiFailure('invalid_input', `${name}: expected a whole number, in digits alone`);
 }
 
-export function optionalMsat(fields: Fields, name: string): string | undefined {
-  return (fields[name] ?? '').trim() === '' ? undefined : msatField(fields, name);
+export const optionalText = (fields: Fields, name: string): string | undefined => fields[name]?.trim() || undefined;
+
+export const optionalMsat = (fields: Fields, name: string): string | undefined =>
+  optionalText(fields, name) && msatField(fields, name);
+
+export const listField = (fields: Fields, name: string): string[] | undefined =>
+  fields[name]?.match(/[^\s,]+/g) ?? undefined;
+
+export function amountOrPrice(fields: Fields) {
+  const { amount = '' } = fields;
+  return namesCurrency(amount) ? { price: amount } : { amountMsat: optionalMsat(fields, 'amount') };
+}
+
+/** Unlike an amount, a fee limit may be 0. */
+export function feeLimitField(fields: Fields): string | undefined {
+  const text = optionalText(fields, 'maxFeeSat');
+  return text && readAmountMsat(text, { unit: 'sat', isWholeSat: false }).toString();
+}
+
+/** Returns sat per 1,000 weight units. A number without a unit is in sat/vB, as the field's label says. */
+export function feerateField(fields: Fields): number | undefined {
+  const text = optionalText(fields, 'feerate');
+  if (text === undefined) return undefined;
+  const feeratePerKw = parseFeerate(/[a-z]/i.test(text) ? text : `${text}sat/vB`);
+  if (feeratePerKw !== undefined) return feeratePerKw;
+  throw new ApiFailure('invalid_input', 'expected a feerate in sat/vB, such as 2 or 2.5');
+}
+
+/** Fills an empty amount with that of the payee, if the payee is a `bitcoin:` URI that has one. */
+export function withUriAmount(fields: Fields, payee: string): Fields {
+  const amountMsat = optionalText(fields, 'amountSat') === undefined ? uriAmountMsat(payee) : undefined;
+  return amountMsat === undefined ? fields : { ...fields, amountSat: `${amountMsat}msat` };
 }
 
 function amountOf(text = '', field: AmountField): Msat {
-  try {
-    const amountMsat = readAmountMsat(text, field);
-    if (amountMsat > 0n) return amountMsat;
-  } catch (error) {
-    if (!(error instanceof InputError)) throw error;
-    throw new ApiFailure('invalid_input', error.message);
-  }
+  const amountMsat = readAmountMsat(text, field);
+  if (amountMsat > 0n) return amountMsat;
   throw new ApiFailure('invalid_input', 'expected more than 0 sat');
 }

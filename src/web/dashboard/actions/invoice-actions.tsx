@@ -18,6 +18,7 @@ export function HeldPayment({ client, invoice }: { readonly client: NodeClient; 
       </small>
       <FormAction
         title={`Take the ${amount}`}
+        needs="settleinvoice"
         button="Settle"
         submit="Settle"
         act={async ({ preimage = '' }) => {
@@ -34,6 +35,7 @@ export function HeldPayment({ client, invoice }: { readonly client: NodeClient; 
       </FormAction>{' '}
       <FormAction
         title={`Give back the ${amount}`}
+        needs="cancelinvoice"
         button="Cancel"
         submit="Give back"
         isDangerous

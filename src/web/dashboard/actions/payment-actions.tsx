@@ -1,32 +1,25 @@
+/** Has the forms that pay. */
 import { useSignal } from '@preact/signals';
-import { useRef } from 'preact/hooks';
-/** Makes payments and invoices. */
-import { localTime } from '../../../common/local-time.ts';
-import { formatGroupedMsat, msatOf } from '../../../common/short-amounts.ts';
+import { msatOf } from '../../../common/short-amounts.ts';
 import { ApiFailure } from '../api/failure.ts';
-import type { NodeClient } from '../api/types.ts';
-import type { Output } from '../api/types.ts';
-import { harmless } from '../lib/text.ts';
-import { Field, FormAction } from '../ui/action.tsx';
-import { Sat } from '../ui/amount.tsx';
-import { Id } from '../ui/id.tsx';
-import { Facts } from '../ui/panel.tsx';
-import { countField, msatField, optionalMsat } from './fields.ts';
-import { warned } from './reserve.ts';
-
-/** Returns the message for a finished payment. Throws if the payment failed. */
-function outcomeOf({ status, amountMsat, feeMsat, failure, finishedAt, alreadyPaid }: Output<'payment'>): string {
-  if (status === 'failed')
-    throw new ApiFailure(
-      failure?.code ?? 'payment_failed',
-      `the payment failed: ${failure?.message ?? 'no reason is known'}`,
-    );
-  const amount = `${formatGroupedMsat(msatOf(amountMsat))} sat`;
-  if (status === 'inFlight') return `${amount} are still in flight: do not pay again before the payment has ended`;
-  if (alreadyPaid === true && finishedAt !== undefined)
-    return `This invoice was paid before, ${localTime(finishedAt * 1_000)}. Nothing was sent now`;
-  return `${amount} paid, for a fee of ${formatGroupedMsat(msatOf(feeMsat))} sat`;
-}
+import type { NodeClient, Output } from '../api/types.ts';
+import { isOnchain } from '../lib/payee.ts';
+import { harmless, satText } from '../lib/text.ts';
+import { may } from '../state/rights.ts';
+import { Field } from '../ui/action.tsx';
+import {
+  countField,
+  feeLimitField,
+  msatField,
+  optionalMsat,
+  optionalText,
+  satField,
+  withUriAmount,
+  type Fields,
+} from './fields.ts';
+import { keysendQuote, paymentQuote, withdrawalQuote } from './quotes.ts';
+import { SpendAction } from './spend-action.tsx';
+import type { Quote } from './spending.ts';
 
 export function Keysend({
   client,
@@ -38,16 +31,22 @@ export function Keysend({
   readonly name: string;
 }) {
   return (
-    <FormAction
+    <SpendAction
+      client={client}
+      needs="keysend"
       title={`Pay ${name} without an invoice`}
       button="Keysend"
-      submit="Pay"
-      act={async (fields) =>
-        outcomeOf(await client.call('keysend', { nodeId, amountMsat: msatField(fields, 'amountSat') }))
+      quote={(fields) =>
+        keysendQuote(client, name, {
+          nodeId,
+          amountMsat: msatField(fields, 'amountSat'),
+          maxFeeMsat: feeLimitField(fields),
+        })
       }
     >
       <Field name="amountSat" label="Amount in sat" inputMode="decimal" required />
-    </FormAction>
+      <FeeLimit />
+    </SpendAction>
   );
 }
 
@@ -59,158 +58,110 @@ export function InvoiceAndPay(props: {
 }) {
   const { payer, payee, payeeName } = props;
   return (
-    <FormAction
+    <SpendAction
+      client={payer}
       title={`Pay an invoice of ${payeeName}`}
       button="Invoice and pay"
-      submit="Pay"
-      act={async (fields) => {
-        const { invoice = '' } = await payee.call('invoice', {
+      quote={async (fields) => {
+        const { invoice } = await payee.call('invoice', {
           amountMsat: msatField(fields, 'amountSat'),
           description: fields.description ?? '',
         });
-        return outcomeOf(await payer.call('pay', { invoice }));
+        return paymentQuote(payer, { invoice });
       }}
     >
       <Field name="amountSat" label="Amount in sat" inputMode="decimal" required />
       <Field name="description" label="Description" value="from the dashboard" />
-    </FormAction>
+    </SpendAction>
   );
 }
 
-export function PayInvoice({ client }: { readonly client: NodeClient }) {
-  // Whoever submits the form again after a lost answer must not pay an offer twice. So a key lasts until an answer comes.
-  const unanswered = useRef(new Map<string, string>());
+export function Send({ client }: { readonly client: NodeClient }) {
   return (
-    <FormAction
-      title="Pay an invoice"
-      class="primary"
-      submit="Pay"
-      act={async (fields) => {
-        const amountMsat = optionalMsat(fields, 'amountSat');
-        const invoice = (fields.invoice ?? '').trim();
-        const terms = {
-          invoice,
-          ...(amountMsat !== undefined && { amountMsat }),
-          ...(fields.quantity?.trim() && { quantity: countField(fields, 'quantity') }),
-          ...(fields.payerNote && { payerNote: fields.payerNote }),
-        };
-        const name = JSON.stringify(terms);
-        const idempotencyKey = unanswered.current.get(name) ?? crypto.getRandomValues(new Uint32Array(4)).join('-');
-        unanswered.current.set(name, idempotencyKey);
-        const payment = await client.call('pay', { ...terms, idempotencyKey });
-        if (payment.status !== 'inFlight') unanswered.current.delete(name);
-        return outcomeOf(payment);
-      }}
-    >
-      <InvoiceField client={client} />
+    <SpendAction client={client} needs="pay" title="Send" class="primary" quote={(fields) => quoteOf(client, fields)}>
+      <SendFields client={client} />
+    </SpendAction>
+  );
+}
+
+async function quoteOf(client: NodeClient, typed: Fields): Promise<Quote> {
+  const to = typed.to?.trim() ?? '';
+  const fields = withUriAmount(typed, to);
+  if (isOnchain(to)) {
+    if (!may('withdraw')) throw new ApiFailure('right_missing', 'a token with limits cannot pay on chain');
+    return withdrawalQuote(client, { address: to, amountSat: satField(fields, 'amountSat') });
+  }
+  // The price of an invoice or offer counts before that of the URI around it, which may be rounded to whole sat.
+  const hasPrice =
+    fields !== typed && (await client.call('decode', { invoice: to }).catch(() => undefined))?.amountMsat !== undefined;
+  return paymentQuote(client, {
+    invoice: to,
+    amountMsat: hasPrice ? undefined : optionalMsat(fields, 'amountSat'),
+    maxFeeMsat: feeLimitField(fields),
+    payerNote: optionalText(fields, 'payerNote'),
+    ...(optionalText(fields, 'quantity') && { quantity: countField(fields, 'quantity') }),
+  }).catch((error: unknown) => {
+    // The node's hint names an option of the command line.
+    if (!(error instanceof ApiFailure) || error.code !== 'amount_missing') throw error;
+    throw new ApiFailure(error.code, error.message, 'fill in the amount');
+  });
+}
+
+/** Shows the fields that fit what was pasted. */
+function SendFields({ client }: { readonly client: NodeClient }) {
+  const to = useSignal('');
+  const read = useSignal<Output<'decode'> | undefined>(undefined);
+  const decode = async (text: string): Promise<void> => {
+    const invoice = text.trim();
+    to.value = invoice;
+    read.value = undefined;
+    const decoded = /ln/i.test(invoice) ? await client.call('decode', { invoice }).catch(() => undefined) : undefined;
+    if (to.value === invoice) read.value = decoded;
+  };
+  const offer = read.value?.kind === 'offer' ? read.value : undefined;
+  const { amountMsat, description } = read.value ?? {};
+  const asked = `It asks for ${satText(msatOf(amountMsat))}${offer?.quantityMax ? ' an item' : ''}, so leave this empty.`;
+  return (
+    <>
+      <Field
+        name="to"
+        label="To"
+        required
+        hint={
+          description
+            ? `For “${harmless(description, 80)}”`
+            : 'An invoice, an offer, a Lightning address, a bitcoin address or a bitcoin: URI.'
+        }
+        onText={(text) => void decode(text)}
+      />
       <Field
         name="amountSat"
         label="Amount in sat"
         inputMode="decimal"
-        hint="Only for an invoice or offer that names none."
+        hint={amountMsat === undefined ? 'Only needed if the payee names none.' : asked}
       />
-    </FormAction>
-  );
-}
-
-/** Shows what an invoice says before it is paid. */
-function InvoiceField({ client }: { readonly client: NodeClient }) {
-  const read = useSignal<Output<'decode'> | undefined>(undefined);
-  const last = useRef('');
-  const decode = async (text: string): Promise<void> => {
-    const invoice = text.trim();
-    last.current = invoice;
-    const decoded = invoice === '' ? undefined : await client.call('decode', { invoice }).catch(() => undefined);
-    if (last.current === invoice) read.value = decoded;
-  };
-  return (
-    <>
-      <Field
-        name="invoice"
-        label="Invoice"
-        required
-        hint="It begins with ln. An offer (lno1…) works too."
-        onText={(text) => void decode(text)}
-      />
-      {read.value !== undefined && <InvoiceFacts invoice={read.value} />}
-      {read.value?.kind === 'offer' && <OfferFields offer={read.value} />}
-    </>
-  );
-}
-
-/** Shows the fields that a payer may add to an offer. */
-function OfferFields({ offer: { quantityMax } }: { readonly offer: { readonly quantityMax?: string | undefined } }) {
-  const hint = `The amount above is for one item.${quantityMax === '0' ? '' : ` At most ${quantityMax}.`}`;
-  return (
-    <>
-      {quantityMax !== undefined && (
-        <Field name="quantity" label="Quantity" value="1" inputMode="numeric" hint={hint} />
-      )}
-      <Field name="payerNote" label="Note" hint="The issuer of the offer sees it." />
-    </>
-  );
-}
-
-function InvoiceFacts({ invoice }: { readonly invoice: Output<'decode'> }) {
-  const { amountMsat, payee, description, expired } = invoice;
-  // A key that is made for the invoice alone signs one of BOLT 11 with blinded paths.
-  const isThrowaway = 'routeHints' in invoice && invoice.blindedPaths !== undefined;
-  const expiresAt = 'routeHints' in invoice ? invoice.createdAt + invoice.expirySeconds : invoice.expiresAt;
-  return (
-    <Facts
-      pairs={{
-        Amount: amountMsat === undefined ? openAmountText(invoice) : <Sat msat={msatOf(amountMsat)} />,
-        To: payee === undefined || isThrowaway ? 'a hidden node' : <Id of={payee} what="node id" />,
-        'What for': harmless(description ?? '', 200),
-        [expired ? 'Expired' : 'Until']: expiresAt === undefined ? 'no end' : localTime(expiresAt * 1_000),
-      }}
-    />
-  );
-}
-
-function openAmountText(invoice: Output<'decode'>): string {
-  const price = 'routeHints' in invoice ? undefined : invoice.price;
-  if (price === undefined) return 'up to you';
-  return `${price.amount} of the smallest unit of ${harmless(price.currency, 8)}: name what that is in sat`;
-}
-
-export function MakeInvoice({ client }: { readonly client: NodeClient }) {
-  const made = useSignal<string | undefined>(undefined);
-  return (
-    <>
-      <FormAction
-        title="Make an invoice"
-        submit="Make"
-        act={async (fields) => {
-          const amountMsat = optionalMsat(fields, 'amountSat');
-          const answer = await client.call('invoice', {
-            ...(fields.blind !== undefined && { blind: true }),
-            description: fields.description ?? '',
-            ...(amountMsat !== undefined && { amountMsat }),
-          });
-          const { invoice, hidden } = warned(answer);
-          made.value = invoice;
-          return hidden === false
-            ? 'The invoice is made, but it names this node: no peer can hide it'
-            : 'The invoice is made';
-        }}
-      >
+      {offer?.quantityMax !== undefined && (
         <Field
-          name="amountSat"
-          label="Amount in sat"
-          inputMode="decimal"
-          hint="Leave it empty to let the payer choose."
+          name="quantity"
+          label="Quantity"
+          value="1"
+          inputMode="numeric"
+          hint={offer.quantityMax === '0' ? 'Any number.' : `At most ${offer.quantityMax}.`}
         />
-        <Field name="description" label="Description" hint="The payer sees it." />
-        <label class="check">
-          <input type="checkbox" name="blind" /> Hide this node behind blinded paths
-        </label>
-      </FormAction>
-      {made.value !== undefined && (
-        <p class="made" role="status">
-          <Id of={made.value} what="invoice" />
-        </p>
       )}
+      {(offer !== undefined || /^[^?]*(?:@|lnurl)/i.test(to.value)) && (
+        <Field name="payerNote" label="Note" hint="The payee sees it." />
+      )}
+      {!isOnchain(to.value) && <FeeLimit />}
     </>
   );
 }
+
+const FeeLimit = () => (
+  <Field
+    name="maxFeeSat"
+    label="Fee limit in sat"
+    inputMode="decimal"
+    hint="If empty: 1 % of the amount, and at least 5 sat."
+  />
+);

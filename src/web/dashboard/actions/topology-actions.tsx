@@ -1,6 +1,7 @@
 /** Offers the actions that change which nodes and channels a cluster has, and saves them as a file. */
 import { send } from '../api/request.ts';
 import { clusterMesh } from '../api/server.ts';
+import { download } from '../lib/download.ts';
 import { ActionButton, Field, FormAction } from '../ui/action.tsx';
 import { control, isPreparing } from './cluster-actions.tsx';
 
@@ -90,10 +91,7 @@ export function TopologyControls() {
 
 async function saveAsFile(): Promise<string> {
   const { text } = (await send('GET', '/cluster/topology/yaml')) as { text: string };
-  const link = document.createElement('a');
-  link.href = `data:application/yaml,${encodeURIComponent(text)}`;
-  link.download = FILE_NAME;
-  link.click();
+  download(FILE_NAME, text);
   return `Start an equal cluster with: runnel cluster --file ${FILE_NAME}`;
 }
 

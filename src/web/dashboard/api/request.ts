@@ -23,7 +23,7 @@ export async function call(request: ClientRequest, signal: AbortSignal | undefin
       'the node does not answer',
       request.method === 'GET'
         ? 'check that it runs; this page then continues by itself'
-        : 'it may have acted all the same: check that it runs, and look before you try again',
+        : 'it may have acted all the same: check that it runs',
     );
   }
   if (status < 300) return json;
@@ -38,5 +38,6 @@ export async function call(request: ClientRequest, signal: AbortSignal | undefin
     typeof code === 'string' ? code : 'bad_answer',
     typeof message === 'string' ? message : `the server answered with status ${status}`,
     typeof hint === 'string' ? hint : undefined,
+    status < 500,
   );
 }

@@ -26,6 +26,8 @@ export const nameOfNode = (nodeId: string): string =>
 export const implementationOf = (name: string | undefined) =>
   clusterMesh.value?.nodes.find((node) => node.name === name)?.implementation;
 
+export const isForeign = ({ name }: NodeClient): boolean => implementationOf(name) !== undefined;
+
 let lastViewed: string | undefined;
 
 /**

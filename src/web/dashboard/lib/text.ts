@@ -1,5 +1,7 @@
 /** Makes text from strangers (aliases, descriptions, errors) harmless to read. */
 import { harmless as withoutControls } from '../../../../protocols/harmless-text.ts';
+import type { Msat } from '../../../../protocols/units.ts';
+import { formatGroupedMsat } from '../../../common/short-amounts.ts';
 
 const ACCENT = '(?=\\p{M})\\p{Script=Inherited}';
 /**
@@ -28,3 +30,5 @@ export function nameOr(alias: string | undefined, id: string): string {
 
 /** Writes a number with the name of what it counts, such as `2 channels`. */
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
+
+export const satText = (amountMsat: Msat): string => `${formatGroupedMsat(amountMsat)} sat`;

@@ -1,8 +1,10 @@
 /** Runs an action on a node, at most once at a time, and shows its progress and its error. */
-import { useSignal, type ReadonlySignal } from '@preact/signals';
-import type { ComponentChildren } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useSignal, type ReadonlySignal, type Signal } from '@preact/signals';
+import type { ComponentChildren, VNode } from 'preact';
+import { useRef } from 'preact/hooks';
+import { InputError } from '../../../common/input/errors.ts';
 import { ApiFailure } from '../api/failure.ts';
+import { DialogButton, Result, useClose, type DialogProps } from './dialog.tsx';
 import { Problem } from './states.tsx';
 import { toast } from './toasts.tsx';
 
@@ -13,32 +15,38 @@ export interface Action {
    * Runs `act`, unless it is already running. `act` resolves with the message for its success. Returns whether it
    * succeeded.
    */
-  run(act: () => Promise<string>): Promise<boolean>;
-  /** Removes the last error. */
-  forget(): void;
+  run(act: () => Promise<string | undefined>): Promise<boolean>;
+}
+
+const listeners = new Set<() => void>();
+
+/** Calls `listener` after each action, since not all changes have an event. The returned function ends this. */
+export function onActionEnded(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
 }
 
 export function useAction(): Action {
   const isBusy = useSignal(false);
   const failure = useSignal<ApiFailure | undefined>(undefined);
-  const run = async (act: () => Promise<string>): Promise<boolean> => {
+  const run = async (act: () => Promise<string | undefined>): Promise<boolean> => {
     if (isBusy.value) return false;
     isBusy.value = true;
     failure.value = undefined;
     try {
-      toast(await act(), 'good');
+      const message = await act();
+      if (message !== undefined) toast(message, 'good');
       return true;
     } catch (error) {
-      failure.value = error instanceof ApiFailure ? error : new ApiFailure('page_error', String(error));
+      if (error instanceof InputError) failure.value = new ApiFailure('invalid_input', error.message);
+      else failure.value = error instanceof ApiFailure ? error : new ApiFailure('page_error', String(error));
       return false;
     } finally {
       isBusy.value = false;
+      for (const listener of listeners) listener();
     }
   };
-  const forget = (): void => {
-    failure.value = undefined;
-  };
-  return { isBusy, failure, run, forget };
+  return { isBusy, failure, run };
 }
 
 /** Shows a button that does one thing. */
@@ -64,74 +72,99 @@ export function ActionButton(props: {
   );
 }
 
-/**
- * Shows a button that opens a form in a dialog. `act` gets the form's fields. The dialog closes if `act` succeeds, and
- * otherwise stays open with the error.
- */
-export function FormAction(props: {
-  readonly title: string;
-  readonly button?: ComponentChildren;
-  readonly class?: string;
-  readonly submit: string;
+interface FormProps<Outcome> {
+  /** The text of the button that runs `act`. Without one, the form can only be left. */
+  readonly submit: string | undefined;
   readonly isDangerous?: boolean;
-  readonly act: (fields: Readonly<Record<string, string>>) => Promise<string>;
+  readonly act: (fields: Readonly<Record<string, string>>) => Promise<Outcome>;
+  /** This button stands in the place of Cancel. */
+  readonly back?: { readonly text: string; readonly go: () => void };
   readonly children: ComponentChildren;
-}) {
-  const dialog = useRef<HTMLDialogElement>(null);
-  const isOpen = useSignal(false);
+}
+
+/** Shows a form within a dialog. The dialog closes if `act` resolves with a message, and stays open with an error. */
+export function Form(props: FormProps<string | undefined>) {
   const action = useAction();
-  useEffect(() => {
-    if (isOpen.value) dialog.current?.showModal();
-  }, [isOpen.value]);
+  const close = useClose();
+  const form = useRef<HTMLFormElement>(null);
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const fields = Object.fromEntries(
       [...new FormData(event.currentTarget as HTMLFormElement)].map(([name, value]) => [name, String(value)]),
     );
-    if (await action.run(() => props.act(fields))) dialog.current?.close();
+    await action.run(async () => {
+      const message = await props.act(fields);
+      if (message !== undefined && form.current !== null) close();
+      return message;
+    });
     // If the user has closed the dialog meanwhile, the error must appear elsewhere.
-    else if (!isOpen.value && action.failure.value !== undefined) toast(action.failure.value.message, 'bad');
+    if (form.current === null && action.failure.value !== undefined) toast(action.failure.value.message, 'bad');
   };
+  // What has begun cannot be taken back, and the button must not promise that.
+  const leave = action.isBusy.value ? { text: 'Hide', go: close } : (props.back ?? { text: 'Cancel', go: close });
   return (
-    <>
-      <button
-        type="button"
-        class={props.class}
-        onClick={() => {
-          action.forget();
-          isOpen.value = true;
-        }}
-      >
-        {props.button ?? props.title}
-      </button>
-      <dialog
-        ref={dialog}
-        aria-label={props.title}
-        onClose={() => {
-          isOpen.value = false;
-        }}
-      >
-        {isOpen.value && (
-          <form onSubmit={(event) => void submit(event)}>
-            <h2>{props.title}</h2>
-            {props.children}
-            {action.failure.value !== undefined && <Problem failure={action.failure.value} />}
-            <div class="buttons">
-              <button type="button" onClick={() => dialog.current?.close()}>
-                Cancel
-              </button>
-              <button
-                type="submit"
-                class={props.isDangerous === true ? 'danger' : 'primary'}
-                aria-disabled={action.isBusy.value}
-              >
-                {action.isBusy.value ? 'Working …' : props.submit}
-              </button>
-            </div>
-          </form>
+    <form ref={form} onSubmit={(event) => void submit(event)}>
+      {props.children}
+      {action.failure.value !== undefined && <Problem failure={action.failure.value} />}
+      <div class="buttons">
+        <button type="button" onClick={leave.go}>
+          {leave.text}
+        </button>
+        {props.submit !== undefined && (
+          <button
+            type="submit"
+            class={props.isDangerous === true ? 'danger' : 'primary'}
+            aria-disabled={action.isBusy.value}
+          >
+            {action.isBusy.value ? 'Working …' : props.submit}
+          </button>
         )}
-      </dialog>
-    </>
+      </div>
+    </form>
+  );
+}
+
+/** Shows a button that opens a form. `act` resolves with a message, or with what the dialog is to show next. */
+export function FormAction(props: DialogProps & FormProps<string | VNode>) {
+  return (
+    <DialogButton {...props}>
+      <FormOrResult {...props} />
+    </DialogButton>
+  );
+}
+
+function FormOrResult(props: FormProps<string | VNode>) {
+  const result = useSignal<VNode | undefined>(undefined);
+  if (result.value !== undefined) return <Result>{result.value}</Result>;
+  return (
+    <Form
+      {...props}
+      act={async (fields) => {
+        const outcome = await props.act(fields);
+        return typeof outcome === 'string' ? outcome : void (result.value = outcome);
+      }}
+    />
+  );
+}
+
+/** Shows a checkbox. `state` is for a form whose other fields depend on it. */
+export function Check(props: {
+  readonly name: string;
+  readonly state?: Signal<boolean>;
+  readonly children: ComponentChildren;
+}) {
+  const own = useSignal(false);
+  const { name, state = own, children } = props;
+  return (
+    <label class="check">
+      <input
+        type="checkbox"
+        name={name}
+        checked={state.value}
+        onChange={({ currentTarget }) => (state.value = currentTarget.checked)}
+      />
+      <span>{children}</span>
+    </label>
   );
 }
 
@@ -157,6 +190,7 @@ export function Field(props: {
         inputMode={props.inputMode}
         onInput={({ currentTarget }) => props.onText?.(currentTarget.value)}
         autocomplete="off"
+        autocapitalize="none"
         spellcheck={false}
         aria-describedby={props.hint === undefined ? undefined : `${id}-hint`}
       />

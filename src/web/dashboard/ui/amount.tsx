@@ -33,7 +33,10 @@ export function BalanceBar(props: {
   return (
     <span class="bar" role="img" aria-label={label}>
       <span class="bar-local" style={{ width: `${local * 100}%` }} />
-      <span class="bar-between" style={{ width: `${Math.max(0, 1 - local - remote) * 100}%` }} />
+      <span
+        class="bar-between"
+        style={{ width: `${capacityMsat === 0n ? 0 : Math.max(0, 1 - local - remote) * 100}%` }}
+      />
       <span class="bar-remote" style={{ width: `${remote * 100}%` }} />
     </span>
   );

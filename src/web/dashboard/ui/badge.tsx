@@ -44,6 +44,7 @@ const statusTones: Readonly<Record<string, Tone>> = {
   succeeded: 'good',
   settled: 'good',
   paid: 'good',
+  active: 'good',
   inFlight: 'busy',
   accepted: 'busy',
   open: 'idle',

@@ -8,18 +8,12 @@ import { clusterMesh, isCluster, isTowerOnly, viewedNode } from '../api/server.t
 import { signOut } from '../api/session.ts';
 import { harmless } from '../lib/text.ts';
 import { nodeInfo } from '../state/node-info.ts';
+import { rights } from '../state/rights.ts';
 import { Badge, type Tone } from './badge.tsx';
+import { sectionOf, sections } from './pages.ts';
 import { SearchForm } from './search-form.tsx';
 import { ThemeChooser } from './theme.tsx';
 import { clearToasts } from './toasts.tsx';
-
-const pages: readonly { readonly view: View; readonly title: string; readonly below: readonly View[] }[] = [
-  { view: 'overview', title: 'Overview', below: [] },
-  { view: 'channels', title: 'Channels', below: ['channel'] },
-  { view: 'payments', title: 'Payments', below: ['payment'] },
-  { view: 'invoices', title: 'Invoices', below: [] },
-  { view: 'trade', title: 'Trade', below: ['streams'] },
-];
 
 export function Header() {
   return (
@@ -41,15 +35,12 @@ export function Header() {
         {!isTowerOnly.value && <PageLink view="mesh" title="Mesh" isHere={route.value?.view === 'mesh'} />}
         {isCluster.value && <PageLink view="lessons" title="Lessons" isHere={route.value?.view === 'lessons'} />}
         {isCluster.value && <NodeChooser />}
-        {pages
-          .filter(({ view }) => view === 'overview' || !isTowerOnly.value)
-          .map(({ view, title, below }) => {
-            const here = route.value?.view;
-            const isHere =
-              (here === view || (here !== undefined && below.includes(here))) &&
-              (!isCluster.value || route.value?.node !== undefined);
-            return <PageLink key={view} view={view} title={title} isHere={isHere} node={viewedNode.value} />;
-          })}
+        {sections.slice(0, isTowerOnly.value ? 1 : undefined).map((section) => {
+          const [[view]] = section.pages;
+          const isHere =
+            section === sectionOf(route.value?.view) && (!isCluster.value || route.value?.node !== undefined);
+          return <PageLink key={view} view={view} title={section.title} isHere={isHere} node={viewedNode.value} />;
+        })}
         <PageLink
           view="charts"
           title="Statecharts"
@@ -73,6 +64,27 @@ export function Header() {
       </div>
     </header>
   );
+}
+
+/** Links to the other pages of the section that is shown. */
+export function Tabs() {
+  const { view: here, node } = route.value ?? {};
+  const section = sectionOf(here);
+  if (section === undefined || section.pages.length === 1 || here === section.detail) return null;
+  return (
+    <nav class="section-tabs screen-only" aria-label={section.title}>
+      {section.pages.map(([view, title]) => (
+        <PageLink key={view} view={view} title={title} isHere={view === here} node={node} />
+      ))}
+    </nav>
+  );
+}
+
+/** Says why buttons are missing. */
+export function LimitsNotice() {
+  const can = rights()?.token?.can;
+  if (can === undefined) return null;
+  return <p class="limits muted">This token may only {can.join(' and ')}, so other actions are hidden.</p>;
 }
 
 function PageLink(props: {
@@ -102,10 +114,9 @@ function NodeChooser() {
       aria-label="Node"
       value={viewedNode.value}
       onChange={({ currentTarget }) => {
-        const isOfNode = pages.find(
-          ({ view, below }) => view === route.value?.view || below.includes(route.value?.view ?? 'mesh'),
-        );
-        go({ view: isOfNode?.view ?? 'overview', node: currentTarget.value });
+        const pages = sectionOf(route.value?.view)?.pages.map(([view]) => view) ?? [];
+        const view = pages.find((page) => page === route.value?.view) ?? pages[0] ?? 'overview';
+        go({ view, node: currentTarget.value });
       }}
     >
       {nodes.map((node) => (

@@ -37,3 +37,19 @@ export function Loaded<Data>(props: {
     </>
   );
 }
+
+/** Shows those of the warnings that are present. */
+export function Warnings({ texts }: { readonly texts: readonly (string | undefined)[] }) {
+  return (
+    <>
+      {texts.map(
+        (text) =>
+          text && (
+            <p key={text} class="notice warning">
+              {harmless(text, 500)}
+            </p>
+          ),
+      )}
+    </>
+  );
+}

@@ -12,7 +12,7 @@ effect(() => {
   document.documentElement.dataset.theme = theme.value;
 });
 
-const titles: Readonly<Record<Theme, string>> = { auto: 'As the system', light: 'Light', dark: 'Dark' };
+const titles: Readonly<Record<Theme, string>> = { auto: 'Auto', light: 'Light', dark: 'Dark' };
 
 export function ThemeChooser() {
   return (

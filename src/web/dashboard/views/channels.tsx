@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { formatWholeSat, msatOf, satToMsat } from '../../../common/short-amounts.ts';
-import { ConnectAnyPeer } from '../actions/channel-actions.tsx';
+import { ConnectAnyPeer, OpenChannel } from '../actions/channel-actions.tsx';
 import { hrefOf } from '../api/location.ts';
 import { currentClient, isViewed } from '../api/server.ts';
 import { harmless, nameOr } from '../lib/text.ts';
@@ -44,14 +44,15 @@ export function Channels() {
           />{' '}
           Show closed channels
         </label>
-        <div class="end">
+        <div class="end buttons">
+          <OpenChannel client={client} class="primary" />
           <ConnectAnyPeer client={client} />
         </div>
       </div>
       <Loaded from={loader}>
         {(channels) =>
           channels.length === 0 ? (
-            <p class="muted">No channels. To open one, select a node in the mesh.</p>
+            <p class="muted">No channels yet.</p>
           ) : (
             <div class="panel">
               <Table label="Channels" head={HEAD}>

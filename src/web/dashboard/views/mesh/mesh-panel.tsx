@@ -5,7 +5,8 @@ import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
 import { NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
 import { LinkControl, LinkShapeControl } from '../../actions/link-actions.tsx';
-import { InvoiceAndPay, Keysend, MakeInvoice, PayInvoice } from '../../actions/payment-actions.tsx';
+import { InvoiceAndPay, Keysend, Send } from '../../actions/payment-actions.tsx';
+import { Receive } from '../../actions/receive-actions.tsx';
 import { RemoveChannels, RemoveNode } from '../../actions/topology-actions.tsx';
 import { clusterMesh, isCluster, nodeClient } from '../../api/server.ts';
 import { BalanceBar, Sat } from '../../ui/amount.tsx';
@@ -57,8 +58,8 @@ function NodePanel({ node, mesh }: { readonly node: MeshNode; readonly mesh: Mes
       )}
       {node.isOwn ? (
         <div class="buttons">
-          <PayInvoice client={nodeClient()} />
-          <MakeInvoice client={nodeClient()} />
+          <Receive client={nodeClient()} />
+          <Send client={nodeClient()} />
         </div>
       ) : (
         <ActOn node={node} />

@@ -37,7 +37,7 @@ export function Liquidity({ overview }: { readonly overview: Output<'overview'> 
         <Sat msat={remote} whole />
       </div>
       {liquidity.length === 0 ? (
-        <p class="muted">No channels yet. To open one, select a node in the mesh.</p>
+        <p class="muted">No channels yet.</p>
       ) : (
         <Table label="Liquidity of each channel" head={HEAD}>
           {liquidity.map((channel) => {

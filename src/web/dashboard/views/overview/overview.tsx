@@ -1,9 +1,11 @@
 import { useMemo } from 'preact/hooks';
 import { ConnectAnyPeer } from '../../actions/channel-actions.tsx';
-import { PayInvoice, MakeInvoice } from '../../actions/payment-actions.tsx';
+import { Send } from '../../actions/payment-actions.tsx';
+import { Receive } from '../../actions/receive-actions.tsx';
 import { routeNode } from '../../api/location.ts';
 import { currentClient, implementationOf, isCluster, isTowerOnly, isViewed } from '../../api/server.ts';
 import { nameOr } from '../../lib/text.ts';
+import { may } from '../../state/rights.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { ForeignNote } from '../foreign.tsx';
@@ -16,6 +18,7 @@ import { Alarms } from './alarms.tsx';
 import { ClusterSummary } from './cluster-summary.tsx';
 import { Figures } from './figures.tsx';
 import { Liquidity } from './liquidity.tsx';
+import { NextStep } from './next-step.tsx';
 import { RecentForwards, RecentInvoices, RecentPayments } from './recent.tsx';
 import { SyncLine } from './sync-line.tsx';
 import './overview.css';
@@ -59,14 +62,15 @@ function NodeOverview() {
               {overview.numBitcoinPeers !== undefined && `; light node, Bitcoin peers: ${overview.numBitcoinPeers}`}
             </p>
             <div class="end buttons">
-              <PayInvoice client={client} />
-              <MakeInvoice client={client} />
+              <Receive client={client} />
+              <Send client={client} />
               <ConnectAnyPeer client={client} />
             </div>
           </div>
           <ForeignNote name={client.name} />
           <SyncLine sync={overview.sync} daemon="node" />
           <Alarms alarms={overview.alarms} />
+          {isOfRunnel && may('open') && <NextStep client={client} overview={overview} />}
           {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
           <Figures overview={overview} />
           <Liquidity overview={overview} />

@@ -1,10 +1,11 @@
 import { msatOf } from '../../../../common/short-amounts.ts';
 import { HeldPayment } from '../../actions/invoice-actions.tsx';
-import { MakeInvoice } from '../../actions/payment-actions.tsx';
+import { LiveInvoice, Receive } from '../../actions/receive-actions.tsx';
 import { currentClient } from '../../api/server.ts';
 import type { NodeClient, Output } from '../../api/types.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Status } from '../../ui/badge.tsx';
+import { DialogButton, Result } from '../../ui/dialog.tsx';
 import { Id } from '../../ui/id.tsx';
 import { SequenceLink } from '../../ui/sequence-link.tsx';
 import { Ago } from '../../ui/time.tsx';
@@ -17,7 +18,7 @@ export function Invoices() {
     <Listing
       title="Invoices"
       type="invoice"
-      action={<MakeInvoice client={client} />}
+      action={<Receive client={client} />}
       head={[
         'When',
         'Payment hash',
@@ -55,7 +56,18 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
         <Status status={status} />
         <HeldPayment client={client} invoice={of} />
       </td>
-      <td>{invoice !== undefined && <Id of={invoice} what="invoice" />}</td>
+      <td>
+        {invoice !== undefined && (
+          <>
+            <Id of={invoice} what="invoice" />{' '}
+            <DialogButton title="Invoice" button="Show">
+              <Result>
+                <LiveInvoice client={client} invoice={of} />
+              </Result>
+            </DialogButton>
+          </>
+        )}
+      </td>
       <td>{status !== 'open' && <SequenceLink paymentHash={paymentHash} />}</td>
     </tr>
   );

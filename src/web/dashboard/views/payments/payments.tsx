@@ -1,6 +1,6 @@
 import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
-import { PayInvoice } from '../../actions/payment-actions.tsx';
+import { Send } from '../../actions/payment-actions.tsx';
 import { hrefOf } from '../../api/location.ts';
 import { currentClient, nameOfNode } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
@@ -17,7 +17,7 @@ export function Payments() {
     <Listing
       title="Payments"
       type="payment"
-      action={<PayInvoice client={client} />}
+      action={<Send client={client} />}
       head={[
         'When',
         'Payment',

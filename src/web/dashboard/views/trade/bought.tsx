@@ -24,7 +24,7 @@ export function Bought({ days }: { readonly days: number }) {
     async (abort) => {
       const first = firstMidnight(days, new Date());
       const [{ sums = [] }, latest] = await Promise.all([
-        client.call('purchases', { by: 'day', since: first.getTime() }, abort),
+        client.call('purchases', { by: 'day', limit: 1_000, since: first.getTime() }, abort),
         client.call('purchases', { limit: MOST_RECENT }, abort),
       ]);
       return { first, sums, latest };

@@ -19,19 +19,19 @@ export function Days(props: {
   const most = days.reduce<Msat>((largest, { msat }) => (msat > largest ? msat : largest), 0n);
   return (
     <figure class="days">
+      <p class="muted">most in a day: {formatGroupedMsat(most)} sat</p>
       <ol aria-label={props.label}>
         {days.map(({ day, msat }) => (
           <li key={day} title={`${day}: ${formatGroupedMsat(msat)} sat`}>
             <span class="hidden">
               {day}: {formatGroupedMsat(msat)} sat
             </span>
-            <span class="day-bar" style={{ height: `${share(msat, most) * 100}%` }} />
+            {msat > 0n && <span class="day-bar" style={{ height: `${share(msat, most) * 100}%` }} />}
           </li>
         ))}
       </ol>
       <figcaption class="muted" aria-hidden="true">
         <span>{days[0]?.day}</span>
-        <span>most in a day: {formatGroupedMsat(most)} sat</span>
         <span>{days.at(-1)?.day}</span>
       </figcaption>
     </figure>

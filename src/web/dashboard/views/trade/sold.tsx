@@ -22,7 +22,7 @@ export function Sold({ days }: { readonly days: number }) {
     async (abort) => {
       const first = firstMidnight(days, new Date());
       const [{ sums = [] }, latest] = await Promise.all([
-        client.call('sales', { by: 'day', since: first.getTime() }, abort),
+        client.call('sales', { by: 'day', limit: 1_000, since: first.getTime() }, abort),
         client.call('sales', { limit: MOST_RECENT }, abort),
       ]);
       return { first, sums, latest };

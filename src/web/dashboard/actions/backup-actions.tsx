@@ -1,0 +1,38 @@
+/** Downloads the static channel backup. The node cannot know who keeps a copy, so the browser notes its own. */
+import { signal } from '@preact/signals';
+import type { NodeClient, Output } from '../api/types.ts';
+import { download } from '../lib/download.ts';
+import { counted } from '../lib/text.ts';
+import { ActionButton } from '../ui/action.tsx';
+
+type Downloads = Readonly<Record<string, { readonly timeMs: number; readonly channelIds: readonly string[] }>>;
+
+const KEY = 'runnel-backups';
+const stored = (): Downloads => JSON.parse(localStorage.getItem(KEY) ?? '{}') as Downloads;
+const downloads = signal(stored());
+
+/** Returns when this browser last downloaded a node's backup, and how many of today's channels that file lacks. */
+export function lastDownload({ nodeId, liquidity }: Output<'overview'>) {
+  const { timeMs, channelIds = [] } = downloads.value[nodeId] ?? {};
+  const missing = liquidity.filter(
+    ({ state, channelId }) => ['confirming', 'normal'].includes(state) && !channelIds.includes(channelId),
+  );
+  return { timeMs, numMissing: missing.length };
+}
+
+export function DownloadBackup({ client }: { readonly client: NodeClient }) {
+  const act = async (): Promise<string> => {
+    const { backup } = await client.call('exportbackup', {});
+    const { nodeId, channels } = await client.call('verifybackup', { backup });
+    download('channel.backup', backup);
+    const channelIds = channels.map(({ channelId }) => channelId);
+    downloads.value = { ...stored(), [nodeId]: { timeMs: Date.now(), channelIds } };
+    localStorage.setItem(KEY, JSON.stringify(downloads.value));
+    return `The backup has ${counted(channels.length, 'channel')}. Keep it on another machine than the node`;
+  };
+  return (
+    <ActionButton class="primary" act={act}>
+      Download the backup
+    </ActionButton>
+  );
+}

@@ -1,0 +1,137 @@
+/** Makes invoices, and shows one until it is paid. */
+import { useSignal } from '@preact/signals';
+import { localTime } from '../../../common/local-time.ts';
+import { msatOf } from '../../../common/short-amounts.ts';
+import { isForeign } from '../api/server.ts';
+import type { NodeClient, Output } from '../api/types.ts';
+import { harmless } from '../lib/text.ts';
+import { may } from '../state/rights.ts';
+import { Check, Field, FormAction } from '../ui/action.tsx';
+import { Sat } from '../ui/amount.tsx';
+import { Badge } from '../ui/badge.tsx';
+import { Scannable } from '../ui/code.tsx';
+import { Problem, Warnings } from '../ui/states.tsx';
+import { useLoader } from '../ui/use-loader.ts';
+import { amountOrPrice } from './fields.ts';
+import { Arrivals } from './wallet-actions.tsx';
+
+type Invoice = Output<'invoices'>['invoices'][number];
+
+export const AmountOrPrice = () => (
+  <Field name="amount" label="Amount" hint="In sat, or a price such as 2.50usd. If empty, the payer chooses." />
+);
+
+export function Receive({ client }: { readonly client: NodeClient }) {
+  return (
+    <FormAction
+      needs="invoice"
+      title="Receive"
+      class="primary"
+      submit="Make the invoice"
+      act={async (fields) => {
+        const terms = { ...amountOrPrice(fields), description: fields.description ?? '' };
+        const link =
+          fields.onchain === undefined ? undefined : await client.call('receive', { withoutOffer: true, ...terms });
+        const made =
+          link ?? (await client.call('invoice', { ...terms, ...(fields.blind !== undefined && { blind: true }) }));
+        const named = made.hidden === false ? 'The invoice names this node, since no peer can hide it.' : undefined;
+        return (
+          <LiveInvoice
+            client={client}
+            invoice={made}
+            link={link}
+            warnings={[made.inboundWarning, made.reserveWarning, named]}
+          />
+        );
+      }}
+    >
+      <AmountOrPrice />
+      <Field name="description" label="Description" hint="The payer sees it." />
+      {!isForeign(client) && <Ways />}
+    </FormAction>
+  );
+}
+
+/** `receive` makes no invoice with blinded paths, so each choice hides the other. */
+function Ways() {
+  const [isOnchain, isBlind] = [useSignal(false), useSignal(false)];
+  return (
+    <>
+      {may('receive') && !isBlind.value && (
+        <Check name="onchain" state={isOnchain}>
+          Also accept a payment on chain
+        </Check>
+      )}
+      {!isOnchain.value && (
+        <Check name="blind" state={isBlind}>
+          Hide this node behind blinded paths
+        </Check>
+      )}
+    </>
+  );
+}
+
+/** Not every implementation in a cluster has an event for each change of an invoice. */
+const REFRESH_MS = 5_000;
+
+const ENDINGS: Readonly<Record<Exclude<Invoice['status'], 'open'>, string>> = {
+  paid: '✓ Paid',
+  accepted: 'The payment is held',
+  expired: 'Expired',
+  canceled: 'Canceled',
+};
+
+/** Shows an invoice's QR code as long as it can be paid, and then how it ended. */
+export function LiveInvoice(props: {
+  readonly client: NodeClient;
+  readonly invoice: Invoice;
+  /** This URI of BIP 321 holds the invoice and an address. */
+  readonly link?: Pick<Output<'receive'>, 'uri' | 'address'> | undefined;
+  readonly warnings?: readonly (string | undefined)[];
+}) {
+  const { client, link, warnings = [] } = props;
+  const { paymentHash, invoice = '', description = '', amountMsat, price, expiresAt } = props.invoice;
+  const loader = useLoader(
+    paymentHash,
+    (abort) => client.call('invoices', { paymentHash }, abort),
+    (event) => event.type === 'invoice' && event.paymentHash === paymentHash,
+    REFRESH_MS,
+  );
+  const { status, receivedMsat } = loader.data.value?.invoices[0] ?? props.invoice;
+  const shownMsat = status === 'paid' ? receivedMsat : amountMsat;
+  return (
+    <>
+      <div class="asked">
+        <p class="sum">{shownMsat === undefined ? 'Any amount' : <Sat msat={msatOf(shownMsat)} />}</p>
+        {price !== undefined && (
+          <p class="muted">
+            {price.amount} {price.currency}, at {price.rate} {price.currency} a bitcoin
+          </p>
+        )}
+        <p class="wrap">{harmless(description)}</p>
+      </div>
+      {status === 'open' && (
+        <>
+          <Warnings texts={warnings} />
+          {link === undefined ? (
+            <Scannable scheme="lightning:" text={invoice} what="invoice" />
+          ) : (
+            <Scannable text={link.uri} what="link" />
+          )}
+        </>
+      )}
+      <div role="status" class="asked">
+        {status === 'open' ? (
+          <>
+            <Badge tone="busy">Waiting for the payment</Badge>
+            {expiresAt !== undefined && <p class="muted">until {localTime(expiresAt * 1_000)}</p>}
+          </>
+        ) : (
+          <p class={`ending ending-${status}`}>{ENDINGS[status]}</p>
+        )}
+        {link !== undefined && <Arrivals client={client} address={link.address} />}
+      </div>
+      {loader.failure.value !== undefined && <Problem failure={loader.failure.value} />}
+    </>
+  );
+}

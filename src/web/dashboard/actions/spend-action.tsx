@@ -1,0 +1,80 @@
+/** Asks once before money leaves: a form, then the amounts with a button that names the most that can leave. */
+import { useSignal } from '@preact/signals';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import type { NodeClient } from '../api/types.ts';
+import { harmless } from '../lib/text.ts';
+import { Form } from '../ui/action.tsx';
+import { DialogButton, Step, type DialogProps } from '../ui/dialog.tsx';
+import { Facts } from '../ui/panel.tsx';
+import { Warnings } from '../ui/states.tsx';
+import type { Fields } from './fields.ts';
+import { forget, isRepeatable, isUnanswered, spend, unanswered, type Quote } from './spending.ts';
+
+interface SpendProps extends DialogProps {
+  readonly client: NodeClient;
+  /** Finds out what the form's fields would cost. It must spend nothing. */
+  readonly quote: (fields: Fields) => Promise<Quote>;
+}
+
+export function SpendAction(props: SpendProps) {
+  return (
+    <DialogButton {...props}>
+      <Steps key={props.client.name} {...props} />
+    </DialogButton>
+  );
+}
+
+function Steps({ client, quote, children }: SpendProps) {
+  // Whoever has lost an answer meets that call first, instead of filling in the form a second time.
+  const shown = useSignal(unanswered(client));
+  const form = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    if (shown.value === undefined) form.current?.querySelector('input')?.focus();
+  }, [shown.value]);
+  return (
+    <>
+      <div ref={form} hidden={shown.value !== undefined}>
+        <Form submit="Review" act={async (fields) => void (shown.value = await quote(fields))}>
+          {children}
+        </Form>
+      </div>
+      {shown.value !== undefined && (
+        <Confirm client={client} quote={shown.value} onBack={() => (shown.value = undefined)} />
+      )}
+    </>
+  );
+}
+
+function Confirm(props: { readonly client: NodeClient; readonly quote: Quote; readonly onBack: () => void }) {
+  const { client, quote } = props;
+  const state = useSignal<'new' | 'inDoubt' | 'failed'>(isUnanswered(client, quote) ? 'inDoubt' : 'new');
+  const act = (): Promise<string> =>
+    spend(client, quote).catch((error: unknown) => {
+      state.value = isUnanswered(client, quote) ? 'inDoubt' : 'failed';
+      throw error;
+    });
+  const goBack = (): void => {
+    forget(client, quote);
+    props.onBack();
+  };
+  const isInDoubt = state.value === 'inDoubt';
+  const submit = { new: quote.confirm, inDoubt: isRepeatable(quote) ? 'Try again' : undefined, failed: undefined };
+  const facts = Object.entries(quote.facts).map(([name, text = '']) => [name, harmless(text)] as const);
+  return (
+    <Step>
+      <Form submit={submit[state.value]} act={act} back={{ text: isInDoubt ? 'Forget it' : 'Back', go: goBack }}>
+        {isInDoubt && (
+          <p class="notice">
+            You confirmed this, but no answer came, so the money may have left.{' '}
+            {isRepeatable(quote) && 'Trying again is safe: the node does it only once. '}
+            Before you forget it and start over, look at the payments or the wallet.
+          </p>
+        )}
+        <div class="bill">
+          <Facts pairs={Object.fromEntries(facts)} />
+        </div>
+        <Warnings texts={quote.warnings} />
+      </Form>
+    </Step>
+  );
+}

@@ -1,0 +1,97 @@
+/** Makes the calls that spend money, and remembers the one whose answer has not come. */
+import { localTime } from '../../../common/local-time.ts';
+import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
+import { ApiFailure } from '../api/failure.ts';
+import { isForeign } from '../api/server.ts';
+import type { Input, NodeClient, Output } from '../api/types.ts';
+import { satText } from '../lib/text.ts';
+import { rights } from '../state/rights.ts';
+import { toast } from '../ui/toasts.tsx';
+
+type Method = 'pay' | 'keysend' | 'withdraw' | 'open';
+type Call = { [Name in Method]: { readonly method: Name; readonly input: Input<Name> } }[Method];
+
+/** A call together with what the owner reads before confirming it. This is plain data, so that it survives a reload. */
+export type Quote = Call & {
+  readonly facts: Readonly<Record<string, string | undefined>>;
+  readonly warnings: readonly (string | undefined)[];
+  /** The text of the button, which names the amount. */
+  readonly confirm: string;
+};
+
+/** Returns the field by which a repeated call spends nothing. Other implementations do not take it. */
+export const newKey = (client: NodeClient): { readonly idempotencyKey?: string } =>
+  isForeign(client) ? {} : { idempotencyKey: crypto.getRandomValues(new Uint32Array(4)).join('-') };
+
+/** Every implementation pays an invoice only once. */
+export const isRepeatable = ({ method, input }: Quote): boolean =>
+  method === 'pay' || input.idempotencyKey !== undefined;
+
+/** Each token has its own idempotency keys, so a call that another token repeated would spend again. */
+const storageKey = ({ name = '' }: NodeClient): string => `runnel-unanswered ${name} ${rights()?.token?.id ?? 'owner'}`;
+
+/** Returns the call to this node that was confirmed in this tab, and may or may not have spent its money. */
+export const unanswered = (client: NodeClient): Quote | undefined =>
+  (JSON.parse(sessionStorage.getItem(storageKey(client)) ?? 'null') as Quote | null) ?? undefined;
+
+export const isUnanswered = (client: NodeClient, quote: Quote): boolean =>
+  sessionStorage.getItem(storageKey(client)) === JSON.stringify(quote);
+
+export function forget(client: NodeClient, quote: Quote): void {
+  if (isUnanswered(client, quote)) sessionStorage.removeItem(storageKey(client));
+}
+
+/** These failures tell how the first call ended. Any other refusal of a repeated call says nothing about that. */
+const FINAL = ['payment_failed', 'first_call_failed'];
+
+/** Resolves with a message for the owner. Rejects with `ApiFailure`. */
+export async function spend(client: NodeClient, quote: Quote): Promise<string> {
+  const isRepeated = isUnanswered(client, quote);
+  sessionStorage.setItem(storageKey(client), JSON.stringify(quote));
+  try {
+    const message = await call(client, quote);
+    forget(client, quote);
+    return message;
+  } catch (error) {
+    // Even a first call can meet its own key, since browsers repeat a request whose connection breaks.
+    const isRefused = error instanceof ApiFailure && error.isRefusal && error.code !== 'first_call_interrupted';
+    if ((isRefused && !isRepeated) || (error instanceof ApiFailure && FINAL.includes(error.code)))
+      forget(client, quote);
+    throw error;
+  }
+}
+
+async function call(client: NodeClient, { method, input, facts }: Quote): Promise<string> {
+  switch (method) {
+    case 'pay':
+      return outcomeOf(await client.call(method, input));
+    case 'keysend':
+      return outcomeOf(await client.call(method, input));
+    case 'withdraw': {
+      const { amountSat, feeSat } = warned(await client.call(method, input));
+      return `${satText(satToMsat(amountSat))} sent on chain, for a fee of ${satText(satToMsat(feeSat))}`;
+    }
+    case 'open':
+      warned(await client.call(method, input));
+      return `The channel with ${facts.Peer} is being opened: it waits for blocks`;
+  }
+}
+
+/** Returns the message for a payment. Throws if the payment failed. */
+function outcomeOf({ status, amountMsat, feeMsat, failure, finishedAt, alreadyPaid }: Output<'payment'>): string {
+  if (status === 'failed')
+    throw new ApiFailure('payment_failed', `the payment failed: ${failure?.message ?? 'no reason is known'}`);
+  const amount = satText(msatOf(amountMsat));
+  if (status === 'inFlight') return `${amount} are still in flight: do not pay again before the payment has ended`;
+  if (alreadyPaid === true && finishedAt !== undefined)
+    return `${amount} were paid before, ${localTime(finishedAt * 1_000)}. Nothing was sent now`;
+  return `${amount} paid, for a fee of ${satText(msatOf(feeMsat))}`;
+}
+
+/** Shows the warnings that an answer carries. */
+export function warned<Answer extends Partial<Record<'reserveWarning' | 'warning', string | undefined>>>(
+  answer: Answer,
+): Answer {
+  for (const text of [answer.reserveWarning, answer.warning]) if (text !== undefined) toast(`Warning: ${text}`, 'bad');
+  return answer;
+}

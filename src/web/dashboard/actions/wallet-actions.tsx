@@ -1,0 +1,101 @@
+/** Moves coins into and out of the on-chain wallet. */
+import { useSignal } from '@preact/signals';
+import { useEffect, useMemo } from 'preact/hooks';
+import { sumOf } from '../../../../protocols/units.ts';
+import { satToMsat } from '../../../common/short-amounts.ts';
+import { Loader } from '../api/loader.ts';
+import type { NodeClient } from '../api/types.ts';
+import { satText } from '../lib/text.ts';
+import { Check, Field } from '../ui/action.tsx';
+import { Badge } from '../ui/badge.tsx';
+import { Scannable } from '../ui/code.tsx';
+import { DialogButton, Result } from '../ui/dialog.tsx';
+import { Loaded } from '../ui/states.tsx';
+import { useLoader } from '../ui/use-loader.ts';
+import { feerateField, satField, withUriAmount } from './fields.ts';
+import { withdrawalQuote } from './quotes.ts';
+import { SpendAction } from './spend-action.tsx';
+
+export function Deposit({ client }: { readonly client: NodeClient }) {
+  return (
+    <DialogButton needs="newaddress" title="Deposit" class="primary">
+      <NewAddress client={client} />
+    </DialogButton>
+  );
+}
+
+function NewAddress({ client }: { readonly client: NodeClient }) {
+  // `useLoader` would change the address after a lost connection, while somebody compares it.
+  const loader = useMemo(() => new Loader(() => client.call('newaddress', {})), [client]);
+  useEffect(() => () => loader.end(), [loader]);
+  return (
+    <Result>
+      <p>Send bitcoin to this address of the node's on-chain wallet.</p>
+      <Loaded from={loader}>
+        {({ address }) => (
+          <>
+            <Scannable scheme="bitcoin:" text={address} what="address" />
+            <div role="status" class="asked">
+              <Arrivals client={client} address={address} otherwise="Waiting for a block with the deposit" />
+            </div>
+          </>
+        )}
+      </Loaded>
+    </Result>
+  );
+}
+
+/** Says what an address of the wallet has received. */
+export function Arrivals(props: {
+  readonly client: NodeClient;
+  readonly address: string;
+  readonly otherwise?: string;
+}) {
+  const { client, address, otherwise } = props;
+  const loader = useLoader(
+    address,
+    (abort) => client.call('utxos', {}, abort),
+    ({ type }) => type === 'block',
+  );
+  const coins = loader.data.value?.utxos.filter((coin) => coin.address === address && coin.confirmations > 0) ?? [];
+  if (coins.length === 0) return otherwise === undefined ? null : <Badge tone="busy">{otherwise}</Badge>;
+  return (
+    <Badge tone="good">
+      {satText(sumOf(coins.map(({ amountSat }) => satToMsat(amountSat))))} have arrived on chain
+    </Badge>
+  );
+}
+
+export function Withdraw({ client }: { readonly client: NodeClient }) {
+  return (
+    <SpendAction
+      client={client}
+      needs="withdraw"
+      title="Withdraw"
+      quote={(fields) => {
+        const { address = '', all } = fields;
+        return withdrawalQuote(client, {
+          address,
+          feeratePerKw: feerateField(fields),
+          ...(all === undefined ? { amountSat: satField(withUriAmount(fields, address), 'amountSat') } : { all: true }),
+        });
+      }}
+    >
+      <Field name="address" label="Bitcoin address" required />
+      <AmountOrAll />
+      <Field name="feerate" label="Feerate in sat/vB" inputMode="decimal" hint="If empty: an estimate for 6 blocks." />
+    </SpendAction>
+  );
+}
+
+function AmountOrAll() {
+  const isAll = useSignal(false);
+  return (
+    <>
+      <Check name="all" state={isAll}>
+        Send all but the fee reserve
+      </Check>
+      {!isAll.value && <Field name="amountSat" label="Amount in sat" inputMode="numeric" />}
+    </>
+  );
+}

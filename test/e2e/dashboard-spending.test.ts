@@ -1,0 +1,163 @@
+/** The dashboard spends what its owner has confirmed, once, whatever the payee and the network do. */
+import type { Browser } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
+import { startInProcess } from '../../src/devnet/testing/in-process/mesh.ts';
+import { topologyOf } from '../../src/devnet/topology/topology.ts';
+import type { Addresses } from '../../src/lightning/payments/addresses/addresses.ts';
+import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
+import { expectSound, losesAnswer, submits } from '../harness/owner.ts';
+
+const HOSTILE = '<img src=x onerror=alert(1)>\u202e';
+const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
+const SLOW = { timeout: 90_000 };
+
+type Mesh = Awaited<ReturnType<typeof startInProcess>>['mesh'];
+
+describeInBrowser('spending from the dashboard', () => {
+  let browser: Browser;
+  let mesh: Mesh;
+  let alice: ReturnType<Mesh['node']>;
+  let carol: typeof alice;
+  let visitor: Visitor;
+  /** Every Lightning address leads to this invoice. */
+  let served = '';
+
+  beforeAll(async () => {
+    const addresses: Addresses = { resolve: async () => ({ invoice: served }) };
+    const topology = topologyOf({
+      channels: [
+        ['alice', 'bob', 1_000_000n],
+        ['bob', 'carol', 1_000_000n],
+      ],
+    });
+    ({ mesh } = await startInProcess(topology, {
+      seed: 'spending',
+      date: 'today',
+      adjust: (node) => ({ ...node, addresses }),
+    }));
+    [alice, carol] = [mesh.node('alice'), mesh.node('carol')];
+    browser = await startBrowser();
+  });
+  afterAll(async () => {
+    await browser?.close();
+    await mesh?.stop();
+  });
+  beforeEach(
+    async () => void (visitor = await Visitor.open(browser, `${alice.url}/#token=${alice.token}&to=/payments`)),
+  );
+  afterEach(async () => {
+    await visitor.leave();
+    expect(visitor.offences).toEqual([]);
+  });
+
+  const invoiceOf = async (amountMsat: bigint) => (await carol.invoice({ amountMsat, description: HOSTILE })).invoice;
+  const paid = async (): Promise<number> => (await alice.payments({ status: 'succeeded' })).total;
+
+  it('shows the fee first, and takes neither a double click nor a second Enter for consent', SLOW, async () => {
+    const before = await paid();
+    const To = `bitcoin:${ADDRESS}?amount=0.0002&lightning=${await invoiceOf(20_000_000n)}`;
+    await submits(visitor, 'Send', { To });
+    const pay = visitor.find('button', 'Pay at most 20 200 sat');
+    await pay.waitFor();
+    await visitor.press('Enter');
+    await pay.dispatchEvent('click', { detail: 2 });
+    await visitor.sees(/^Expected fee3 sat$/);
+    await expectSound(visitor);
+    expect(await paid()).toBe(before);
+    await pay.dblclick();
+    await visitor.sees('20 000 sat paid, for a fee of 3 sat');
+    await submits(visitor, 'Send', { To });
+    await visitor.sees('this node has paid this invoice already');
+    expect(await paid()).toBe(before + 1);
+  });
+
+  it('pays a Lightning address what was shown, although it asks for more or replays an invoice', SLOW, async () => {
+    const fields = { To: 'carol@example.com', 'Amount in sat': '1000' };
+    const [honest, greedy] = [await invoiceOf(1_000_000n), await invoiceOf(90_000_000n)];
+    served = honest;
+    await submits(visitor, 'Send', fields);
+    await visitor.sees('Total, at most');
+    served = greedy;
+    await visitor.clicks('button', 'Pay at most 1 010 sat');
+    await visitor.sees(/^1.000 sat paid/);
+    await submits(visitor, 'Send', fields);
+    await visitor.sees('expected the amount of the invoice');
+    served = honest;
+    await visitor.press('Enter');
+    await visitor.sees('the payee has sent an invoice that this node has paid before');
+  });
+
+  it('pays an offer once, through a lost answer and a reload', SLOW, async () => {
+    const { offer, offerId } = await carol.offer({ amountMsat: 100_000n, description: 'tea', maxQuantity: 5 });
+    await losesAnswer(visitor, '/v1/payments');
+    await submits(visitor, 'Send', { To: offer, Quantity: '3', Note: 'with milk' });
+    await visitor.clicks('button', 'Pay at most 305 sat');
+    await visitor.sees('the money may have left');
+    await visitor.page.reload();
+    await visitor.clicks('button', 'Send');
+    await visitor.clicks('button', 'Try again');
+    await visitor.sees(/^300 sat were paid before, .*Nothing was sent now/);
+    expect((await carol.invoices({ offer: offerId })).invoices).toMatchObject([
+      { status: 'paid', payerNote: 'with milk' },
+    ]);
+  });
+
+  it('sends a keysend, a funding and the amount of a URI once, although each answer is lost', SLOW, async () => {
+    const [payments, { total }] = [await paid(), await alice.transactions()];
+    const atCarol = `#/mesh?node=${(await carol.getinfo()).nodeId}`;
+    for (const [place, path, button, fields, confirm, done] of [
+      [atCarol, '/v1/payments/keysend', 'Keysend', { 'Amount in sat': '50' }, /^Pay at most 55 sat/, '50 sat paid'],
+      [atCarol, '/v1/channels', 'Open channel', { 'Capacity in sat': '100000' }, /^Open for 100/, 'is being opened'],
+      [
+        '#/payments',
+        '/v1/wallet/withdraw',
+        'Send',
+        { To: `BITCOIN:${ADDRESS.toUpperCase()}?AMOUNT=.0005` },
+        /^Send 50/,
+        '50 000 sat sent on chain',
+      ],
+    ] as const) {
+      await visitor.goTo(place);
+      await losesAnswer(visitor, path);
+      await submits(visitor, button, fields);
+      await visitor.clicks('button', confirm);
+      await visitor.clicks('button', 'Try again');
+      await visitor.sees(done);
+    }
+    expect([await paid(), (await alice.transactions()).total]).toEqual([payments + 1, total + 2]);
+  });
+
+  it('keeps to the fee limit if a node on the way raises its fee after the preview', SLOW, async () => {
+    const before = await paid();
+    await submits(visitor, 'Send', { To: await invoiceOf(20_000_000n), 'Fee limit in sat': '4' });
+    await visitor.sees('Total, at most');
+    await mesh.node('bob').setpolicy({ feeBaseMsat: 50_000n });
+    // A node takes its old fee for some minutes more.
+    await mesh.wait(15 * 60_000);
+    await visitor.clicks('button', 'Pay at most 20 004 sat');
+    await visitor.sees('the payment failed');
+    expect(await paid()).toBe(before);
+  });
+
+  it('withdraws no more than was confirmed, although coins arrive and feerates rise', SLOW, async () => {
+    await mesh.mine(1);
+    await visitor.goTo('#/wallet');
+    await visitor.clicks('button', 'Withdraw');
+    await visitor.fills('Bitcoin address', ADDRESS);
+    await visitor.clicks('checkbox', /^Send all/);
+    await visitor.clicks('button', 'Review');
+    const send = visitor.find('button', /on chain$/);
+    await send.waitFor();
+    await mesh.faucet('alice', 70_000n);
+    await send.click();
+    await visitor.sees('nothing was sent');
+    await visitor.clicks('button', 'Back');
+    await visitor.clicks('button', 'Review');
+    const outSat = BigInt((await send.innerText()).replaceAll(/\D/g, ''));
+    const { feeSat } = await alice.estimatefee({ action: 'withdraw', address: ADDRESS, all: true });
+    await mesh.fees({ estimate: '50sat/vB' });
+    await send.click();
+    await visitor.find('row', /^waiting withdrawal/).waitFor();
+    expect((await alice.transactions({ limit: 1 })).transactions).toMatchObject([{ outSat, feeSat }]);
+  });
+});
