@@ -7,7 +7,7 @@ import { MAX_AGE_SECONDS, secondsOf } from './envelope.ts';
 import { NwcError, nwcErrorOf } from './errors.ts';
 import { outcomeOf, type PayOrder } from './paying.ts';
 import type { RequestHead, StoredRequest } from './store.ts';
-import type { Wallet } from './wallet.ts';
+import type { Transaction, Wallet } from './wallet.ts';
 
 /** So many requests of a connection may wait for one payment. Further ones get no answer. */
 const MAX_WAITING_FOR_PAYMENT = 16;
@@ -52,7 +52,7 @@ export class Requests {
         return await this.#pay(request, order, command);
       }
       this.#authorize(head, command);
-      if ('read' in command) return responseOf(method, command.read(call));
+      if ('read' in command) return this.#show(request, command.read(call));
       this.#save(request);
       return this.#finish(request, await command.change(call));
     } catch (thrown) {
@@ -72,6 +72,14 @@ export class Requests {
         ? new NwcError('INTERNAL', 'the node stopped while it worked on this request; send a new one')
         : outcomeOf(this.#wallet, this.#wallet.node.tokens.get(tokenId), paymentHash);
     return outcome && this.#finish(request, outcome);
+  }
+
+  /** A look-up that shows a failed payment is stored as one that finds none is, so that `#pay` refuses older requests. */
+  #show(request: StoredRequest, result: object): string {
+    const { state, payment_hash: paymentHash } = result as Partial<Transaction>;
+    return state === 'failed' && typeof paymentHash === 'string'
+      ? this.#finish({ ...request, paymentHash }, result)
+      : responseOf(request.method, result);
   }
 
   async #pay(request: StoredRequest, order: PayOrder, command: Command): Promise<string | undefined> {

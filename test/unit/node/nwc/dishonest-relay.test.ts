@@ -103,6 +103,20 @@ it('a request that is held back until the app has heard NOT_FOUND is not paid', 
   expect((await app.call('pay_invoice', { invoice })).error).toBeNull();
 });
 
+it('a second try that is held back until a look-up has shown the failure of the first is not paid', async () => {
+  const { mesh, bob, app } = await connected();
+  const { invoice } = await bob.invoice({ amountMsat: 1_000n });
+  const dated = (age: number) => app.request('pay_invoice', { invoice }, { created_at: nowSeconds() - age });
+  const [first, held] = [dated(20), dated(10)];
+  await mesh.kill(bob);
+  expect((await app.send(first)).error.code).toBe('PAYMENT_FAILED');
+  await mesh.restart(bob);
+  expect((await app.call('lookup_invoice', { invoice })).result.state).toBe('failed');
+  expect(await app.send(held)).toMatchObject({ result: null, error: { message: expect.stringContaining('late') } });
+  expect((await bob.invoices({ status: 'paid' })).total).toBe(0);
+  expect((await app.call('pay_invoice', { invoice })).error).toBeNull();
+});
+
 it('old requests are deleted, and pay no second time if the clock is set back', async () => {
   const { host, alice, bob, relay, app, restart } = await connected();
   const { database, nostr } = host.simulated(alice).node.options;
