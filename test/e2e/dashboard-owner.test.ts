@@ -59,8 +59,8 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.seesHeading('Next step: open a channel');
     await submits(visitor, 'Open channel', { Node: (await bob.getinfo()).nodeId, 'Capacity in sat': '500 000' });
     await visitor.clicks('button', /^Open for 500.\d{3} sat$/);
+    await visitor.sees(/^The channel with .+ is being opened/);
     await visitor.seesHeading('Next step: wait for the channel');
-    await visitor.sees('The channel with bob is being opened');
     await mesh.mine(6);
 
     const downloading = visitor.page.waitForEvent('download');
