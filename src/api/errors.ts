@@ -176,7 +176,7 @@ const known: readonly {
   {
     code: /^rate_unavailable$/,
     kind: 'unavailable',
-    hint: 'try again in a minute, name the amount in sat, or add a source to the setting rates.sources',
+    hint: 'name the amount in sat, or add a source to the setting rates.sources; if a source is down, try again in a minute',
   },
   {
     code: /^rate_disputed$/,

@@ -138,7 +138,7 @@ describeInBrowser('a person who pays', () => {
       );
       const origin = `https://${nginx.address}`;
       const visitor = await visit(`${origin}/read/1#top`);
-      await Promise.all([visitor.seesHeading(HOSTILE), visitor.sees('This costs 2 sat.')]);
+      await Promise.all([visitor.seesHeading(HOSTILE), visitor.sees('This page costs 2 sat.')]);
       expect(await visitor.accessibilityProblems()).toEqual([]);
       await scanAndPay(visitor);
       await visitor.sees('Article 1');

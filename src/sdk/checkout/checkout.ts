@@ -8,6 +8,7 @@ import { ApiError, type Input, type Output } from '../client/client.ts';
 import { ChallengeRate, type ChallengeLimits } from '../paywall/admission/challenge-rate.ts';
 import { Seller } from '../paywall/admission/seller.ts';
 import { PaywallError } from '../paywall/errors.ts';
+import { clientAddressOf } from '../paywall/http/client-address.ts';
 import { Proxies } from '../paywall/http/paid-request.ts';
 import { checkOptions, type PaywallOptions } from '../paywall/options.ts';
 import { orderRouter } from './order-routes.ts';
@@ -38,9 +39,10 @@ export interface CheckoutOptions extends Pick<
 /** The `url` is the path of the order's page in the app. */
 export type Order = Output<'order'> & { readonly url: string };
 
-/** The buyer's request in node:http, Express or Fastify, or the buyer's IP address. */
+/** The buyer's request in node:http, Express or Fastify, Hono's context, or the buyer's IP address. */
 export type Buyer =
   | string
+  | { readonly req: { readonly raw: Request } }
   | {
       readonly socket: { readonly remoteAddress?: string | undefined };
       readonly headers: Readonly<Record<string, string | string[] | undefined>>;
@@ -74,10 +76,18 @@ export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...
     show: (orderId) => seller.call((client, signal) => client.showorder({ orderId }, signal)),
     onProblem: (error) => seller.report('shows no order', error),
   });
-  const addressOf = (buyer: Buyer | undefined): string | undefined =>
-    typeof buyer === 'object'
-      ? proxies.addressOf(buyer.socket.remoteAddress, buyer.headers['x-forwarded-for']?.toString())
-      : buyer;
+  function addressOf(buyer: Buyer | undefined): string | undefined {
+    if (typeof buyer !== 'object') return buyer;
+    if ('socket' in buyer)
+      return proxies.addressOf(buyer.socket.remoteAddress, buyer.headers['x-forwarded-for']?.toString());
+    if ('req' in buyer)
+      return proxies.addressOf(
+        clientAddressOf(buyer.req.raw, buyer),
+        buyer.req.raw.headers.get('x-forwarded-for') ?? undefined,
+      );
+    const expected = "the request of node:http, Express or Fastify, Hono's context, or an IP address";
+    throw new PaywallError('paywall_option', `the buyer of an order: expected ${expected}`);
+  }
   return {
     ...publicRoutes(router, proxies),
     async order(terms, buyer) {

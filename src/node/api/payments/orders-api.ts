@@ -80,5 +80,5 @@ function asksTheSame(invoice: InvoiceRecord, { amountMsat, price, description = 
 const taken = ({ label, paymentHash }: InvoiceRecord, holder: string): ApiError =>
   new ApiError('conflict', 'label_taken', `the label ${JSON.stringify(label)} belongs to ${holder}`, {
     details: { paymentHash: hexOf(paymentHash) },
-    hint: 'choose another label; an open order gives up its label after `runnel cancelinvoice`',
+    hint: `choose another label, or cancel an open order with \`runnel cancelinvoice ${hexOf(paymentHash)}\``,
   });

@@ -109,9 +109,9 @@ export class PaymentPages {
     return pageAnswer(402, { view, paidRoute: { method: 'GET' } });
   }
 
-  /** The default name means nothing to a buyer. */
+  /** The default names mean nothing to a buyer. */
   get #shop(): string | undefined {
-    return this.#options.name === 'paywall' ? undefined : this.#options.name;
+    return ['paywall', 'proxy'].includes(this.#options.name) ? undefined : this.#options.name;
   }
 
   #unavailable({ method }: PaidRequest, status: number): Answer {
@@ -166,7 +166,8 @@ function termsOf(tariff: Tariff, amountMsat: Msat): Pick<PaymentView, 'price' | 
   const { unit, price, rateMsat } = tariff;
   const isExact = price === undefined ? rateMsat === amountMsat : toSatCeil(rateMsat) === toSatCeil(amountMsat);
   if (unit === 'request' && isExact) return { price };
-  return { note: `This costs ${costText(tariff)}. What is left stays in this browser as credit.` };
+  const cost = price === undefined ? costText(tariff) : `${toSatCeil(rateMsat)} sat (${costText(tariff)})`;
+  return { note: `You buy credit, which stays in this browser. This page costs ${cost}.` };
 }
 
 function costText({ unit, price, rateMsat }: Tariff): string {

@@ -144,6 +144,9 @@ describe('the public routes', () => {
     const from = (claim: string) => ({ socket: { remoteAddress: '192.0.2.1' }, headers: { 'x-forwarded-for': claim } });
     await limited.order({ amountMsat: 1_000n }, from('192.0.2.7'));
     await expect(limited.order({ amountMsat: 1_000n }, from('192.0.2.8'))).rejects.toMatchObject({ status: 429 });
+    const hono = { req: { raw: new Request('https://shop.example') }, env: { incoming: from('') } };
+    await expect(limited.order({ amountMsat: 1_000n }, hono)).rejects.toMatchObject({ status: 429 });
+    await expect(limited.order({ amountMsat: 1_000n }, hono.req.raw as never)).rejects.toThrow("Hono's context");
     expect(await limited.order({ amountMsat: 1_000n }, '192.0.2.2')).toMatchObject({ status: 'open' });
   });
 
