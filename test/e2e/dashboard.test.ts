@@ -380,7 +380,7 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.goTo(`#/channel/${channelId}`);
     await visitor.clicks('button', 'Close …');
     await visitor.sees(/^Our balance, before fees[0-9]/);
-    await visitor.clicks('button', /^Close$/);
+    await visitor.clicks('button', 'Close the channel');
     await visitor.sees('Working …');
     await visitor.find('button', 'Working …').click({ force: true });
     await visitor.find('button', 'Working …').click({ force: true });

@@ -182,7 +182,7 @@ function CloseForm(
     <Loaded from={loader}>
       {({ localMsat, feeSat, reserveWarning }) => (
         <Step>
-          <Form submit={force ? 'Force close' : 'Close'} isDangerous={force === true} act={act}>
+          <Form submit={force ? 'Force close' : 'Close the channel'} isDangerous={force === true} act={act}>
             {props.children}
             <div class="bill">
               <Facts
