@@ -168,6 +168,8 @@ describe('a node in this process', { timeout: TIMEOUT_MS }, () => {
 
   it('ends its events and refuses calls once it is closed, and leaves its folder to a daemon', async () => {
     const [{ nodeId }, events] = [await node.getinfo(), await node.events(['payment'])];
+    const { invoices } = await node.invoices();
+    expect(invoices).not.toEqual([]);
     await node[Symbol.asyncDispose]();
     await Promise.all([node.closed, node.close()]);
     expect(await events.next()).toMatchObject({ done: true });
@@ -181,7 +183,7 @@ describe('a node in this process', { timeout: TIMEOUT_MS }, () => {
     expect(await createClient(findApi(node.dataDir)!).getinfo()).toMatchObject({ nodeId, alias: 'from the file' });
     await daemon.kill();
     const again = await open('first');
-    expect((await again.invoices()).invoices).toHaveLength(1);
+    expect((await again.invoices()).invoices).toEqual(invoices);
     // The address that the killed daemon left must not get the token.
     expect(findApi(node.dataDir)).toBeUndefined();
     await again.close();

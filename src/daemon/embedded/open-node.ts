@@ -1,9 +1,9 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+/** A Lightning node inside an app: `import { openNode } from 'runnel/node'`. */
 import { userPath } from '../../adapters/files/paths.ts';
 import { ApiError } from '../../api/api-error.ts';
 import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
 import type { Client } from '../../sdk/client/client.ts';
-/// <reference lib="esnext.disposable" preserve="true" />
-/** A Lightning node inside an app: `import { openNode } from 'runnel/node'`. */
 import { splitRateOptions } from '../config/rate-functions.ts';
 import { NodeThread } from './node-thread.ts';
 import type { NodeOptions } from './options.ts';
