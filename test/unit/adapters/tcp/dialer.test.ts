@@ -122,9 +122,14 @@ it.each([
 it("is the only way out for the adapters, apart from bitcoind's RPC and notices", () => {
   const folder = join(import.meta.dirname, '../../../../src/adapters');
   const wayOut =
-    /import \{[^}]*\b(?:connect|createConnection|request)\b[^}]*\} from 'node:(?:net|https?)'|node:(?:dgram|http2)|\bfetch\(/;
+    /import \{[^}]*\b(?:connect|createConnection|get|request)\b[^}]*\} from 'node:(?:net|https?)'|node:(?:dgram|http2)|\bfetch\(/;
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
-  expect(files.filter((name) => wayOut.test(readFileSync(join(folder, name), 'utf8'))).toSorted()).toEqual([
+  const textOf = (name: string): string => readFileSync(join(folder, name), 'utf8');
+  // These speak HTTP over a socket that they get from the dialer.
+  const overDialer = ['rates/sources.ts', 'webhooks/http-sender.ts'];
+  for (const name of overDialer)
+    for (const mark of ['.dial(', 'createConnection']) expect(textOf(name)).toContain(mark);
+  expect(files.filter((name) => wayOut.test(textOf(name)) && !overDialer.includes(name)).toSorted()).toEqual([
     'bitcoind/rpc.ts',
     'bitcoind/zmq.ts',
     'tcp/dialer.ts',
