@@ -126,7 +126,7 @@ it("is the only way out for the adapters, apart from bitcoind's RPC and notices"
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
   const textOf = (name: string): string => readFileSync(join(folder, name), 'utf8');
   // These speak HTTP over a socket that they get from the dialer.
-  const overDialer = ['rates/sources.ts', 'webhooks/http-sender.ts'];
+  const overDialer = ['lightning-address/web-client.ts', 'rates/sources.ts', 'webhooks/http-sender.ts'];
   for (const name of overDialer)
     for (const mark of ['.dial(', 'createConnection']) expect(textOf(name)).toContain(mark);
   expect(files.filter((name) => wayOut.test(textOf(name)) && !overDialer.includes(name)).toSorted()).toEqual([
