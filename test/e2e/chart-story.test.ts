@@ -11,15 +11,18 @@ import { ordinary, type Moment } from '../harness/channel/stories.ts';
 
 const pictures = process.env.RUNNEL_SCREENSHOTS;
 
-/** Lists what of the outline lies outside of its frame, and the frame if the window cannot hold it with the slider. */
-const OUTSIDE = `(() => {
-  const frame = document.querySelector('.chart-fit').getBoundingClientRect();
-  const parts = [...document.querySelectorAll('.outline text, .outline rect, .outline .edge')].filter((part) => {
-    const { left, right, top, bottom } = part.getBoundingClientRect();
-    return left < frame.left || right > frame.right || top < frame.top || bottom > frame.bottom;
-  });
-  const isTooLarge = frame.height > innerHeight - 300 || document.documentElement.scrollWidth > innerWidth;
-  return [...parts.map((part) => part.outerHTML), ...(isTooLarge ? ['the frame'] : [])];
+/** Measures where each state lies in the frame of the channel's picture, and whether anything scrolls. */
+const PLACES = `(() => {
+  const frame = document.querySelector('.statechart .chart-scroll');
+  const { x, y } = frame.getBoundingClientRect();
+  return {
+    states: [...frame.querySelectorAll('.body')].map((body) => {
+      const [box, { e, f }] = [body.getBBox(), body.getScreenCTM()];
+      return [box.x + e - x, box.y + f - y, box.width, box.height].map(Math.round).join();
+    }),
+    scrolls: frame.scrollWidth > frame.clientWidth || frame.scrollHeight > frame.clientHeight,
+    widensPage: document.documentElement.scrollWidth > innerWidth,
+  };
 })()`;
 
 describeInBrowser('the chart as a story', () => {
@@ -43,7 +46,8 @@ describeInBrowser('the chart as a story', () => {
     await seesEntry(sequence);
   }
 
-  const shownRegion = () => visitor.find('list', 'Active states').getByRole('button', { pressed: true }).textContent();
+  const chart = () => visitor.page.locator('.statechart .chart-scroll').first();
+  const texts = (selector: string) => chart().locator(selector).allTextContents();
 
   beforeAll(async () => {
     const [alice] = await ordinary();
@@ -68,9 +72,9 @@ describeInBrowser('the chart as a story', () => {
     const { page } = visitor;
     await goTo(signing);
     await visitor.sees(/^We signed the peer's commitment 1 with the new HTLC; now the peer must revoke/);
-    await visitor.find('button', 'remoteCommitment › awaitingRevocation › signedLast, active').waitFor();
-    expect(await shownRegion()).toBe('remote commitment changed awaitingRevocation › signedLast');
-    expect(await page.locator('.outline .events.taken').allTextContents()).toEqual(['turnEnded']);
+    await visitor.find('button', "Peer's commitment › Peer must revoke › We signed last, active").waitFor();
+    expect(await texts('.edge.taken text')).toEqual(['we sign', '[online]']);
+    expect(await texts('.edge.next text')).toContain('revoke_and_ack');
     expect(await visitor.find('list', 'Active states').getByRole('listitem').count()).toBe(6);
     expect(await visitor.find('link', 'BOLT 2').getAttribute('href')).toMatch(
       /02-peer-protocol.md#message-retransmission$/,
@@ -91,19 +95,33 @@ describeInBrowser('the chart as a story', () => {
     await visitor.press('Escape');
     await page.getByRole('tooltip').waitFor({ state: 'detached' });
 
-    await visitor.clicks('button', /^connection/);
+    await visitor.clicks('button', 'Path: Force close');
+    await expect.poll(() => texts('.node.route .name')).toEqual(['Force', 'closing', 'Closing on', 'chain', 'Closed']);
+    await visitor.clicks('button', 'Path: Force close');
     await visitor.press('ArrowRight');
     await seesEntry(signing + 1);
-    expect(await shownRegion()).toMatch(/^connection\s+online$/);
-    await visitor.clicks('button', 'Follow the changes');
     await visitor.press('ArrowLeft');
     await seesEntry(signing);
-    expect(await shownRegion()).toMatch(/^remote commitment/);
 
-    await visitor.clicks('button', 'Details');
-    await page.locator('.detailed .edge.taken').first().waitFor();
-    await visitor.clicks('button', /^Zoom out/);
-    expect(await visitor.textsBelow(11)).toEqual([]);
+    const inner = chart().locator('[data-state="lifecycle.confirming.depth.deep"]');
+    await chart().locator('[data-state="lifecycle.opening"]').focus();
+    await visitor.press('ArrowRight');
+    await visitor.press('Enter');
+    await inner.waitFor();
+    await visitor.sees(/^lifecycle\.confirming$/);
+    await visitor.press('Enter');
+    await inner.waitFor({ state: 'detached' });
+
+    await visitor.clicks('button', /^Zoom into/);
+    await visitor.find('button', '125%').waitFor();
+    const confirming = chart().locator('[data-state="lifecycle.confirming"]');
+    await confirming.hover();
+    const { x, y } = (await confirming.boundingBox())!;
+    await page.mouse.down();
+    await page.mouse.move(x - 30, y + 30, { steps: 4 });
+    await page.mouse.up();
+    expect((await confirming.boundingBox())!.x).toBeLessThan(x - 30);
+    expect(await confirming.getAttribute('aria-expanded')).toBe('false');
 
     await goTo(moments.length - 2);
     await visitor.clicks('button', 'Play the journal');
@@ -113,16 +131,24 @@ describeInBrowser('the chart as a story', () => {
   it.each([
     [1_440, 900],
     [390, 844],
-  ])('fits both ways at %i × %i, with no text below 11 pixels', { timeout: 120_000 }, async (width, height) => {
-    await open({ width, height });
-    for (const { sequence, transitions } of moments) {
-      if (Object.keys(transitions).length === 0) continue;
-      await goTo(sequence);
-      await visitor.page.locator('.outline .edge.taken').first().waitFor({ state: 'attached' });
-      expect([await visitor.page.evaluate(OUTSIDE), await visitor.textsBelow(11)], `entry ${sequence}`).toEqual([
-        [],
-        [],
-      ]);
-    }
-  });
+  ])(
+    'keeps each state in its place at %i × %i, in letters of 12 pixels',
+    { timeout: 120_000 },
+    async (width, height) => {
+      await open({ width, height });
+      await chart().waitFor();
+      const places = await visitor.page.evaluate(PLACES);
+      expect(places).toMatchObject({ scrolls: width < 1_440, widensPage: false });
+      expect(await visitor.smallestText('.chart-scroll')).toBe(12);
+      for (const { sequence, transitions } of moments) {
+        if (Object.keys(transitions).length === 0) continue;
+        await goTo(sequence);
+        await chart().locator('.taken').first().waitFor({ state: 'attached' });
+        expect([await visitor.page.evaluate(PLACES), await visitor.textsBelow(11)], `entry ${sequence}`).toEqual([
+          places,
+          [],
+        ]);
+      }
+    },
+  );
 });

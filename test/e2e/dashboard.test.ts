@@ -291,14 +291,11 @@ describeInBrowser("a node's dashboard", () => {
     }
   });
 
-  it('draws no text of a chart below 11 pixels, fitted or in detail', async () => {
+  it('draws no text of a chart below 11 pixels', async () => {
     await open({ width: 1_440, height: 900 });
     for (const hash of [`#/channel/${channelId}`, '#/chart/htlc', '#/chart/payment']) {
       await visitor.goTo(hash);
-      await visitor.page.locator('svg.outline').waitFor();
-      expect(await visitor.textsBelow(11), hash).toEqual([]);
-      await visitor.clicks('button', 'Details');
-      await visitor.page.locator('svg.detailed').waitFor();
+      await visitor.page.locator('.chart-scroll .node').first().waitFor();
       expect(await visitor.textsBelow(11), hash).toEqual([]);
     }
   });

@@ -1,4 +1,4 @@
-/** The pictures of docs/reference/statecharts in Chromium at 1440 × 900: their text sizes, and what hover and the Tab key show. */
+/** The pictures of docs/reference/statecharts in Chromium at 1440 × 900: their text sizes, and their colours. */
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -7,6 +7,11 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInBrowser, startBrowser } from '../harness/browser.ts';
 
 const folder = resolve(import.meta.dirname, '../../docs/reference/statecharts');
+
+const OVERFLOWING = `[...document.querySelectorAll('.node text, .edge text')].filter((text) => {
+  const [inner, outer] = [text.getBBox(), text.parentNode.querySelector('rect').getBBox()];
+  return inner.width > outer.width || inner.y < outer.y || inner.y + inner.height > outer.y + outer.height;
+}).map((text) => text.textContent)`;
 
 describeInBrowser('the pictures of the charts', () => {
   let browser: Browser;
@@ -18,52 +23,32 @@ describeInBrowser('the pictures of the charts', () => {
   afterAll(() => browser.close());
 
   const open = (file: string) => page.goto(pathToFileURL(join(folder, file)).href);
-  const litStates = (): Promise<string[]> =>
-    page.evaluate(`[...document.querySelectorAll('[data-state]')]
-      .filter((state) => getComputedStyle(state.firstChild).strokeWidth === '2.5px').map((state) => state.dataset.state)`);
-  const litLines = (): Promise<string[]> =>
-    page.evaluate(`[...document.querySelectorAll('.line')]
-      .filter((line) => getComputedStyle(line.querySelector('.wire')).strokeWidth === '2.6px')
-      .map((line) => line.firstChild.textContent)`);
-  const tips = (): Promise<string[]> => page.locator('.tip:visible').allTextContents();
+  const styleOf = (selector: string, property: string): Promise<string> =>
+    page.evaluate(`getComputedStyle(document.querySelector('${selector}')).${property}`);
 
-  it('fit the window, with no text below 11 px', async () => {
+  it('fit the window, with no text below 12 px, and all text in its box', async () => {
     for (const file of readdirSync(folder).filter((name) => name.endsWith('.svg'))) {
       await open(file);
       const smallest = await page.evaluate<number>(`Math.min(...[...document.querySelectorAll('text, tspan')]
         .map((text) => parseFloat(getComputedStyle(text).fontSize) * document.documentElement.getScreenCTM().a))`);
-      expect(smallest, file).toBeCloseTo(11, 1);
+      expect(smallest, file).toBeCloseTo(12, 1);
+      expect(await page.evaluate(OVERFLOWING), file).toEqual([]);
       expect(await page.evaluate('document.documentElement.getBoundingClientRect().width'), file).toBeLessThan(1440);
     }
   }, 120_000);
 
-  it('light a line and its ends on hover and on focus, and the lines that leave a state', async () => {
+  it('light an arrow on hover, and tell its actions', async () => {
     await open('payment.svg');
-    expect([await litLines(), await litStates()]).toEqual([[], []]);
-    await page.locator('.line', { hasText: 'noteArrival' }).locator('text').first().hover();
-    expect(await litLines()).toEqual(['routing, sending, waiting → probed']);
-    expect(await litStates()).toEqual(['routing', 'sending', 'waiting', 'probed']);
-    await page.locator('[data-state=queued] .title').hover();
-    expect(await litLines()).toEqual(['queued → routing', 'queued → failed']);
-    await page.mouse.move(0, 0);
-    await page.locator('.line', { hasText: 'giveUp' }).focus();
-    expect([await litLines(), await litStates()]).toEqual([['queued → failed'], ['queued', 'failed']]);
+    await page.getByText('give up', { exact: true }).hover();
+    expect(await styleOf('.edge:hover .wire', 'strokeWidth')).toBe('2.6px');
+    expect(await page.locator('.edge:hover title').textContent()).toMatch(/^giveUp \/ \w/);
   });
 
-  it('explain a term on hover and when the Tab key reaches it', async () => {
-    await open('htlc-output.svg');
-    expect(await tips()).toEqual([]);
-    await page.keyboard.press('Tab');
-    expect(await tips()).toEqual([expect.stringContaining('hashed time-locked contract')]);
-    await open('payment.svg');
-    await page.locator('[data-state=succeeded] .term', { hasText: 'preimage' }).hover();
-    expect(await tips()).toEqual([expect.stringContaining('The preimage is the secret')]);
-  });
-
-  it('lead from the overview of the channel to a state in its part', async () => {
+  it('are dark on a dark screen, and light in print', async () => {
     await open('channel.svg');
-    await page.locator('a', { hasText: 'awaitingAcceptance' }).click();
-    await page.waitForURL(/channel\.lifecycle\.opening\.svg#/);
-    expect(await litStates()).toEqual(['lifecycle.opening.awaitingAcceptance']);
+    await page.emulateMedia({ colorScheme: 'dark' });
+    expect(await styleOf('.paper', 'fill')).toBe('rgb(15, 19, 21)');
+    await page.emulateMedia({ media: 'print' });
+    expect(await styleOf('.paper', 'fill')).toBe('rgb(255, 255, 255)');
   });
 });

@@ -1,22 +1,22 @@
-/** Counts what makes the picture of a chart hard to follow. */
-import type { Box, LaidOutChart, Point } from '../../src/web/statechart/laid-out.ts';
-import { runsWidth, styles } from '../../src/web/statechart/text.ts';
+/** Measures what makes the picture of a chart hard to follow. */
+import type { Box, Point, View } from '../../src/web/statechart/laid-out.ts';
+import { tabOf } from '../../src/web/statechart/picture.ts';
 
 export interface Tangles {
-  /** The places where two lines cross. Lines that join on their way to one label do not count. */
+  /** The places where two arrows cross. */
   readonly crossings: number;
-  /** The stretches that two lines with different labels share. */
+  /** The stretches that two arrows share. */
   readonly shared: number;
-  /** The places where a line runs through text. */
+  /** The pairs of boxes, titles and labels that overlap. */
+  readonly overlaps: number;
+  /** The places where an arrow runs through a box, a title or another arrow's label. */
   readonly struck: number;
+  /** The greatest distance in pixels from the middle of a label to its arrow, or from its edge to a loop. */
+  readonly labelDistance: number;
 }
 
-interface Stretch extends Box {
-  readonly line: string;
-}
-
-/** Lengths below this come from rounding. */
-const SLACK = 0.5;
+/** Positions are rounded to whole pixels. */
+const SLACK = 1;
 
 const between = (from: Point, to: Point): Box => ({
   x: Math.min(from.x, to.x),
@@ -34,29 +34,34 @@ const overlap = (a: Box, b: Box): boolean =>
 const isLevel = ({ width, height }: Box): boolean => width > height;
 
 const thick = (box: Box): Box =>
-  isLevel(box) ? { ...box, y: box.y - 1, height: 2 } : { ...box, x: box.x - 1, width: 2 };
+  isLevel(box) ? { ...box, y: box.y - 2, height: 4 } : { ...box, x: box.x - 2, width: 4 };
 
-export function tanglesOf({ edges, initials, nodes, references }: LaidOutChart): Tangles {
-  const lines = [
-    ...edges.map(({ labelX, labelY, points }) => ({ line: `${labelX} ${labelY}`, points })),
-    ...initials.map(({ target, points }) => ({ line: target, points })),
-  ];
-  const all = lines.flatMap(({ line, points }) =>
-    points.slice(1).map((to, at) => ({ line, ...between(points[at]!, to) })),
+export const distance = ({ x, y }: Point, box: Box): number =>
+  Math.hypot(Math.max(box.x - x, 0, x - box.x - box.width), Math.max(box.y - y, 0, y - box.y - box.height));
+
+const pairsOf = <T>(all: readonly T[]): [T, T][] =>
+  all.flatMap((a, at) => all.slice(at + 1).map((b): [T, T] => [a, b]));
+
+export function tanglesOf(view: View): Tangles {
+  const stretches = view.links.flatMap(({ label, points }) =>
+    points.slice(1).map((to, at) => ({ label, ...between(points[at]!, to) })),
   );
-  const stretches: Stretch[] = [...new Map(all.map((one) => [JSON.stringify(one), one])).values()];
-  const pairs = stretches.flatMap((a, at) =>
-    stretches.slice(at + 1).flatMap((b) => (a.line === b.line ? [] : [{ a, b }])),
-  );
-  const texts = [...nodes, ...references, ...edges].flatMap(({ text }) =>
-    text.map(({ x, y, runs }) => {
-      const { size } = styles[runs[0]!.kind];
-      return { x, y: y - 0.8 * size, width: runsWidth(runs), height: size };
-    }),
-  );
+  const pairs = pairsOf(stretches).filter(([a, b]) => a.label !== b.label);
+  const labels = view.links.map(({ label }) => label);
+  const boxes = view.shapes
+    .filter(({ kind }) => kind !== 'group')
+    .map((shape) => (shape.kind === 'frame' ? tabOf(view, shape) : shape));
+  const things = [...boxes, ...labels];
+  const distances = view.links.map(({ from, to, label, points }) => {
+    if (from === to) return Math.min(...points.map((point) => distance(point, label)));
+    const middle = { x: label.x + label.width / 2, y: label.y + label.height / 2 };
+    return Math.min(...stretches.filter((own) => own.label === label).map((own) => distance(middle, own)));
+  });
   return {
-    crossings: pairs.filter(({ a, b }) => isLevel(a) !== isLevel(b) && overlap(a, b)).length,
-    shared: pairs.filter(({ a, b }) => isLevel(a) === isLevel(b) && overlap(thick(a), thick(b))).length,
-    struck: stretches.flatMap((stretch) => texts.filter((text) => overlap(stretch, text))).length,
+    crossings: pairs.filter(([a, b]) => isLevel(a) !== isLevel(b) && overlap(a, b)).length,
+    shared: pairs.filter(([a, b]) => isLevel(a) === isLevel(b) && overlap(thick(a), thick(b))).length,
+    overlaps: pairsOf(things).filter(([a, b]) => overlap(a, b)).length,
+    struck: stretches.flatMap((line) => things.filter((thing) => thing !== line.label && overlap(line, thing))).length,
+    labelDistance: Math.max(0, ...distances),
   };
 }

@@ -29,5 +29,5 @@ async function laidOut(name: ChartName): Promise<LaidOutChart> {
   });
   if (text !== undefined) return JSON.parse(text) as LaidOutChart;
   const { layOut } = await import('./layout.ts');
-  return (await layOut(await chartOf(name))).whole;
+  return layOut(await chartOf(name));
 }

@@ -1,110 +1,77 @@
-/**
- * Describes a chart whose parts all have a position, ready to be drawn as a file or on a page. Lengths are in pixels,
- * and positions count from the upper left corner.
- */
-import type { StateType } from './model.ts';
+/** Describes a chart whose parts all have a position, in pixels from the upper left corner of their region. */
+import type { ChartState, ChartTransition } from './model.ts';
 
 export interface Point {
   readonly x: number;
   readonly y: number;
 }
 
-export interface Box extends Point {
+export interface Size {
   readonly width: number;
   readonly height: number;
 }
 
-export interface LaidOutState extends Box {
-  readonly id: string;
-  /** The names of the states from the root to this one. The root itself has an empty path. */
-  readonly path: readonly string[];
-  readonly label: string;
-  readonly type: StateType;
-  readonly depth: number;
-  readonly description?: string;
-  readonly tags: readonly string[];
-  readonly entry: readonly string[];
-  readonly exit: readonly string[];
+export interface Box extends Point, Size {}
+
+export interface TitledState extends ChartState {
+  /** The state's name in plain words. */
+  readonly title: string;
   readonly isInitial: boolean;
-  /** True if the state is one of several regions that are active side by side. */
-  readonly isRegion: boolean;
-  /** The transitions that do not leave the state, as lines of text. */
-  readonly internal: readonly string[];
-  /** The text in the box. */
-  readonly text: readonly TextLine[];
 }
 
-/** Says what a text is, which decides how it looks. */
-export type TextKind = 'heading' | 'title' | 'tags' | 'description' | 'event' | 'guard' | 'actions';
-
-export interface Run {
-  readonly kind: TextKind;
-  readonly text: string;
-}
-
-/** Holds a line of text with its left end and its baseline. Its runs are separated by spaces. */
-export interface TextLine extends Point {
-  readonly runs: readonly Run[];
-}
-
-/**
- * Describes a box for a state that is drawn in full elsewhere in the chart. The state is either closed here and opened
- * beside this drawing, or lines come from it or lead to it.
- */
-export interface LaidOutReference extends Box {
+export interface Shape {
+  /** The state's id. The kinds `group` and `any` are no states, and have ids of their own. */
   readonly id: string;
-  /** The state's id. */
-  readonly state: string;
-  readonly isClosed: boolean;
-  readonly text: readonly TextLine[];
-}
-
-/** Describes a line that stands for one or more transitions from one state to another. */
-export interface LaidOutEdge {
-  readonly id: string;
-  /** The ids of the two states, even if the line is drawn to a reference. */
-  readonly source: string;
-  readonly target: string;
-  /** The event of the first transition. It is empty for `always`, and `*` for the wildcard. */
-  readonly event: string;
-  readonly guard?: string;
-  readonly actions: readonly string[];
-  readonly isAlways: boolean;
   /**
-   * True if the line leads from a state to one inside it. The line then begins at a ring, since the transition can be
-   * taken from anywhere in the state.
+   * - `state`: a state without substates
+   * - `frame`, `folded`: a state whose substates are shown, or hidden
+   * - `group`: a frame around states that share transitions
+   * - `any`: the start of transitions that apply everywhere in the frame around it
    */
-  readonly isInwards: boolean;
-  /** True if the line begins at a ring of a group. Each state of the group has an edge with the same points. */
-  readonly isFromGroup: boolean;
-  /** The ids of all transitions that the line stands for. */
+  readonly kind: 'state' | 'frame' | 'folded' | 'group' | 'any';
+  readonly parent: string;
+  readonly lines: readonly string[];
+}
+
+/** Holds one event or condition of a label, and the ids of the transitions that it stands for. */
+export interface Reason {
+  readonly lines: readonly string[];
   readonly transitions: readonly string[];
-  /**
-   * The lines of the label. `text` has them with their positions. It is empty if another line that joins this one shows
-   * the same label.
-   */
-  readonly label: readonly string[];
-  readonly labelX: number;
-  readonly labelY: number;
-  readonly labelWidth: number;
-  readonly labelHeight: number;
-  readonly text: readonly TextLine[];
+}
+
+/** Stands for all transitions from one shape to another. */
+export interface Link {
+  readonly from: string;
+  readonly to: string;
+  readonly reasons: readonly Reason[];
+  /** True if the arrow repeats, for one state, a transition that applies everywhere. */
+  readonly isRepeated: boolean;
+}
+
+export interface LaidOutLink extends Link {
   readonly points: readonly Point[];
+  readonly label: Box;
+  /** True if the arrow is a step of the chart's main path. */
+  readonly isMain: boolean;
+}
+
+/** Shows one region, or a whole chart without regions, with some of its compound states unfolded. */
+export interface View extends Size {
+  readonly region: string;
+  readonly unfolded: readonly string[];
+  /** Each shape comes before those inside it. */
+  readonly shapes: readonly (Shape & Box)[];
+  readonly links: readonly LaidOutLink[];
 }
 
 export interface LaidOutChart {
   readonly name: string;
   readonly title: string;
+  /** Regions are put side by side up to this width. */
   readonly width: number;
-  readonly height: number;
-  /** The states, each before its substates. */
-  readonly nodes: readonly LaidOutState[];
-  readonly references: readonly LaidOutReference[];
-  /** The frames without a name around states that share transitions, each before the frames inside it. */
-  readonly groups: readonly Box[];
-  readonly edges: readonly LaidOutEdge[];
-  /** The lines from a dot to the state or reference that is entered first. */
-  readonly initials: readonly { readonly target: string; readonly points: readonly Point[] }[];
-  /** The points where lines with the same target join. Points where lines only cross are not among them. */
-  readonly junctions: readonly Point[];
+  /** Each state comes before its substates. */
+  readonly nodes: readonly TitledState[];
+  readonly transitions: readonly ChartTransition[];
+  /** A reader sees the first view of each region at the start. */
+  readonly views: readonly View[];
 }

@@ -1,191 +1,191 @@
-/** Gives every part of a chart its position. ELK lays out each sheet, and the sheets are put side by side. */
-import Elk, { type ELK, type ElkExtendedEdge, type ElkNode } from 'elkjs';
-import { attempts, type Attempt } from './attempts.ts';
-import { labelBlock, stateBlock, type Block } from './block.ts';
-import { framed, inBox, laidOutState, type Drawing } from './drawing.ts';
-import { buildGraph, type Content, type Graph, type Line } from './elk-graph.ts';
-import { groupsOf } from './groups.ts';
-import type { Box, LaidOutChart, LaidOutEdge, Point } from './laid-out.ts';
+/**
+ * Lets ELK give every shape, arrow and label its position. The build does this for each view that a reader can choose,
+ * so that neither the package nor a page needs ELK's 1.6 MB.
+ */
+import Elk, { type ElkExtendedEdge, type ElkNode, type ElkShape, type LayoutOptions } from 'elkjs';
+import { graphOf, inReadingOrder, type Graph } from './graph.ts';
+import { hintsOf, seeds } from './hints.ts';
+import { labelSize } from './labels.ts';
+import type { Box, LaidOutChart, Link, Shape, Size, View } from './laid-out.ts';
 import type { Chart, ChartState } from './model.ts';
-import { pack } from './pack.ts';
-import { divide, type Sheet, type SheetBox } from './sheets.ts';
-import { bundlesOf, internalOf } from './transitions.ts';
+import { isBelow, isWithin } from './sheets.ts';
+import { LINE, widest } from './text.ts';
+import { titleOf } from './titles.ts';
 
-/** The text at the top of a sheet may be this wide, also where the sheet is narrower. */
-const HEADER_WIDTH = 330;
-/** Sheets are arranged so that the ratio of width to height is near this one. */
-const ASPECT = 0.8;
-/** GitHub shrinks a picture in a page to 1012 pixels, and its text with it. Frame and margin take the rest. */
-export const WIDEST_SHEET = 970;
+type Direction = 'RIGHT' | 'DOWN';
 
-/** Holds the drawing of a whole chart. If the chart is too large for one sheet, each sheet is also drawn alone. */
-export interface Drawn {
-  readonly chart: Chart;
-  readonly whole: LaidOutChart;
-  readonly parts: readonly LaidOutChart[];
-}
+const elk = new Elk.default();
 
-/** Holds the drawing of a sheet, and the sheets that are opened beside it. */
-interface DrawnSheet {
-  readonly top: ChartState;
-  readonly own: Drawing;
-  readonly inner: readonly DrawnSheet[];
-}
+/** Where arrows lead down, long lines of text take less room than many. */
+const TEXT_WIDTH_DOWN = 104;
 
-export async function layOut(chart: Chart): Promise<Drawn> {
-  const elk = new Elk.default();
-  const [root] = chart.states;
-  const sheets: DrawnSheet[] = [];
-  for (const sheet of divide(chart)) sheets.push(await drawSheet(chart, sheet, elk));
-  const [only] = sheets;
-  if (root === undefined || only === undefined) throw new TypeError(`the chart ${chart.name} has no states`);
-  const order = new Map(chart.states.map(({ id }, index) => [id, index]));
-  const finished = ({ id: name, label: title }: ChartState, drawing: Drawing): LaidOutChart => ({
-    name,
-    title,
-    ...drawing,
-    nodes: drawing.nodes.toSorted((a, b) => (order.get(a.id) ?? 0) - (order.get(b.id) ?? 0)),
-  });
-  const isLarge = sheets.some(({ inner }) => inner.length > 0);
-  // The whole of a large chart is no page, so its sheets may lie side by side.
-  const limit = isLarge ? Infinity : WIDEST_SHEET;
-  const opened = ({ top, own, inner }: DrawnSheet): Drawing => inFrame(chart, top, [own, ...inner.map(opened)], limit);
-  return {
-    chart,
-    whole: finished(root, only.top === root ? opened(only) : inFrame(chart, root, sheets.map(opened), limit)),
-    parts: isLarge ? sheets.flatMap(withInner).map(({ top, own }) => finished(top, inFrame(chart, top, [own]))) : [],
-  };
-}
+/** A region keeps its direction while a reader unfolds a state. With many unfolded it leads down, like a page. */
+const isPage = (unfolded: readonly string[]): boolean => unfolded.length > 2;
 
-async function drawSheet(chart: Chart, sheet: Sheet, elk: ELK): Promise<DrawnSheet> {
-  const [first, ...others] = attempts;
-  let own = await attempted(chart, sheet, first, elk);
-  for (const attempt of others) {
-    if (own.width <= WIDEST_SHEET) break;
-    own = await attempted(chart, sheet, attempt, elk);
+export async function layOut(chart: Chart): Promise<LaidOutChart> {
+  const { name, title, states, transitions } = chart;
+  const { width } = hintsOf(name);
+  const [root] = states;
+  if (root === undefined) throw new TypeError(`the chart ${name} has no states`);
+  const views: View[] = [];
+  for (const region of root.type === 'parallel' ? inReadingOrder(chart, root) : [root]) {
+    const [first = [], ...others] = foldings(chart, region);
+    const across = await viewOf(chart, region, first, 'RIGHT');
+    const direction = across.width <= width ? 'RIGHT' : 'DOWN';
+    views.push(direction === 'RIGHT' ? across : await viewOf(chart, region, first, direction));
+    for (const unfolded of others)
+      views.push(await viewOf(chart, region, unfolded, isPage(unfolded) ? 'DOWN' : direction));
   }
-  const inner: DrawnSheet[] = [];
-  for (const closed of sheet.inner) inner.push(await drawSheet(chart, closed, elk));
-  return { top: sheet.top, own, inner };
+  const nodes = states.map((state) => ({
+    ...state,
+    title: titleOf(state),
+    isInitial: states.some(({ initial }) => initial === state.id),
+  }));
+  return { name, title, width, nodes, transitions, views };
 }
 
-async function attempted(
-  chart: Chart,
-  sheet: Sheet,
-  { stateWidth, labelWidth, options }: Attempt,
-  elk: ELK,
-): Promise<Drawing> {
-  const bundles = bundlesOf(sheet.arrows);
-  const content: Content = {
-    blocks: new Map(sheet.boxes.map((box) => [box.id, blockOf(chart, box, stateWidth)])),
-    bundles: bundles.map((bundle) => ({ bundle, label: labelBlock(bundle.label, labelWidth) })),
-    groups: groupsOf(sheet.boxes, bundles),
-  };
-  const graph = buildGraph(sheet, content, options);
-  return read(chart, sheet, content, graph, (await elk.layout(graph.root)) as ElkNode);
+/** Returns the sets of states that can be unfolded together: none, each with those around it, and all. */
+function foldings({ name, states }: Chart, region: ChartState): string[][] {
+  const all = states
+    .filter(({ id, type }) => isBelow(id, region.id) && (type === 'compound' || type === 'parallel'))
+    .filter(({ parent }) => states.find(({ id }) => id === parent)?.type !== 'parallel')
+    .map(({ id }) => id);
+  const sets = [[], ...all.map((id) => all.filter((other) => isWithin(id, other))), all];
+  if (!hintsOf(name).folded.includes(region.label)) sets.reverse();
+  return [...new Map(sets.map((set) => [set.join(), set])).values()];
 }
 
-const withInner = (sheet: DrawnSheet): DrawnSheet[] => [sheet, ...sheet.inner.flatMap(withInner)];
+const optionsOf = (direction: Direction, seed: number, top: number, side: number): LayoutOptions => ({
+  'elk.randomSeed': String(seed),
+  'elk.padding': `[top=${top},left=${side},bottom=8,right=${side}]`,
+  'elk.spacing.nodeNode': '15',
+  'elk.spacing.edgeNode': '8',
+  'elk.spacing.edgeEdge': '5',
+  'elk.spacing.portPort': '8',
+  // An arrow from above must miss the dot of an initial state.
+  'elk.spacing.portsSurrounding': direction === 'RIGHT' ? '[top=10,bottom=10]' : '[top=22,left=22,bottom=12,right=12]',
+  'elk.spacing.edgeLabel': '0',
+  'elk.spacing.nodeSelfLoop': '26',
+  'elk.layered.spacing.nodeNodeBetweenLayers': direction === 'RIGHT' ? '12' : '14',
+  'elk.layered.spacing.edgeNodeBetweenLayers': '10',
+  'elk.layered.spacing.edgeEdgeBetweenLayers': '7',
+  'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
+  'elk.layered.edgeLabels.centerLabelPlacementStrategy': 'SPACE_EFFICIENT_LAYER',
+});
 
-function blockOf(chart: Chart, { state, kind }: SheetBox, width: number): Block {
-  if (kind === 'from' || kind === 'to')
-    return labelBlock([[{ kind: 'event', text: state.path.slice(1).join('.') }]], width);
-  return stateBlock(state, kind === 'closed' ? [] : internalOf(state, chart), width);
+/** A state with several arrows on one side grows until they can be straight. */
+const GROWING: LayoutOptions = { 'elk.layered.nodePlacement.networkSimplex.nodeFlexibility': 'NODE_SIZE' };
+
+/** ELK fails to grow a state that has an arrow to itself. */
+const mayGrow = (graph: Graph, shape: Shape): boolean =>
+  mostOnOneSide(graph, shape) > 1 && !graph.links.some(({ from, to }) => from === shape.id && to === from);
+
+function mostOnOneSide(graph: Graph, { id }: Shape): number {
+  const own = graph.links.filter(({ from, to }) => from === id || to === id);
+  const ahead = own.filter((link) => (link.from === id) !== leadsBack(graph, link)).length;
+  return Math.max(ahead, own.length - ahead);
 }
 
-/** Puts drawings into the frame of their parent state, with the state's text above them. */
-function inFrame(chart: Chart, state: ChartState, drawings: readonly Drawing[], limit = WIDEST_SHEET): Drawing {
-  const packing = pack(drawings, ASPECT, limit);
-  const header = stateBlock(state, internalOf(state, chart), Math.max(packing.width, HEADER_WIDTH));
-  return framed(chart, state, header, drawings, packing);
+async function viewOf(chart: Chart, region: ChartState, unfolded: string[], direction: Direction): Promise<View> {
+  const { textWidth, spine } = hintsOf(chart.name);
+  const which = isPage(unfolded) ? 'all' : unfolded.at(-1)?.split('.').at(-1);
+  const seed = seeds[which ? `${region.id} ${which}` : region.id] ?? 1;
+  const graph = graphOf(chart, region, unfolded, direction === 'RIGHT' ? textWidth : TEXT_WIDTH_DOWN);
+  // ELK only grows a state that already has room for its arrows.
+  const roomy = ({ width, height }: Size, least: number): Size =>
+    direction === 'RIGHT' ? { width, height: Math.max(height, least) } : { width: Math.max(width, least + 24), height };
+  const childrenOf = (id: string): ElkNode[] =>
+    graph.shapes
+      .filter(({ parent }) => parent === id)
+      .map((shape) =>
+        shape.kind === 'frame' || shape.kind === 'group'
+          ? {
+              id: shape.id,
+              children: childrenOf(shape.id),
+              layoutOptions: optionsOf(direction, seed, shape.kind === 'frame' ? 40 : 14, 8),
+            }
+          : {
+              id: shape.id,
+              ...roomy(sizeOf(chart, shape), 12 + 8 * mostOnOneSide(graph, shape)),
+              layoutOptions: mayGrow(graph, shape) ? GROWING : {},
+            },
+      );
+  const onSpine = (id: string): number => spine.indexOf(id.split('.')[region.path.length + 1] ?? '');
+  const isMain = ({ from, to }: Link): boolean => onSpine(from) >= 0 && onSpine(to) === onSpine(from) + 1;
+  const edges = graph.links.map((link, at): ElkExtendedEdge => {
+    // ELK gets an arrow that leads back in the opposite direction, so that it keeps the reading order.
+    const [from, to] = leadsBack(graph, link) ? [link.to, link.from] : [link.from, link.to];
+    return {
+      id: `link ${at}`,
+      sources: [from],
+      targets: [to],
+      layoutOptions: {
+        'elk.layered.priority.straightness': isMain(link) ? '20' : '1',
+        'elk.layered.priority.shortness': link.isRepeated ? '4' : '1',
+      },
+      // ELK reserves no room for a label without text.
+      labels: [{ text: '-', ...labelSize(link.reasons), layoutOptions: { 'elk.edgeLabels.inline': 'true' } }],
+    };
+  });
+  const laidOut: ElkNode = await elk.layout({
+    id: region.id,
+    children: childrenOf(region.id),
+    edges,
+    layoutOptions: {
+      'elk.direction': direction,
+      'elk.hierarchyHandling': 'INCLUDE_CHILDREN',
+      'elk.json.shapeCoords': 'ROOT',
+      'elk.json.edgeCoords': 'ROOT',
+      ...optionsOf(direction, seed, 18, 10),
+    },
+  });
+  const shapesIn = ({ children = [] }: ElkNode): View['shapes'] =>
+    children.flatMap((node) => [
+      ...graph.shapes.filter(({ id }) => id === node.id).map((shape) => ({ ...shape, ...boxOf(node) })),
+      ...shapesIn(node),
+    ]);
+  const links = graph.links.map((link, at) => {
+    const { sections: [section] = [], labels: [label] = [] } = laidOut.edges?.[at] ?? {};
+    if (!section || !label) throw new TypeError(`ELK has not drawn the arrow from ${link.from} to ${link.to}`);
+    const points = [section.startPoint, ...(section.bendPoints ?? []), section.endPoint]
+      .map(boxOf)
+      .map(({ x, y }) => ({ x, y }));
+    return {
+      ...link,
+      isMain: isMain(link),
+      points: leadsBack(graph, link) ? points.toReversed() : points,
+      label: boxOf(label),
+    };
+  });
+  const shapes = shapesIn(laidOut);
+  // ELK leaves spare room below states that have grown.
+  const boxes = [...shapes, ...links.flatMap(({ label, points }) => [label, ...points.map(boxOf)])];
+  const height = Math.max(...boxes.map((box) => box.y + box.height)) + 12;
+  return { region: region.id, unfolded, width: boxOf(laidOut).width, height, shapes, links };
 }
 
-/** Reads the positions that ELK chose for a sheet. */
-function read(
-  chart: Chart,
-  { boxes }: Sheet,
-  { blocks, groups }: Content,
-  { lines, beginnings }: Graph,
-  root: ElkNode,
-): Drawing {
-  const nodes = new Map<string, ElkNode>();
-  const edges = new Map<string, ElkExtendedEdge>();
-  const visit = (node: ElkNode): void => {
-    nodes.set(node.id, node);
-    for (const edge of node.edges ?? []) edges.set(edge.id, edge);
-    node.children?.forEach(visit);
-  };
-  visit(root);
-  const pointsOf = (id: string): Point[] => {
-    const section = edges.get(id)?.sections?.[0];
-    if (section === undefined) throw new TypeError(`ELK has not drawn the edge ${id}`);
-    return [section.startPoint, ...(section.bendPoints ?? []), section.endPoint].map(({ x, y }) => ({ x, y }));
-  };
-  const placeOf = (id: string): Box => {
-    const { x = 0, y = 0, width = 0, height = 0 } = nodes.get(id) ?? {};
-    return { x, y, width, height };
-  };
-  const blockAt = (id: string): Block => blocks.get(id) ?? { width: 0, height: 0, text: [] };
-  const stateIds = new Map(boxes.map(({ id, state }) => [id, state.id]));
-  return {
-    width: root.width ?? 0,
-    height: root.height ?? 0,
-    nodes: boxes
-      .filter(({ kind }) => kind === 'state' || kind === 'frame')
-      .map(({ id, state }) => laidOutState(chart, state, placeOf(id), blockAt(id))),
-    references: boxes
-      .filter(({ kind }) => kind !== 'state' && kind !== 'frame')
-      .map(({ id, state, kind }) => ({
-        id,
-        state: state.id,
-        isClosed: kind === 'closed',
-        ...placeOf(id),
-        text: inBox(blockAt(id), placeOf(id)),
-      })),
-    groups: groups.map(({ id }) => placeOf(id)),
-    edges: lines.map((line, index) => {
-      const points = withoutRepeats(line.pieces.flatMap(pointsOf));
-      const label = edges.get(line.labelled)?.labels?.[0];
-      const edge = laidOutEdge(line, (id) => stateIds.get(id) ?? id, line.isReversed ? points.reverse() : points, {
-        x: label?.x ?? 0,
-        y: label?.y ?? 0,
-      });
-      return lines[index - 1]?.labelled === line.labelled ? { ...edge, text: [] } : edge;
-    }),
-    initials: beginnings.map(({ edge, target }) => ({ target, points: pointsOf(edge) })),
-    junctions: [...edges.values()].flatMap(({ junctionPoints = [] }) => junctionPoints.map(({ x, y }) => ({ x, y }))),
-  };
+const boxOf = ({ x = 0, y = 0, width = 0, height = 0 }: Omit<ElkShape, 'id'>): Box => ({
+  x: Math.round(x),
+  y: Math.round(y),
+  width: Math.round(width),
+  height: Math.round(height),
+});
+
+/** A folded state has two more lines, in which it names its active substate. */
+function sizeOf({ states }: Chart, { id, kind, lines }: Shape): Size {
+  if (kind === 'any') return { width: widest(lines, 'label') + 12, height: 20 };
+  const width = widest(lines, 'title') + 14;
+  if (kind === 'state') return { width: Math.max(width, 52), height: Math.max(34, lines.length * LINE + 12) };
+  const inner = states.filter((state) => isBelow(state.id, id)).flatMap((state) => titleOf(state).split(' '));
+  return { width: Math.max(width, 76, widest(inner, 'label') + 14), height: (lines.length + 2) * LINE + 20 };
 }
 
-const withoutRepeats = (points: readonly Point[]): Point[] =>
-  points.filter(({ x, y }, index) => x !== points[index - 1]?.x || y !== points[index - 1]?.y);
-
-function laidOutEdge(
-  line: Line,
-  stateOf: (id: string) => string,
-  points: readonly Point[],
-  corner: Point,
-): LaidOutEdge {
-  const { source, target, isInwards, isFromGroup, arrows, label } = line;
-  const transitions = arrows.map(({ transition }) => transition);
-  const [first] = transitions;
-  return {
-    id: `${source} → ${target}: ${transitions.map(({ id }) => id).join(' ')}`,
-    source: stateOf(source),
-    target: stateOf(target),
-    event: first?.event ?? '',
-    ...(first?.guard !== undefined && { guard: first.guard }),
-    actions: first?.actions ?? [],
-    isAlways: transitions.every(({ isAlways }) => isAlways),
-    isInwards,
-    isFromGroup,
-    transitions: transitions.map(({ id }) => id),
-    label: label.text.map(({ runs }) => runs.map(({ text }) => text).join(' ')),
-    labelX: corner.x,
-    labelY: corner.y,
-    labelWidth: label.width,
-    labelHeight: label.height,
-    text: label.text.map((text) => ({ ...text, x: text.x + corner.x, y: text.y + corner.y })),
-    points,
+function leadsBack({ shapes }: Graph, { from, to }: Link): boolean {
+  const placesOf = (id: string): number[] => {
+    const at = shapes.findIndex((shape) => shape.id === id);
+    return at < 0 ? [] : [...placesOf(shapes[at]?.parent ?? ''), at];
   };
+  const [source, target] = [placesOf(from), placesOf(to)];
+  const fork = source.findIndex((place, depth) => place !== target[depth]);
+  return (source[fork] ?? 0) > (target[fork] ?? Infinity);
 }

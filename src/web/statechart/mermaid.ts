@@ -6,21 +6,20 @@
  * allows neither text in a composite state nor a line from the state into itself. So a box inside it stands for the
  * whole state.
  */
-import type { Run } from './laid-out.ts';
 import type { Chart, ChartState } from './model.ts';
 import { divide, type Sheet, type SheetBox } from './sheets.ts';
-import { flow } from './text.ts';
-import { bundlesOf, internalOf } from './transitions.ts';
+import { wrap } from './text.ts';
+import { bundlesOf, internalOf, type Run } from './transitions.ts';
 
 /** The text of a box may be this wide, by our own measure. */
-const TEXT_WIDTH = 260;
+const TEXT_WIDTH = 284;
 /** An alternative for the event above it begins with these spaces, which Mermaid keeps. */
 const ALTERNATIVE = '\u00a0\u00a0\u00a0';
 
 export function renderMermaid(chart: Chart): string {
   const [root] = chart.states;
   if (root === undefined) throw new TypeError(`the chart ${chart.name} has no states`);
-  const sheets = divide(chart, 0);
+  const sheets = divide(chart);
   const [only] = sheets;
   const body =
     only?.top === root
@@ -106,7 +105,7 @@ function textLines(id: string, { tags, description }: ChartState, internal: read
     ...internal,
   ];
   return paragraphs.map((runs) => {
-    const lines = flow(runs, TEXT_WIDTH).map((line) => textOf(line.runs));
+    const lines = wrap(runs.map(({ text }) => text).join(' '), 'label', TEXT_WIDTH).map(escaped);
     return `${id} : ${runs[0]?.kind === 'guard' ? ALTERNATIVE : ''}${lines.join('<br/>')}`;
   });
 }

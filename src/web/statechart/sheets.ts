@@ -1,11 +1,8 @@
 /**
- * Divides a chart into sheets. Each region of a parallel chart is a sheet. In a large region, compound states are
+ * Divides a chart into sheets for Mermaid. Each region of a parallel chart is a sheet. Compound states are
  * closed and get a sheet of their own. A line that crosses the border of a sheet is drawn on both.
  */
 import type { Chart, ChartState, ChartTransition } from './model.ts';
-
-/** A reader can still take in this many states at once. */
-const MOST_STATES = 11;
 
 export interface Sheet {
   readonly top: ChartState;
@@ -49,11 +46,10 @@ export interface Arrow {
 export const isWithin = (id: string, ancestor: string): boolean => id === ancestor || id.startsWith(`${ancestor}.`);
 export const isBelow = (id: string, ancestor: string): boolean => id !== ancestor && isWithin(id, ancestor);
 
-/** Returns the sheets of a chart. If a sheet has more than `mostStates` states, its compound states are closed. */
-export function divide(chart: Chart, mostStates = MOST_STATES): Sheet[] {
+export function divide(chart: Chart): Sheet[] {
   const [root] = chart.states;
   if (root === undefined) return [];
-  return (root.type === 'parallel' ? substates(chart, root) : [root]).map((top) => sheetOf(chart, top, mostStates));
+  return (root.type === 'parallel' ? substates(chart, root) : [root]).map((top) => sheetOf(chart, top));
 }
 
 /**
@@ -65,10 +61,8 @@ export function substates({ states }: Chart, parent: ChartState): ChartState[] {
   return [...own.filter(({ id }) => id === parent.initial), ...own.filter(({ id }) => id !== parent.initial)];
 }
 
-function sheetOf(chart: Chart, top: ChartState, mostStates: number): Sheet {
-  const isLarge = chart.states.filter(({ id }) => isBelow(id, top.id)).length > mostStates;
-  const isClosed = (state: ChartState): boolean =>
-    isLarge && state.parent === top.id && substates(chart, state).length > 0;
+function sheetOf(chart: Chart, top: ChartState): Sheet {
+  const isClosed = (state: ChartState): boolean => state.parent === top.id && substates(chart, state).length > 0;
   const closed = substates(chart, top).filter(isClosed);
   const closedId = ({ id }: ChartState): string => `${top.id}>closed ${id}`;
   const byId = new Map(chart.states.map((state) => [state.id, state]));
@@ -134,6 +128,6 @@ function sheetOf(chart: Chart, top: ChartState, mostStates: number): Sheet {
       ...elsewhere.filter(({ kind }) => kind === 'to'),
     ],
     arrows,
-    inner: closed.map((state) => sheetOf(chart, state, mostStates)),
+    inner: closed.map((state) => sheetOf(chart, state)),
   };
 }

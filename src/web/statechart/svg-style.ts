@@ -1,44 +1,58 @@
-/** Holds the style sheet of a picture. It alone answers hover and focus, since a picture has no script. */
-import { styles } from './text.ts';
+/** Holds the style sheet of a picture, for pages and files alike. */
+import { FONT_SIZE } from './text.ts';
 
-/** These declarations light a line with its label, and the box of a state. */
-export const LIT_LINE = '--edge:var(--lit);--thickness:2.6;--head:url(#lit);--behind:var(--glow)';
-export const LIT_BOX = 'stroke:var(--lit);stroke-width:2.5';
-
-export const css = `
-svg{--page:#fff;--frame:#f6f8fb;--state:#eaf1f9;--ink:#18202b;--muted:#566172;--line:#8795a6;--edge:#47566a;--event:#0a4a85;--guard:#864800;--tags:#6a3a9f;--group:#b9871f;--lit:#c2185b;--glow:#fde7ef}
-@media(prefers-color-scheme:dark){svg{--page:#10151c;--frame:#161d26;--state:#202b38;--ink:#e8edf4;--muted:#a3afbe;--line:#617185;--edge:#9aabbf;--event:#86c0f7;--guard:#eab26c;--tags:#c8aaf3;--group:#c9a24f;--lit:#ff8ab5;--glow:#3a1c2a}}
-text{font:${styles.description.size}px Helvetica,Arial,"Liberation Sans",sans-serif;fill:var(--ink);white-space:pre}
-.heading{font-size:${styles.heading.size}px;font-weight:bold}
-.title{font-size:${styles.title.size}px;font-weight:bold}
-.tags{fill:var(--tags)}
-.description{fill:var(--muted)}
-.event{fill:var(--event);font-weight:bold}
-.guard{fill:var(--guard)}
-rect{stroke:var(--line)}
-.page{fill:var(--page);stroke:none}
-.even{fill:var(--page)}
-.odd{fill:var(--frame)}
-.region{stroke-dasharray:6 4}
-.state,.closed{fill:var(--state)}
-.closed{stroke-width:2.5}
-.inset{fill:none}
-.elsewhere{fill:none;stroke:var(--edge);stroke-dasharray:1.5 3}
-.group{fill:var(--group);fill-opacity:.09;stroke:var(--group)}
-.wire{fill:none;stroke:var(--edge);stroke-width:var(--thickness,1.2);stroke-linejoin:round}
-.arrow{marker-end:var(--head,url(#head))}
-.always{stroke-dasharray:4 3}
-.reach{fill:none;stroke:transparent;stroke-width:10}
-.label{fill:var(--behind,transparent);stroke:none}
-.dot{fill:var(--edge)}
-.ring{fill:var(--page);stroke:var(--edge);stroke-width:1.6}
-#lit{fill:var(--lit)}
-.line{outline:none}
-a{fill:var(--event);text-decoration:underline}
-a.box{text-decoration:none}
-a.box>rect{pointer-events:all}
-a.box:is(:hover,:focus)>rect,:target>rect:first-child{${LIT_BOX}}
-.term{text-decoration:underline dotted;cursor:help}
-.tip{display:none;pointer-events:none}
-.tip text{fill:var(--page)}
-.bubble{fill:var(--ink);stroke:none}`.trim();
+/** `pick` chooses between a light and a dark colour. A file gets plain colours, which any program can print. */
+export function pictureCss(pick: (light: string, dark: string) => string): string {
+  const [sheet, card, tint] = [pick('#fafbfc', '#12171a'), pick('#fff', '#232b30'), pick('#edf1f4', '#1a2126')];
+  const [ink, muted, line] = [pick('#161d20', '#e6ebed'), pick('#526068', '#a2b0b7'), pick('#849199', '#6b7a83')];
+  const [accent, weak, on] = [pick('#0b6878', '#56c5d6'), pick('#e0f1f3', '#12383f'), pick('#fff', '#06191d')];
+  const [taken, route, routeWeak] = [
+    pick('#b4470a', '#ffab5e'),
+    pick('#6236b8', '#c3a6ff'),
+    pick('#efe8fc', '#2e2447'),
+  ];
+  const lit = (edge: string, colour: string, width: number, plate: string, words: string): string =>
+    `${edge} .wire{stroke:${colour};stroke-width:${width}}
+${edge} .tip{fill:${colour};stroke:${colour};stroke-width:${width - 1}}
+${edge} .plate{fill:${plate}}
+${edge} .words{fill:${words}}`;
+  return `text{font:${FONT_SIZE}px Helvetica,Arial,"Liberation Sans",sans-serif;text-rendering:geometricPrecision;fill:${ink}}
+.name,.words{text-anchor:middle}
+.name,.strong,.heading{font-weight:bold}
+.heading{font-size:13px}
+.words,.quiet{fill:${muted}}
+a text{fill:${accent};text-decoration:underline}
+.paper{fill:${pick('#fff', '#0f1315')}}
+.sheet{fill:${sheet};stroke:${line}}
+.divider{stroke:${line};stroke-dasharray:7 5}
+.frame{fill:${tint};stroke:${muted};stroke-width:1.2}
+.region{fill:none;stroke-dasharray:7 5}
+.group{fill:${line};fill-opacity:.07;stroke:${line};stroke-opacity:.7}
+.body{fill:${card};stroke:${muted};stroke-width:1.2}
+.final{fill:none;stroke:${muted}}
+.inner{fill:${tint}}
+.any .body{fill:${sheet};stroke-dasharray:2 2.5}
+.any .words{font-style:italic}
+.wire{fill:none;stroke:${line};stroke-width:1.2}
+.tip{fill:${line};stroke-linejoin:round}
+.plate{fill:${tint}}
+.start .wire{stroke:${ink}}
+.start .tip{fill:${ink}}
+.node.taken .body{stroke:${taken};stroke-width:1.8}
+.frame.active{stroke:${accent};stroke-width:2}
+.node.active .body{fill:${accent};stroke:${accent}}
+.node.active.taken .body{stroke:${taken};stroke-width:3}
+.active .name{fill:${on}}
+.active .final{stroke:${on}}
+.active .words{fill:${ink}}
+${lit('.edge.spine', muted, 1.8, tint, ink)}
+${lit('.edge.next', accent, 1.8, weak, accent)}
+${lit('.edge.taken', taken, 3, taken, on)}
+${lit('.edge.route', route, 2.6, route, on)}
+${lit('.edge:hover', ink, 2.6, ink, on)}
+.node.route .body,.frame.route{stroke:${route};stroke-width:2.4}
+.node.route:not(.active) .body{fill:${routeWeak}}
+.marker rect{fill:${taken};stroke:${sheet};stroke-width:1.5}`.replaceAll(/^[^{]+/gm, (selectors) =>
+    selectors.replaceAll(/^|,/g, '$&.sc '),
+  );
+}

@@ -2,9 +2,23 @@
  * Writes the transitions of a chart as text. Those that lead to another state become the label of a line, and the
  * others are listed in the state's box.
  */
-import type { Run } from './laid-out.ts';
 import type { Chart, ChartState, ChartTransition } from './model.ts';
 import type { Arrow } from './sheets.ts';
+
+export interface Run {
+  readonly kind: 'tags' | 'description' | 'event' | 'guard' | 'actions';
+  readonly text: string;
+}
+
+/** Returns what a state does by the names in the code, a line each: `event [guard] / actions → target`. */
+export function codeOf(state: ChartState, chart: Pick<Chart, 'transitions'>): string[] {
+  const leaving = chart.transitions
+    .filter(({ source, targets }) => source === state.id && targets.length > 0)
+    .map((each) => [eventRun([each]), ...conditionRuns(each), { text: `→ ${each.targets.map(pathOf).join(', ')}` }]);
+  return [...leaving, ...internalOf(state, chart)].map((runs) => runs.map(({ text }) => text).join(' '));
+}
+
+const pathOf = (id: string): string => id.slice(id.indexOf('.') + 1);
 
 /** Holds transitions that are drawn as one line, since they lead to the same state for the same reasons. */
 export interface Bundle {
@@ -54,7 +68,7 @@ function paragraphOf(alike: readonly Arrow[]): Run[] {
  * Returns the text for the transitions that do not leave a state. Events with the same result share a paragraph, with
  * their alternatives below.
  */
-export function internalOf(state: ChartState, { transitions }: Chart): Run[][] {
+export function internalOf(state: ChartState, { transitions }: Pick<Chart, 'transitions'>): Run[][] {
   const own = transitions.filter(({ source, targets }) => source === state.id && targets.length === 0);
   const byEvent = groupBy(own, ({ event }) => event);
   const alike = groupBy(byEvent, (candidates) =>
@@ -110,11 +124,13 @@ function conditionRuns(transition: ChartTransition | undefined): Run[] {
 
 const actionsRun = (actions: readonly string[]): Run => ({ kind: 'actions', text: `/ ${actions.join(', ')}` });
 
-export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): T[][] {
-  const groups = new Map<string, T[]>();
+export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]][] {
+  const groups = new Map<string, [T, ...T[]]>();
   for (const item of items) {
     const key = keyOf(item);
-    groups.set(key, [...(groups.get(key) ?? []), item]);
+    const group = groups.get(key);
+    if (group) group.push(item);
+    else groups.set(key, [item]);
   }
   return [...groups.values()];
 }

@@ -3,12 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { contract } from '../../../../src/api/contract.ts';
 import type { StateValue } from '../../../../src/api/fields.ts';
 import { activeStates, activeWords } from '../../../../src/web/dashboard/ui/chart/active.ts';
-import { OUTLINE_HEIGHT, outlineOf, type OutlineRow } from '../../../../src/web/dashboard/ui/chart/outline.ts';
-import { takenHops } from '../../../../src/web/dashboard/ui/chart/taken.ts';
-import { childrenOf, isBelow, isWithin } from '../../../../src/web/dashboard/ui/chart/tree.ts';
+import { channelRoutes, idsOn } from '../../../../src/web/dashboard/ui/chart/routes.ts';
+import { nextTransitions, takenHops } from '../../../../src/web/dashboard/ui/chart/taken.ts';
 import { stepOf } from '../../../../src/web/dashboard/views/channel/step.ts';
 import { chartOf } from '../../../../src/web/statechart/charts.ts';
-import { chartNames } from '../../../../src/web/statechart/names.ts';
 import { treeOf } from '../../../harness/channel/chart-tree.ts';
 
 describe('the channel chart', async () => {
@@ -60,26 +58,21 @@ it('the chart of an HTLC is lit by the name of its state', async () => {
   ]);
 });
 
-describe.each(chartNames)('the outline of %s', async (name) => {
-  const tree = await treeOf(name);
-  const [root] = tree.nodes;
-  const regions = root!.type === 'parallel' ? childrenOf(tree.nodes, root!) : [root!];
+it.each(channelRoutes)('the path $title names only what the chart has', async (route) => {
+  const tree = await treeOf('channel');
+  const ids = idsOn(tree, route);
+  const names = tree.transitions
+    .filter(({ id }) => ids.has(id))
+    .flatMap(({ event, guard }) => [event || 'always', guard]);
+  expect(route.states.filter((id) => !ids.has(id))).toEqual([]);
+  expect(route.by.filter((name) => !names.includes(name))).toEqual([]);
+});
 
-  it.each([328, 750])('shows each state within %i pixels, in letters of at least 12', (width) => {
-    for (const region of regions) {
-      for (const state of tree.nodes.filter(({ id }) => isBelow(id, region.id))) {
-        const focus = new Set(tree.nodes.map(({ id }) => id).filter((id) => isWithin(state.id, id)));
-        const { rows, height, fontSize } = outlineOf({ tree, region, focus, hops: [], width });
-        expect(rows.map((row) => row.state)).toContain(state);
-        expect(Math.round(height)).toBeLessThanOrEqual(OUTLINE_HEIGHT);
-        expect(fontSize).toBeGreaterThanOrEqual(12);
-        // A finger needs 24 pixels from one state to the next.
-        const isCramped = (row: OutlineRow, index: number): boolean =>
-          row.x < 0 || row.x + row.width > width || row.middle - (rows[index - 1]?.middle ?? -Infinity) < 24;
-        expect(rows.filter(isCramped)).toEqual([]);
-      }
-    }
-  });
+it('what applies everywhere can come next, unless the state takes the event itself', async () => {
+  const tree = await treeOf('channel');
+  const mayFail = (state: string): boolean =>
+    nextTransitions(tree, [{ id: `channel.lifecycle.${state}` }]).has('channel.lifecycle:fail:0');
+  expect(['normal', 'opening.idle', 'closed'].map(mayFail)).toEqual([true, false, false]);
 });
 
 it.each([

@@ -5,171 +5,144 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { escapeMarkup } from '../../../../src/common/markup.ts';
 import { BOLTS_COMMIT, splitCitation } from '../../../../src/web/statechart/bolt-links.ts';
 import { chartOf } from '../../../../src/web/statechart/charts.ts';
-import { dashboardData, documents, drawAll, picturesOf } from '../../../../src/web/statechart/files.ts';
+import { dashboardData, documents, drawAll } from '../../../../src/web/statechart/files.ts';
 import type { Box, LaidOutChart } from '../../../../src/web/statechart/laid-out.ts';
-import { layOut, type Drawn } from '../../../../src/web/statechart/layout.ts';
+import { layOut } from '../../../../src/web/statechart/layout.ts';
 import { chartNames, type ChartName } from '../../../../src/web/statechart/names.ts';
-import { grown } from '../../../../src/web/statechart/svg-shapes.ts';
-import { renderSvg } from '../../../../src/web/statechart/svg.ts';
-import { tanglesOf } from '../../../harness/tangles.ts';
+import type { Documented } from '../../../../src/web/statechart/pages.ts';
+import { arrange, firstViews, fullViews, toggled } from '../../../../src/web/statechart/regions.ts';
+import { renderSvg, svgOf } from '../../../../src/web/statechart/svg.ts';
+import { phrases, stateTitles } from '../../../../src/web/statechart/titles.ts';
+import { distance, tanglesOf } from '../../../harness/tangles.ts';
 
 const folder = resolve(import.meta.dirname, '../../../../docs/reference/statecharts');
 
 /** GitHub's column for a Markdown page is this wide in a window of 1440 pixels. */
 const PAGE_WIDTH = 1_012;
-/** The lines of these charts cross so often, on all their sheets together. Those of the others never do. */
+/** The lines of these charts cross so often, on all their views together. Those of the others never do. */
 const mostCrossings: Partial<Record<ChartName, number>> = {
-  channel: 4,
-  htlc: 1,
-  payment: 2,
+  channel: 3,
+  payment: 1,
   forwarding: 2,
   invoice: 1,
-  'client-session': 4,
-  'balance-output': 1,
-  'revoked-output': 1,
+  'client-session': 1,
 };
 
-let all: Drawn[];
+let all: Documented[];
 beforeAll(async () => void (all = await drawAll()), 120_000);
 
-const drawnOf = (name: ChartName): Drawn => all.find(({ chart }) => chart.name === name)!;
+const drawnOf = (name: ChartName): Documented => all.find(({ chart }) => chart.name === name)!;
 
 const isIn = (inner: Box, outer: Box): boolean =>
   inner.x >= outer.x &&
   inner.y >= outer.y &&
   inner.x + inner.width <= outer.x + outer.width &&
   inner.y + inner.height <= outer.y + outer.height;
-const overlap = (a: Box, b: Box): boolean =>
-  a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
 
 describe.each(chartNames)('the drawing of %s', (name) => {
-  it('has every state in the one around it, and every transition that leads somewhere', () => {
-    const { chart, whole: laidOut } = drawnOf(name);
-    expect(laidOut.nodes.map(({ id }) => id)).toEqual(chart.states.map(({ id }) => id));
-    const boxes = new Map(laidOut.nodes.map((node) => [node.id, node]));
-    for (const { id, parent } of chart.states)
-      if (parent !== undefined) expect(isIn(boxes.get(id)!, boxes.get(parent)!), id).toBe(true);
-    const drawn = new Set(laidOut.edges.flatMap(({ transitions }) => transitions));
-    expect([...drawn].sort()).toEqual(
-      chart.transitions
-        .filter(({ targets }) => targets.length > 0)
-        .map(({ id }) => id)
-        .sort(),
+  it('has, when unfolded, every state and every transition that leads somewhere', () => {
+    const { chart, laidOut } = drawnOf(name);
+    const views = fullViews(laidOut);
+    const states = [name, ...views.flatMap(({ region, shapes }) => [region, ...shapes.map(({ id }) => id)])];
+    expect(chart.states.filter(({ id }) => !states.includes(id))).toEqual([]);
+    const drawn = views
+      .flatMap(({ links }) => links)
+      .flatMap(({ reasons }) => reasons.flatMap(({ transitions }) => transitions));
+    expect(new Set(drawn)).toEqual(
+      new Set(chart.transitions.filter(({ targets }) => targets.length > 0).map(({ id }) => id)),
     );
-    for (const { x, y } of laidOut.edges.flatMap(({ points }) => points))
-      expect(isIn({ x, y, width: 0, height: 0 }, { x: 0, y: 0, ...laidOut })).toBe(true);
   });
 
-  it('has no box or label over another', () => {
-    const { whole: laidOut } = drawnOf(name);
-    const leaves = laidOut.nodes.filter(({ type }) => type === 'atomic' || type === 'final');
-    const labels = new Map(
-      laidOut.edges.map(({ labelX: x, labelY: y, labelWidth: width, labelHeight: height, label }) => [
-        `${x} ${y}`,
-        { id: label.join(' '), x, y, width, height },
-      ]),
-    );
-    const things = [...leaves, ...laidOut.references, ...labels.values()];
-    things.forEach((thing, index) => {
-      for (const other of things.slice(index + 1))
-        expect(overlap(thing, other), `${thing.id} and ${other.id}`).toBe(false);
-    });
-  });
-
-  it('has no line through a label, or through a box that it neither leaves nor enters', () => {
-    const { whole: laidOut } = drawnOf(name);
-    const labels = laidOut.edges
-      .filter(({ text }) => text.length > 0)
-      .map(({ labelX: x, labelY: y, labelWidth: width, labelHeight: height, label }) => ({
-        id: label.join(' '),
-        x,
-        y,
-        width,
-        height,
-      }));
-    const leaves = laidOut.nodes.filter(({ type }) => type === 'atomic' || type === 'final');
-    for (const { points, id } of laidOut.edges) {
-      points.slice(1).forEach((to, index) => {
-        const from = points[index]!;
-        const line = {
-          x: Math.min(from.x, to.x),
-          y: Math.min(from.y, to.y),
-          width: Math.abs(from.x - to.x),
-          height: Math.abs(from.y - to.y),
-        };
-        // Upright or level, as all are, a line overlaps what it crosses; what it leaves or enters it only touches.
-        expect(Math.min(line.width, line.height), id).toBeCloseTo(0);
-        for (const thing of [...labels, ...leaves])
-          expect(overlap(line, thing), `${id} through ${thing.id}`).toBe(false);
-      });
+  it('has each shape in the one around it, and each arrow between its shapes', () => {
+    for (const view of drawnOf(name).laidOut.views) {
+      const boxOf = (id: string): Box =>
+        id === view.region ? { x: 0, y: 0, ...view } : view.shapes.find((shape) => shape.id === id)!;
+      for (const shape of view.shapes) expect(isIn(shape, boxOf(shape.parent)), shape.id).toBe(true);
+      for (const { from, to, points, label } of view.links) {
+        expect(distance(points[0]!, boxOf(from)), from).toBeLessThanOrEqual(1);
+        expect(distance(points.at(-1)!, boxOf(to)), to).toBeLessThanOrEqual(1);
+        expect(isIn(label, boxOf(view.region))).toBe(true);
+      }
     }
   });
 
-  it('has few crossings, no two lines on one stretch, and no line through text', () => {
-    const { crossings, ...others } = tanglesOf(drawnOf(name).whole);
-    expect(crossings).toBeLessThanOrEqual(mostCrossings[name] ?? 0);
-    expect(others).toEqual({ shared: 0, struck: 0 });
+  it('has few crossings, no overlap, no arrow through text, and each label on its arrow', () => {
+    const tangles = drawnOf(name).laidOut.views.map(tanglesOf);
+    expect(tangles.reduce((sum, { crossings }) => sum + crossings, 0)).toBeLessThanOrEqual(mostCrossings[name] ?? 0);
+    for (const each of tangles) {
+      expect(each).toMatchObject({ shared: 0, overlaps: 0, struck: 0 });
+      expect(each.labelDistance).toBeLessThanOrEqual(1);
+    }
   });
 
-  it('has in each group exactly the states that a line from the group stands for', () => {
-    const { nodes, references, groups, edges } = drawnOf(name).whole;
-    const boxes = [...nodes, ...references.map((reference) => ({ ...reference, id: reference.state }))];
-    for (const { points, labelX, labelY, id } of edges.filter(({ isFromGroup }) => isFromGroup)) {
-      const start = { ...points[0]!, width: 0, height: 0 };
-      const group = groups.findLast((box) => isIn(start, grown(box, 1)))!;
-      const inside = boxes.filter((box) => isIn(box, group));
-      const outermost = inside.filter((box) => !inside.some((other) => other !== box && isIn(box, other)));
-      const sources = edges
-        .filter((edge) => edge.labelX === labelX && edge.labelY === labelY)
-        .filter(({ points: [first] }) => first?.x === start.x && first.y === start.y)
-        .map(({ source }) => source);
-      expect(sources.sort(), id).toEqual(outermost.map((box) => box.id).sort());
+  it('has in each group exactly the states that an arrow from the group stands for', () => {
+    const { views, transitions } = drawnOf(name).laidOut;
+    for (const { shapes, links } of views) {
+      const members = (group: string): string[] =>
+        shapes
+          .filter(({ parent }) => parent === group)
+          .flatMap(({ id, kind }) => (kind === 'group' ? members(id) : id));
+      for (const { from, reasons } of links.filter((link) => link.from.startsWith('group ')))
+        for (const reason of reasons) {
+          const sources = transitions.filter(({ id }) => reason.transitions.includes(id)).map(({ source }) => source);
+          expect(new Set(sources)).toEqual(new Set(members(from)));
+        }
+    }
+  });
+
+  it('can unfold each folded state, and fold each unfolded one', () => {
+    const { laidOut } = drawnOf(name);
+    for (const view of laidOut.views) {
+      for (const { id } of view.shapes.filter(({ kind }) => kind === 'folded'))
+        expect(toggled(laidOut, view, id).unfolded).toContain(id);
+      for (const id of view.unfolded) expect(toggled(laidOut, view, id).unfolded).not.toContain(id);
     }
   });
 
   it('is a picture with every state, its description and its link, which loads nothing and has no script', () => {
-    const { chart, whole: laidOut } = drawnOf(name);
+    const { chart, laidOut } = drawnOf(name);
     const svg = renderSvg(laidOut);
-    for (const { path, label, description = '' } of chart.states) {
-      const [element = ''] = svg.split(` data-state="${path.join('.')}">`)[1]?.split('</g>') ?? [];
+    const printed = [...svg.matchAll(/>([^<]*)<\/text>/g)].map(([, line]) => line).join(' ');
+    for (const { path, description = '' } of chart.states) {
+      const { text, link } = splitCitation(description);
       expect(description.length).toBeGreaterThanOrEqual(10);
-      expect(element.replaceAll(/<[^>]*>/g, '')).toContain(escapeMarkup(description));
-      expect(element).toContain(`>${label}</tspan>`);
-      expect(/<a href="([^"]*)"/.exec(element)?.[1]).toBe(splitCitation(description).link?.url);
+      expect(printed).toContain(escapeMarkup(text));
+      expect(printed).toContain(path.join('.'));
+      if (link) expect(svg).toContain(`<a href="${link.url}"`);
     }
+    for (const action of chart.transitions.flatMap(({ actions }) => actions)) expect(printed).toContain(action);
     expect(svg).toContain('prefers-color-scheme:dark');
     const withoutLinks = svg
       .replace('http://www.w3.org/2000/svg', '')
-      .replaceAll(`<a href="https://github.com/lightning/bolts/blob/${BOLTS_COMMIT}/`, '')
-      .replaceAll(/<a class="[\w ]+" href="#/g, '');
+      .replaceAll(`<a href="https://github.com/lightning/bolts/blob/${BOLTS_COMMIT}/`, '');
     expect(withoutLinks).not.toMatch(/https?:|href|@import|<script|undefined|NaN/);
   });
 
-  it('has pictures that GitHub shows in a page without shrinking their text', () => {
-    for (const picture of picturesOf(drawnOf(name)))
-      expect(Number(/ width="([\d.]+)"/.exec(renderSvg(picture))?.[1]), picture.name).toBeLessThanOrEqual(PAGE_WIDTH);
-  });
-
-  it('has parts, where it is large, that show together what the whole does', () => {
-    const { chart, whole, parts } = drawnOf(name);
-    const isParallel = chart.states[0]?.type === 'parallel';
-    if (parts.length === 0) return;
-    expect(parts.flatMap(({ nodes }) => nodes.map(({ id }) => id)).sort()).toEqual(
-      whole.nodes
-        .slice(isParallel ? 1 : 0)
-        .map(({ id }) => id)
-        .sort(),
-    );
-    expect(parts.flatMap(({ edges }) => edges.map(({ id }) => id)).sort()).toEqual(
-      whole.edges.map(({ id }) => id).sort(),
-    );
+  it('fits a page of GitHub, or a laptop screen if it is on the page of a channel', () => {
+    const { laidOut } = drawnOf(name);
+    const width = Number(/ width="(\d+)"/.exec(svgOf(laidOut, [firstViews(laidOut)]))?.[1]);
+    expect(width).toBeLessThanOrEqual(name === 'channel' || name === 'htlc' ? 1_380 : PAGE_WIDTH);
   });
 
   it('is data for the dashboard', () => {
     const data = JSON.parse(dashboardData(all).get(`${name}.json`) ?? '') as LaidOutChart;
-    expect(data).toMatchObject({ name, nodes: drawnOf(name).whole.nodes.map(({ id }) => ({ id })) });
-    expect(renderSvg(data) === renderSvg(drawnOf(name).whole), 'the same picture').toBe(true);
+    expect(renderSvg(data) === renderSvg(drawnOf(name).laidOut), 'the same picture').toBe(true);
   });
+});
+
+it('the six regions of the channel fit 640 pixels of height without a crossing, and its main path leads right', () => {
+  const views = firstViews(drawnOf('channel').laidOut);
+  expect(arrange(views, 1_380).height).toBeLessThanOrEqual(640);
+  expect(views.map((view) => tanglesOf(view).crossings)).toEqual([0, 0, 0, 0, 0, 0]);
+  const main = views.flatMap(({ links }) => links.filter(({ isMain }) => isMain));
+  expect(main.map(({ points }) => points.at(-1)!.x > points[0]!.x)).toEqual(Array(6).fill(true));
+});
+
+it.each(['channel', 'htlc'] as const)('the plain words of %s are for names that its machine has', (name) => {
+  const { states, transitions } = drawnOf(name).chart;
+  const names = transitions.flatMap(({ event, guard }) => [event, guard]);
+  expect(Object.keys(stateTitles[name]!).filter((key) => !states.some(({ id }) => id.endsWith(`.${key}`)))).toEqual([]);
+  expect(Object.keys(phrases[name]!).filter((key) => !names.includes(key))).toEqual([]);
 });
 
 describe('docs/reference/statecharts', () => {
@@ -182,26 +155,16 @@ describe('docs/reference/statecharts', () => {
       );
   });
 
-  it('has pictures whose links to other states lead to them', () => {
-    const files = documents(all);
-    const links = [...files].flatMap(([name, text]) =>
-      [...text.matchAll(/ href="([\w.-]*)(?:#([^"]+))?"/g)].map(([, file, id]) => ({ file: file || name, id })),
-    );
-    expect(links.length).toBeGreaterThan(70);
-    for (const { file, id } of links)
-      expect(files.get(file), file).toContain(id === undefined ? '<svg' : ` id="${id}"`);
-  });
-
   it('has pages with the link of every state, since GitHub shows a picture without its links', () => {
     const files = documents(all);
-    for (const { chart, parts } of all) {
-      const page = files.get(parts.length > 0 ? `${chart.name}-parts.md` : `${chart.name}.md`);
+    for (const { chart } of all) {
+      const page = files.get(`${chart.name}.md`);
       for (const { description = '' } of chart.states.slice(1))
         expect(page).toContain(splitCitation(description).link?.url ?? '| state |');
     }
   });
 
   it('is drawn the same every time', async () => {
-    expect((await layOut(await chartOf('peer'))).whole).toEqual(drawnOf('peer').whole);
+    expect(await layOut(await chartOf('peer'))).toEqual(drawnOf('peer').laidOut);
   });
 });

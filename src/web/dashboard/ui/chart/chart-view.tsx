@@ -1,160 +1,201 @@
 import { useSignal } from '@preact/signals';
+import { h, type ComponentChild } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { StateValue } from '../../../../api/fields.ts';
-import type { LaidOutState } from '../../../statechart/laid-out.ts';
+import type { TitledState } from '../../../statechart/laid-out.ts';
+import { legendOf, liveLegend } from '../../../statechart/legend.ts';
 import type { ChartName } from '../../../statechart/names.ts';
+import { picture, type Drawn, type Marks } from '../../../statechart/picture.ts';
+import { arrange, firstViews, fullViews, toggled } from '../../../statechart/regions.ts';
+import { pictureCss } from '../../../statechart/svg-style.ts';
 import { Loader } from '../../api/loader.ts';
 import { Loaded } from '../states.tsx';
-import { activeStates, activeWords } from './active.ts';
-import { Details } from './details.tsx';
-import { Legend } from './legend.tsx';
+import { activeStates } from './active.ts';
+import { Explained } from './explained.tsx';
 import { loadChart, type ChartData } from './load-chart.ts';
-import { OutlineSvg } from './outline-svg.tsx';
-import { outlineOf, type OutlineRequest } from './outline.ts';
-import { Regions } from './regions.tsx';
-import { StateText } from './state-text.tsx';
-import { leadingRegion, takenHops, type Step } from './taken.ts';
-import { childrenOf, isBelow, isWithin } from './tree.ts';
+import { channelRoutes, idsOn, type Route } from './routes.ts';
+import { StateText, titlePath } from './state-text.tsx';
+import { nextTransitions, takenHops, type Step } from './taken.ts';
+import { isLeaf, isWithin } from './tree.ts';
+import { reveal, Viewport, zoomed } from './viewport.tsx';
 import './chart.css';
 
 interface Props {
   /** The state that the machine is in. Undefined for a chart without a machine. */
   readonly value?: StateValue | undefined;
-  /** The machine came to `value` by this step. Its transitions are lit, and their region is shown. */
+  /** The machine came to `value` by this step, whose transitions are lit. */
   readonly step?: Step | undefined;
   readonly label: string;
+  /** Several machines of this chart, each drawn as a token on its state. */
+  readonly tokens?: readonly { readonly key: string; readonly label: string; readonly value: StateValue }[] | undefined;
+  /** Shows the picture alone, without buttons, legend and explanation. */
+  readonly compact?: boolean | undefined;
+  /** Shows only the regions of these names, such as `lifecycle`. */
+  readonly regions?: readonly string[] | undefined;
 }
 
-/** Shows a statechart, one region at a time, with the active states of its machine lit and one state explained. */
+// Pages share this style sheet with the exported files, so it is text and no CSS file.
+const sheet = new CSSStyleSheet();
+sheet.replaceSync(pictureCss((light, dark) => `light-dark(${light},${dark})`));
+document.adoptedStyleSheets.push(sheet);
+
+const rendered = (drawn: Drawn | string): ComponentChild =>
+  typeof drawn === 'string' ? drawn : h(drawn.tag, drawn.attributes, ...drawn.children.map(rendered));
+
+/** Shows a statechart with the active states of its machine. Only the reader changes the layout, never the machine. */
 export function ChartView({ name, ...props }: Props & { readonly name: ChartName }) {
   const loader = useMemo(() => new Loader(() => loadChart(name)), [name]);
   useEffect(() => () => loader.end(), [loader]);
-  return (
-    <Loaded from={loader}>
-      {(chart) => chart.nodes[0] && <Drawing key={name} chart={chart} root={chart.nodes[0]} {...props} />}
-    </Loaded>
-  );
+  return <Loaded from={loader}>{(chart) => <Drawing key={chart.name} chart={chart} {...props} />}</Loaded>;
 }
 
-/** The details are never drawn smaller than they were laid out, since their smallest text has 11 pixels. */
-const SCALES = [1, 1.3, 1.7, 2.2];
-/** If a chart has several regions, this one is shown unless another has changed. */
-const MAIN_REGION = 'lifecycle';
-
-function Drawing(props: Props & { readonly chart: ChartData; readonly root: LaidOutState }) {
-  const { chart, root, value, step, label } = props;
+function Drawing({ chart, value, step, label, tokens = [], compact, regions }: Props & { readonly chart: ChartData }) {
   const { nodes } = chart;
-  const chosen = useSignal<string | undefined>(undefined);
-  const pinned = useSignal<string | undefined>(undefined);
-  /** The place in `SCALES`, or undefined for the outline. */
-  const zoom = useSignal<number | undefined>(undefined);
-  const active = useMemo(() => activeStates(nodes, value), [chart, value]);
+  const frame = useRef<HTMLDivElement>(null);
+  const views = useSignal(firstViews(chart));
+  const chosen = useSignal<TitledState | undefined>(undefined);
+  const route = useSignal<Route | undefined>(undefined);
+  const scale = useSignal(1);
+  const room = useSignal(chart.width);
+  useLayoutEffect(() => {
+    const measure = (): void => void (room.value = frame.current?.offsetWidth || chart.width);
+    measure();
+    addEventListener('resize', measure);
+    return () => removeEventListener('resize', measure);
+  }, []);
+  useLayoutEffect(() => void (chosen.value = undefined), [JSON.stringify(value)]);
+  useLayoutEffect(() => {
+    const id = chosen.value?.id;
+    reveal(frame.current, id ? `[data-frame="${id}"], [data-id="${id}"]` : '.node.active');
+  }, [views.value]);
+
+  const shown = views.value.filter(({ region }) => regions?.some((name) => region.endsWith(`.${name}`)) ?? true);
+  const arranged = arrange(shown, regions ? room.value : Math.max(room.value, chart.width));
+  const placed = tokens.map((token) => ({ label: token.label, states: activeStates(nodes, token.value) }));
+  const tokensIn = (id: string): string[] => placed.filter(({ states }) => states.has(id)).map((token) => token.label);
+  const active = new Set([...activeStates(nodes, value), ...placed.flatMap(({ states }) => [...states])]);
+  const leaves = shown.flatMap(({ region }) =>
+    nodes.filter((node) => isLeaf(node) && active.has(node.id) && isWithin(node.id, region)),
+  );
   const hops = useMemo(() => (step && value ? takenHops(chart, step, value) : []), [chart, step, value]);
+  const entered = leaves.filter(({ id }) => hops.some(({ to }) => isWithin(id, to)));
+  const explained = chosen.value ?? entered[0] ?? leaves[0] ?? nodes[0];
+  const boxes = shown.flatMap(({ shapes }) => shapes).filter(({ kind }) => kind !== 'any' && kind !== 'group');
+  const boxOf = (state: string): string | undefined => boxes.findLast(({ id }) => isWithin(state, id))?.id;
+  const tabStop = boxOf(explained?.id ?? '') ?? boxes[0]?.id;
 
-  const regions = root.type === 'parallel' ? childrenOf(nodes, root) : [root];
-  const changed = regions.filter(({ id }) => hops.some(({ to }) => isWithin(to, id)));
-  const main = regions.find((each) => each.label === MAIN_REGION) ?? regions[0] ?? root;
-  const followed = useRef(main);
-  // A live chart has no step while its newest entry is loaded, and must not flicker meanwhile.
-  if (step !== undefined) followed.current = leadingRegion(changed, main, hops, step.event) ?? main;
-  const region = regions.find(({ id }) => id === pinned.value) ?? followed.current;
+  function control(state: TitledState): object {
+    const { id } = state;
+    const folds = chart.views.some(({ unfolded }) => unfolded.includes(id));
+    const onClick = (): void => {
+      chosen.value = state;
+      if (folds) views.value = views.value.map((view) => (isWithin(id, view.region) ? toggled(chart, view, id) : view));
+    };
+    return {
+      key: id,
+      role: 'button',
+      tabindex: id === tabStop ? 0 : -1,
+      'data-id': id,
+      'aria-label': [titlePath(nodes, state), ...(active.has(id) ? ['active'] : []), ...tokensIn(id)].join(', '),
+      'aria-current': state === chosen.value,
+      'aria-expanded': folds ? shown.some(({ unfolded }) => unfolded.includes(id)) : undefined,
+      onClick,
+      onKeyDown(event: KeyboardEvent): void {
+        if (event.key !== 'Enter' && event.key !== ' ') return;
+        event.preventDefault();
+        onClick();
+      },
+    };
+  }
 
-  const present = nodes.findLast(({ id }) => active.has(id) && isWithin(id, region.id));
-  useLayoutEffect(() => void (chosen.value = undefined), [present, region]);
-  const picked = nodes.find(({ id }) => id === chosen.value && isBelow(id, region.id));
-  const state = picked ?? present ?? region;
-  const focus = picked ? new Set(nodes.map(({ id }) => id).filter((id) => isWithin(picked.id, id))) : active;
-  const drawing = { active, chosen: picked?.id, label, onChoose: (id: string) => (chosen.value = id) };
-  const scale = zoom.value === undefined ? undefined : SCALES[zoom.value];
+  const origins = active.size === 0 && chosen.value ? [chosen.value] : leaves;
+  const lit: Marks = route.value
+    ? { route: idsOn(chart, route.value) }
+    : {
+        taken: new Set([
+          ...hops.flatMap(({ transition, from }) => [transition.id, boxOf(from) ?? from]),
+          ...entered.flatMap(({ id }) => boxOf(id) ?? []),
+        ]),
+        next: new Set([...nextTransitions(chart, origins), ...origins.map(({ id }) => id)]),
+      };
+  const full = fullViews(chart);
+  const isFull = full.every((view) => views.value.includes(view));
   return (
     <div class="chart">
-      <div class={`chart-parts ${regions.length > 1 ? 'with-regions' : ''}`}>
-        <div class="chart-states">
-          {regions.length > 1 ? (
-            <Regions {...{ regions, value, changed }} shown={region} onChoose={(id) => (pinned.value = id)} />
-          ) : (
-            value !== undefined && (
-              <ul class="active-states" aria-label="Active states">
-                {activeWords(value).map((words) => (
-                  <li key={words}>{words}</li>
-                ))}
-              </ul>
-            )
+      {!compact && (
+        <div class="chart-tools">
+          {chart.name === 'channel' && (
+            <div class="chart-routes" role="group" aria-label="Light a path">
+              <span class="muted">Light a path</span>
+              {channelRoutes.map((each) => (
+                <button
+                  key={each.title}
+                  type="button"
+                  aria-label={`Path: ${each.title}`}
+                  aria-pressed={each === route.value}
+                  onClick={() => (route.value = each === route.value ? undefined : each)}
+                >
+                  {each.title}
+                </button>
+              ))}
+            </div>
           )}
-          {pinned.value !== undefined && value !== undefined && (
-            <button type="button" class="follow" onClick={() => (pinned.value = undefined)}>
-              Follow the changes
+          {firstViews(chart).some((view) => !full.includes(view)) && (
+            <button type="button" onClick={() => (views.value = isFull ? firstViews(chart) : full)}>
+              {isFull ? 'Fold' : 'Unfold all'}
             </button>
           )}
-        </div>
-        <div class="chart-drawing">
-          {scale === undefined ? (
-            <Fitted request={{ tree: chart, region, focus, hops }} {...drawing} />
-          ) : (
-            <Details {...{ chart, region, focus, hops, scale }} place={state} {...drawing} />
-          )}
-        </div>
-        <div class="chart-side">
-          <Zoom label={label} zoom={zoom.value} onZoom={(to) => (zoom.value = to)} />
-          <StateText
-            state={state}
-            isActive={value === undefined ? undefined : active.has(state.id)}
-            isChosen={picked !== undefined}
-          />
-          <Legend hasValue={value !== undefined} hasStep={step !== undefined} isDetailed={scale !== undefined} />
-        </div>
-      </div>
-    </div>
-  );
-}
-
-/** Lays the outline out anew for the width that it gets. */
-function Fitted({
-  request,
-  ...drawing
-}: Omit<Parameters<typeof OutlineSvg>[0], 'outline'> & { readonly request: Omit<OutlineRequest, 'width'> }) {
-  const frame = useRef<HTMLDivElement>(null);
-  const width = useSignal(0);
-  useLayoutEffect(() => {
-    const measure = (): void => void (width.value = frame.current?.clientWidth ?? 0);
-    const observer = new ResizeObserver(measure);
-    if (frame.current !== null) observer.observe(frame.current);
-    measure();
-    return () => observer.disconnect();
-  }, []);
-  return (
-    <div class="chart-fit" ref={frame}>
-      {width.value > 0 && <OutlineSvg outline={outlineOf({ width: width.value, ...request })} {...drawing} />}
-    </div>
-  );
-}
-
-function Zoom(props: {
-  readonly label: string;
-  readonly zoom: number | undefined;
-  readonly onZoom: (zoom: number | undefined) => void;
-}) {
-  const { label, zoom, onZoom } = props;
-  return (
-    <div class="chart-zoom">
-      <button type="button" aria-pressed={zoom === undefined} onClick={() => onZoom(undefined)}>
-        Fit
-      </button>
-      <button type="button" aria-pressed={zoom !== undefined} onClick={() => onZoom(0)}>
-        Details
-      </button>
-      {zoom !== undefined && (
-        <>
+          <button
+            type="button"
+            aria-label={`Zoom out of ${label}`}
+            onClick={() => (scale.value = zoomed(scale.value, 0.8))}
+          >
+            −
+          </button>
+          <button type="button" title="Back to 100%" onClick={() => (scale.value = 1)}>
+            {Math.round(scale.value * 100)}%
+          </button>
           <button
             type="button"
             aria-label={`Zoom into ${label}`}
-            onClick={() => onZoom(Math.min(SCALES.length - 1, zoom + 1))}
+            onClick={() => (scale.value = zoomed(scale.value, 1.25))}
           >
             +
           </button>
-          <button type="button" aria-label={`Zoom out of ${label}`} onClick={() => onZoom(Math.max(0, zoom - 1))}>
-            −
+          <button
+            type="button"
+            onClick={() => (scale.value = Math.min(1.5, (frame.current?.clientWidth ?? room.value) / arranged.width))}
+          >
+            Fit
           </button>
+        </div>
+      )}
+      <Viewport {...{ frame, scale, label }} size={arranged}>
+        {rendered(picture(chart, arranged, { active, control, tokens: tokensIn, ...lit }))}
+      </Viewport>
+      {!compact && (
+        <>
+          <ul class="chart-legend" aria-label="Legend">
+            {[...(active.size > 0 ? liveLegend : []), ...legendOf(shown)].map(([sample, meaning]) => (
+              <li key={meaning}>
+                <svg class="sc" width="30" height="18" aria-hidden="true">
+                  {rendered(sample)}
+                </svg>
+                {meaning}
+              </li>
+            ))}
+          </ul>
+          {leaves.length > 0 && (
+            <ul class="active-states" aria-label="Active states">
+              {leaves.map((leaf) => (
+                <li key={leaf.id}>{titlePath(nodes, leaf)}</li>
+              ))}
+            </ul>
+          )}
+          <div class="state-text" aria-live={chosen.value || route.value ? 'polite' : 'off'}>
+            {route.value && <Explained text={route.value.text} />}
+            {explained && (chosen.value || !route.value) && <StateText chart={chart} state={explained} hops={hops} />}
+          </div>
         </>
       )}
     </div>

@@ -1,11 +1,9 @@
 /** Fetches the charts that the build has laid out, each of them once. */
 import type { LaidOutChart } from '../../../statechart/laid-out.ts';
-import type { Chart } from '../../../statechart/model.ts';
 import type { ChartName } from '../../../statechart/names.ts';
 import { send } from '../../api/request.ts';
 
-/** The build adds the transitions to the drawing, since a page also lays out outlines of its own. */
-export type ChartData = LaidOutChart & Pick<Chart, 'transitions'>;
+export type ChartData = LaidOutChart;
 
 const charts = new Map<ChartName, Promise<ChartData>>();
 

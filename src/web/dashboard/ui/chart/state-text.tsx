@@ -1,45 +1,78 @@
 import { splitCitation } from '../../../statechart/bolt-links.ts';
-import type { LaidOutState } from '../../../statechart/laid-out.ts';
+import type { LaidOutChart, TitledState } from '../../../statechart/laid-out.ts';
+import type { ChartTransition } from '../../../statechart/model.ts';
+import { phraseOf } from '../../../statechart/titles.ts';
+import { codeOf, groupBy } from '../../../statechart/transitions.ts';
 import { Explained } from './explained.tsx';
+import { nextTransitions, type Hop } from './taken.ts';
+import { isBelow, isWithin } from './tree.ts';
 
-/** Explains a state of a chart in words, with a link to its section of the BOLTs. */
+const told = (transition: ChartTransition): string =>
+  Object.values(phraseOf({ ...transition, isElse: false }))
+    .join(' ')
+    .trim();
+
+/** Returns a state's title after those of the states around it: `Lifecycle › Opening › Peer must sign`. */
+export const titlePath = (nodes: readonly TitledState[], state: TitledState): string =>
+  nodes
+    .filter(({ id, path }) => path.length > 0 && isWithin(state.id, id))
+    .map(({ title }) => title)
+    .join(' › ') || state.title;
+
+/** Explains a state of a chart in words, with its id and a link to its section of the BOLTs. */
 export function StateText(props: {
-  readonly state: LaidOutState;
-  /** Undefined for a chart without a machine. */
-  readonly isActive: boolean | undefined;
-  /** The user chose the state, so a screen reader tells of it. */
-  readonly isChosen: boolean;
+  readonly chart: LaidOutChart;
+  readonly state: TitledState;
+  readonly hops: readonly Hop[];
 }) {
-  const { state, isActive, isChosen } = props;
+  const { chart, state, hops } = props;
+  const titleOf = (id: string | undefined): string | undefined => chart.nodes.find((node) => node.id === id)?.title;
+  const came = hops.findLast(({ to }) => isWithin(state.id, to));
+  const ahead = nextTransitions(chart, [state]);
+  // The picture hides these arrows inside a folded state. It always shows those that apply everywhere.
+  const next = chart.transitions
+    .filter(({ id, source, targets }) => ahead.has(id) && !targets.some((target) => isBelow(target, source)))
+    .toSorted((a, b) => b.source.length - a.source.length);
+  const ways = groupBy(next, ({ targets }) => targets.join()).map(
+    (alike) => `${[...new Set(alike.map(told))].join(', ')} → ${titleOf(alike[0]?.targets[0])}`,
+  );
   const { text, link } = splitCitation(state.description ?? '');
-  const code = Object.entries({
-    Tags: state.tags,
-    'On entry': state.entry,
-    'On exit': state.exit,
-    'Stays in it on': state.internal,
-  }).filter(([, lines]) => lines.length > 0);
+  const code = [...codeOf(state, chart), ...(state.tags.length > 0 ? [`tags: ${state.tags.join(', ')}`] : [])];
   return (
-    <div class="state-text" aria-live={isChosen ? 'polite' : 'off'}>
+    <>
       <p class="state-name">
-        {state.path.join(' › ') || state.label}
-        {isActive !== undefined && <span class="muted">{isActive ? ' – active' : ' – not active'}</span>}
+        <strong>{titlePath(chart.nodes, state)}</strong>
+        <span class="mono muted">{state.path.join('.')}</span>
+        {link !== undefined && (
+          <a href={link.url} target="_blank" rel="noreferrer">
+            {link.label}
+          </a>
+        )}
       </p>
       {text !== '' && <Explained text={text} />}
-      {link !== undefined && (
-        <a href={link.url} target="_blank" rel="noreferrer">
-          {link.label}
-        </a>
-      )}
+      <p>
+        {came && (
+          <>
+            <span class="muted">Just now:</span> {titleOf(came.from)} → {titleOf(came.to)} on {told(came.transition)}
+            .{' '}
+          </>
+        )}
+        {ways.length > 0 && (
+          <>
+            <span class="muted">Next:</span> {ways.join('; ')}.
+          </>
+        )}
+      </p>
       {code.length > 0 && (
         <details>
-          <summary>What it does, by the names in the code</summary>
-          {code.map(([title, lines]) => (
-            <p key={title}>
-              <span class="muted">{title}:</span> <span class="mono">{lines.join(', ')}</span>
+          <summary>Its events, guards and actions</summary>
+          {code.map((line, at) => (
+            <p key={at} class="mono">
+              {line}
             </p>
           ))}
         </details>
       )}
-    </div>
+    </>
   );
 }

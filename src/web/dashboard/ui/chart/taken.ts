@@ -73,15 +73,20 @@ function costOf({ event, isAlways }: ChartTransition, step: Step, isFirst: boole
   return step.others.includes(event) ? 20 : undefined;
 }
 
-/** Picks among the regions that changed: the main one, else the one that took the event itself, else the last. */
-export function leadingRegion<Region extends { readonly id: string }>(
-  changed: readonly Region[],
-  main: Region,
-  hops: readonly Hop[],
-  event: string | undefined,
-): Region | undefined {
-  if (changed.includes(main)) return main;
-  const tookIt = ({ id }: Region): boolean =>
-    hops.some(({ transition }) => transition.event === event && isWithin(transition.source, id));
-  return changed.find(tookIt) ?? changed.at(-1);
+/**
+ * Returns the ids of the transitions that can leave these states. A state that takes an event without a guard keeps
+ * it from the states around it. Guards are not evaluated.
+ */
+export function nextTransitions({ transitions }: Tree, states: readonly { readonly id: string }[]): Set<string> {
+  const next = states.flatMap(({ id }) => {
+    const reachable = transitions.filter(({ source }) => isWithin(id, source));
+    const certain = reachable.filter(({ guard }) => guard === undefined);
+    return reachable.filter(
+      ({ source, event, isAlways }) =>
+        !certain.some(
+          (inner) => isBelow(inner.source, source) && (inner.event === event || (inner.event === '*' && !isAlways)),
+        ),
+    );
+  });
+  return new Set(next.filter(({ targets }) => targets.length > 0).map(({ id }) => id));
 }
