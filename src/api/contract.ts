@@ -24,6 +24,7 @@ import { momentsMethods } from './contract/moments.ts';
 import { nodeMethods } from './contract/node.ts';
 import { nwcMethods } from './contract/nwc.ts';
 import { offersMethods } from './contract/offers.ts';
+import { onionMethods } from './contract/onion.ts';
 import { openingsMethods } from './contract/openings.ts';
 import { ordersMethods } from './contract/orders.ts';
 import { overviewMethods } from './contract/overview.ts';
@@ -76,6 +77,7 @@ export const contract = {
   ...invoicesMethods,
   ...decodeMethods,
   ...paymentsMethods,
+  ...onionMethods,
   ...paymentEstimatesMethods,
   ...payerProofMethods,
   ...holdInvoicesMethods,

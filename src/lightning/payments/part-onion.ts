@@ -5,9 +5,11 @@ import { randomSecretKey } from '../../../protocols/crypto/secret-key.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import { encodePayload } from '../../../protocols/onion/payload.ts';
 import { createOnion } from '../../../protocols/onion/sphinx.ts';
+import type { Msat } from '../../../protocols/units.ts';
 import type { RandomBytes } from '../../common/runtime/clock.ts';
 import { blindedHopPayloads, pathKeyOfHtlc } from '../routing/blinded/blinded-payloads.ts';
-import { hopPayloads } from '../routing/hop-payloads.ts';
+import type { BlindedTail } from '../routing/blinded/blinded-tail.ts';
+import { hopPayloads, type HopPayload } from '../routing/hop-payloads.ts';
 import type { PartSecrets, PaymentSearch } from './payment-store.ts';
 
 export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
@@ -22,13 +24,12 @@ export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
  */
 export function makePartOnion(
   route: Route,
-  { request, details }: PaymentSearch,
+  search: PaymentSearch,
   { paymentHash, amountMsat: totalMsat }: PaymentData,
   randomBytes: RandomBytes,
 ): PartOnion {
-  const tail = request.blindedPaths?.find(({ index }) => index === route.blindedPath?.index);
-  const payloads = tail ? blindedHopPayloads(route, tail, totalMsat) : hopPayloads(route, { totalMsat, ...details });
-  const hops = payloads.map(({ nodeId, payload }) => ({
+  const tail = tailOf(route, search);
+  const hops = partPayloads(route, search, totalMsat).map(({ nodeId, payload }) => ({
     nodeId: bytesOf(nodeId),
     payload: encodePayload(payload),
   }));
@@ -39,3 +40,12 @@ export function makePartOnion(
   });
   return { packet, sharedSecrets, onionHash: sha256(packet), pathKey: tail && pathKeyOfHtlc(route, tail) };
 }
+
+/** Returns what the onion of a part tells each node. */
+export function partPayloads(route: Route, search: PaymentSearch, totalMsat: Msat): HopPayload[] {
+  const tail = tailOf(route, search);
+  return tail ? blindedHopPayloads(route, tail, totalMsat) : hopPayloads(route, { totalMsat, ...search.details });
+}
+
+const tailOf = (route: Route, { request }: PaymentSearch): BlindedTail | undefined =>
+  request.blindedPaths?.find(({ index }) => index === route.blindedPath?.index);

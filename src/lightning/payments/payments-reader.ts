@@ -1,5 +1,6 @@
 import type { Msat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
+import type { HopPayload } from '../routing/hop-payloads.ts';
 import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-store.ts';
 import { PaymentError } from './errors.ts';
 import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
@@ -7,6 +8,7 @@ import { htlcPeriods, type HtlcPeriod } from './htlc-periods.ts';
 import { invoiceRecord } from './invoice-record.ts';
 import { hashKey, InvoiceStore, type InvoiceList, type InvoiceQuery } from './invoice-store.ts';
 import { Labels, type Labelled } from './labels.ts';
+import { partPayloads } from './part-onion.ts';
 import { paymentRecord, probeRecord } from './payment-record.ts';
 import {
   PaymentStore,
@@ -54,6 +56,15 @@ export class PaymentsReader {
     const payment = this.findPayment(paymentHash);
     if (payment?.data.purpose !== 'payment') throw unknown('payment_unknown', 'payment', paymentHash);
     return this.withLabel('payment', paymentRecord(payment));
+  }
+
+  /** Returns the payloads of a part's onion, or none if no onion was made for it. */
+  onionPayloads(paymentHash: Uint8Array, number: number): HopPayload[] {
+    const payment = this.findPayment(paymentHash);
+    const part = payment?.data.parts[number];
+    return part && payment.partSecrets.has(number)
+      ? partPayloads(part.route, payment.search, payment.data.amountMsat)
+      : [];
   }
 
   /** Throws `PaymentError` `probe_unknown`. */

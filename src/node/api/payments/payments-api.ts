@@ -12,11 +12,12 @@ import { findHash } from '../refs/find-hash.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
 import { pageOf } from './list-query.ts';
+import { layerView } from './onion-view.ts';
 import { keyOf } from './pay-api.ts';
 import { defined, invoiceView, newInvoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
 
-type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'keysend' | 'payments' | 'payment' | 'label'>;
+type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'keysend' | 'payments' | 'payment' | 'onion' | 'label'>;
 type PaymentView = Output<'payment'>;
 
 /** A token that may pay or refund, and not read, sees only the payments that it made. */
@@ -34,6 +35,7 @@ export interface PaymentsApiParts extends KnownNodes, OwnChannels, PricingParts 
     | 'createInvoice'
     | 'getInvoice'
     | 'getPayment'
+    | 'onionPayloads'
     | 'keysend'
     | 'listInvoices'
     | 'listPayments'
@@ -47,6 +49,12 @@ export interface PaymentsApiParts extends KnownNodes, OwnChannels, PricingParts 
 export function paymentsApi(node: PaymentsApiParts): Methods {
   const { payments } = node;
   const view = (payment: PaymentRecord): PaymentView => paymentView(payment, node);
+  const find = (paymentHash: string, caller: Token | undefined): PaymentRecord => {
+    const own = seesAll(caller) ? undefined : caller?.id;
+    const payment = payments.getPayment(findHash(payments, 'payment', paymentHash, own));
+    if (!seesAll(caller) && payment.tokenId !== caller?.id) throw notOwn(paymentHash);
+    return payment;
+  };
   return {
     invoice: async (input, caller) => {
       const terms = await invoiceTermsOf(node, input);
@@ -84,11 +92,17 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
       const { total, payments: list, next } = payments.listPayments(asked);
       return { total, payments: list.map(view), ...(next !== undefined && { next }) };
     },
-    payment: async ({ paymentHash }, caller) => {
-      const own = seesAll(caller) ? undefined : caller?.id;
-      const payment = payments.getPayment(findHash(payments, 'payment', paymentHash, own));
-      if (!seesAll(caller) && payment.tokenId !== caller?.id) throw notOwn(paymentHash);
-      return view(payment);
+    payment: async ({ paymentHash }, caller) => view(find(paymentHash, caller)),
+    onion: async ({ paymentHash: digits, attempt }, caller) => {
+      const { paymentHash, attempts } = find(digits, caller);
+      if (attempt >= attempts.length) {
+        const expected =
+          attempts.length === 0
+            ? 'the payment made no attempt'
+            : `expected an attempt from 0 to ${attempts.length - 1}, got ${attempt}`;
+        throw new ApiError('notFound', 'attempt_unknown', expected);
+      }
+      return { layers: payments.onionPayloads(paymentHash, attempt).map(layerView) };
     },
   };
 }
