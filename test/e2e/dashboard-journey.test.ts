@@ -114,6 +114,25 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     },
   );
 
+  it('draws that payment on the mesh, and opens its onion by keyboard', { timeout: TIMEOUT_MS }, async () => {
+    const paymentPage = visitor.place;
+    const records = () => visitor.find('region', 'Drawn payment').getByRole('definition').allTextContents();
+    const terms = ['25\u202f000 sat', expect.stringMatching(/^block \d+$/)];
+    await visitor.clicks('link', 'Open its route and onion');
+    await visitor.find('button', 'alice (payer)').focus();
+    await visitor.press('Tab', 'Enter');
+    await visitor.seesHeading('What bob cannot read');
+    expect(await records()).toEqual([...terms, expect.stringMatching(/^\d+x\d+x\d+$/)]);
+    await visitor.press('Tab', 'Enter');
+    await visitor.seesHeading('What carol can read');
+    expect(await records()).toEqual([...terms, '25\u202f000 sat', '32 bytes']);
+    await visitor.clicks('link', 'Hide the route');
+    await visitor.page.getByText('Draw a payment').click();
+    await visitor.clicks('link', /^25.000 sat to carol/);
+    await visitor.find('region', 'Drawn payment').getByRole('heading').getByRole('link').click();
+    await expect.poll(() => visitor.place).toBe(paymentPage);
+  });
+
   it('follows that payment message by message, into a journal and back', { timeout: TIMEOUT_MS }, async () => {
     const paymentHash = visitor.place.slice(-64);
     const arrows = visitor.find('list', 'Messages and events').getByRole('listitem');

@@ -129,6 +129,7 @@ const places: readonly (readonly [hash: string, heading: RegExp])[] = [
   ['#/overview', /img src/],
   ['#/mesh', /^Mesh$/],
   ['#/channels', /^Channels$/],
+  [`#/mesh?payment=${paymentHash}&attempt=1&hop=2`, /cannot read$/],
   [`#/channel/${channelId}`, /^Channel with/],
   [`#/channel/${channelId}/at/12`, /^Entry 12$/],
   ['#/payments', /^Payments$/],

@@ -1,16 +1,12 @@
-import type { Scene } from './draw.ts';
+import type { Frame } from './draw.ts';
 
-/** Draws a line from a tower to each node that it watches for. The line to a victim is strong, and says what is at stake. */
-export function drawWatches(context: CanvasRenderingContext2D, { nodes, transform, palette }: Scene): void {
+/** Draws a line from a tower to each node that it watches for. The line to a victim is strong. */
+export function drawWatches(context: CanvasRenderingContext2D, { nodes, transform, palette }: Frame): void {
   const tower = nodes.find(({ node }) => node.watches !== undefined);
   if (tower === undefined) return;
   const { k, x, y } = transform;
   const byId = new Map(nodes.map((placed) => [placed.id, placed]));
   context.save();
-  context.font = '600 13px system-ui, sans-serif';
-  context.textAlign = 'center';
-  context.textBaseline = 'middle';
-  context.lineJoin = 'round';
   for (const { nodeId, breach } of tower.node.watches ?? []) {
     const node = byId.get(nodeId);
     if (node === undefined || (breach === undefined && tower.node.state !== 'up')) continue;
@@ -23,13 +19,6 @@ export function drawWatches(context: CanvasRenderingContext2D, { nodes, transfor
     context.moveTo(tower.x * k + x, tower.y * k + y);
     context.lineTo(node.x * k + x, node.y * k + y);
     context.stroke();
-    if (breach === undefined) continue;
-    const middle = [((tower.x + node.x) / 2) * k + x, ((tower.y + node.y) / 2) * k + y] as const;
-    context.lineWidth = 8;
-    context.strokeStyle = palette.surface;
-    context.fillStyle = colour;
-    context.strokeText(breach.text, ...middle);
-    context.fillText(breach.text, ...middle);
   }
   context.restore();
 }

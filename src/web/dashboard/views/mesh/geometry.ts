@@ -8,11 +8,25 @@ export interface Transform {
   readonly y: number;
 }
 
+export interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+export type Ends = readonly [x1: number, y1: number, x2: number, y2: number];
+
+export const pointOf = (node: Point, { k, x, y }: Transform): [number, number] => [node.x * k + x, node.y * k + y];
+
+export const pointAlong = ([x1, y1, x2, y2]: Ends, along: number): [number, number] => [
+  x1 + (x2 - x1) * along,
+  y1 + (y2 - y1) * along,
+];
+
 /** Returns the ends of a channel on the screen. Channels between the same nodes are drawn beside each other. */
 export function endsOf(
-  { source, target, lane }: PlacedChannel,
+  { source, target, lane }: Pick<PlacedChannel, 'source' | 'target' | 'lane'>,
   { k, x, y }: Transform,
-): [number, number, number, number] {
+): Ends {
   const [x1, y1, x2, y2] = [source.x * k + x, source.y * k + y, target.x * k + x, target.y * k + y];
   if (lane === 0) return [x1, y1, x2, y2];
   const length = Math.hypot(x2 - x1, y2 - y1) || 1;

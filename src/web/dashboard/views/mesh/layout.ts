@@ -56,13 +56,7 @@ export class Layout {
   readonly #simulation: Simulation<PlacedNode, PlacedChannel>;
 
   constructor() {
-    this.#simulation = forceSimulation<PlacedNode, PlacedChannel>([])
-      .force('x', forceX<PlacedNode>().strength(0.05))
-      .force('y', forceY<PlacedNode>().strength(0.06))
-      .force('collide', forceCollide<PlacedNode>(16))
-      .alphaMin(0.01)
-      .alphaDecay(0.03)
-      .stop();
+    this.#simulation = forceSimulation<PlacedNode, PlacedChannel>([]).alphaMin(0.01).alphaDecay(0.03).stop();
   }
 
   node(id: string): PlacedNode | undefined {
@@ -145,7 +139,13 @@ export class Layout {
     for (const beside of pairs.values())
       beside.forEach((channel, index) => (channel.lane = index - (beside.length - 1) / 2));
     const isLarge = this.nodes.length > 120;
-    this.#simulation.nodes(this.nodes);
+    // Many nodes keep a name's width apart, and spread sideways as a screen does.
+    const isSpread = !isLarge && this.nodes.length > MOST_IN_RING;
+    this.#simulation
+      .nodes(this.nodes)
+      .force('x', forceX<PlacedNode>().strength(isSpread ? 0.03 : 0.05))
+      .force('y', forceY<PlacedNode>().strength(isSpread ? 0.11 : 0.06))
+      .force('collide', forceCollide<PlacedNode>(isSpread ? 72 : 16));
     this.#simulation.force(
       'charge',
       forceManyBody<PlacedNode>()

@@ -1,26 +1,22 @@
 /** Shows the mesh on its canvas, and draws only when something moves or changes. */
 import { select } from 'd3-selection';
 import { zoom, zoomIdentity, type ZoomBehavior } from 'd3-zoom';
+import { measureOn } from './draw-labels.ts';
 import { draw } from './draw.ts';
-import type { Transform } from './geometry.ts';
+import { pointOf, type Point, type Transform } from './geometry.ts';
 import { hitAt, type Hit } from './hit.ts';
+import type { Label } from './label-board.ts';
+import { labelsOf } from './labels.ts';
 import { Layout, type PlacedNode } from './layout.ts';
 import type { Mesh } from './model.ts';
 import { paletteOf, type Palette } from './palette.ts';
 import { Particles } from './particles.ts';
-
-export interface Marks {
-  readonly selectedNode?: string | undefined;
-  readonly selectedChannel?: string | undefined;
-  readonly route?: ReadonlySet<string>;
-}
+import { withRoute } from './route.ts';
+import { fitted, sceneOf, type Marks, type Scene } from './scene.ts';
 
 /** The layout may take this many milliseconds of each frame. */
 const LAYOUT_MS = 9;
 const MARGIN = 48;
-/** This space at the bottom is for the legend and the buttons. */
-const FOOT = 90;
-const NO_ROUTE: ReadonlySet<string> = new Set();
 
 export class MeshCanvas {
   readonly #canvas: HTMLCanvasElement;
@@ -37,9 +33,10 @@ export class MeshCanvas {
   #dragged: PlacedNode | undefined;
   #transform: Transform = zoomIdentity;
   #size = { width: 0, height: 0 };
-  /** The whole mesh stays in view until somebody zooms or pans. */
+  /** The view follows the mesh and what is marked in it until somebody zooms or pans. */
   #isFitted = true;
   #frame: number | undefined;
+  #scene: (Scene & { readonly labels: readonly Label[] }) | undefined;
 
   constructor(canvas: HTMLCanvasElement, onSelect: (hit: Hit | undefined) => void) {
     this.#canvas = canvas;
@@ -64,14 +61,11 @@ export class MeshCanvas {
     this.#listen();
   }
 
-  take(mesh: Mesh): void {
-    this.#layout.take(mesh);
-    if (this.#calm.matches) while (this.#layout.isMoving) this.#layout.tick();
-    this.redraw();
-  }
-
-  mark(marks: Marks): void {
+  show(mesh: Mesh, marks: Marks): void {
+    if (marks.route !== undefined && this.#marks.route === undefined) this.#isFitted = true;
     this.#marks = marks;
+    this.#layout.take(withRoute(mesh, marks.route));
+    if (this.#calm.matches) while (this.#layout.isMoving) this.#layout.tick();
     this.redraw();
   }
 
@@ -81,12 +75,20 @@ export class MeshCanvas {
     if (channel === undefined || this.#calm.matches || document.hidden) return;
     const isForward = (channel.source.id === fromId) !== isReturn;
     this.#particles.add({ channel, isForward, isReturn, startMs: performance.now() + delayMs });
-    this.redraw();
+    this.#askForFrame();
   }
 
+  /** Zooms around the selection, if there is one. */
   zoomBy(factor: number): void {
     this.#isFitted = false;
+    const middle = this.#middleOf(this.#marks);
+    if (middle !== undefined) select(this.#canvas).call(this.#zoom.translateTo, middle.x, middle.y);
     select(this.#canvas).call(this.#zoom.scaleBy, factor);
+  }
+
+  panBy(x: number, y: number): void {
+    this.#isFitted = false;
+    select(this.#canvas).call(this.#zoom.translateBy, x / this.#transform.k, y / this.#transform.k);
   }
 
   fit(): void {
@@ -94,25 +96,36 @@ export class MeshCanvas {
     this.redraw();
   }
 
-  /** Moves a node into view if it is outside. */
-  reveal(id: string): void {
-    const node = this.#layout.node(id);
-    if (node === undefined || this.#isFitted) return;
-    const { k, x, y } = this.#transform;
-    const [left, top] = [node.x * k + x, node.y * k + y];
+  /** Moves a selection into view if it is outside. */
+  reveal(marks: Marks): void {
+    const middle = this.#middleOf(marks);
+    if (middle === undefined || this.#isFitted) return;
+    const [left, top] = pointOf(middle, this.#transform);
     const isSeen =
       left > MARGIN && top > MARGIN && left < this.#size.width - MARGIN && top < this.#size.height - MARGIN;
-    if (!isSeen) select(this.#canvas).call(this.#zoom.translateTo, node.x, node.y);
+    if (!isSeen) select(this.#canvas).call(this.#zoom.translateTo, middle.x, middle.y);
   }
 
   redraw(): void {
-    this.#frame ??= requestAnimationFrame((now) => this.#tick(now));
+    this.#scene = undefined;
+    this.#askForFrame();
   }
 
   destroy(): void {
     if (this.#frame !== undefined) cancelAnimationFrame(this.#frame);
     for (const end of this.#ends) end();
     select(this.#canvas).on('.zoom', null);
+  }
+
+  #middleOf({ selectedNode = '', selectedChannel = '' }: Marks): Point | undefined {
+    const { source, target } = this.#layout.channel(selectedChannel) ?? {};
+    return source && target
+      ? { x: (source.x + target.x) / 2, y: (source.y + target.y) / 2 }
+      : this.#layout.node(selectedNode);
+  }
+
+  #askForFrame(): void {
+    this.#frame ??= requestAnimationFrame((now) => this.#tick(now));
   }
 
   #tick(now: number): void {
@@ -122,34 +135,18 @@ export class MeshCanvas {
     if (this.#isFitted) this.#fitNow();
     const { devicePixelRatio } = window;
     this.#context.setTransform(devicePixelRatio, 0, 0, devicePixelRatio, 0, 0);
-    draw(this.#context, {
-      ...this.#size,
-      transform: this.#transform,
-      nodes: this.#layout.nodes,
-      channels: this.#layout.channels,
-      particles: this.#particles.at(now),
-      selectedNode: this.#marks.selectedNode,
-      selectedChannel: this.#marks.selectedChannel,
-      route: this.#marks.route ?? NO_ROUTE,
-      hovered: this.#hovered,
-      palette: this.#palette,
-    });
-    if (this.#layout.isMoving || !this.#particles.isEmpty) this.redraw();
+    if (this.#scene === undefined) {
+      const viewport = { ...this.#size, transform: this.#transform, hovered: this.#hovered };
+      const scene = sceneOf(this.#layout, viewport, this.#marks);
+      this.#scene = { ...scene, labels: labelsOf(scene, measureOn(this.#context)) };
+    }
+    draw(this.#context, { particles: this.#particles.at(now), palette: this.#palette, ...this.#scene });
+    if (this.#layout.isMoving) this.redraw();
+    else if (!this.#particles.isEmpty) this.#askForFrame();
   }
 
   #fitNow(): void {
-    const { nodes } = this.#layout;
-    const { width, height } = this.#size;
-    if (nodes.length === 0 || width === 0) return;
-    let [left, top, right, bottom] = [Infinity, Infinity, -Infinity, -Infinity];
-    for (const { x, y } of nodes) {
-      left = Math.min(left, x);
-      right = Math.max(right, x);
-      top = Math.min(top, y);
-      bottom = Math.max(bottom, y);
-    }
-    const k = Math.min(2.2, (width - 2 * MARGIN) / (right - left || 1), (height - MARGIN - FOOT) / (bottom - top || 1));
-    const [x, y] = [width / 2 - ((left + right) / 2) * k, (height + MARGIN - FOOT) / 2 - ((top + bottom) / 2) * k];
+    const { k, x, y } = fitted(this.#layout, this.#marks, this.#size.width, this.#size.height) ?? this.#transform;
     const now = this.#transform;
     if (now.k === k && now.x === x && now.y === y) return;
     select(this.#canvas).call(this.#zoom.transform, zoomIdentity.translate(x, y).scale(k));

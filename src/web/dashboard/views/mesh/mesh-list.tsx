@@ -95,16 +95,14 @@ function ChannelRow({ channel, mesh }: { readonly channel: MeshChannel; readonly
       <span class="name">
         {nameOf(a)} – {nameOf(b)}
       </span>
-      {balance === undefined ? (
-        <span class="muted">{capacityMsat > 0n && formatWholeSat(capacityMsat)}</span>
-      ) : (
-        <BalanceBar
-          localMsat={balance.aMsat}
-          remoteMsat={balance.bMsat}
-          label={`${nameOf(a)} ${formatWholeSat(balance.aMsat)}, ${nameOf(b)} ${formatWholeSat(balance.bMsat)} sat`}
-        />
-      )}
+      {balance !== undefined && <BalanceBar localMsat={balance.aMsat} remoteMsat={balance.bMsat} label="Balances" />}
       {look !== 'open' && <span class="look">{words(look)}</span>}
+      <span class="mesh-numbers muted">
+        {balance === undefined
+          ? 'balances unknown'
+          : `${formatWholeSat(balance.aMsat)} – ${formatWholeSat(balance.bMsat)}`}
+        {capacityMsat > 0n && `${balance === undefined ? ', capacity' : ' of'} ${formatWholeSat(capacityMsat)} sat`}
+      </span>
     </>
   );
 }

@@ -98,7 +98,7 @@ function ActOn({ node }: { readonly node: MeshNode }) {
 }
 
 /** Lets the user choose the node of the cluster that does an action. */
-function Actor(props: {
+export function Actor(props: {
   readonly names: readonly string[];
   readonly chosen: string;
   readonly onChoose: (name: string) => void;
@@ -157,6 +157,7 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
           </p>
         </>
       )}
+      {balance === undefined && <p class="muted">Only the channel's two nodes know its balances.</p>}
       <Facts pairs={{ Channel: key, Capacity: capacityMsat > 0n ? <Sat msat={capacityMsat} /> : undefined }} />
       {isCluster.value && owner !== undefined && (
         <Actor names={ups.map(({ name }) => name)} chosen={owner.name} onChoose={(name) => (chosen.value = name)} />

@@ -1,7 +1,22 @@
 import { useEffect, useRef } from 'preact/hooks';
 import type { Hit } from './hit.ts';
-import { MeshCanvas, type Marks } from './mesh-canvas.ts';
+import { Legend } from './legend.tsx';
+import { MeshCanvas } from './mesh-canvas.ts';
 import { realNodes, type Mesh } from './model.ts';
+import type { Marks } from './scene.ts';
+
+const ZOOM = 1.4;
+const PAN = 80;
+const KEYS: Readonly<Record<string, (canvas: MeshCanvas) => void>> = {
+  ArrowLeft: (canvas) => canvas.panBy(PAN, 0),
+  ArrowRight: (canvas) => canvas.panBy(-PAN, 0),
+  ArrowUp: (canvas) => canvas.panBy(0, PAN),
+  ArrowDown: (canvas) => canvas.panBy(0, -PAN),
+  '+': (canvas) => canvas.zoomBy(ZOOM),
+  '=': (canvas) => canvas.zoomBy(ZOOM),
+  '-': (canvas) => canvas.zoomBy(1 / ZOOM),
+  '0': (canvas) => canvas.fit(),
+};
 
 /** Shows the mesh as a picture. Lists beside it have the same content for people who cannot see it. */
 export function MeshView(props: {
@@ -24,8 +39,14 @@ export function MeshView(props: {
     props.onReady?.(canvas);
     return () => canvas.destroy();
   }, []);
-  useEffect(() => drawn.current?.take(mesh), [mesh]);
-  useEffect(() => drawn.current?.mark(marks), [marks.selectedNode, marks.selectedChannel, marks.route]);
+  useEffect(() => drawn.current?.show(mesh, marks), [mesh, marks.selectedNode, marks.selectedChannel, marks.route]);
+  const press = (event: KeyboardEvent): void => {
+    if (event.key === 'Escape') select.current?.(undefined);
+    const act = KEYS[event.key];
+    if (act === undefined || drawn.current === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+    event.preventDefault();
+    act(drawn.current);
+  };
 
   const nodes = realNodes(mesh);
   const hasTower = nodes.length < mesh.nodes.size;
@@ -33,29 +54,13 @@ export function MeshView(props: {
   const label = `The mesh: ${nodes.length} nodes${down > 0 ? `, ${down} of them down` : ''}, ${mesh.channels.size} channels${hasTower ? ', and a tower' : ''}`;
   return (
     <div class="mesh">
-      <canvas ref={element} role="img" aria-label={label} />
-      <ul class="mesh-legend" aria-label="Legend">
-        <li>
-          <span class="key-bar" aria-hidden="true" /> balances: each side's share lies on its side
-        </li>
-        <li>
-          <span class="key-line" aria-hidden="true" /> opening, offline or closing
-        </li>
-        <li>
-          <span class="key-dot" aria-hidden="true" /> HTLC <span class="key-dot back" aria-hidden="true" /> and its
-          answer
-        </li>
-        {hasTower && (
-          <li>
-            <span class="key-line watch" aria-hidden="true" /> the tower watches for this node
-          </li>
-        )}
-      </ul>
+      <canvas ref={element} role="img" aria-label={label} tabIndex={0} onKeyDown={press} />
+      <Legend mesh={mesh} route={marks.route} hasTower={hasTower} />
       <div class="mesh-zoom">
-        <button type="button" aria-label="Zoom in" onClick={() => drawn.current?.zoomBy(1.4)}>
+        <button type="button" aria-label="Zoom in" onClick={() => drawn.current?.zoomBy(ZOOM)}>
           +
         </button>
-        <button type="button" aria-label="Zoom out" onClick={() => drawn.current?.zoomBy(1 / 1.4)}>
+        <button type="button" aria-label="Zoom out" onClick={() => drawn.current?.zoomBy(1 / ZOOM)}>
           −
         </button>
         <button type="button" onClick={() => drawn.current?.fit()}>

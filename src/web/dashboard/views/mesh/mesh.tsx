@@ -5,21 +5,26 @@ import { AllLinksControl } from '../../actions/link-actions.tsx';
 import { TopologyControls } from '../../actions/topology-actions.tsx';
 import { replace, route } from '../../api/location.ts';
 import { clusterMesh, isCluster } from '../../api/server.ts';
-import { counted } from '../../lib/text.ts';
+import { counted, shortId } from '../../lib/text.ts';
 import { Problem } from '../../ui/states.tsx';
 import { useCalm } from '../../ui/use-calm.ts';
 import { Cheat } from '../towers/cheat.tsx';
+import { placeOf, useChosenPayment, useDrawnRoute } from './chosen-payment.ts';
 import type { Hit } from './hit.ts';
 import type { MeshCanvas } from './mesh-canvas.ts';
 import { MeshList, type Selection } from './mesh-list.tsx';
 import { MeshPanel } from './mesh-panel.tsx';
 import { MeshView } from './mesh-view.tsx';
 import { realNodes } from './model.ts';
+import { PaymentPicker } from './payment-picker.tsx';
 import { showPulses } from './pulses.ts';
+import { RoutePanel } from './route-panel.tsx';
+import { layerOf } from './route.ts';
+import type { Marks } from './scene.ts';
 import { createMeshSource } from './source.ts';
 import './mesh.css';
 
-/** Shows the whole mesh, live. The address holds the selection. */
+/** Shows the whole mesh, live. The address holds the selection, or the payment that is drawn. */
 export function MeshPage() {
   const source = useMemo(createMeshSource, []);
   const canvas = useRef<MeshCanvas | undefined>(undefined);
@@ -35,7 +40,19 @@ export function MeshPage() {
   const selection = selectionOf(route.value?.query);
   const select = (selected: Selection | undefined): void => {
     replace({ view: 'mesh', ...(selected !== undefined && { query: { ...selected } }) });
-    if (selected !== undefined && 'node' in selected) canvas.current?.reveal(selected.node);
+    canvas.current?.reveal(marksOf(selected));
+  };
+  const { choice, loader } = useChosenPayment(route.value?.query);
+  const attempts = loader.data.value?.attempts;
+  const payerId = source.idOf(choice?.payer);
+  const drawn = useDrawnRoute(attempts, payerId, choice?.attempt, choice?.layer);
+  const nameOf = (id: string): string => mesh.nodes.get(id)?.name ?? shortId(id);
+  const click = (hit: Hit | undefined): void => {
+    if (choice === undefined) return select(selectedBy(hit));
+    const id = hit !== undefined && 'node' in hit ? hit.node.id : undefined;
+    const attempt = choice.attempt ?? attempts?.findLastIndex((each) => layerOf(each, id) !== undefined) ?? -1;
+    const chosen = attempts?.[attempt];
+    if (chosen !== undefined) replace(placeOf({ ...choice, attempt, layer: layerOf(chosen, id) }));
   };
   const failure = source.failure.value;
   const cheat = clusterMesh.value?.cheat;
@@ -65,18 +82,27 @@ export function MeshPage() {
       <div class="mesh-columns">
         <MeshView
           mesh={mesh}
-          marks={{
-            selectedNode: selection !== undefined && 'node' in selection ? selection.node : undefined,
-            selectedChannel: selection !== undefined && 'channel' in selection ? selection.channel : undefined,
-          }}
-          onSelect={(hit) => select(selectedBy(hit))}
+          marks={choice === undefined ? marksOf(selection) : { route: drawn }}
+          onSelect={click}
           onReady={(ready) => {
             canvas.current = ready;
           }}
         />
         <aside class="mesh-side">
-          <MeshPanel mesh={mesh} selection={selection} />
-          <MeshList mesh={calm} selection={selection} onSelect={select} />
+          {choice === undefined ? (
+            <>
+              <MeshPanel mesh={mesh} selection={selection} />
+              <PaymentPicker />
+              <MeshList mesh={calm} selection={selection} onSelect={select} />
+            </>
+          ) : (
+            <RoutePanel
+              loader={loader}
+              choice={choice}
+              payerName={payerId === undefined ? 'this node' : nameOf(payerId)}
+              nameOf={nameOf}
+            />
+          )}
         </aside>
       </div>
       <ChainControls />
@@ -92,4 +118,9 @@ function selectionOf(query: Readonly<Record<string, string>> = {}): Selection | 
 function selectedBy(hit: Hit | undefined): Selection | undefined {
   if (hit === undefined) return undefined;
   return 'node' in hit ? { node: hit.node.id } : { channel: hit.channel.key };
+}
+
+function marksOf(selection: Selection | undefined): Marks {
+  if (selection === undefined) return {};
+  return 'node' in selection ? { selectedNode: selection.node } : { selectedChannel: selection.channel };
 }

@@ -22,6 +22,8 @@ export interface MeshNode {
   readonly isOwn: boolean;
   /** Only a cluster's tower has this. It has no node id, so its `id` is its name. */
   readonly watches?: readonly Watch[];
+  /** Only the drawn route tells of this node. */
+  readonly isOfRoute?: true;
 }
 
 /** A tower watches for this node. */
@@ -45,6 +47,8 @@ export interface MeshChannel {
   /** Only a channel of a cluster has this, while its link is slow or cut one way. */
   readonly link?: LinkView;
   readonly state: string;
+  /** This channel only holds a node of the drawn route in its place, and is not drawn. */
+  readonly isOfRoute?: true;
 }
 
 export interface Mesh {

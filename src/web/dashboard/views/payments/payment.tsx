@@ -2,6 +2,7 @@ import { useSignal, type Signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
+import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { route, routeNode } from '../../api/location.ts';
 import { currentClient, implementationOf, isViewed } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
@@ -15,6 +16,7 @@ import { SequenceLink } from '../../ui/sequence-link.tsx';
 import { Loaded } from '../../ui/states.tsx';
 import { Ago } from '../../ui/time.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
+import { placeOf, useDrawnRoute } from '../mesh/chosen-payment.ts';
 import { MeshView } from '../mesh/mesh-view.tsx';
 import { createMeshSource } from '../mesh/source.ts';
 import { AttemptPanel } from './attempt.tsx';
@@ -36,6 +38,8 @@ export function PaymentPage() {
   useEffect(() => () => source.end(), [source]);
   const shown = useSignal<number | undefined>(undefined);
   const nameOf = (id: string): string => source.mesh.value.nodes.get(id)?.name ?? shortId(id);
+  const drawn = useDrawnRoute(loader.data.value?.attempts, source.idOf(routeNode.value), shown.value);
+  const place = placeOf({ paymentHash, payer: routeNode.value, attempt: shown.value });
   return (
     <>
       <div class="page-head">
@@ -54,8 +58,12 @@ export function PaymentPage() {
             <Summary payment={payment} nameOf={nameOf} />
             <div class="payment-columns">
               <Attempts payment={payment} nameOf={nameOf} shown={shown} />
-              <Panel title="On the mesh" class="route-map">
-                <MeshView mesh={source.mesh.value} marks={{ route: routeOf(payment, shown.value) }} />
+              <Panel
+                title="On the mesh"
+                class="route-map"
+                aside={drawn && <a href={formatRoute(place)}>Open its route and onion</a>}
+              >
+                <MeshView mesh={source.mesh.value} marks={{ route: drawn }} />
               </Panel>
             </div>
           </div>
@@ -139,11 +147,4 @@ function Attempts(props: {
       </ol>
     </Panel>
   );
-}
-
-/** Returns the channels of the shown attempt, or else of all attempts that ended as the payment did. */
-function routeOf({ attempts, status }: Payment, shown: number | undefined): ReadonlySet<string> {
-  const relevant =
-    shown === undefined ? attempts.filter((attempt) => attempt.status === status) : attempts.slice(shown, shown + 1);
-  return new Set(relevant.flatMap(({ route: { hops } }) => hops.map(({ shortChannelId }) => shortChannelId)));
 }

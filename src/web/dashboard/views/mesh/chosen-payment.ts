@@ -1,0 +1,67 @@
+import { useMemo } from 'preact/hooks';
+import type { Route } from '../../../../devnet/cluster/dashboard-route.ts';
+import type { Loader } from '../../api/loader.ts';
+import { isCluster, nodeClient, viewedNode } from '../../api/server.ts';
+import type { Output } from '../../api/types.ts';
+import { useLoader } from '../../ui/use-loader.ts';
+import { drawnRoute, hiddenHopsOf, type Attempt, type DrawnRoute } from './route.ts';
+
+/** Names what the mesh shows of a payment. Attempt and layer count from 0 here, and from 1 in the address. */
+export interface Choice {
+  readonly paymentHash: string;
+  /** The node's name in a cluster. */
+  readonly payer: string | undefined;
+  readonly attempt?: number | undefined;
+  readonly layer?: number | undefined;
+}
+
+export function placeOf({ paymentHash, payer, attempt, layer }: Choice): Route {
+  const query = {
+    payment: paymentHash,
+    ...(payer !== undefined && { payer }),
+    ...(attempt !== undefined && { attempt: String(attempt + 1) }),
+    ...(layer !== undefined && { hop: String(layer + 1) }),
+  };
+  return { view: 'mesh', query };
+}
+
+/** Loads the payment that an address names. An attempt or a hop that the payment lacks counts as not chosen. */
+export function useChosenPayment(query: Route['query'] = {}): {
+  readonly choice: Choice | undefined;
+  readonly loader: Loader<Output<'payment'> | undefined>;
+} {
+  const paymentHash = query.payment?.trim().toLowerCase() || undefined;
+  const payer = isCluster.value ? (query.payer ?? viewedNode.value) : undefined;
+  const loader = useLoader(
+    `payment ${payer} ${paymentHash}`,
+    async (abort) =>
+      paymentHash === undefined ? undefined : nodeClient(payer).call('payment', { paymentHash }, abort),
+    (event, node) =>
+      paymentHash !== undefined &&
+      node === payer &&
+      event.type === 'payment' &&
+      event.paymentHash.startsWith(paymentHash),
+  );
+  const attempts = loader.data.value?.attempts ?? [];
+  const attempt = attempts.length === 1 ? 0 : indexOf(query.attempt, attempts.length);
+  const chosen = attempts[attempt ?? -1];
+  const layer = chosen && indexOf(query.hop, chosen.route.hops.length + hiddenHopsOf(chosen));
+  return { loader, choice: paymentHash === undefined ? undefined : { paymentHash, payer, attempt, layer } };
+}
+
+function indexOf(text: string | undefined, count: number): number | undefined {
+  const number = Number(text);
+  return Number.isInteger(number) && number >= 1 && number <= count ? number - 1 : undefined;
+}
+
+export function useDrawnRoute(
+  attempts: readonly Attempt[] | undefined,
+  payerId: string | undefined,
+  attempt?: number,
+  layer?: number,
+): DrawnRoute | undefined {
+  return useMemo(
+    () => (attempts?.length && payerId !== undefined ? drawnRoute(attempts, payerId, attempt, layer) : undefined),
+    [attempts, payerId, attempt, layer],
+  );
+}
