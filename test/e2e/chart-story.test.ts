@@ -83,7 +83,7 @@ describeInBrowser('the chart as a story', () => {
       await page.screenshot({
         path: join(pictures, 'audit-viewer.png'),
         fullPage: true,
-        clip: { x: 0, y: 0, width: 1_440, height: 1_148 },
+        clip: { x: 0, y: 0, width: 1_440, height: 1_380 },
       });
 
     const terms = page.locator('.story .term');

@@ -102,7 +102,10 @@ async function viewOf(chart: Chart, region: ChartState, unfolded: string[], dire
           ? {
               id: shape.id,
               children: childrenOf(shape.id),
-              layoutOptions: optionsOf(direction, seed, shape.kind === 'frame' ? 40 : 14, 8),
+              layoutOptions:
+                shape.kind === 'frame' && direction === 'RIGHT'
+                  ? { ...optionsOf(direction, seed, 40, 14), 'elk.spacing.edgeNode': '16' }
+                  : optionsOf(direction, seed, shape.kind === 'frame' ? 40 : 14, 8),
             }
           : {
               id: shape.id,

@@ -15,6 +15,7 @@ export const liveLegend: readonly LegendEntry[] = [
 
 export function legendOf(views: readonly View[]): LegendEntry[] {
   const entries: LegendEntry[] = [[initial({ x: 10, y: 15 }), 'entered first']];
+  if (views.some(({ links }) => links.some(({ isMain }) => isMain))) entries.push([arrow('spine'), 'main path']);
   if (views.length > 1) entries.push([el('path', { class: 'divider', d: 'M0 9h30' }), 'between parallel regions']);
   if (views.some(({ shapes }) => shapes.some(({ kind }) => kind === 'group')))
     entries.push([rect('group', SAMPLE, 5), 'its arrows leave each state inside']);

@@ -135,7 +135,7 @@ function box(chart: LaidOutChart, view: View, shape: Shape & Box, marks: Marks):
 export const initial = ({ x, y }: Point): Drawn =>
   el(
     'g',
-    { class: 'start', transform: `translate(${x} ${y})` },
+    { class: 'entry-dot', transform: `translate(${x} ${y})` },
     el('path', { class: 'wire', d: 'M0-9h8q5 0 5 5' }),
     el('circle', { class: 'tip', cy: -9, r: 3.5 }),
     el('path', { class: 'tip', d: 'M13 0l-3-5h6z' }),
@@ -147,7 +147,19 @@ function hidden({ nodes }: LaidOutChart, { id, lines, x, y, width, height }: Sha
   const titles = leaves.filter((node) => active?.has(node.id)).flatMap(({ title }) => wrap(title, 'label', width - 10));
   const top = lines.length * LINE + 12;
   const place = { x: x + 4, y: y + top, width: width - 8, height: height - top - 4 };
-  return [rect('inner', place, 5), ...text('words', titles.length > 0 ? titles : [`+ ${leaves.length} states`], place)];
+  // Where there is room, each substate has a miniature, in rows of five.
+  const rows = place.height >= 3 * LINE + 8 ? Math.ceil(leaves.length / 5) : 0;
+  const left = x + (width - Math.min(5, leaves.length) * 12 + 3) / 2;
+  const miniatures = leaves.slice(0, rows * 5).map((leaf, at) => {
+    const spot = { x: left + (at % 5) * 12, y: place.y + 7 + Math.floor(at / 5) * 10, width: 9, height: 5 };
+    return rect(active?.has(leaf.id) ? 'miniature active' : 'miniature', spot, 2);
+  });
+  const rest = { ...place, y: place.y + rows * 12, height: place.height - rows * 12 };
+  return [
+    rect('inner', place, 5),
+    ...miniatures,
+    ...text('words', titles.length > 0 ? titles : [`+ ${leaves.length} states`], rest),
+  ];
 }
 
 /** Tokens lie on the lower edge of their state. They are counted if their labels do not fit. */
@@ -161,13 +173,16 @@ function token(labels: readonly string[], state: Box): Drawn {
 
 function arrow(
   chart: LaidOutChart,
-  { from, isRepeated, isMain, points, label, reasons }: LaidOutLink,
+  { from, to, isRepeated, isMain, points, label, reasons }: LaidOutLink,
   marks: Marks,
 ): Drawn {
+  const isEverywhere = from.startsWith('any ');
+  // A state's own variant of what applies everywhere has a guard that the label lacks, so it is not promised as next.
+  const isVariant = (id: string): boolean => isEverywhere && !isBelow(to, id.slice(0, id.indexOf(':')));
   const has = (mark: (typeof MARKS)[number] | undefined, { transitions }: Reason): boolean =>
     mark !== undefined &&
     (!isRepeated || marks[mark]?.has(from) === true) &&
-    transitions.some((id) => marks[mark]?.has(id));
+    transitions.some((id) => marks[mark]?.has(id) && !(mark === 'next' && isVariant(id)));
   const mark = MARKS.find((each) => reasons.some((reason) => has(each, reason)));
   const marked = reasons.filter((reason) => has(mark, reason));
   const lines = labelLines(mark === 'taken' ? marked.slice(0, 1) : [...new Set([...marked, ...reasons])]);
@@ -182,7 +197,7 @@ function arrow(
     );
   return el(
     'g',
-    { class: `edge ${mark ?? (isMain ? 'spine' : '')}`.trim() },
+    { class: `edge ${isEverywhere ? 'everywhere ' : ''}${mark ?? (isMain ? 'spine' : '')}`.trim() },
     el('title', {}, [...new Set(code)].join('\n')),
     ...wire(points),
     rect('plate', place, 6),

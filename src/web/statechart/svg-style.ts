@@ -31,13 +31,15 @@ a text{fill:${accent};text-decoration:underline}
 .body{fill:${card};stroke:${muted};stroke-width:1.2}
 .final{fill:none;stroke:${muted}}
 .inner{fill:${tint}}
+.miniature{fill:${line};opacity:.5}
+.miniature.active{fill:${accent};stroke:${accent};opacity:1}
 .any .body{fill:${sheet};stroke-dasharray:2 2.5}
 .any .words{font-style:italic}
 .wire{fill:none;stroke:${line};stroke-width:1.2}
 .tip{fill:${line};stroke-linejoin:round}
 .plate{fill:${tint}}
-.start .wire{stroke:${ink}}
-.start .tip{fill:${ink}}
+.entry-dot .wire{stroke:${ink}}
+.entry-dot .tip{fill:${ink}}
 .node.taken .body{stroke:${taken};stroke-width:1.8}
 .frame.active{stroke:${accent};stroke-width:2}
 .node.active .body{fill:${accent};stroke:${accent}}
@@ -46,7 +48,8 @@ a text{fill:${accent};text-decoration:underline}
 .active .final{stroke:${on}}
 .active .words{fill:${ink}}
 ${lit('.edge.spine', muted, 1.8, tint, ink)}
-${lit('.edge.next', accent, 1.8, weak, accent)}
+${lit('.edge.next', accent, 2, weak, accent)}
+${lit('.everywhere.next', accent, 1.1, sheet, accent)}
 ${lit('.edge.taken', taken, 3, taken, on)}
 ${lit('.edge.route', route, 2.6, route, on)}
 ${lit('.edge:hover', ink, 2.6, ink, on)}

@@ -12,6 +12,8 @@ import { codeOf } from './transitions.ts';
 const MARGIN = 10;
 /** The legend needs this width. */
 const NARROWEST = 640;
+/** A browser would cut off a wider picture on upright paper. */
+const PORTRAIT_WIDTH = 1_050;
 const NOTE_WIDTH = 320;
 
 /** Returns the full views of those regions that have folded states at the start. */
@@ -57,6 +59,7 @@ export function svgOf(chart: LaidOutChart, sheets: readonly (readonly View[])[],
       {},
       `${pictureCss((light) => light)}\n@media screen and (prefers-color-scheme:dark){${pictureCss((_, dark) => dark)}}`,
     ),
+    width > PORTRAIT_WIDTH && el('style', {}, '@page{size:landscape}'),
     rect('paper', { x: 0, y: 0, width, height }, 0),
     moved(MARGIN, MARGIN, el('text', { class: 'heading', y: 12 }, chart.title), ...legend, ...parts),
   );

@@ -12,10 +12,17 @@ export interface Run {
 
 /** Returns what a state does by the names in the code, a line each: `event [guard] / actions → target`. */
 export function codeOf(state: ChartState, chart: Pick<Chart, 'transitions'>): string[] {
-  const leaving = chart.transitions
-    .filter(({ source, targets }) => source === state.id && targets.length > 0)
-    .map((each) => [eventRun([each]), ...conditionRuns(each), { text: `→ ${each.targets.map(pathOf).join(', ')}` }]);
-  return [...leaving, ...internalOf(state, chart)].map((runs) => runs.map(({ text }) => text).join(' '));
+  const own = chart.transitions.filter(({ source }) => source === state.id);
+  // The alternatives for an event stay together, in the order in which they are tried.
+  const leaving = own.filter(({ event }) => own.some((other) => other.event === event && other.targets.length > 0));
+  return [
+    ...leaving.map((each) => [
+      eventRun([each]),
+      ...conditionRuns(each),
+      ...each.targets.map((id) => ({ text: `→ ${pathOf(id)}` })),
+    ]),
+    ...internalOf(state, { transitions: own.filter((each) => !leaving.includes(each)) }),
+  ].map((runs) => runs.map(({ text }) => text).join(' '));
 }
 
 const pathOf = (id: string): string => id.slice(id.indexOf('.') + 1);
