@@ -357,7 +357,7 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.press('ArrowDown');
     await expect.poll(() => visitor.place, WAITING).toMatch(/node=0[23]/);
     await visitor.goTo('#/chart/htlc');
-    await visitor.find('button', 'free').focus();
+    await visitor.find('button', 'No HTLC').focus();
     await visitor.press('ArrowDown');
     await visitor.sees('This node offered the HTLC and has to sign it');
   });

@@ -122,7 +122,8 @@ function box(chart: LaidOutChart, view: View, shape: Shape & Box, marks: Marks):
       'data-state': state.path.join('.'),
       ...marks.control?.(state),
     },
-    el('title', {}, [state.path.join('.'), state.description, ...tokens].join('\n')),
+    // A page explains a state below the picture, so only a file has the description here.
+    el('title', {}, [id, ...(marks.control ? tokens : [state.description])].join('\n')),
     rect('body', body, 8),
     state.type === 'final' && rect('final', { x: x + 3, y: y + 3, width: width - 6, height: height - 6 }, 5),
     state.isInitial && initial(shape),

@@ -100,6 +100,7 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
       'aria-current': state === chosen.value,
       'aria-expanded': folds ? shown.some(({ unfolded }) => unfolded.includes(id)) : undefined,
       onClick,
+      onFocus: () => (chosen.value = state),
       onKeyDown(event: KeyboardEvent): void {
         if (event.key !== 'Enter' && event.key !== ' ') return;
         event.preventDefault();
