@@ -110,15 +110,16 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
   }
 
   const origins = active.size === 0 && chosen.value ? [chosen.value] : leaves;
-  const lit: Marks = route.value
-    ? { route: idsOn(chart, route.value) }
-    : {
-        taken: new Set([
-          ...hops.flatMap(({ transition, from }) => [transition.id, boxOf(from) ?? from]),
-          ...entered.flatMap(({ id }) => boxOf(id) ?? []),
-        ]),
-        next: new Set([...nextTransitions(chart, origins), ...origins.map(({ id }) => id)]),
-      };
+  const lit: Marks =
+    route.value && !compact
+      ? { route: idsOn(chart, route.value) }
+      : {
+          taken: new Set([
+            ...hops.flatMap(({ transition, from }) => [transition.id, boxOf(from) ?? from]),
+            ...entered.flatMap(({ id }) => boxOf(id) ?? []),
+          ]),
+          next: new Set([...nextTransitions(chart, origins), ...origins.map(({ id }) => id)]),
+        };
   const full = fullViews(chart);
   const isFull = full.every((view) => views.value.includes(view));
   return (

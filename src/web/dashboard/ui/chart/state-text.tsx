@@ -53,7 +53,7 @@ export function StateText(props: {
       <p>
         {came && (
           <>
-            <span class="muted">Just now:</span> {titleOf(came.from)} → {titleOf(came.to)} on {told(came.transition)}
+            <span class="muted">Just now:</span> {titleOf(came.from)} → {titleOf(came.to)} ({told(came.transition)})
             .{' '}
           </>
         )}
