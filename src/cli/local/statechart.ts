@@ -1,13 +1,13 @@
 /** `runnel statechart` draws the node's state machines. */
 import { Argument, Option } from 'commander';
 import { harmless, json, table } from '../../common/text.ts';
-import type { ChartFormat } from '../../web/statechart/drawn.ts';
 import { chartNames, chartTitles, type ChartName } from '../../web/statechart/names.ts';
 import { writeNamedFile } from '../files.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
-const formats: readonly ChartFormat[] = ['svg', 'mermaid', 'json'];
+const formats = ['svg', 'mermaid', 'json', 'scxml', 'xstate'] as const;
+type Format = (typeof formats)[number];
 
 const example = 'runnel statechart channel --format svg --out channel.svg';
 
@@ -20,14 +20,15 @@ export const statechartVerb: LocalVerb = {
   example,
   args: [new Argument('[name]', `Statechart to draw (default: list all): ${chartNames.join(', ')}`)],
   options: [
-    new Option('--format <format>', 'Picture (svg), Mermaid diagram or data (default: svg; json with --json)').choices(
-      formats,
-    ),
+    new Option(
+      '--format <format>',
+      "Picture (svg), Mermaid diagram, data, SCXML, or code for Stately's editor (xstate) (default: svg; json with --json)",
+    ).choices(formats),
     new Option('--out <file>', 'Write to this file instead of printing'),
   ],
   async run({ args: [name], options, json: asJson, surroundings }) {
     const { format = asJson ? 'json' : 'svg', out } = options as {
-      readonly format?: ChartFormat;
+      readonly format?: Format;
       readonly out?: string;
     };
     if (name === undefined) {
@@ -41,8 +42,7 @@ export const statechartVerb: LocalVerb = {
     }
     if (!isChartName(name))
       throw new UsageError(`there is no statechart ${name}; expected one of ${chartNames.join(', ')}`, example);
-    const { drawn } = await import('../../web/statechart/drawn.ts');
-    const content = await drawn(name, format);
+    const content = await written(name, format);
     const text = asJson && format !== 'json' ? `${json({ name, format, content })}\n` : content;
     if (out === undefined) surroundings.out(text);
     else {
@@ -53,3 +53,12 @@ export const statechartVerb: LocalVerb = {
 };
 
 const isChartName = (name: string): name is ChartName => Object.hasOwn(chartTitles, name);
+
+async function written(name: ChartName, format: Format): Promise<string> {
+  if (format !== 'scxml' && format !== 'xstate')
+    return (await import('../../web/statechart/drawn.ts')).drawn(name, format);
+  const chart = await (await import('../../web/statechart/charts.ts')).chartOf(name);
+  return format === 'scxml'
+    ? (await import('../../web/statechart/export/scxml.ts')).renderScxml(chart)
+    : (await import('../../web/statechart/export/xstate.ts')).renderXstate(chart);
+}
