@@ -16,6 +16,19 @@ type Action =
 
 const logics = new WeakMap<AnyStateMachine, AnyStateMachine>();
 
+let recorded: Transition[] | undefined;
+
+/** Returns the result of synchronous work, and the transitions that actors with `cachedLogic` took during it. */
+export function transitionsDuring<Result>(work: () => Result): [Result, Transition[]] {
+  const taken: Transition[] = [];
+  recorded = taken;
+  try {
+    return [work(), taken];
+  } finally {
+    recorded = undefined;
+  }
+}
+
 /**
  * Returns the logic for the actors of a chart that takes steps for each payment. They behave as with the machine itself.
  * XState works out the states to leave and enter anew for each event, which took a sixth of a busy node's time. This
@@ -80,7 +93,7 @@ class Macrostep {
   takeEvent(): void {
     const enabled: Transition[] = [];
     this.#select(this.#configuration.candidates(this.#event.type), enabled);
-    if (enabled.length > 0) this.take(this.#configuration.microstep(enabled));
+    this.#takeAll(enabled);
   }
 
   take({ to, actions, done }: Microstep): void {
@@ -114,8 +127,14 @@ class Macrostep {
     const before = this.#snapshot;
     const enabled: Transition[] = [];
     for (const transitions of this.#configuration.eventless) this.#selectFirst(transitions, enabled);
-    if (enabled.length > 0) this.take(this.#configuration.microstep(enabled));
+    this.#takeAll(enabled);
     return this.#snapshot !== before;
+  }
+
+  #takeAll(enabled: readonly Transition[]): void {
+    if (enabled.length === 0) return;
+    recorded?.push(...enabled);
+    this.take(this.#configuration.microstep(enabled));
   }
 
   #select({ inner, own }: Candidates, enabled: Transition[]): void {

@@ -16,6 +16,7 @@ import { forwardsMethods } from './contract/forwards.ts';
 import { graphMethods } from './contract/graph.ts';
 import { holdInvoicesMethods } from './contract/hold-invoices.ts';
 import { invoicesMethods } from './contract/invoices.ts';
+import { journalSurveyMethods } from './contract/journal-survey.ts';
 import { keepHtlcsMethods } from './contract/keep-htlcs.ts';
 import { labelsMethods } from './contract/labels.ts';
 import { mailMethods } from './contract/mail.ts';
@@ -65,6 +66,7 @@ export const contract = {
   ...quiescenceMethods,
   ...feeEstimatesMethods,
   ...momentsMethods,
+  ...journalSurveyMethods,
   ...sequenceMethods,
   ...searchMethods,
   ...auditMethods,

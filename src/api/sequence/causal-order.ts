@@ -2,47 +2,62 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import { isMessage, type Step, type Trace, type TracedHtlc } from './trace.ts';
 
+/** The order needs no more of a trace than this. */
+interface Noted {
+  readonly nodeId: string;
+  readonly steps: readonly { readonly kind: string; readonly actorId: string; readonly timeMs: number }[];
+}
+
 /** One journal has noted a step. */
-export interface Sighting {
-  readonly trace: Trace;
-  readonly step: Step;
+export interface Sighting<Of extends Noted = Trace> {
+  readonly trace: Of;
+  readonly step: Of['steps'][number];
 }
 
 /** The sightings of one message or event, at one end of the channel or at both. A message's sender comes first. */
-export type Happening = readonly [Sighting, ...Sighting[]];
+export type Happening<Of extends Noted = Trace> = readonly [Sighting<Of>, ...Sighting<Of>[]];
 
 /** A happening comes after at least one of these. */
-type Causes = ReadonlyMap<Happening, readonly Happening[]>;
+type Causes<Of extends Noted = Trace> = ReadonlyMap<Happening<Of>, readonly Happening<Of>[]>;
 
 /** `traces` has at most one trace for each end of a channel. */
 export function inCausalOrder(traces: readonly Trace[]): Happening[] {
   const happenings = happeningsOf(traces);
-  const causes = forwardingCauses(traces, happenings);
+  return orderByCause(traces, happenings, isMessage, forwardingCauses(traces, happenings));
+}
+
+/** Orders happenings that are paired already. `travels` tells a message from an event that both ends see. */
+export function orderByCause<Of extends Noted>(
+  traces: readonly Of[],
+  happenings: readonly Happening<Of>[],
+  travels: (step: Of['steps'][number]) => boolean,
+  causes: Causes<Of> = new Map(),
+): Happening<Of>[] {
   const happeningOf = new Map(
     happenings.flatMap((happening) => happening.map(({ step }) => [step, happening] as const)),
   );
   const positions = new Map(traces.map((trace) => [trace, 0]));
-  const taken = new Set<Step>();
-  const ordered = new Set<Happening>();
-  const headOf = (trace: Trace): Step | undefined => trace.steps[positions.get(trace) ?? 0];
+  const taken = new Set<Of['steps'][number]>();
+  const ordered = new Set<Happening<Of>>();
+  const headOf = (trace: Of): Of['steps'][number] | undefined => trace.steps[positions.get(trace) ?? 0];
 
   /** A message is received after it was sent. An event on chain comes after all that either end did before it. */
-  function isCaused({ step }: Sighting): boolean {
+  function isCaused({ step }: Sighting<Of>): boolean {
     const happening = happeningOf.get(step);
     if (happening === undefined || ordered.has(happening)) return true;
     if (causes.get(happening)?.some((cause) => ordered.has(cause)) === false) return false;
-    if (isMessage(step)) return happening[0].step === step;
+    if (travels(step)) return happening[0].step === step;
     return happening.every((each) => taken.has(each.step) || headOf(each.trace) === each.step);
   }
 
   for (;;) {
-    const heads = traces.flatMap((trace): Sighting[] => {
+    const heads = traces.flatMap((trace): Sighting<Of>[] => {
       const step = headOf(trace);
       return step === undefined ? [] : [{ trace, step }];
     });
     heads.sort(byTime);
     // The journals of one node share its clock.
-    const isNodesNext = (head: Sighting): boolean =>
+    const isNodesNext = (head: Sighting<Of>): boolean =>
       !heads.some((other) => other.trace.nodeId === head.trace.nodeId && byTime(other, head) < 0);
     const caused = heads.filter(isCaused);
     // A clock may have been set back, and forged journals may contradict each other. The order must still end.
@@ -55,8 +70,9 @@ export function inCausalOrder(traces: readonly Trace[]): Happening[] {
 }
 
 /** Within one millisecond a node's own update comes last, since it answers what happened in another channel. */
-function byTime(a: Sighting, b: Sighting): number {
-  const isOwnUpdate = ({ trace, step }: Sighting) => step.kind.startsWith('update_') && step.actorId === trace.nodeId;
+function byTime(a: Sighting<Noted>, b: Sighting<Noted>): number {
+  const isOwnUpdate = ({ trace, step }: Sighting<Noted>) =>
+    step.kind.startsWith('update_') && step.actorId === trace.nodeId;
   return a.step.timeMs - b.step.timeMs || Number(isOwnUpdate(a)) - Number(isOwnUpdate(b));
 }
 

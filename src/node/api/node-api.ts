@@ -4,6 +4,7 @@ import { backupApi } from './backup-api.ts';
 import { booksApi } from './books-api.ts';
 import { auditApi } from './channels/audit-api.ts';
 import { channelsApi } from './channels/channels-api.ts';
+import { journalSurveyApi } from './channels/journal-survey-api.ts';
 import { momentsApi } from './channels/moments-api.ts';
 import { openApi } from './channels/open-api.ts';
 import { quiescenceApi } from './channels/quiescence-api.ts';
@@ -60,6 +61,7 @@ export function nodeApi(node: Node): NodeApi {
     ...quiescenceApi(node),
     ...feeEstimatesApi(node),
     ...momentsApi(node),
+    ...journalSurveyApi(node),
     ...sequenceApi(node),
     ...searchApi(node),
     ...auditApi(node),

@@ -1,0 +1,13 @@
+import type { NodeApi } from '../../../api/contract.ts';
+import { JournalSurvey } from '../../../api/journal/survey.ts';
+import { findChannel } from '../refs/find-channel.ts';
+import type { MomentsApiParts } from './moments-api.ts';
+
+export function journalSurveyApi(node: MomentsApiParts): Pick<NodeApi, 'journaltransitions' | 'journalmessages'> {
+  const survey = new JournalSurvey(node.channelStore);
+  const indexOf = (ref: Parameters<typeof findChannel>[1]): number => findChannel(node, ref).snapshot.data.channelIndex;
+  return {
+    journaltransitions: async ({ channel, from, to }) => survey.transitions(indexOf(channel), from, to),
+    journalmessages: async ({ channel, ...place }) => survey.messages(indexOf(channel), place),
+  };
+}
