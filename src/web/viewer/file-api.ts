@@ -1,6 +1,7 @@
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import type { Output } from '../../api/contract.ts';
+import { JournalSurvey, type Counted, type Exchange, type Place } from '../../api/journal/survey.ts';
 import { traceJournal } from '../../api/sequence/trace-journal.ts';
 import type { Trace } from '../../api/sequence/trace.ts';
 import { replayTo } from '../../lightning/channels/moment.ts';
@@ -27,11 +28,21 @@ const NO_WALLET = {
 /** Answers from an audit file what the pages of a channel and of a sequence ask a node. */
 export class FileApi {
   readonly #file: FileJournal;
+  readonly #survey: JournalSurvey;
   readonly #endings = new EndingSearch();
   readonly #waypoints = new Waypoints();
 
   constructor(file: FileJournal) {
     this.#file = file;
+    this.#survey = new JournalSurvey(file);
+  }
+
+  transitions(from: number, to: number): Promise<Counted> {
+    return this.#survey.transitions(INDEX, from, to);
+  }
+
+  messages(place: Place, last: number): Promise<Exchange> {
+    return this.#survey.messages(INDEX, place, last);
   }
 
   journal(from: number, limit: number): Output<'journal'> {

@@ -41,7 +41,7 @@ export class Inspection {
   }
 
   /** Returns the last entry of a file that can be shown. Nothing follows from a wrong entry, so a story ends before it. */
-  lastOf({ place, first, last }: OpenFile): number {
+  lastOf({ place, first, last }: Pick<OpenFile, 'place' | 'first' | 'last'>): number {
     const report = this.verdict.value?.reports[place];
     return report === undefined ? last : (report.entries?.last ?? first - 1);
   }
@@ -83,6 +83,8 @@ export class Inspection {
       journal: async (from, limit) =>
         (await this.#reader.do('journal', opened.index, from, limit)) as Output<'journal'>,
       moment: async (sequence) => (await this.#reader.do('moment', opened.index, sequence)) as Output<'moment'>,
+      transitions: (from, to) => this.#reader.do('transitions', opened.index, from, to),
+      messages: (around) => this.#reader.do('messages', opened.index, around, this.lastOf({ ...opened, place })),
     };
     return { ...opened, name: this.given[place]?.name ?? '', place, reader };
   }

@@ -2,6 +2,7 @@
 import * as wasm from 'tiny-secp256k1';
 import { useBundledWasm } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import type { Place } from '../../../api/journal/survey.ts';
 import { readQuery } from '../../../api/search/query.ts';
 import { checkFiles } from '../check-files.ts';
 import { FileApi } from '../file-api.ts';
@@ -38,6 +39,8 @@ const jobs = {
   },
   journal: (file: number, from: number, limit: number) => asJson(apiOf(file).journal(from, limit)),
   moment: async (file: number, sequence: number) => asJson(await apiOf(file).moment(sequence)),
+  transitions: (file: number, from: number, to: number) => apiOf(file).transitions(from, to),
+  messages: (file: number, place: Place, last: number) => apiOf(file).messages(place, last),
   trace: (file: number, paymentHash: string, last: number) => apiOf(file).trace(paymentHash, last),
   readQuery,
 };

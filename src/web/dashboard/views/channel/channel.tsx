@@ -2,7 +2,7 @@ import { useEffect, useMemo } from 'preact/hooks';
 import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
 import { replace, route, routeNode } from '../../api/location.ts';
-import { currentClient, isViewed } from '../../api/server.ts';
+import { clusterMesh, currentClient, isViewed, nodeClient } from '../../api/server.ts';
 import type { NodeClient } from '../../api/types.ts';
 import { nameOr } from '../../lib/text.ts';
 import { ChannelState } from '../../ui/badge.tsx';
@@ -10,8 +10,9 @@ import { Id } from '../../ui/id.tsx';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
+import type { Ends } from './both-ends.tsx';
 import { History } from './history.tsx';
-import { Moments } from './moments.ts';
+import { Moments, type JournalReader } from './moments.ts';
 import { shownNow, shownThen, type Detail, type Shown } from './shown.ts';
 import { Terms } from './terms.tsx';
 
@@ -29,16 +30,25 @@ export function ChannelPage() {
   return <Loaded from={loader}>{(detail) => <Channel client={client} detail={detail} />}</Loaded>;
 }
 
+const readerOf = (client: NodeClient, channel: string): JournalReader => ({
+  journal: (from, limit, abort) => client.call('journal', { channel, from, limit }, abort),
+  moment: (sequence, abort) => client.call('moment', { channel, sequence }, abort),
+  transitions: (from, to, abort) => client.call('journaltransitions', { channel, from, to }, abort),
+  messages: (place, abort) => client.call('journalmessages', { channel, ...place }, abort),
+});
+
+function endsOf(client: NodeClient, { nodeId, channelId }: Detail): Ends | string {
+  const peer = clusterMesh.value?.nodes.find((node) => node.nodeId === nodeId);
+  if (peer === undefined)
+    return 'Only the peer has its journal. Ask for its audit file, and open it together with yours by “runnel audit view”.';
+  if (peer.implementation !== undefined) return `${peer.name} cannot be shown: only nodes of Runnel keep journals.`;
+  if (peer.state !== 'up') return `${peer.name} cannot be shown: it is ${peer.state}.`;
+  return { ourName: client.name ?? '', theirName: peer.name, theirs: readerOf(nodeClient(peer.name), channelId) };
+}
+
 function Channel({ client, detail }: { readonly client: NodeClient; readonly detail: Detail }) {
   const { channelId } = detail;
-  const moments = useMemo(
-    () =>
-      new Moments({
-        journal: (from, limit, abort) => client.call('journal', { channel: channelId, from, limit }, abort),
-        moment: (sequence, abort) => client.call('moment', { channel: channelId, sequence }, abort),
-      }),
-    [client, channelId],
-  );
+  const moments = useMemo(() => new Moments(readerOf(client, channelId)), [client, channelId]);
   const moment = moments.shown.value;
   const last = Math.max(detail.journalTail.at(-1)?.sequence ?? 0, (moment?.total ?? 1) - 1);
   const at = route.value?.at === undefined ? undefined : Math.min(route.value.at, last);
@@ -62,10 +72,11 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
   }, [part, at]);
   const shown = isPast ? shownThen(moment) : shownNow(detail);
   return (
-    <div class={`stack ${isPast ? 'past' : ''}`}>
+    <div class={`stack channel-page ${isPast ? 'past' : ''}`}>
       <Head client={client} detail={detail} shown={shown} isPast={isPast} />
-      {!isPast && detail.cover !== undefined && <CoverLine cover={detail.cover} />}
       <History
+        key={`${client.name} ${channelId}`}
+        ends={endsOf(client, detail)}
         moments={moments}
         shown={shown}
         first={moment?.first ?? 0}
@@ -73,7 +84,9 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
         at={at}
         endName="Now"
         onMove={goTo}
-      />
+      >
+        {!isPast && detail.cover !== undefined && <CoverLine cover={detail.cover} />}
+      </History>
       <Terms detail={detail} shown={shown} />
     </div>
   );

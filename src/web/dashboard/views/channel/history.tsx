@@ -1,6 +1,10 @@
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
 import { harmless } from '../../lib/text.ts';
 import { Problem, Waiting } from '../../ui/states.tsx';
 import { Balances } from './balances.tsx';
+import { BothEnds, type Ends } from './both-ends.tsx';
+import { Choice } from './choice.tsx';
 import { ClosingTree } from './closing-tree.tsx';
 import { Commitments } from './commitments.tsx';
 import { Entry } from './entry.tsx';
@@ -8,39 +12,68 @@ import { Htlcs } from './htlcs.tsx';
 import { Outputs } from './outputs.tsx';
 import type { Shown } from './shown.ts';
 import { Story } from './story.tsx';
-import { Timeline, type TimelineProps } from './timeline.tsx';
+import { focusSlider, Timeline, type TimelineProps } from './timeline.tsx';
+import { Transitions } from './transitions.tsx';
 import { Why } from './why.tsx';
 import './channel.css';
+import './stage.css';
+
+const VIEWS = { channel: 'Chart', htlcs: 'With HTLCs', ends: 'Both ends' };
+
+interface Props extends TimelineProps {
+  readonly shown: Shown | undefined;
+  /** The other end of the channel, or a sentence that says why its journal is not at hand. */
+  readonly ends: Ends | string;
+  /** These stand below the chart. */
+  readonly children: ComponentChildren;
+}
 
 /** Shows a channel with the slider over its journal. The dashboard and the viewer of audit files share it. */
-export function History({ shown, ...timeline }: TimelineProps & { readonly shown: Shown | undefined }) {
+export function History({ shown, ends, children, ...timeline }: Props) {
   const { moments, at, last, onMove } = timeline;
+  const view = useSignal<keyof typeof VIEWS>('channel');
   const isLive = at === undefined;
   const moment = moments.shown.value;
   // A live channel is shown without the story if its journal cannot be read.
   const failure = isLive ? undefined : moments.failure.value;
-  const why =
-    shown?.why === undefined ? (
-      shown?.error !== undefined && <p class="problem">{harmless(shown.error, 500)}</p>
+  const showEntry = (sequence: number): void => {
+    onMove(sequence);
+    focusSlider();
+  };
+  const bothEnds =
+    typeof ends === 'string' ? (
+      <p class="muted">{ends}</p>
     ) : (
-      <Why why={shown.why} onEntry={onMove} />
+      moment && <BothEnds key={ends.warning} {...{ ends, moment, last }} reader={moments.reader} onEntry={onMove} />
     );
-  const tree = shown?.closingTree !== undefined && <ClosingTree root={shown.closingTree} />;
-  // At the end of the journal the outcome matters most. Before it, the chart stays in its place from step to step.
-  const isAtEnd = isLive || moment?.sequence === last;
+  const picture = (
+    <>
+      {failure !== undefined && <Problem failure={failure} />}
+      {shown === undefined ? (
+        failure === undefined && <Waiting />
+      ) : view.value === 'ends' ? (
+        bothEnds
+      ) : (
+        <Story {...{ shown, moment, isLive }} withHtlcs={view.value === 'htlcs'} />
+      )}
+    </>
+  );
   return (
     <>
-      {/* The slider stands above all that comes and goes with it, so that it stays under the pointer. */}
-      <Timeline {...timeline}>
-        {failure !== undefined && <Problem failure={failure} />}
-        {isAtEnd && why}
-        {isLive && tree}
-        {shown !== undefined && <Story value={shown.stateValue} moment={moment} isLive={isLive} />}
+      {/* All that comes and goes with the slider stands below the picture, so that neither of the two moves. */}
+      <Timeline {...timeline} views={<Choice label="What to show" chosen={view} names={VIEWS} />} picture={picture}>
+        {shown?.why === undefined ? (
+          shown?.error !== undefined && <p class="problem">{harmless(shown.error, 500)}</p>
+        ) : (
+          <Why why={shown.why} onEntry={showEntry} />
+        )}
+        {shown?.closingTree !== undefined && <ClosingTree root={shown.closingTree} />}
+        {shown !== undefined && <Htlcs htlcs={shown.htlcs} withChart={view.value !== 'htlcs'} />}
+        {children}
+        <Transitions reader={moments.reader} last={last} onEntry={showEntry} />
       </Timeline>
-      {!isAtEnd && why}
-      {!isLive && tree}
       {!isLive && moment !== undefined && <Entry moment={moment} />}
-      {shown === undefined ? failure === undefined && <Waiting /> : <State shown={shown} />}
+      {shown !== undefined && <State shown={shown} />}
     </>
   );
 }
@@ -49,7 +82,6 @@ function State({ shown }: { readonly shown: Shown }) {
   return (
     <>
       <Balances shown={shown} />
-      <Htlcs htlcs={shown.htlcs} />
       {shown.outputs.length > 0 && <Outputs outputs={shown.outputs} />}
       {shown.commitments !== undefined && <Commitments commitments={shown.commitments} />}
     </>

@@ -1,4 +1,3 @@
-import { useSignal } from '@preact/signals';
 import { msatOf } from '../../../../common/short-amounts.ts';
 import { partId } from '../../../../devnet/cluster/dashboard-route.ts';
 import { Sat } from '../../ui/amount.tsx';
@@ -13,26 +12,27 @@ type Htlc = Shown['htlcs'][number];
 /** The table shows at most this many HTLCs, since a channel may have hundreds. */
 const MOST_ROWS = 100;
 
-export function Htlcs({ htlcs }: { readonly htlcs: readonly Htlc[] }) {
-  const opened = useSignal<string | undefined>(undefined);
+/** Shows the chart that all HTLCs share, with each of them as a token on its state. */
+export function HtlcChart({ htlcs }: { readonly htlcs: readonly Htlc[] }) {
+  const tokens = htlcs.map(({ direction, htlcId, state }) => ({
+    key: `${direction} ${htlcId}`,
+    label: `#${htlcId}`,
+    value: state,
+  }));
+  return <ChartView name="htlc" compact tokens={tokens} label="Statechart of the HTLCs" />;
+}
+
+export function Htlcs({ htlcs, withChart }: { readonly htlcs: readonly Htlc[]; readonly withChart: boolean }) {
   const shown = htlcs.slice(0, MOST_ROWS);
   return (
     <Panel title="HTLCs" id={partId('htlcs')} aside={<span class="muted">{htlcs.length} in flight</span>}>
+      {withChart && htlcs.length > 0 && <HtlcChart htlcs={htlcs} />}
       {htlcs.length === 0 ? (
         <p class="muted">None in flight.</p>
       ) : (
         <Table
           label="HTLCs"
-          head={[
-            'HTLC',
-            { number: 'Amount' },
-            'Payment hash',
-            { number: 'Expires' },
-            'State',
-            'In ours',
-            'In theirs',
-            'Chart',
-          ]}
+          head={['HTLC', { number: 'Amount' }, 'Payment hash', { number: 'Expires' }, 'State', 'In ours', 'In theirs']}
         >
           {shown.map((htlc) => {
             const {
@@ -46,8 +46,7 @@ export function Htlcs({ htlcs }: { readonly htlcs: readonly Htlc[] }) {
               inRemoteCommitment,
             } = htlc;
             const key = `${direction} ${htlcId}`;
-            const isOpen = opened.value === key;
-            return [
+            return (
               <tr key={key}>
                 <th scope="row">
                   {direction === 'offered' ? '→' : '←'} {key}
@@ -62,24 +61,8 @@ export function Htlcs({ htlcs }: { readonly htlcs: readonly Htlc[] }) {
                 <td class="mono">{state}</td>
                 <td>{inLocalCommitment ? 'yes' : 'no'}</td>
                 <td>{inRemoteCommitment ? 'yes' : 'no'}</td>
-                <td>
-                  <button
-                    type="button"
-                    aria-expanded={isOpen}
-                    onClick={() => (opened.value = isOpen ? undefined : key)}
-                  >
-                    {isOpen ? 'Hide' : 'Show'}
-                  </button>
-                </td>
-              </tr>,
-              isOpen && (
-                <tr key={`${key} chart`}>
-                  <td colSpan={8} class="inner">
-                    <ChartView name="htlc" value={state} label={`Statechart of HTLC ${key}`} />
-                  </td>
-                </tr>
-              ),
-            ];
+              </tr>
+            );
           })}
         </Table>
       )}

@@ -3,6 +3,7 @@
  * memory.
  */
 import { signal, type ReadonlySignal } from '@preact/signals';
+import type { Counted, Exchange, Place } from '../../../../api/journal/survey.ts';
 import { ApiFailure } from '../../api/failure.ts';
 import type { Output } from '../../api/types.ts';
 import type { Moment } from './shown.ts';
@@ -15,6 +16,8 @@ const SETTLE_MS = 90;
 export interface JournalReader {
   journal(from: number, limit: number, abort: AbortSignal): Promise<Output<'journal'>>;
   moment(sequence: number, abort: AbortSignal): Promise<Moment>;
+  transitions(from: number, to: number, abort: AbortSignal): Promise<Counted>;
+  messages(place: Place, abort: AbortSignal): Promise<Exchange>;
 }
 
 export class Moments {

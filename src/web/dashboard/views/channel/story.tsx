@@ -1,36 +1,52 @@
 import { useMemo } from 'preact/hooks';
-import type { StateValue } from '../../../../api/fields.ts';
 import { harmless } from '../../lib/text.ts';
 import { ChartView } from '../../ui/chart/chart-view.tsx';
 import { Explained } from '../../ui/chart/explained.tsx';
-import { Panel } from '../../ui/panel.tsx';
-import type { Moment } from './shown.ts';
+import { HtlcChart } from './htlcs.tsx';
+import type { Moment, Shown } from './shown.ts';
 import { stepOf } from './step.ts';
+
+/** A longer sentence gets smaller letters, since its box does not grow. */
+const LONG = 250;
+/** These regions of the channel move its HTLCs. */
+const COMMITMENTS = ['remoteCommitment', 'localCommitment'];
+
+export function Sentence({ text, isAnnounced }: { readonly text: string; readonly isAnnounced?: boolean }) {
+  return (
+    <div class={`story ${text.length > LONG ? 'long' : ''}`} aria-live={isAnnounced ? 'polite' : 'off'}>
+      <Explained text={harmless(text, 1_000)} />
+    </div>
+  );
+}
 
 /** Tells an entry of the journal in a sentence, and shows it in the channel's chart. */
 export function Story(props: {
-  readonly value: StateValue;
-  /** For a live channel this is its latest entry, which is loaded a little after `value`. */
+  readonly shown: Shown;
+  /** For a live channel this is its latest entry, which is loaded a little after `shown`. */
   readonly moment: Moment | undefined;
   readonly isLive: boolean;
+  readonly withHtlcs: boolean;
 }) {
-  const { moment, isLive } = props;
+  const { shown, moment, isLive, withHtlcs } = props;
   const step = useMemo(() => moment && stepOf(moment), [moment]);
-  const isCurrent = JSON.stringify(moment?.stateValue) === JSON.stringify(props.value);
+  const isCurrent = JSON.stringify(moment?.stateValue) === JSON.stringify(shown.stateValue);
   const when = isLive
     ? `live${moment ? `, after entry ${moment.sequence}` : ''}`
     : `as it was after entry ${moment?.sequence}`;
   return (
-    <Panel title="Statechart" class="statechart" aside={<span class="muted">{when}</span>}>
-      <div class="story" aria-live={isLive ? 'off' : 'polite'}>
-        {moment !== undefined && <Explained text={harmless(moment.story, 1_000)} />}
+    <>
+      <div class="told">
+        <Sentence text={moment?.story ?? ''} isAnnounced={!isLive} />
+        <header class="muted">{when}</header>
       </div>
       <ChartView
         name="channel"
-        value={props.value}
+        value={shown.stateValue}
         step={isCurrent ? step : undefined}
         label="Statechart of the channel"
+        {...(withHtlcs && { compact: true, regions: COMMITMENTS })}
       />
-    </Panel>
+      {withHtlcs && <HtlcChart htlcs={shown.htlcs} />}
+    </>
   );
 }

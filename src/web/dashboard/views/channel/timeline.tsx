@@ -11,6 +11,12 @@ const PLAY_MS = 2_500;
 /** These parts of a page use the arrow keys themselves. */
 const USES_ARROWS = 'input, select, textarea, dialog, svg, .table, .chart-scroll';
 
+/** Brings the slider and the picture below it into view, for a reader who chose an entry further down. */
+export function focusSlider(): void {
+  document.querySelector<HTMLElement>('.slider input')?.focus({ preventScroll: true });
+  document.querySelector('.timeline')?.scrollIntoView({ block: 'nearest' });
+}
+
 export interface TimelineProps {
   readonly moments: Moments;
   /** The numbers of the first and the last entry. */
@@ -25,10 +31,10 @@ export interface TimelineProps {
 
 /**
  * Shows the journal as a line. Its slider and the arrow keys go back to any entry, and a button returns to the end. The
- * children stand between the slider and the list of entries.
+ * children stand between the picture and the list of entries.
  */
-export function Timeline(props: TimelineProps & { readonly children: ComponentChildren }) {
-  const { moments, first, last, at, endName, onMove, children } = props;
+export function Timeline(props: TimelineProps & Readonly<Record<'views' | 'picture' | 'children', ComponentChildren>>) {
+  const { moments, first, last, at, endName, onMove, views, picture, children } = props;
   const { sequence: shownAt, timeMs } = moments.shown.value ?? {};
   const isPlaying = useSignal(false);
   const place = Math.min(at ?? last, last);
@@ -65,62 +71,62 @@ export function Timeline(props: TimelineProps & { readonly children: ComponentCh
   const told = at === undefined ? 'now' : `entry ${place} of ${last}`;
   return (
     <>
-      <Panel
-        title="Timeline"
-        class="timeline"
-        aside={
+      <section class="panel statechart" aria-label="Statechart">
+        <h2 class="hidden">Statechart</h2>
+        <div class="timeline">
+          {views}
+          <div class="slider">
+            <button type="button" onClick={play} aria-label={isPlaying.value ? 'Pause' : 'Play the journal'}>
+              {isPlaying.value ? '❚❚' : '▶'}
+            </button>
+            <button
+              type="button"
+              aria-label="One entry back"
+              disabled={place === first}
+              title="One entry back (←)"
+              onClick={back}
+            >
+              ‹
+            </button>
+            <input
+              type="range"
+              min={first}
+              max={last}
+              step={1}
+              value={place}
+              aria-label="Entry of the journal"
+              aria-valuetext={told}
+              onInput={({ currentTarget }) => stepTo(Number(currentTarget.value))}
+            />
+            <button
+              type="button"
+              aria-label="One entry on"
+              title="One entry on (→)"
+              disabled={at === undefined || place >= last}
+              onClick={() => stepTo(place + 1)}
+            >
+              ›
+            </button>
+            <button
+              type="button"
+              class={at === undefined ? 'primary' : undefined}
+              aria-pressed={at === undefined}
+              onClick={() => {
+                isPlaying.value = false;
+                onMove(undefined);
+              }}
+            >
+              {endName}
+            </button>
+          </div>
           <span class="muted">
             {at === undefined
               ? `${last + 1} entries in the journal`
               : `${told}${timeMs === undefined ? '' : `, ${localTime(timeMs)}`}`}
           </span>
-        }
-      >
-        <div class="slider">
-          <button type="button" onClick={play} aria-label={isPlaying.value ? 'Pause' : 'Play the journal'}>
-            {isPlaying.value ? '❚❚' : '▶'}
-          </button>
-          <button
-            type="button"
-            aria-label="One entry back"
-            disabled={place === first}
-            title="One entry back (←)"
-            onClick={back}
-          >
-            ‹
-          </button>
-          <input
-            type="range"
-            min={first}
-            max={last}
-            step={1}
-            value={place}
-            aria-label="Entry of the journal"
-            aria-valuetext={told}
-            onInput={({ currentTarget }) => stepTo(Number(currentTarget.value))}
-          />
-          <button
-            type="button"
-            aria-label="One entry on"
-            title="One entry on (→)"
-            disabled={at === undefined || place >= last}
-            onClick={() => stepTo(place + 1)}
-          >
-            ›
-          </button>
-          <button
-            type="button"
-            class={at === undefined ? 'primary' : undefined}
-            aria-pressed={at === undefined}
-            onClick={() => {
-              isPlaying.value = false;
-              onMove(undefined);
-            }}
-          >
-            {endName}
-          </button>
         </div>
-      </Panel>
+        {picture}
+      </section>
       {children}
       <Panel title="Journal" class="entries">
         <Around reader={moments.reader} first={first} last={last} at={at} onMove={stepTo} />
