@@ -1,4 +1,5 @@
 /** An auditor who has only files and a browser. The pages are opened from disk, and may load nothing. */
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
+import { chartOf } from '../../src/web/statechart/charts.ts';
 import { endedChannel } from '../harness/audit/ended-channel.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
 import { run, runnel } from '../harness/cli/in-process.ts';
@@ -84,6 +86,30 @@ describeInBrowser('the viewer of audit files', () => {
     await visitor.seesHeading(AGREE);
     await visitor.clicks('button', `${HOSTILE}.audit`);
     await visitor.sees(/^40\s000 sat in 1 HTLC$/);
+  });
+
+  it('shows counts, HTLCs and both ends for the files of a released version', { timeout: 120_000 }, async () => {
+    const names = ['./alice-106.audit', './bob-106.audit'];
+    execFileSync('tar', ['xzf', join(import.meta.dirname, '../released/ecc8e56.tar.gz'), '-C', folder, ...names]);
+    await open('viewer.html');
+    await choose('Choose files', ...names.map((name) => join(folder, name)));
+    await visitor.seesHeading(AGREE);
+    await visitor.clicks('button', 'Count transitions');
+    await visitor.sees(/^Entries 0 to 36 took/);
+    await visitor.clicks('button', /^Taken/);
+    await visitor
+      .find('row', /SENT_ADD_HTLC commitSent/)
+      .getByRole('button')
+      .first()
+      .click();
+    await visitor.sees('as it was after entry 22');
+    await visitor.clicks('button', 'With HTLCs');
+    await visitor.page.locator('.statechart [data-id="htlc.SENT_ADD_COMMIT"][aria-label$="#0"]').waitFor();
+    await visitor.clicks('button', 'Both ends');
+    await visitor.find('button', 'commitment_signed from alice-106.audit, on its way').waitFor();
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+    await visitor.clicks('button', 'revoke_and_ack from bob-106.audit, not sent yet');
+    await visitor.seesHeading('alice-106.audit after its entry 23');
   });
 
   it('refuses altered copies, and accepts or names harmless ones', { timeout: 240_000 }, async () => {
@@ -182,6 +208,18 @@ describeInBrowser('the viewer of audit files', () => {
       expect(await visitor.smallestText('main')).toBeGreaterThanOrEqual(11);
     }
     expect(await visitor.find('button', 'Print').isVisible()).toBe(false);
+  });
+
+  it('comes with SCXML in which an XML parser finds the whole chart', { timeout: 60_000 }, async () => {
+    const { stdout } = await runnel('statechart', 'channel', '--format', 'scxml');
+    const { states, transitions } = await chartOf('channel');
+    await open('viewer.html');
+    const read = await visitor.page.evaluate(`
+      [...new DOMParser().parseFromString(${JSON.stringify(stdout)}, 'text/xml').querySelectorAll('state, parallel, final')]
+        .map((state) => [state.id, state.parentNode.id, state.querySelectorAll(':scope > transition').length])`);
+    expect(read).toEqual(
+      states.map(({ id, parent = '' }) => [id, parent, transitions.filter(({ source }) => source === id).length]),
+    );
   });
 
   it('is opened by `runnel audit view`', { timeout: 60_000 }, async () => {

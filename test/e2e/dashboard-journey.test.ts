@@ -212,7 +212,14 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       await visitor.page.getByRole('rowheader').getByRole('link', { name: 'bob' }).click();
       await visitor.seesHeading('Channel with bob');
       await visitor.seesHeading('Our commitment');
+      const boxes = () =>
+        Promise.all(
+          ['.slider input', '.story', '.statechart .chart-scroll'].map((part) =>
+            visitor.page.locator(part).boundingBox(),
+          ),
+        );
       await visitor.page.getByRole('slider').focus();
+      const live = await boxes();
       await visitor.press('Home');
       await visitor.sees(/^entry 0 of/);
       await visitor.press('ArrowRight', 'ArrowRight');
@@ -220,6 +227,13 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       await visitor.seesHeading('Entry 2');
       await visitor.seesHeading(/accept.channel/);
       await visitor.sees(/^dust.limit/i);
+      expect(await boxes()).toEqual(live);
+      await visitor.clicks('button', 'Both ends');
+      await visitor.find('button', 'accept_channel from bob, arrived').waitFor();
+      await visitor.clicks('button', /^Chart$/);
+      await visitor.clicks('button', 'Count transitions');
+      await visitor.sees(/^Entries 0 to \d+ took/);
+      await visitor.clicks('button', 'Hide the counts');
       await visitor.clicks('button', 'Now');
       await visitor.sees(/entries in the journal$/);
     },

@@ -92,9 +92,9 @@ function copiesOf(ends: readonly End[]): Copies[] {
 /** Returns the least difference of the peer's clock from ours with which no message arrives before it was sent. */
 function clockAhead(all: readonly Copies[]): number {
   const delays = (sender: Side): number[] =>
-    all
-      .filter(({ sent, received }) => sent.length === 1 && received.length === 1 && sent[0]!.step.actorId === sender)
-      .map(({ sent, received }) => received[0]!.step.timeMs - sent[0]!.step.timeMs);
+    all.flatMap(({ sent: [from, ...again], received: [to] }) =>
+      from?.step.actorId === sender && to !== undefined && again.length === 0 ? to.step.timeMs - from.step.timeMs : [],
+    );
   return Math.min(0, ...delays('ours')) - Math.min(0, ...delays('theirs'));
 }
 

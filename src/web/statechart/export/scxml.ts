@@ -13,7 +13,10 @@ export function renderScxml(chart: Chart): string {
       name,
       initial: name,
     },
-    [...element('datamodel', {}, element('data', { id: 'guards', expr: '({})' })), ...stateLines(chart, states[0]!)],
+    [
+      ...element('datamodel', {}, element('data', { id: 'guards', expr: '({})' })),
+      ...states.slice(0, 1).flatMap((state) => stateLines(chart, state)),
+    ],
   );
   return `<?xml version="1.0" encoding="UTF-8"?>\n${root.join('\n')}\n`;
 }

@@ -2,7 +2,8 @@
 import type { Chart, ChartState, ChartTransition } from '../model.ts';
 
 export function renderXstate(chart: Chart): string {
-  const config = JSON.stringify({ id: chart.name, ...configOf(chart, chart.states[0]!) }, null, 2);
+  const [root] = chart.states;
+  const config = JSON.stringify({ id: chart.name, ...(root && configOf(chart, root)) }, null, 2);
   return `// Guards and actions are only named here. To run the machine, give them to \`machine.provide\`.
 import { createMachine } from "xstate";
 

@@ -1,4 +1,4 @@
-import { useMemo, useRef } from 'preact/hooks';
+import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { StateValue } from '../../../../api/fields.ts';
 import { joinEnds, type Arrow, type Joined } from '../../../../api/journal/both-ends.ts';
 import { harmless } from '../../lib/text.ts';
@@ -17,15 +17,19 @@ export interface Ends {
   readonly ourName: string;
   readonly theirName: string;
   readonly theirs: JournalReader;
+  /** True if the other journal still grows. */
+  readonly isLive?: boolean;
   /** Says why the picture may be untrue. */
   readonly warning?: string | undefined;
 }
 
 /** The messages are loaded again once the slider is this far from the entry that they were loaded for. */
 const REACH = 30;
+/** At our newest entry, a live peer is asked again at this interval, since it may move while we do not. */
+const REFRESH_MS = 3_000;
 const NUM_ARROWS = 14;
-/** These regions fit into half of a page. The lifecycle does not, so it is told in words. */
-const REGIONS = ['remoteCommitment', 'localCommitment', 'connection'];
+/** These regions fit into half of a page. Lifecycle and connection do not, so they are told in words. */
+const REGIONS = ['remoteCommitment', 'localCommitment'];
 
 /** Shows a channel at both of its ends, with the messages between them. The slider moves our end, and theirs follows. */
 export function BothEnds(props: {
@@ -50,6 +54,15 @@ export function BothEnds(props: {
     const theirs = at === undefined ? undefined : await ends.theirs.moment(at, abort);
     return { chart: await loadChart('channel'), arrows, ours: moment, theirs };
   }, `${moment.sequence} ${last}`);
+  const isWatching = ends.isLive === true && moment.sequence === last;
+  useEffect(() => {
+    if (!isWatching) return undefined;
+    const timer = setInterval(() => {
+      kept.current = undefined;
+      loader.invalidate();
+    }, REFRESH_MS);
+    return () => clearInterval(timer);
+  }, [isWatching]);
   return (
     <Loaded from={loader}>
       {({ chart, arrows, ours, theirs }) => (
@@ -57,8 +70,8 @@ export function BothEnds(props: {
           <Warnings texts={[ends.warning]} />
           <div class="both-ends">
             <End chart={chart} name={ends.ourName} moment={ours} />
-            <Messages {...{ ends, arrows, onEntry }} at={{ ours: ours.sequence, theirs: theirs?.sequence ?? -1 }} />
             <End chart={chart} name={ends.theirName} moment={theirs} />
+            <Messages {...{ ends, arrows, onEntry }} at={{ ours: ours.sequence, theirs: theirs?.sequence ?? -1 }} />
           </div>
         </>
       )}
@@ -78,13 +91,17 @@ function End({
   const step = useMemo(() => moment && stepOf(moment), [moment]);
   const value = moment?.stateValue as StateValue | undefined;
   const active = activeStates(chart.nodes, value);
-  const stage = chart.nodes.filter(({ id }) => active.has(id) && id.startsWith('channel.lifecycle.'));
+  const stateIn = (region: string): string =>
+    chart.nodes
+      .filter(({ id }) => active.has(id) && id.startsWith(`channel.${region}.`))
+      .map(({ title }) => title)
+      .join(' › ');
   return (
     <div class="one-end">
       <h3>
         {harmless(name, 40)} {moment && <span class="muted">after its entry {moment.sequence}</span>}
       </h3>
-      <p class="stage">{stage.map(({ title }) => title).join(' › ') || 'Unknown'}</p>
+      <p class="stage">{moment ? `${stateIn('lifecycle')} · ${stateIn('connection')}` : 'Unknown'}</p>
       <Sentence text={moment?.story ?? 'The journal of this end has no entry for that time.'} />
       <ChartView
         name="channel"
@@ -117,7 +134,7 @@ function Messages(props: {
         const { name, sender, ours, theirs } = arrow;
         const numReached = Number((ours ?? Infinity) <= at.ours) + Number((theirs ?? Infinity) <= at.theirs);
         const isSingle = ours === undefined || theirs === undefined;
-        const [look, words] = isSingle ? ['single', 'found at one end only'] : PROGRESS[numReached]!;
+        const [look, words] = isSingle ? ['single', 'found at one end only'] : PROGRESS[numReached as 0 | 1 | 2];
         return (
           <li key={start + index}>
             <button
@@ -128,9 +145,10 @@ function Messages(props: {
               aria-label={`${name} from ${harmless(sender === 'ours' ? ends.ourName : ends.theirName, 40)}, ${words}`}
               onClick={() => onEntry(ours ?? at.ours)}
             >
-              <span class="wire">{name}</span>
               <span>{ours}</span>
-              <span>{words}</span>
+              <span class="wire">
+                <strong>{name}</strong> {words}
+              </span>
               <span>{theirs}</span>
             </button>
           </li>

@@ -43,7 +43,12 @@ function endsOf(client: NodeClient, { nodeId, channelId }: Detail): Ends | strin
     return 'Only the peer has its journal. Ask for its audit file, and open it together with yours by “runnel audit view”.';
   if (peer.implementation !== undefined) return `${peer.name} cannot be shown: only nodes of Runnel keep journals.`;
   if (peer.state !== 'up') return `${peer.name} cannot be shown: it is ${peer.state}.`;
-  return { ourName: client.name ?? '', theirName: peer.name, theirs: readerOf(nodeClient(peer.name), channelId) };
+  return {
+    isLive: true,
+    ourName: client.name ?? '',
+    theirName: peer.name,
+    theirs: readerOf(nodeClient(peer.name), channelId),
+  };
 }
 
 function Channel({ client, detail }: { readonly client: NodeClient; readonly detail: Detail }) {

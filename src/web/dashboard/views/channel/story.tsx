@@ -8,8 +8,8 @@ import { stepOf } from './step.ts';
 
 /** A longer sentence gets smaller letters, since its box does not grow. */
 const LONG = 250;
-/** These regions of the channel move its HTLCs. */
-const COMMITMENTS = ['remoteCommitment', 'localCommitment'];
+/** These regions decide what HTLCs may do, and leave room on the screen for their chart. */
+const BESIDE_HTLCS = ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence'];
 
 export function Sentence({ text, isAnnounced }: { readonly text: string; readonly isAnnounced?: boolean }) {
   return (
@@ -44,8 +44,9 @@ export function Story(props: {
         value={shown.stateValue}
         step={isCurrent ? step : undefined}
         label="Statechart of the channel"
-        {...(withHtlcs && { compact: true, regions: COMMITMENTS })}
+        {...(withHtlcs && { compact: true, regions: BESIDE_HTLCS })}
       />
+      {withHtlcs && <h3>HTLCs in flight: {shown.htlcs.length}</h3>}
       {withHtlcs && <HtlcChart htlcs={shown.htlcs} />}
     </>
   );

@@ -11,6 +11,8 @@ export interface Taken {
   readonly entries: readonly number[];
 }
 
+export const NEVER: Taken = { count: 0, numEntries: 0, entries: [] };
+
 /** The entries from `from` up to the one before `next` took these transitions, by id. */
 export interface Tally {
   readonly from: number;
@@ -23,7 +25,7 @@ export function added(tally: Tally | undefined, part: Counted): Tally {
   const before = tally?.next === part.from ? tally : undefined;
   const taken = new Map(before?.taken);
   for (const { id, count, entries } of part.taken) {
-    const old = taken.get(id) ?? { count: 0, numEntries: 0, entries: [] };
+    const old = taken.get(id) ?? NEVER;
     const kept = [...old.entries, ...entries];
     kept.splice(KEPT_AT_EACH_END, kept.length - 2 * KEPT_AT_EACH_END);
     taken.set(id, { count: old.count + count, numEntries: old.numEntries + entries.length, entries: kept });

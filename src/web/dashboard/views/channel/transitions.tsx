@@ -6,7 +6,7 @@ import { Panel, Table } from '../../ui/panel.tsx';
 import { Loaded } from '../../ui/states.tsx';
 import { Choice } from './choice.tsx';
 import type { JournalReader } from './moments.ts';
-import { added, isUnusual, KEPT_AT_EACH_END, type Taken, type Tally } from './tally.ts';
+import { added, isUnusual, KEPT_AT_EACH_END, NEVER, type Taken, type Tally } from './tally.ts';
 import { useLoaded } from './use-loaded.ts';
 
 interface Props {
@@ -72,15 +72,15 @@ function Counts({
 }: Pick<Props, 'onEntry'> & { readonly charts: readonly ChartData[]; readonly tally: Tally }) {
   const chosen = useSignal<'unusual' | 'taken' | 'never'>('unusual');
   const all = charts.flatMap((chart) =>
-    chart.transitions.map((transition) => ({ chart, transition, taken: tally.taken.get(transition.id) })),
+    chart.transitions.map((transition) => ({ chart, transition, taken: tally.taken.get(transition.id) ?? NEVER })),
   );
   const used = all
-    .filter(({ taken }) => taken)
-    .sort((a, b) => a.taken!.count - b.taken!.count || a.taken!.entries[0]! - b.taken!.entries[0]!);
+    .filter(({ taken }) => taken.count > 0)
+    .sort((a, b) => a.taken.count - b.taken.count || (a.taken.entries[0] ?? 0) - (b.taken.entries[0] ?? 0));
   const lists = {
     unusual: used.filter(({ transition }) => isUnusual(transition)),
     taken: used,
-    never: all.filter(({ taken }) => !taken),
+    never: all.filter(({ taken }) => taken.count === 0),
   };
   const rows = lists[chosen.value];
   return (
@@ -123,20 +123,17 @@ function Row(
   props: Pick<Props, 'onEntry'> & {
     readonly chart: ChartData;
     readonly transition: ChartTransition;
-    readonly taken: Taken | undefined;
+    readonly taken: Taken;
   },
 ) {
   const { chart, transition, taken, onEntry } = props;
   const { id, source, event, guard, isElse, actions, targets } = transition;
-  const { count = 0, entries = [], numEntries = 0 } = taken ?? {};
+  const { count, entries, numEntries } = taken;
   const isOpen = useSignal(false);
-  const title = (state: string): string =>
-    state === chart.name
-      ? 'Any state'
-      : titlePath(
-          chart.nodes,
-          chart.nodes.find((node) => node.id === state)!,
-        );
+  const title = (state: string): string => {
+    const found = chart.nodes.find((node) => node.id === state);
+    return found?.parent === undefined ? 'Any state' : titlePath(chart.nodes, found);
+  };
   return (
     <tr title={id}>
       <td>
