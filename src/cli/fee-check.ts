@@ -1,5 +1,5 @@
-import { ApiError } from '../api/errors.ts';
 /** Guards against fees out of proportion, as a mistyped feerate gives them, and against leaving HTLCs without coins. */
+import { ApiError } from '../api/errors.ts';
 import type { Client, Input } from '../sdk/client/client.ts';
 import { isYes } from './ask.ts';
 import { exitStatus, NotDoneError } from './exit.ts';

@@ -1,6 +1,6 @@
+/** Says which columns each list has as CSV. */
 import { isPayeeHidden } from '../../api/hidden-payee.ts';
 import { localTime } from '../../common/local-time.ts';
-/** Says which columns each list has as CSV. */
 import type { Client, Input, Output } from '../../sdk/client/client.ts';
 import type { CsvCell } from './csv.ts';
 import type { CsvVerb } from './verbs.ts';

@@ -1,5 +1,5 @@
-import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../api/contract/decode.ts';
 /** Renders what invoices, offers and payer proofs say. */
+import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../api/contract/decode.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { formatPrice, priceOfMinorUnits } from '../../common/currencies.ts';
 import { list, paragraph, time } from '../../common/text.ts';

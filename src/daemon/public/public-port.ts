@@ -1,6 +1,6 @@
+/** Says what a node serves at `public.listen`. */
 import { Answerer } from '../../api/answerer.ts';
 import type { Api } from '../../api/contract.ts';
-/** Says what a node serves at `public.listen`. */
 import { CHECKOUT_PATH } from '../../api/contract/orders.ts';
 import type { NodeEvents } from '../../api/events.ts';
 import { Hangup } from '../../common/hangup.ts';

@@ -1,8 +1,8 @@
+/** The typed client of a Runnel node's API: `import { createClient } from 'runnel/client'`. */
 import { parseJson } from '../../../protocols/json.ts';
 import { contract } from '../../api/contract.ts';
 import { errorOfAnswer } from '../../api/errors.ts';
 import type { EventType } from '../../api/events.ts';
-/** The typed client of a Runnel node's API: `import { createClient } from 'runnel/client'`. */
 import { openCalls, type Calls } from './calls-client.ts';
 import { typedMethods, type Methods } from './client-methods.ts';
 import { subscribe, type EventSubscription } from './event-subscription.ts';

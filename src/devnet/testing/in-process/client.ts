@@ -1,3 +1,4 @@
+/** Makes the typed client of a node in this process. It goes past the sockets, whose timing no seed could replay. */
 import { parseJson } from '../../../../protocols/json.ts';
 import type { MethodName } from '../../../api/contract.ts';
 import { answerTo } from '../../../api/error-answer.ts';
@@ -6,7 +7,6 @@ import { eventSchemas, type EventType, type NodeEvent } from '../../../api/event
 import { outputJson } from '../../../api/output-json.ts';
 import { Hangup } from '../../../common/hangup.ts';
 import { parseTypes } from '../../../daemon/http/event-stream.ts';
-/** Makes the typed client of a node in this process. It goes past the sockets, whose timing no seed could replay. */
 import { typedMethods } from '../../../sdk/client/client-methods.ts';
 import type { Calls, Client } from '../../../sdk/client/client.ts';
 import { EventQueue, typesQuery } from '../../../sdk/client/event-subscription.ts';

@@ -1,5 +1,5 @@
-import { formatGroupedMsat, msatOf } from '../../../common/short-amounts.ts';
 /** Settles and cancels invoices. */
+import { formatGroupedMsat, msatOf } from '../../../common/short-amounts.ts';
 import type { NodeClient, Output } from '../api/types.ts';
 import { Field, FormAction } from '../ui/action.tsx';
 

@@ -1,5 +1,5 @@
-import { useEffect, useRef } from 'preact/hooks';
 /** Shows the frame around every view: the links, the state of the node, and the node's name. */
+import { useEffect, useRef } from 'preact/hooks';
 import { labelOf } from '../../../devnet/cluster/choices.ts';
 import { formatRoute, type View } from '../../../devnet/cluster/dashboard-route.ts';
 import { connection } from '../api/events.ts';

@@ -1,5 +1,5 @@
-import { useSignal } from '@preact/signals';
 /** Shows the selected node or channel of the mesh, with its actions. */
+import { useSignal } from '@preact/signals';
 import { labelOf } from '../../../../devnet/cluster/choices.ts';
 import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
