@@ -51,11 +51,9 @@ export const journalSurveyMethods = {
       channel: channelRef,
       sequence: count.optional().meta({ description: 'Entry in the middle (default: the newest)' }),
       numCommitments: numCommitments.optional(),
-      timeMs: count
-        .optional()
-        .meta({
-          description: 'Unix time in milliseconds, which decides between entries with the same `numCommitments`',
-        }),
+      timeMs: count.optional().meta({
+        description: 'Unix time in milliseconds, which decides between entries with the same `numCommitments`',
+      }),
     }),
     output: z.object({
       entries: z.array(

@@ -36,6 +36,7 @@ export function StateText(props: {
   const ways = groupBy(next, ({ targets }) => targets.join()).map(
     (alike) => `${[...new Set(alike.map(told))].join(', ')} → ${titleOf(alike[0]?.targets[0])}`,
   );
+  if (ahead.size > next.length) ways.push('a lit arrow from “any state”');
   const { text, link } = splitCitation(state.description ?? '');
   const code = [...codeOf(state, chart), ...(state.tags.length > 0 ? [`tags: ${state.tags.join(', ')}`] : [])];
   return (
