@@ -189,7 +189,7 @@ describe('the package', () => {
       expect(await run(at('from file'), process.execPath, '--input-type=module', '-e', connect)).toMatch(connection);
       expect(await alice('nwc', 'create')).toMatch(connection);
 
-      expect(await alice('statechart', 'channel')).toContain('<title id="title">');
+      expect(await alice('statechart', 'channel')).toContain('<title>Channel</title>');
       const { channels } = JSON.parse(await alice('channels', '--json')) as { channels: [{ channelId: string }] };
       await alice('audit', 'export', channels[0].channelId, '--out', at('channel.audit'));
       expect(await run(folder, runnel, 'audit', 'verify', 'channel.audit', '--json')).toContain('"entries"');

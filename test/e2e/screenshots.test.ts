@@ -118,7 +118,7 @@ describeInBrowser('the pictures in docs/screenshots', () => {
 
       await alice.client.close({ channel: channel.channelId, force: true });
       await cluster.chain.mine(2);
-      await dark.page.setViewportSize({ width: 1_280, height: 1_000 });
+      await dark.page.setViewportSize({ width: 1_440, height: 1_500 });
       await dark.goTo(`#/@alice/channel/${channel.channelId}`);
       await dark.seesHeading('On chain');
       await rest(4);

@@ -54,8 +54,8 @@ export function StateText(props: {
       <p>
         {came && (
           <>
-            <span class="muted">Just now:</span> {titleOf(came.from)} → {titleOf(came.to)} ({told(came.transition)})
-            .{' '}
+            <span class="muted">Just now:</span>{' '}
+            {`${titleOf(came.from)} → ${titleOf(came.to)} (${told(came.transition)}). `}
           </>
         )}
         {ways.length > 0 && (
