@@ -82,7 +82,7 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
     },
     keysend: async ({ nodeId, records = [], idempotencyKey, ...input }, caller) => {
       const request = { ...defined(input), nodeId: findPayee(node, nodeId), customRecords: records.map(readRecord) };
-      const terms = { invoice: [request.nodeId, ...records].join(), amountMsat: input.amountMsat };
+      const terms = { invoice: [request.nodeId, input.preimage, ...records].join(), amountMsat: input.amountMsat };
       const once = idempotencyKey === undefined ? {} : { key: keyOf(idempotencyKey, terms, caller?.id) };
       return view(await payments.keysend({ ...once, ...request }, caller?.id));
     },

@@ -62,6 +62,7 @@ describe('an idempotency key', () => {
     expect((await alice.transactions()).total).toBe(total + 2);
     const taken = { code: 'idempotency_key_taken' };
     await expect(alice.keysend({ ...keysend, amountMsat: 6_000n })).rejects.toMatchObject(taken);
+    await expect(alice.keysend({ ...keysend, preimage: '11'.repeat(32) })).rejects.toMatchObject(taken);
     await expect(alice.withdraw({ ...withdrawal, amountSat: 60_000n })).rejects.toMatchObject(taken);
   });
 
