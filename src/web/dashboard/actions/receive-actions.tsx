@@ -97,7 +97,9 @@ export function LiveInvoice(props: {
     (event) => event.type === 'invoice' && event.paymentHash === paymentHash,
     REFRESH_MS,
   );
-  const { status, receivedMsat } = loader.data.value?.invoices[0] ?? props.invoice;
+  const { status: reported, hold, receivedMsat } = loader.data.value?.invoices[0] ?? props.invoice;
+  // An ordinary invoice is accepted from its first part on, and the payer may never send the rest.
+  const status = reported === 'accepted' && hold !== true ? 'open' : reported;
   const shownMsat = status === 'paid' ? receivedMsat : amountMsat;
   return (
     <>
