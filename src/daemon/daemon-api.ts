@@ -1,11 +1,10 @@
-import { setLogLevel } from '../adapters/process/pino-logger.ts';
 import { methodNames, type Api, type MethodName, type Output } from '../api/contract.ts';
 import { CHECKOUT_PATH } from '../api/contract/orders.ts';
 import type { Token } from '../api/tokens/token.ts';
 import type { Hangup } from '../common/hangup.ts';
 import type { Logger } from '../common/logging.ts';
 import type { Config } from './config/config.ts';
-import { examine } from './doctor/examine.ts';
+import type { examine } from './doctor/examine.ts';
 import type { RunningNode } from './facade.ts';
 
 /** The ports and addresses at which the API answers. */
@@ -18,6 +17,8 @@ export function apiOf(
     readonly version: string;
     readonly logger: Logger;
     readonly publicUrl?: string | undefined;
+    readonly examine: typeof examine;
+    setLogLevel(level: Config['log']['level']): void;
     place(): Place;
     stop(): void;
   },
@@ -42,7 +43,7 @@ export function apiOf(
     towerguests: (input, caller) => withSync(node.api.towerguests(input, caller)),
     order: (input, caller) => node.api.order(input, caller).then(withPage),
     showorder: (input, caller) => node.api.showorder(input, caller).then(withPage),
-    doctor: async () => ({ checks: await examine(node) }),
+    doctor: async () => ({ checks: await daemon.examine(node) }),
     stop: async () => {
       const startup = await node.startup();
       // The answer must leave first, since closing the server waits for it.
@@ -50,7 +51,7 @@ export function apiOf(
       return { startup };
     },
     debuglevel: ({ level }) => {
-      if (level !== undefined) setLogLevel(daemon.logger, level);
+      if (level !== undefined) daemon.setLogLevel(level);
       return Promise.resolve({ level: level ?? (daemon.logger.level as Config['log']['level']) });
     },
   };

@@ -4,11 +4,13 @@
  */
 import { mkdirSync } from 'node:fs';
 import { loadOrCreateToken, removeApiFile, writeApiFile } from '../adapters/files/access.ts';
+import { setLogLevel } from '../adapters/process/pino-logger.ts';
 import type { Api } from '../api/contract.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import type { Config } from './config/config.ts';
 import { apiOf, type Place } from './daemon-api.ts';
+import { examine } from './doctor/examine.ts';
 import type { RecoveryFiles, RunningNode, StartNode } from './facade.ts';
 import type { ApiServer } from './http/server.ts';
 import { remoteAccess } from './remote-access.ts';
@@ -69,7 +71,15 @@ export async function runDaemon({
       apiPort: server?.port ?? (hasApiPort ? config.apiPort : 0),
       ...(server?.remote && { remote: server.remote }),
     });
-    const api = apiOf(node, { version, logger, place, publicUrl: config.public.url, stop: () => stopAsked.abort() });
+    const api = apiOf(node, {
+      version,
+      logger,
+      examine,
+      setLogLevel: (level) => setLogLevel(logger, level),
+      place,
+      publicUrl: config.public.url,
+      stop: () => stopAsked.abort(),
+    });
     // The node holds the folder's lock now, so an address in the folder is that of a daemon that was killed.
     removeApiFile(config.dataDir);
     publicPort = await servePublic(api, node, { config, logger });

@@ -1,6 +1,6 @@
-import type Libsql from 'libsql';
 import type { SqlParameter, SqlValue } from '../../common/storage/database.ts';
 import { StorageError } from '../../common/storage/errors.ts';
+import type { Bindable, Connection, PreparedStatement } from './connection.ts';
 
 type Column = { readonly name: string; readonly kind: 'number' | 'signed' | 'unsigned' };
 
@@ -12,15 +12,15 @@ export class CachedStatement {
   readonly #sql: string;
   readonly #parameterCount: number;
   readonly #columns: readonly Column[];
-  readonly #native: Libsql.Statement<unknown[]>;
+  readonly #native: PreparedStatement;
 
-  constructor(database: Libsql.Database, sql: string) {
+  constructor(database: Connection, sql: string) {
     this.#sql = sql;
     this.#parameterCount = sql.split('?').length - 1;
     this.#native = database.prepare(sql);
-    this.#native.safeIntegers(true);
+    this.#native.safeIntegers?.(true);
     this.#columns = this.#native.columns().map(({ name }) => ({ name, kind: columnKind(name) }));
-    if (this.#columns.length > 0) this.#native.raw(true); // libsql refuses this for statements without rows
+    if (this.#columns.length > 0) this.#native.raw?.(true); // libsql refuses this for statements without rows
   }
 
   get(parameters: readonly SqlParameter[]): Record<string, SqlValue> | undefined {
@@ -36,7 +36,11 @@ export class CachedStatement {
     return { changes: Number(this.#native.run(this.#bind(parameters)).changes) };
   }
 
-  #bind(parameters: readonly SqlParameter[]): unknown[] {
+  finalize(): void {
+    this.#native.finalize?.();
+  }
+
+  #bind(parameters: readonly SqlParameter[]): Bindable[] {
     if (parameters.length !== this.#parameterCount) {
       throw new StorageError(
         'storage_misuse',
@@ -46,7 +50,7 @@ export class CachedStatement {
     return parameters.map((value) => this.#bindable(value));
   }
 
-  #bindable(value: SqlParameter): null | number | bigint | string | Uint8Array {
+  #bindable(value: SqlParameter): Bindable {
     switch (typeof value) {
       case 'undefined':
         return null;

@@ -1,5 +1,4 @@
 /** Declares the table `[tor]` of the configuration. */
-import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { fromHostPort, toHostPort } from '../../../protocols/gossip/node-address.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
@@ -28,7 +27,7 @@ const socks = address(
 /** The key of the onion service crosses this connection in the clear, and Tor must reach the node on loopback. */
 const control = address((text) => {
   const path = text.replace(/^unix:/, '');
-  if (isAbsolute(path)) return path;
+  if (path.startsWith('/')) return path;
   const found = ipAndPort(text);
   return found?.isLocal === true ? found.text : undefined;
 }, 'expected a port of this machine, such as 127.0.0.1:9051, or the path of a socket, such as /run/tor/control');

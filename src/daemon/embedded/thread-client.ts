@@ -3,7 +3,7 @@ import { ConnectionError } from '../../api/errors.ts';
 import { eventSchema } from '../../api/events.ts';
 import { typedMethods, type Methods } from '../../sdk/client/client-methods.ts';
 import type { Calls, Client } from '../../sdk/client/client.ts';
-import { EventQueue, typesQuery } from '../../sdk/client/event-subscription.ts';
+import { EventQueue, typesQuery } from '../../sdk/client/event-queue.ts';
 import { withFollow } from '../../sdk/client/follow-feed.ts';
 import type { NodeThread } from './node-thread.ts';
 

@@ -1,18 +1,11 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { ApiError } from '../../api/errors.ts';
-import {
-  eventSchemas,
-  eventTypes,
-  heardBy,
-  type EventType,
-  type NodeEvent,
-  type NodeEvents,
-} from '../../api/events.ts';
+import { eventSchemas, type EventType, type NodeEvent, type NodeEvents } from '../../api/events.ts';
 import { outputJson } from '../../api/output-json.ts';
-import { isAllowed, mayUseTopic, requireRight } from '../../api/rights.ts';
+import { isAllowed, mayUseTopic } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import type { Logger } from '../../common/logging.ts';
+import { parseTypes } from './event-types.ts';
 import type { LimitedTokens } from './guard.ts';
 import type { Stream } from './http-server.ts';
 import { SocketClients } from './socket-clients.ts';
@@ -78,26 +71,4 @@ function isHeard(event: NodeEvent, { types, caller }: Interest): boolean {
   if (event.type !== 'payment' && event.type !== 'probe' && event.type !== 'purchase' && event.type !== 'payout')
     return true;
   return isAllowed(caller, ['read']) || event.tokenId === caller?.id;
-}
-
-/**
- * Returns the types that a client asks for. Without a choice it gets all that it may hear. Throws `ApiError` for a type
- * that does not exist or that the client may not hear.
- */
-export function parseTypes(query: URLSearchParams, caller: Token | undefined): ReadonlySet<EventType> {
-  const unknown = [...query.keys()].filter((key) => key !== 'types');
-  const asked = query.has('types')
-    ? query.getAll('types').join().split(',')
-    : eventTypes.filter((type) => isAllowed(caller, heardBy[type]));
-  const wrong = asked.filter((type) => !(eventTypes as readonly string[]).includes(type));
-  if (unknown.length === 0 && wrong.length === 0) {
-    const types = asked as readonly EventType[];
-    for (const type of types) requireRight(caller, heardBy[type], `the event ${type}`);
-    return new Set(types);
-  }
-  throw new ApiError(
-    'invalid',
-    'invalid_request',
-    `types: expected some of ${eventTypes.join(', ')}, got ${[...unknown, ...wrong].join(', ')}`,
-  );
 }

@@ -1,5 +1,4 @@
 /** Gives both kinds of mesh their methods for the topology: it checks what a test passes, and names the nodes. */
-import { writeTopology } from '../topology/file.ts';
 import {
   channelSchema,
   checked,
@@ -8,6 +7,7 @@ import {
   type TopologyChannel,
   type TopologyNode,
 } from '../topology/topology.ts';
+import { platform } from './in-process/platform.ts';
 import type { NodeName, TestNode } from './test-mesh.ts';
 import type { TopologyCommands } from './topology-commands.ts';
 
@@ -47,6 +47,6 @@ export function topologyMethods(
       await changes.removeChannel(...names);
     },
     topology: () => changes.survey(),
-    saveTopology: async (path) => writeTopology(path, await changes.survey()),
+    saveTopology: async (path) => platform.writeTopology(path, await changes.survey()),
   };
 }

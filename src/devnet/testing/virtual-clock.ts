@@ -1,5 +1,4 @@
-// A test that fakes the global timers must not stop this clock.
-import { setImmediate } from 'node:timers';
+import { setImmediate } from '../../adapters/process/timers.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 
 interface Timer {

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '../../adapters/process/timers.ts';
 import type { FeedEvent, FeedType } from '../../api/contract/feed.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Methods } from './client-methods.ts';
@@ -43,7 +43,7 @@ export function withFollow(methods: Methods, defaultRetries = 300): Methods & { 
       } catch (error) {
         if (isAborted()) return;
         if (!mayPass(error) || ++failures > retries) throw error;
-        await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
+        await pause(RETRY_MS, signal);
       }
     }
   }

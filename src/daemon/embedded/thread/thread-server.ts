@@ -7,7 +7,7 @@ import { outputJson } from '../../../api/output-json.ts';
 import { Hangup } from '../../../common/hangup.ts';
 import type { Logger } from '../../../common/logging.ts';
 import { systemClock } from '../../../common/runtime/clock.ts';
-import { parseTypes } from '../../http/event-stream.ts';
+import { parseTypes } from '../../http/event-types.ts';
 import { readCall } from '../../http/read-call.ts';
 import type { Request, ToApp, ToThread } from '../messages.ts';
 import { failureOf } from './endings.ts';

@@ -6,10 +6,10 @@ import { ApiError, ConnectionError, errorOfAnswer } from '../../../api/errors.ts
 import { eventSchemas, type EventType, type NodeEvent } from '../../../api/events.ts';
 import { outputJson } from '../../../api/output-json.ts';
 import { Hangup } from '../../../common/hangup.ts';
-import { parseTypes } from '../../../daemon/http/event-stream.ts';
+import { parseTypes } from '../../../daemon/http/event-types.ts';
 import { typedMethods } from '../../../sdk/client/client-methods.ts';
 import type { Calls, Client } from '../../../sdk/client/client.ts';
-import { EventQueue, typesQuery } from '../../../sdk/client/event-subscription.ts';
+import { EventQueue, typesQuery } from '../../../sdk/client/event-queue.ts';
 import { withFollow } from '../../../sdk/client/follow-feed.ts';
 import type { NodeLife } from './node-life.ts';
 

@@ -10,9 +10,8 @@ import type { NodeName, TestNode } from '../test-mesh.ts';
 import { Member, type Identity } from './member.ts';
 import type { World } from './node-life.ts';
 import { optionsOf, wordsOf } from './node-options.ts';
-import { MeshNostr } from './nostr.ts';
 import { caughtUp, Pace, todayMs } from './pace.ts';
-import { meshSender } from './webhook-sender.ts';
+import { platform } from './platform.ts';
 
 export interface HostOptions {
   readonly seed: string;
@@ -44,7 +43,7 @@ export class MeshHost {
   readonly #kept = new Map<string, Kept<unknown>>();
   /** These nodes were removed. They stay in the simulation, out of a test's sight, since `faults` needs their books. */
   #removed = new Set<string>();
-  readonly #nostr = new MeshNostr(() => this.#world.pace);
+  readonly #nostr = platform.nostr(() => this.#world.pace);
   #world: World;
   #generation = 0;
   #isStopped = false;
@@ -181,7 +180,7 @@ export class MeshHost {
     this.#isStopped = true;
     this.#endWorld(this.#world.simulation);
     await Promise.all([...this.#members.values()].map((member) => member.close()));
-    await this.#nostr.close();
+    await this.#nostr?.close();
   }
 
   #makeWorld(startMs: number, image?: MeshImage): World {
@@ -230,7 +229,11 @@ export class MeshHost {
   }
 
   #optionsOf(settings: TopologyNode): MeshNode['options'] {
-    const options = { ...optionsOf(settings), nostr: this.#nostr, sendWebhook: meshSender(() => this.#world.pace) };
+    const options = {
+      ...optionsOf(settings),
+      nostr: this.#nostr,
+      sendWebhook: platform.webhookSender(() => this.#world.pace),
+    };
     return this.#options.adjust?.(options) ?? options;
   }
 

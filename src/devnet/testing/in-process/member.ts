@@ -1,11 +1,9 @@
-import { randomBytes } from 'node:crypto';
-import { hexOf } from '../../../../protocols/hex.ts';
 import { ConnectionError } from '../../../api/errors.ts';
 import type { TopologyNode } from '../../topology/topology.ts';
 import type { TestNode } from '../test-mesh.ts';
-import { ApiPort } from './api-port.ts';
 import { directClient } from './client.ts';
 import { NodeLife, type World } from './node-life.ts';
+import { platform } from './platform.ts';
 
 /** What a node is made from, beside its data. */
 export interface Identity {
@@ -20,8 +18,8 @@ export class Member {
   /** Gives undefined while the node is removed. */
   readonly #worldNow: () => World | undefined;
   /** Other users of the machine can reach the port, so the token does not follow from the seed. */
-  readonly #token = hexOf(randomBytes(32));
-  readonly #port = new ApiPort(this.#token, () => this.#lifeNow());
+  readonly #token = platform.newToken();
+  readonly #port = platform.openPort(this.#token, () => this.#lifeNow());
   #life: NodeLife | undefined;
   #client: TestNode | undefined;
   #identity: Identity;

@@ -8,6 +8,7 @@ import { inProcessChain } from './chain.ts';
 import { MeshHost, type HostOptions } from './host.ts';
 import { inProcessLinks } from './links.ts';
 import { openChannels } from './open-channels.ts';
+import { platform } from './platform.ts';
 import { snapshotCommands } from './snapshots.ts';
 import { spreadGossip, waitForEnabling } from './spread-gossip.ts';
 import { topologyCommands } from './topology.ts';
@@ -17,6 +18,7 @@ export async function startInProcess(
   origin: Topology | MeshImage,
   options: HostOptions,
 ): Promise<{ readonly mesh: TestMesh; readonly host: MeshHost }> {
+  await platform.load();
   const host = new MeshHost(options);
   try {
     const mesh = inProcessMesh(host);

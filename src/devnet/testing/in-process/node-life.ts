@@ -9,6 +9,7 @@ import type { Node } from '../../../node/node.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import type { Pace } from './pace.ts';
+import { platform } from './platform.ts';
 
 export const version = packageVersion();
 
@@ -39,7 +40,14 @@ export class NodeLife {
     this.logger = Object.assign(logger, { level: 'debug' });
     const api = apiOf(
       { api: { ...nodeApi(this.node), ...noTowerApi }, startup: async () => undefined },
-      { version, logger, place: () => ({ apiPort: port }), stop: () => void this.#stopAfterAnswer() },
+      {
+        version,
+        logger,
+        examine: platform.examine,
+        setLogLevel: (level) => void (logger.level = level),
+        place: () => ({ apiPort: port }),
+        stop: () => void this.#stopAfterAnswer(),
+      },
     );
     this.#answerer = new Answerer(api, events, clock);
   }

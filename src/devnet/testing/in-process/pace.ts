@@ -1,5 +1,4 @@
-// A test that fakes the global timers must not stop the mesh.
-import { clearInterval, setInterval } from 'node:timers';
+import { repeat } from '../../../adapters/process/timers.ts';
 import type { MeshClock } from '../simulated/clock.ts';
 import { settled } from '../virtual-clock.ts';
 
@@ -34,7 +33,7 @@ export const caughtUp = (clockMs: number): number => (todayMs() - clockMs > MAX_
 export class Pace {
   readonly #clock: MeshClock;
   readonly #options: PaceOptions;
-  readonly #steps = setInterval(() => this.#step(), STEP_MS).unref();
+  readonly #endSteps = repeat(STEP_MS, () => this.#step());
   #answers: (() => void)[] = [];
   #answerByMs = Infinity;
   #rushUntilMs = 0;
@@ -71,7 +70,7 @@ export class Pace {
 
   stop(): void {
     this.#isStopped = true;
-    clearInterval(this.#steps);
+    this.#endSteps();
     for (const resolve of this.#answers.splice(0)) resolve();
   }
 

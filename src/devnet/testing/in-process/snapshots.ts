@@ -1,8 +1,8 @@
 import { unknownSnapshot } from '../mesh-error.ts';
-import { writeMeshFile } from '../mesh-file.ts';
 import type { MeshImage } from '../mesh-image.ts';
 import type { Snapshot, SnapshotCommands } from '../test-mesh.ts';
 import type { MeshHost } from './host.ts';
+import { platform } from './platform.ts';
 
 export function snapshotCommands(host: MeshHost): SnapshotCommands {
   /** An image is freed with its snapshot. */
@@ -32,6 +32,6 @@ export function snapshotCommands(host: MeshHost): SnapshotCommands {
       if (image === undefined) throw unknownSnapshot();
       await inOrder(() => host.restore(image));
     },
-    save: async (path) => writeMeshFile(path, await inOrder(takeImage)),
+    save: async (path) => platform.writeMeshFile(path, await inOrder(takeImage)),
   };
 }

@@ -14,9 +14,11 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import initSqlite from '@sqlite.org/sqlite-wasm';
 import Libsql from 'libsql';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
+import { openWasmDatabase } from '../../../../src/adapters/sqlite/wasm-database.ts';
 import type { Database } from '../../../../src/common/storage/database.ts';
 import { codeOf, count, databaseCompliance, schema } from '../../../compliance/database.ts';
 
@@ -40,6 +42,11 @@ describe('SQLite in a file', () => {
 });
 
 describe('SQLite in memory', () => databaseCompliance(() => openDatabase({ path: ':memory:' })));
+
+describe('SQLite as WebAssembly', async () => {
+  const sqlite = await initSqlite();
+  databaseCompliance(() => openWasmDatabase(sqlite));
+});
 
 describe('a transaction', () => {
   it('on a full disk keeps nothing, even of work that swallowed the error; what was there stays', () => {

@@ -1,0 +1,184 @@
+import type { RewindableDatabase, SqlParameter } from '../../common/storage/database.ts';
+import { StorageError, toStorageError } from '../../common/storage/errors.ts';
+import { applyMigrations, type Migration } from '../../common/storage/migrations.ts';
+import type { Connection } from './connection.ts';
+import { CachedStatement } from './statement.ts';
+
+const MAX_CACHED_STATEMENTS = 500;
+
+/** These statements begin and end a transaction. A mark is an open transaction, within which only savepoints nest. */
+const UNMARKED = {
+  write: 'BEGIN IMMEDIATE',
+  commit: 'COMMIT',
+  rollback: 'ROLLBACK',
+  read: 'BEGIN',
+  endRead: 'ROLLBACK',
+};
+const MARKED = {
+  write: 'SAVEPOINT t',
+  commit: 'RELEASE t',
+  rollback: 'ROLLBACK TO t; RELEASE t',
+  read: 'SAVEPOINT t',
+  endRead: 'RELEASE t',
+};
+
+/** Makes a `Database` of an open connection to SQLite. */
+export class ConnectedDatabase implements RewindableDatabase {
+  readonly path: string;
+  readonly #native: Connection;
+  readonly #readonly: boolean;
+  readonly #statements = new Map<string, CachedStatement>();
+  #state: 'idle' | 'reading' | 'transaction' | 'failed' | 'closed' = 'idle';
+  #sharesReads = false;
+  #bounds = UNMARKED;
+
+  constructor(native: Connection, path: string, readonly: boolean) {
+    this.#native = native;
+    this.#readonly = readonly;
+    this.path = path;
+  }
+
+  get inTransaction(): boolean {
+    return this.#state === 'transaction' || this.#state === 'failed';
+  }
+
+  get<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row | undefined {
+    this.#beginReading();
+    return this.#guarded('reading', () => this.#statement(sql).get(parameters)) as Row | undefined;
+  }
+
+  all<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row[] {
+    this.#beginReading();
+    return this.#guarded('reading', () => this.#statement(sql).all(parameters)) as Row[];
+  }
+
+  run(sql: string, ...parameters: readonly SqlParameter[]): { readonly changes: number } {
+    this.#endReading();
+    return this.#guarded('writing', () => this.#statement(sql).run(parameters));
+  }
+
+  reading<T>(work: () => T): T {
+    const outer = this.#sharesReads;
+    this.#sharesReads = true;
+    try {
+      return work();
+    } finally {
+      this.#sharesReads = outer;
+      this.#endReading();
+    }
+  }
+
+  transaction<T>(work: () => T): T {
+    if (this.inTransaction) throw new StorageError('storage_misuse', 'transactions do not nest', { path: this.path });
+    this.#endReading();
+    this.#guarded('writing', () => this.#native.exec(this.#bounds.write));
+    this.#state = 'transaction';
+    try {
+      const result = work();
+      if (typeof result === 'object' && result !== null && 'then' in result) {
+        throw new StorageError('storage_misuse', 'a transaction ended before its work: it must be synchronous', {
+          path: this.path,
+        });
+      }
+      this.#guarded('writing', () => this.#native.exec(this.#bounds.commit));
+      this.#state = 'idle';
+      return result;
+    } catch (error) {
+      this.#rollback();
+      throw error;
+    }
+  }
+
+  migrate(component: string, migrations: readonly Migration[]): void {
+    applyMigrations(this, component, migrations, (sql) => {
+      this.#guarded('migrating', () => this.#native.exec(sql));
+      this.#forgetStatements(); // prepared for the schema before the migration
+    });
+  }
+
+  mark(): void {
+    this.#guarded('writing', () => this.#native.exec(UNMARKED.write));
+    this.#bounds = MARKED;
+  }
+
+  rewind(): boolean {
+    const isMarked = this.#bounds === MARKED && this.#native.inTransaction;
+    this.#bounds = UNMARKED;
+    this.#rollback();
+    return isMarked;
+  }
+
+  close(): void {
+    if (this.#state === 'closed') return;
+    this.rewind();
+    this.#state = 'closed';
+    this.#forgetStatements();
+    try {
+      // libsql closes the file only when the last statement is garbage-collected, so the log is moved into the file
+      // here. If this fails, the next opening reads the log.
+      if (!this.#readonly) this.#native.exec('PRAGMA wal_checkpoint(TRUNCATE)');
+    } catch {
+      // The disk is full or read-only. Everything committed is in the log.
+    }
+    this.#native.close();
+  }
+
+  #beginReading(): void {
+    if (!this.#sharesReads || this.#state !== 'idle') return;
+    this.#guarded('reading', () => this.#native.exec(this.#bounds.read));
+    this.#state = 'reading';
+  }
+
+  #endReading(): void {
+    if (this.#state === 'reading') this.#rollback(this.#bounds.endRead);
+  }
+
+  /** Rolls back, unless SQLite has already done so by itself after a failed write. */
+  #rollback(statement = this.#bounds.rollback): void {
+    if (this.#state === 'closed') return;
+    this.#state = 'idle';
+    if (this.#native.inTransaction) this.#native.exec(statement);
+    else if (this.#bounds === MARKED) {
+      this.#bounds = UNMARKED;
+      throw new StorageError('storage_io', 'SQLite has taken back all that was written since the mark');
+    }
+  }
+
+  /**
+   * Runs one operation and throws its errors as `StorageError`. After an error that may have ended the transaction,
+   * further operations in it are refused: a statement after SQLite's own rollback would otherwise commit alone.
+   */
+  #guarded<T>(doing: string, operation: () => T): T {
+    if (this.#state === 'closed')
+      throw new StorageError('storage_misuse', `${this.path} is closed`, { path: this.path });
+    if (this.#state === 'failed') {
+      throw new StorageError(
+        'storage_misuse',
+        'an earlier write of this transaction failed: it can only be rolled back',
+        { path: this.path },
+      );
+    }
+    try {
+      return operation();
+    } catch (error) {
+      const storageError = toStorageError(error, this.path, doing);
+      if (this.#state === 'transaction' && storageError.endsTransaction) this.#state = 'failed';
+      throw storageError;
+    }
+  }
+
+  #forgetStatements(): void {
+    for (const statement of this.#statements.values()) statement.finalize();
+    this.#statements.clear();
+  }
+
+  #statement(sql: string): CachedStatement {
+    let statement = this.#statements.get(sql);
+    if (statement === undefined) {
+      if (this.#statements.size >= MAX_CACHED_STATEMENTS) this.#forgetStatements();
+      statement = new CachedStatement(this.#native, sql);
+      this.#statements.set(sql, statement);
+    }
+    return statement;
+  }
+}

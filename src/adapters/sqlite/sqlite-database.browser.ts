@@ -1,0 +1,28 @@
+import initSqlite, { type Sqlite3Static } from '@sqlite.org/sqlite-wasm';
+import unpackWasm from '@sqlite.org/sqlite-wasm/sqlite3.wasm';
+import type { RewindableDatabase } from '../../common/storage/database.ts';
+import { StorageError } from '../../common/storage/errors.ts';
+import { openWasmDatabase } from './wasm-database.ts';
+
+/** The package takes this option of Emscripten without declaring it, which is one reason why its version is pinned. */
+type Init = (options: {
+  instantiateWasm(imports: WebAssembly.Imports, done: (instance: WebAssembly.Instance) => void): void;
+}) => Promise<Sqlite3Static>;
+
+let sqlite: Sqlite3Static | undefined;
+
+/** Starts SQLite from the bytes in the bundle. */
+export async function loadSqlite(): Promise<void> {
+  const module = await WebAssembly.compile(await unpackWasm());
+  // The file systems that persist are not needed, and would fetch the script of another worker.
+  const vfs = { kvvfs: true, opfs: true, 'opfs-vfs': true, 'opfs-sahpool': true, 'opfs-wl': true };
+  Object.assign(globalThis, { sqlite3ApiConfig: { disable: { vfs } } });
+  sqlite = await (initSqlite as Init)({
+    instantiateWasm: (imports, done) => done(new WebAssembly.Instance(module, imports)),
+  });
+}
+
+export function openRewindable(): RewindableDatabase {
+  if (sqlite === undefined) throw new StorageError('storage_misuse', 'SQLite is not loaded: await loadSqlite() first');
+  return openWasmDatabase(sqlite);
+}

@@ -1,0 +1,73 @@
+/** Runs databases in memory on SQLite's own WebAssembly, for a browser. */
+import type * as Wasm from '@sqlite.org/sqlite-wasm';
+import type { RewindableDatabase } from '../../common/storage/database.ts';
+import { ConnectedDatabase } from './connected-database.ts';
+import type { Bindable, Connection, PreparedStatement } from './connection.ts';
+
+export function openWasmDatabase(sqlite: Wasm.Sqlite3Static): RewindableDatabase {
+  const database = new sqlite.oo1.DB(':memory:');
+  database.exec('PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF');
+  const connection: Connection = {
+    get inTransaction() {
+      return sqlite.wasm.exports.sqlite3_get_autocommit(database.pointer) === 0;
+    },
+    exec: (sql) => withRawCode(() => database.checkRc(sqlite.capi.sqlite3_exec(database, sql, 0, 0, 0))),
+    prepare: (sql) => withRawCode(() => prepare(sqlite, database, sql)),
+    close: () => database.close(),
+  };
+  return new ConnectedDatabase(connection, ':memory:', false);
+}
+
+function prepare({ capi, wasm }: Wasm.Sqlite3Static, database: Wasm.Database, sql: string): PreparedStatement {
+  const statement = database.prepare(sql);
+  const { pointer } = statement;
+  const names = statement.columnCount === 0 ? [] : statement.getColumnNames();
+  // The library's own `step` logs each error, and its `get` gives a small integer as a number, like a REAL.
+  const { sqlite3_step, sqlite3_reset, sqlite3_column_type, sqlite3_column_int64 } = wasm.exports;
+  const { sqlite3_column_double, sqlite3_column_blob, sqlite3_column_bytes } = wasm.exports;
+
+  function valueAt(column: number): Bindable {
+    const type: number = sqlite3_column_type(pointer, column);
+    if (type === capi.SQLITE_NULL) return null;
+    if (type === capi.SQLITE_INTEGER) return sqlite3_column_int64(pointer, column);
+    if (type === capi.SQLITE_FLOAT) return sqlite3_column_double(pointer, column);
+    const start: number = sqlite3_column_blob(pointer, column);
+    const end: number = start + sqlite3_column_bytes(pointer, column);
+    return type === capi.SQLITE_TEXT
+      ? utf8.decode(wasm.heap8u().subarray(start, end))
+      : wasm.heap8u().slice(start, end);
+  }
+
+  const rowsOf = (parameters: Bindable[], limit = Infinity): Bindable[][] =>
+    withRawCode(() => {
+      const rows: Bindable[][] = [];
+      if (parameters.length > 0) statement.bind(parameters);
+      while (rows.length < limit && sqlite3_step(pointer) === capi.SQLITE_ROW)
+        rows.push(names.map((_name, column) => valueAt(column)));
+      // A reset returns the error of the last step.
+      database.checkRc(sqlite3_reset(pointer));
+      return rows;
+    });
+
+  return {
+    columns: () => names.map((name) => ({ name })),
+    get: (parameters) => rowsOf(parameters, 1)[0],
+    all: (parameters) => rowsOf(parameters),
+    run(parameters) {
+      rowsOf(parameters);
+      return { changes: database.changes() };
+    },
+    finalize: () => void statement.finalize(),
+  };
+}
+
+/** A byte order mark at the start of a text belongs to the text. */
+const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
+
+function withRawCode<Result>(work: () => Result): Result {
+  try {
+    return work();
+  } catch (error) {
+    throw error instanceof Error && 'resultCode' in error ? Object.assign(error, { rawCode: error.resultCode }) : error;
+  }
+}

@@ -1,0 +1,30 @@
+import { setImmediate } from '../../../adapters/process/timers.browser.ts';
+import { loadSqlite } from '../../../adapters/sqlite/sqlite-database.browser.ts';
+import { ApiError } from '../../../api/errors.ts';
+import type { Platform } from './platform.ts';
+
+let loading: Promise<void> | undefined;
+
+async function load(): Promise<void> {
+  // With this global, a node lets others work at the same points as under Node.js.
+  Object.assign(globalThis, { setImmediate });
+  await loadSqlite();
+}
+
+const refuse = (what: string) => (): never => {
+  throw new ApiError('invalid', 'invalid_request', `a mesh in a browser cannot ${what}`, {
+    hint: '`runnel cluster` starts one that can',
+  });
+};
+
+/** In a browser's worker a mesh has neither sockets nor files. Its nodes answer their typed clients only. */
+export const platform: Platform = {
+  load: () => (loading ??= load()),
+  newToken: () => '',
+  openPort: () => ({ opened: Promise.resolve(), port: 0, url: 'this page', close: async () => {} }),
+  nostr: () => undefined,
+  webhookSender: () => async () => ({ error: 'a node in a browser sends no requests' }),
+  examine: refuse('examine its machine'),
+  writeMeshFile: refuse('write files'),
+  writeTopology: refuse('write files'),
+};
