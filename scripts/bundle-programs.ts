@@ -2,10 +2,11 @@
  * Bundles the compiled programs with their packages into `dist/programs`. Node.js needs three times as long to find and
  * load a daemon's modules one by one. A cluster does that for each of its nodes, and a test runner for each file.
  */
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
-import { build, type Metafile, type Plugin } from 'esbuild';
+import { build, type Plugin } from 'esbuild';
 import { programSources } from '../src/devnet/cluster/programs.ts';
+import { licences } from './bundling/licences.ts';
 
 const DIST = resolve('dist');
 const OUT = join(DIST, 'programs');
@@ -59,18 +60,6 @@ const sharedErrors: Plugin = {
   },
 };
 
-/** Collects the licences of the bundled packages, most of which ask to be passed on with their code. */
-function licences({ inputs }: Metafile): string {
-  const folders = Object.keys(inputs).flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []);
-  const texts = [...new Set(folders)].map((folder) => {
-    const read = (file: string): string => readFileSync(join(folder, file), 'utf8').trim();
-    const { name, version, license } = JSON.parse(read('package.json')) as Partial<Record<string, string>>;
-    const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file));
-    return [`== ${name} ${version} ${license ?? ''}`, ...files.map(read)].join('\n\n');
-  });
-  return `${texts.toSorted().join('\n\n')}\n`;
-}
-
 rmSync(OUT, { recursive: true, force: true });
 const { metafile } = await build({
   entryPoints: Object.entries({ ...programSources, ...TEST_LIBRARIES, ...THREADS }).map(([out, source]) => ({
@@ -96,4 +85,4 @@ for (const { entryPoint = '' } of Object.values(metafile.outputs)) {
   if (metafile.inputs[entryPoint]?.format === 'cjs')
     throw new Error(`${entryPoint} would lose its named exports: add its package to COMMON_JS_ON_DEMAND`);
 }
-writeFileSync(join(OUT, 'LICENSES.txt'), licences(metafile));
+writeFileSync(join(OUT, 'LICENSES.txt'), licences(Object.keys(metafile.inputs)));
