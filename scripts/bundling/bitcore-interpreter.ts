@@ -24,7 +24,7 @@ export const bitcoreInterpreter: Plugin = {
     const namespace = 'bitcore';
     for (const filter of [/^(bitcore-lib|assert|crypto)$/, UNUSED]) {
       bundler.onResolve({ filter }, ({ path, importer }) =>
-        path === 'bitcore-lib' || importer.includes('node_modules/bitcore-lib/lib/') ? { path, namespace } : undefined,
+        path === 'bitcore-lib' || /node_modules.bitcore-lib.lib/.test(importer) ? { path, namespace } : undefined,
       );
     }
     bundler.onLoad({ filter: /./, namespace }, ({ path }) => ({

@@ -1,11 +1,11 @@
 /** Bundles a module into one classic script. A page that is opened from disk can start no worker that is a module. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { basename, resolve } from 'node:path';
-import { gzipSync } from 'node:zlib';
 import { build, type Metafile, type Plugin } from 'esbuild';
 import { packageVersion } from '../../src/adapters/process/version.ts';
 import { BITCORE_BUILTINS, bitcoreInterpreter } from './bitcore-interpreter.ts';
+import { inlineWasm } from './inline-wasm.ts';
 
 export interface BrowserBundle {
   readonly script: string;
@@ -26,16 +26,12 @@ const browserVariants: Plugin = {
   },
 };
 
-/** WebAssembly is gzipped before it becomes base64, which would compress badly afterwards. */
-const packedWasm: Plugin = {
-  name: 'packed-wasm',
+/** esbuild cannot tell that nothing uses `z.locales`, whose translations are more than half of zod. */
+const englishZod: Plugin = {
+  name: 'english-zod',
   setup(bundler) {
-    bundler.onLoad({ filter: /\.wasm$/ }, ({ path }) => ({
-      contents: `import { base64 } from '@scure/base';
-        const packed = '${gzipSync(readFileSync(path)).toString('base64')}';
-        export default () =>
-          new Response(new Response(base64.decode(packed)).body.pipeThrough(new DecompressionStream('gzip'))).arrayBuffer();`,
-      resolveDir: '.',
+    bundler.onLoad({ filter: /zod.v4.locales.index\.js$/ }, () => ({
+      contents: `export { default as en } from './en.js';`,
     }));
   },
 };
@@ -54,7 +50,7 @@ export async function browserBundle(entry: string): Promise<BrowserBundle> {
     external: ['node:*'],
     inject: [BITCORE_BUILTINS],
     define: { RUNNEL_VERSION: JSON.stringify(packageVersion()), 'import.meta.url': 'location.href' },
-    plugins: [browserVariants, packedWasm, bitcoreInterpreter],
+    plugins: [browserVariants, inlineWasm, englishZod, bitcoreInterpreter],
     metafile: true,
     logLevel: 'warning',
   });

@@ -1,4 +1,4 @@
-/** A bundle for a browser holds WebAssembly gzipped (scripts/bundling/browser-bundle.ts). */
+/** A bundle for a browser holds WebAssembly deflated (scripts/bundling/inline-wasm.ts). */
 declare module '*.wasm' {
-  export default function unpack(): Promise<ArrayBuffer>;
+  export default function unpack(): Uint8Array<ArrayBuffer>;
 }

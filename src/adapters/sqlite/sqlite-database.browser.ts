@@ -13,7 +13,7 @@ let sqlite: Sqlite3Static | undefined;
 
 /** Starts SQLite from the bytes in the bundle. */
 export async function loadSqlite(): Promise<void> {
-  const module = await WebAssembly.compile(await unpackWasm());
+  const module = await WebAssembly.compile(unpackWasm());
   // The file systems that persist are not needed, and would fetch the script of another worker.
   const vfs = { kvvfs: true, opfs: true, 'opfs-vfs': true, 'opfs-sahpool': true, 'opfs-wl': true };
   Object.assign(globalThis, { sqlite3ApiConfig: { disable: { vfs } } });

@@ -1,3 +1,5 @@
+import * as libsecp256k1 from 'tiny-secp256k1';
+import { useBundledWasm } from '../../../../protocols/crypto/secp256k1.ts';
 import { setImmediate } from '../../../adapters/process/timers.browser.ts';
 import { loadSqlite } from '../../../adapters/sqlite/sqlite-database.browser.ts';
 import { ApiError } from '../../../api/errors.ts';
@@ -8,6 +10,7 @@ let loading: Promise<void> | undefined;
 async function load(): Promise<void> {
   // With this global, a node lets others work at the same points as under Node.js.
   Object.assign(globalThis, { setImmediate });
+  useBundledWasm(libsecp256k1);
   await loadSqlite();
 }
 
