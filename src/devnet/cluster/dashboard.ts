@@ -15,6 +15,7 @@ import { warpCluster } from './pause.ts';
 import { ClusterSnapshots } from './snapshots/snapshots.ts';
 import type { Edge } from './topology.ts';
 import type { Traffic } from './traffic.ts';
+import { untilFor } from './wait.ts';
 
 /** A cheat waits this long between its steps, so that people can read each. */
 const CHEAT_PAUSE_MS = 2_000;
@@ -57,7 +58,16 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   const cheats = new Cheats({ cluster, pauseMs, say });
   const warp = (seconds: number): Promise<void> => warpCluster(cluster, seconds);
   const lessons = new Lessons();
-  const control = new ClusterControl({ ...cluster, warp, cheats, lessons, traffic, blockIntervalSeconds, logger });
+  const control = new ClusterControl({
+    ...cluster,
+    until: untilFor(cluster.nodes),
+    warp,
+    cheats,
+    lessons,
+    traffic,
+    blockIntervalSeconds,
+    logger,
+  });
   const topology = options.changeable && new TopologyControl({ ...options.changeable, control, traffic });
   const snapshots = options.changeable && new ClusterSnapshots({ ...options.changeable, control, traffic });
   const teaching = topology && {

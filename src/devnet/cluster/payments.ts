@@ -1,6 +1,7 @@
 /** Makes the planned payments, one after the other, and reports the result of each. */
 import type { Msat } from '../../../protocols/units.ts';
-import { ApiError, type Input, type Output } from '../../sdk/client/client.ts';
+import { ApiError } from '../../api/errors.ts';
+import type { Input, Output } from '../../sdk/client/client.ts';
 import type { Cluster } from './cluster.ts';
 import type { NodeProcess } from './node-process.ts';
 import type { PlannedPayment } from './payment-plan.ts';

@@ -1,7 +1,5 @@
 import { ApiError } from '../../api/api-error.ts';
-import type { ControlledNode } from './control/controlled-node.ts';
-import type { Links } from './links/links.ts';
-import { patienceMs, waitUntil } from './wait.ts';
+import type { ControlOptions } from './control/control.ts';
 
 /** A channel in these states gets on only together with its peer. */
 const NEEDS_PEER: readonly string[] = ['confirming', 'normal', 'shuttingDown'];
@@ -14,11 +12,9 @@ const NEEDS_PEER: readonly string[] = ['confirming', 'normal', 'shuttingDown'];
 export async function reconnect({
   nodes,
   links,
-}: {
-  readonly nodes: readonly ControlledNode[];
-  readonly links: Links;
-}): Promise<void> {
-  await waitUntil('the nodes have met their peers', patienceMs(nodes), async () => {
+  until,
+}: Pick<ControlOptions, 'nodes' | 'links' | 'until'>): Promise<void> {
+  await until('the nodes have met their peers', async () => {
     const running = nodes.filter(({ state }) => state === 'up');
     let missing: string | undefined;
     for (const node of running) {

@@ -1,5 +1,6 @@
-import type { Seeded } from '../testing/seeded.ts';
 /** Makes random small payments between a cluster's nodes, at a rate that the user chooses. */
+import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import type { Seeded } from '../testing/seeded.ts';
 import type { Topology } from '../topology/topology.ts';
 import { bothWays, waysFrom, type Arc } from '../topology/ways.ts';
 import type { NodeProcess } from './node-process.ts';
@@ -28,7 +29,8 @@ export class Traffic {
   readonly #nodes: readonly Party[];
   readonly #random: Seeded;
   readonly #listeners = new Set<() => void>();
-  #timer: NodeJS.Timeout | undefined;
+  readonly #clock: Clock;
+  #cancelNext = (): void => {};
   #perSecond = 0;
   #inFlight = 0;
   #succeeded = 0;
@@ -37,7 +39,8 @@ export class Traffic {
   /** Without it, any node may pay any other. */
   #arcs: readonly Arc<string>[] | undefined;
 
-  constructor(nodes: readonly Party[], random: Seeded) {
+  constructor(nodes: readonly Party[], random: Seeded, clock = systemClock) {
+    this.#clock = clock;
     this.#nodes = nodes;
     this.#random = random;
   }
@@ -59,9 +62,9 @@ export class Traffic {
   /** Makes this many payments a second from now on. 0 stops them. */
   set(perSecond: number): void {
     if (perSecond === this.#perSecond) return;
-    clearInterval(this.#timer);
+    this.#cancelNext();
     this.#perSecond = perSecond;
-    if (perSecond > 0) this.#timer = setInterval(() => void this.#pay(), 1_000 / perSecond);
+    if (perSecond > 0) this.#payLater();
     this.#tell();
   }
 
@@ -69,6 +72,13 @@ export class Traffic {
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  #payLater(): void {
+    this.#cancelNext = this.#clock.setTimer(Math.floor(1_000 / this.#perSecond), () => {
+      this.#payLater();
+      void this.#pay();
+    });
   }
 
   async #pay(): Promise<void> {

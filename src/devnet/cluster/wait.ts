@@ -37,6 +37,12 @@ export async function waitUntil(
   }
 }
 
+/** Returns `waitUntil` with the time limit for a list of nodes, which may change in place. */
+export const untilFor =
+  (nodes: readonly unknown[]) =>
+  (what: string, probe: () => Promise<string | undefined>): Promise<void> =>
+    waitUntil(what, patienceMs(nodes), probe);
+
 /**
  * Runs `task` on each item, at most `limit` at the same time. The first failure is thrown once the tasks that are
  * running have ended.

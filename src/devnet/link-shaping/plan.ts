@@ -101,6 +101,18 @@ export class LinkPlan {
       .filter((link) => isBroken(link) || link.shape !== undefined);
   }
 
+  /** Returns the links of these pairs, each once, and the others that differ from what holds for all. */
+  shown(partners: readonly (readonly [string, string])[]): {
+    readonly links: LinkView[];
+    readonly allLinks?: LinkShape;
+  } {
+    const { all, links } = this.state;
+    const pairs = new Map(partners.map((pair) => [pairKey(...pair), pair]));
+    for (const { a, b } of links.filter((link) => isBroken(link) || link.shape !== undefined))
+      if (!pairs.has(pairKey(a, b))) pairs.set(pairKey(a, b), [a, b]);
+    return { links: [...pairs.values()].map(([a, b]) => this.view(a, b)), ...(all && { allLinks: all }) };
+  }
+
   /** Returns those links of an earlier list that were cut then, and are whole now. */
   mendedSince(earlier: readonly LinkView[]): LinkView[] {
     return earlier.filter((link) => isBroken(link) && !isBroken(this.view(link.a, link.b)));

@@ -2,10 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { readDataFile } from '../../adapters/files/data-file.ts';
 import { InputError } from '../../common/input/errors.ts';
-import { TopologyError, asJson, pushOf, topologySchema, type Topology, type TopologyChannel } from './topology.ts';
-
-export const fileFormats = ['yaml', 'json'] as const;
-export type FileFormat = (typeof fileFormats)[number];
+import { topologyText } from './text.ts';
+import { TopologyError, topologySchema, type Topology } from './topology.ts';
 
 /** Throws `InputError`, which names line, field and cause of each problem. */
 export async function readTopology(path: string): Promise<Topology> {
@@ -19,17 +17,6 @@ export async function readTopology(path: string): Promise<Topology> {
   }
 }
 
-/** Returns the text of a topology's file. It leaves out what a reader would fill in anyway. */
-export async function topologyText({ nodes, channels }: Topology, format: FileFormat): Promise<string> {
-  const short = {
-    nodes: nodes.map((node) => (Object.keys(asJson(node)).length === 1 ? node.name : node)),
-    channels: channels.map(withoutDefaults),
-  };
-  if (format === 'json') return `${JSON.stringify(asJson(short), null, 2)}\n`;
-  const { stringify } = await import('yaml');
-  return stringify(short, { aliasDuplicateObjects: false });
-}
-
 /** Writes JSON if the path ends in `.json`, and else YAML. Throws `TopologyError` if it cannot. */
 export async function writeTopology(path: string, topology: Topology): Promise<void> {
   const text = await topologyText(topology, /\.json$/i.test(path) ? 'json' : 'yaml');
@@ -41,13 +28,4 @@ export async function writeTopology(path: string, topology: Topology): Promise<v
     const why = code === 'EEXIST' ? 'it exists: choose a new name, or one that ends in .yaml or .json' : message;
     throw new TopologyError('file_unwritable', `${path} cannot be written: ${why}`, {}, { cause });
   }
-}
-
-function withoutDefaults({ pushMsat, private: isPrivate, policies, ...rest }: TopologyChannel): object {
-  return {
-    ...rest,
-    ...(pushMsat !== pushOf(rest.capacitySat) && { pushMsat }),
-    ...(isPrivate && { private: true }),
-    ...(Object.keys(policies).length > 0 && { policies }),
-  };
 }

@@ -1,6 +1,6 @@
 /** A mesh in this process on which lessons are played, by the same code as on a cluster. */
 import { expect } from 'vitest';
-import { signLatestCommitment } from '../../../src/devnet/cluster/cheat/folders.ts';
+import { signLatestCommitment } from '../../../src/devnet/cluster/cheat/commitment.ts';
 import { layoutOf } from '../../../src/devnet/cluster/layout.ts';
 import type { Classroom } from '../../../src/devnet/cluster/lessons/classroom.ts';
 import type { LessonRun } from '../../../src/devnet/cluster/lessons/contract.ts';

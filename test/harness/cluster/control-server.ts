@@ -15,6 +15,7 @@ import { startControlServer, type ControlServer } from '../../../src/devnet/clus
 import { Links } from '../../../src/devnet/cluster/links/links.ts';
 import type { NodeState } from '../../../src/devnet/cluster/node-life.ts';
 import { Traffic } from '../../../src/devnet/cluster/traffic.ts';
+import { untilFor } from '../../../src/devnet/cluster/wait.ts';
 import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
 import { createClient } from '../../../src/sdk/client/client.ts';
 import { fakeNode, serve, TOKEN, type FakeNode } from '../api/fake-node.ts';
@@ -123,6 +124,7 @@ export async function startRig({ overrides = {} as Partial<Api>, isReady = true 
     warp: async () => {},
     cheats: { last: undefined, begin: async () => {}, assertFree() {}, close() {} },
     links,
+    until: untilFor([alice, bob]),
     traffic,
     blockIntervalSeconds: 500,
     logger,

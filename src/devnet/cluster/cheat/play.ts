@@ -7,7 +7,7 @@ import type { Site } from '../../topology/site.ts';
 import { mineUntilSwept } from '../chain/until-swept.ts';
 import { waitForChain } from '../funding.ts';
 import { patienceMs, waitUntil } from '../wait.ts';
-import type { KeptCommitment } from './folders.ts';
+import type { KeptCommitment } from './commitment.ts';
 import type { CheatPlan } from './plan.ts';
 import { payToRevoke } from './revoke.ts';
 import type { CheatStep } from './steps.ts';

@@ -1,10 +1,10 @@
 /** Adds the control server's routes for chain and time. */
 import * as inputs from '../chain/inputs.ts';
 import type { ClusterControl } from './control.ts';
-import type { Routes } from './server.ts';
+import type { Routes } from './routes.ts';
 
-export function addChainRoutes({ app, post, answer }: Routes, control: ClusterControl): void {
-  app.get('/cluster/chain', () => control.chain.status());
+export function addChainRoutes({ get, post, answer }: Routes, control: ClusterControl): void {
+  get('/cluster/chain', () => control.chain.status());
   post('/cluster/mine', inputs.mineInput, ({ blocks }) => control.mine(blocks));
   post('/cluster/automine', inputs.autoMineInput, (how) => control.onChain(async (chain) => chain.autoMine(how)));
   post('/cluster/reorg', inputs.reorgInput, ({ depth }) => control.onChain((chain) => chain.reorg(depth)));

@@ -3,8 +3,9 @@ import { z } from 'zod';
 import { ApiError } from '../../../api/errors.ts';
 import { eventSchema } from '../../../api/events.ts';
 import type { Logger } from '../../../common/logging.ts';
-import { systemClock } from '../../../common/runtime/clock.ts';
+import { systemClock, type Clock } from '../../../common/runtime/clock.ts';
 import type { LinkPlan } from '../../link-shaping/plan.ts';
+import type { Site } from '../../topology/site.ts';
 import type { Topology } from '../../topology/topology.ts';
 import type { ChainProcess } from '../chain-process.ts';
 import { ChainControl, type ChainControlOptions } from '../chain/chain-control.ts';
@@ -34,10 +35,13 @@ export interface ControlOptions {
   readonly chain: ChainControlOptions['chain'] & Pick<ChainProcess, 'height'>;
   /** Moves all clocks forward, and ends all processes for that. */
   readonly warp: (seconds: number) => Promise<void>;
-  readonly links: Links;
+  readonly links: Pick<Links, 'follow' | 'shown' | 'change' | 'isBroken' | 'connect' | 'close'>;
+  readonly until: Site['until'];
+  /** Automatic mining goes by this clock, and looks at the mempool this often. */
+  readonly mining?: { readonly clock: Clock; readonly pollMs: number };
   readonly traffic: Traffic;
   readonly blockIntervalSeconds: number;
-  readonly logger: Logger;
+  readonly logger: Pick<Logger, 'debug' | 'warn'>;
 }
 
 export class ClusterControl {
@@ -57,7 +61,7 @@ export class ClusterControl {
   readonly #underWay = new Set<Promise<void>>();
   #blockHeight = 0;
   #told = '';
-  #telling: NodeJS.Timeout | undefined;
+  #cancelTelling: (() => void) | undefined;
 
   constructor(options: ControlOptions) {
     this.#options = options;
@@ -66,6 +70,7 @@ export class ClusterControl {
     this.chain = new ChainControl({
       chain: options.chain,
       clock: systemClock,
+      ...options.mining,
       addressOf: async (name) => (await this.node(name).client.newaddress()).address,
       warp: options.warp,
       aroundWarp: (work) => this.paused('warps', work),
@@ -272,7 +277,7 @@ export class ClusterControl {
 
   close(): void {
     for (const end of this.#ends.splice(0)) end();
-    clearTimeout(this.#telling);
+    this.#cancelTelling?.();
     this.#listeners.clear();
   }
 
@@ -336,11 +341,11 @@ export class ClusterControl {
 
   /** Call this when the mesh may have changed. */
   #touch(): void {
-    if (this.#telling !== undefined) return;
-    this.#telling = setTimeout(() => {
-      this.#telling = undefined;
+    if (this.#cancelTelling !== undefined) return;
+    this.#cancelTelling = systemClock.setTimer(TELL_DELAY_MS, () => {
+      this.#cancelTelling = undefined;
       void this.#tellMesh();
-    }, TELL_DELAY_MS).unref();
+    });
   }
 
   async #tellMesh(): Promise<void> {

@@ -1,3 +1,4 @@
+import { ApiError } from '../../../api/errors.ts';
 import type { DaemonProcess } from '../daemon-process.ts';
 import type { NodeProcess } from '../node-process.ts';
 
@@ -10,3 +11,10 @@ export type ControlledDaemon = Pick<
 export type ControlledNode = ControlledDaemon &
   Pick<NodeProcess, 'id' | 'address'> &
   Partial<Pick<NodeProcess, 'implementation'>>;
+
+export function assertUp({ name, state }: ControlledDaemon): void {
+  if (state === 'up') return;
+  if (state === 'starting')
+    throw new ApiError('unavailable', 'node_starting', `${name} is starting`, { hint: 'try again in a moment' });
+  throw new ApiError('unavailable', 'node_down', `${name} does not run`, { hint: `restart ${name} first` });
+}

@@ -1,6 +1,6 @@
 /** Listens to the events of one node whenever the node is up. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeEvent } from '../../../api/events.ts';
+import { systemClock } from '../../../common/runtime/clock.ts';
 import type { ControlledDaemon } from './controlled-node.ts';
 
 const RECONNECT_MS = 200;
@@ -34,6 +34,6 @@ export async function followEvents(
       if (!signal.aborted) feed.onBreak(error);
     }
     // If the signal is aborted meanwhile, the loop ends.
-    await sleep(RECONNECT_MS, undefined, { signal }).catch(() => {});
+    await new Promise<void>((resolve) => void systemClock.setTimer(RECONNECT_MS, resolve));
   }
 }

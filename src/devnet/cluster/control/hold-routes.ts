@@ -3,8 +3,8 @@ import type { Input } from '../../../api/contract.ts';
 import { keepTerms } from '../../../api/contract/keep-htlcs.ts';
 import { nodeInput } from './contract.ts';
 import type { ClusterControl } from './control.ts';
-import { assertUp } from './proxy.ts';
-import type { Routes } from './server.ts';
+import { assertUp } from './controlled-node.ts';
+import type { Routes } from './routes.ts';
 
 export function addHoldRoutes({ answer }: Routes, control: ClusterControl): void {
   const keep = async (name: string, terms: Input<'keephtlcs'>) => {

@@ -5,7 +5,7 @@ import type { Classroom } from '../lessons/classroom.ts';
 import { lessonCommands, playInput, type LessonInfo } from '../lessons/contract.ts';
 import type { Lessons } from '../lessons/lessons.ts';
 import type { ClusterControl } from './control.ts';
-import type { Routes } from './server.ts';
+import type { Routes } from './routes.ts';
 
 export interface Teaching {
   readonly lessons: Lessons;
@@ -13,9 +13,9 @@ export interface Teaching {
   readonly room: () => Classroom;
 }
 
-export function addLessonRoutes({ app, post }: Routes, control: ClusterControl, { lessons, room }: Teaching): void {
+export function addLessonRoutes({ get, post }: Routes, control: ClusterControl, { lessons, room }: Teaching): void {
   const listed = catalog.map(({ name, title, summary, numSteps }): LessonInfo => ({ name, title, summary, numSteps }));
-  app.get('/cluster/lessons', () => ({ lessons: listed }));
+  get('/cluster/lessons', () => ({ lessons: listed }));
   post('/cluster/lessons/:name/play', playInput, ({ name, stepSeconds }) => {
     const lesson = lessonNamed(name);
     control.assertIdle();

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { cutInput, linkInput, mendInput, partitionInput, shapeInput } from '../../link-shaping/inputs.ts';
 import type { ClusterControl } from './control.ts';
-import type { Routes } from './server.ts';
+import type { Routes } from './routes.ts';
 
 export function addLinkRoutes({ post }: Routes, control: ClusterControl): void {
   post('/cluster/links/shape', linkInput, ({ a, b, ...shape }) =>

@@ -9,7 +9,7 @@ import { contract, methodNames } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { MethodSpec } from '../../../api/method.ts';
 import type { ClusterControl } from './control.ts';
-import type { ControlledDaemon } from './controlled-node.ts';
+import { assertUp, type ControlledDaemon } from './controlled-node.ts';
 
 /** The node has a limit for each method. A body above the largest limit is refused here. */
 const BODY_LIMIT_BYTES = Math.max(
@@ -48,13 +48,6 @@ export async function addProxy(app: FastifyInstance, control: ClusterControl): P
     });
   });
   return () => agent.destroy();
-}
-
-export function assertUp({ name, state }: ControlledDaemon): void {
-  if (state === 'up') return;
-  if (state === 'starting')
-    throw new ApiError('unavailable', 'node_starting', `${name} is starting`, { hint: 'try again in a moment' });
-  throw new ApiError('unavailable', 'node_down', `${name} does not run`, { hint: `restart ${name} first` });
 }
 
 /**

@@ -3,7 +3,7 @@ import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { writeMeshFile } from '../../testing/mesh-file.ts';
 import type { ClusterSnapshots } from '../snapshots/snapshots.ts';
-import type { Routes } from './server.ts';
+import type { Routes } from './routes.ts';
 
 const snapshotInput = z.strictObject({
   id: z.string().regex(/^[0-9]{1,9}$/, { error: "expected a snapshot's id, such as 1" }),
@@ -15,8 +15,8 @@ const saveInput = z.strictObject({
   }),
 });
 
-export function addSnapshotRoutes({ app, post, answer }: Routes, snapshots: ClusterSnapshots): void {
-  app.get('/cluster/snapshots', async () => ({ snapshots: snapshots.list() }));
+export function addSnapshotRoutes({ get, post, answer }: Routes, snapshots: ClusterSnapshots): void {
+  get('/cluster/snapshots', async () => ({ snapshots: snapshots.list() }));
   answer('/cluster/snapshots', z.strictObject({}), () => snapshots.take());
   post('/cluster/snapshots/:id/revert', snapshotInput, ({ id }) => snapshots.revert(id));
   post('/cluster/snapshots/:id/delete', snapshotInput, ({ id }) => snapshots.delete(id));

@@ -1,20 +1,20 @@
 /** Adds the routes that show and change which nodes and channels a cluster has. */
 import { z } from 'zod';
 import { fields, nodeName } from '../../topology/fields.ts';
-import { topologyText } from '../../topology/file.ts';
+import { topologyText } from '../../topology/text.ts';
 import { MAX_NODES, asJson, channelSchema, channelFields, checked, nodeFields } from '../../topology/topology.ts';
 import { nodeInput } from './contract.ts';
-import type { Routes } from './server.ts';
-import type { TopologyControl } from './topology-control.ts';
+import type { LayoutControl } from './layout-control.ts';
+import type { Routes } from './routes.ts';
 
 const newNodeInput = fields('a node', {
   ...nodeFields.shape,
   channels: z.array(channelSchema, { error: 'expected a list of channels' }).max(MAX_NODES).default([]),
 });
 
-export function addTopologyRoutes({ app, post, remove }: Routes, topology: TopologyControl): void {
-  app.get('/cluster/topology', async () => asJson(await topology.survey()));
-  app.get('/cluster/topology/yaml', async () => ({ text: await topologyText(await topology.survey(), 'yaml') }));
+export function addTopologyRoutes({ get, post, remove }: Routes, topology: LayoutControl): void {
+  get('/cluster/topology', async () => asJson(await topology.survey()));
+  get('/cluster/topology/yaml', async () => ({ text: await topologyText(await topology.survey(), 'yaml') }));
   post('/cluster/nodes', newNodeInput, ({ channels, ...node }) =>
     topology.addNode(checked(nodeFields, node), channels),
   );

@@ -5,10 +5,10 @@ import type { ControlledDaemon } from './controlled-node.ts';
 /** Keeps what the cluster's tower said last about its nodes and about cheaters. */
 export class TowerReport {
   readonly #tower: ControlledDaemon;
-  readonly #logger: Logger;
+  readonly #logger: Pick<Logger, 'debug'>;
   #said: Pick<MeshTower, 'watches' | 'breaches'> = { watches: [], breaches: [] };
 
-  constructor(tower: ControlledDaemon, logger: Logger) {
+  constructor(tower: ControlledDaemon, logger: Pick<Logger, 'debug'>) {
     this.#tower = tower;
     this.#logger = logger;
   }

@@ -6,7 +6,7 @@ import type { Client } from '../../../sdk/client/client.ts';
 import { memberOf, type ChannelSummary, type Site } from '../../topology/site.ts';
 import type { Topology } from '../../topology/topology.ts';
 import type { ChainRules, ChainStatus } from '../chain/inputs.ts';
-import type { KeptCommitment } from '../cheat/folders.ts';
+import type { KeptCommitment } from '../cheat/commitment.ts';
 import type { LessonInfo, Step } from './contract.ts';
 
 export interface Classroom extends Site {

@@ -1,6 +1,7 @@
 /** Plays the lessons that people ask for, one at a time, and says how far the last one has come. */
 import { createActor, waitFor, type Actor } from 'xstate';
 import { ApiError } from '../../../api/errors.ts';
+import { systemClock, type Clock } from '../../../common/runtime/clock.ts';
 import type { Classroom, Lesson } from './classroom.ts';
 import type { LessonCommand, LessonRun } from './contract.ts';
 import { progressOf, runMachine } from './run.machine.ts';
@@ -13,11 +14,16 @@ interface Run {
 }
 
 export class Lessons {
+  readonly #clock: Clock;
   readonly #closing = new AbortController();
   #onChange = (): void => {};
   #newest: Run | undefined;
   /** The last run that has begun. One that is refused is never shown. */
   #shown: Run | undefined;
+
+  constructor(clock = systemClock) {
+    this.#clock = clock;
+  }
 
   /** Sets the one listener that hears when `last` has changed. */
   onChange(listener: () => void): void {
@@ -36,7 +42,11 @@ export class Lessons {
   async play(room: Classroom, lesson: Lesson, stepMs: number): Promise<void> {
     this.assertNone();
     const session = openSession(room, lesson);
-    const actor = createActor(runMachine, { input: { session, stepMs } }).start();
+    const clock = {
+      setTimeout: (callback: () => void, delayMs: number) => this.#clock.setTimer(delayMs, callback),
+      clearTimeout: (cancel: () => void) => cancel(),
+    };
+    const actor = createActor(runMachine, { input: { session, stepMs }, clock }).start();
     const run = (this.#newest = { number: (this.#shown?.number ?? 0) + 1, lesson, actor });
     await waitFor(actor, (snapshot) => !snapshot.matches('idle'));
     await session;

@@ -50,12 +50,7 @@ export class Links {
 
   /** Returns the links of pairs with a channel, and the others that differ from what holds for all. */
   shown(): { readonly links: LinkView[]; readonly allLinks?: LinkShape } {
-    const { all, links } = this.state;
-    const others = links.filter(
-      (link) => !this.#partners.has(pairKey(link.a, link.b)) && (isBroken(link) || link.shape !== undefined),
-    );
-    const pairs = [...this.#partners.values(), ...others.map(({ a, b }) => [a, b] as const)];
-    return { links: pairs.map(([a, b]) => this.#plan.view(a, b)), ...(all && { allLinks: all }) };
+    return this.#plan.shown([...this.#partners.values()]);
   }
 
   /** Notes which pairs have a channel. New nodes get the shape of all links, and those that left are forgotten. */

@@ -2,12 +2,13 @@ import type { Cluster } from '../cluster.ts';
 import type { Dashboard } from '../dashboard.ts';
 import { waitForChain } from '../funding.ts';
 import { reconnect } from '../reconnect.ts';
+import { untilFor } from '../wait.ts';
 import type { SavedMesh } from './unpack.ts';
 
 /** Takes a cluster that has started from a file to the state in which it was saved. */
 export async function resume({ image }: SavedMesh, cluster: Cluster, dashboard: Dashboard | undefined): Promise<void> {
   await waitForChain(cluster);
-  await reconnect(cluster);
+  await reconnect({ ...cluster, until: untilFor(cluster.nodes) });
   await dashboard?.topology?.adopt();
   await dashboard?.snapshots?.restoreParts(image.parts);
 }

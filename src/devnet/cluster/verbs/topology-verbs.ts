@@ -100,7 +100,8 @@ const topology: ClusterVerb = {
   example: 'runnel cluster topology shop.yaml',
   args: [new Argument('[file]', 'File to write: JSON if it ends in .json, else YAML')],
   async run({ args: [path], cluster }) {
-    const { topologyText, writeTopology } = await import('../../topology/file.ts');
+    const { topologyText } = await import('../../topology/text.ts');
+    const { writeTopology } = await import('../../topology/file.ts');
     const { topologySchema } = await import('../../topology/topology.ts');
     const { shellWord } = await import('../../../adapters/process/shell.ts');
     const json = await cluster.request('GET', '/cluster/topology');

@@ -14,23 +14,27 @@ import { platform } from './platform.ts';
 export const version = packageVersion();
 
 /** A mesh in one process is made of these two, until a revert replaces both. */
-export interface World {
+export interface World<Mover = Pace> {
   readonly simulation: Mesh;
-  readonly pace: Pace;
+  readonly pace: Mover;
 }
 
 /** Answers the API of one process of a simulated node, to the typed client and over HTTP alike. */
 export class NodeLife {
   readonly node: Node;
   readonly logger: Logger;
-  readonly pace: Pace;
+  readonly pace: Pick<Pace, 'quiet' | 'beginWaiting'>;
   readonly #simulated: MeshNode;
   readonly #simulation: Mesh;
   readonly #answerer: Answerer;
   readonly #url: string;
 
   /** The node must be up. */
-  constructor({ simulation, pace }: World, simulated: MeshNode, { port, url }: { port: number; url: string }) {
+  constructor(
+    { simulation, pace }: World<NodeLife['pace']>,
+    simulated: MeshNode,
+    { port, url }: { port: number; url: string },
+  ) {
     this.node = simulated.node;
     this.pace = pace;
     this.#simulated = simulated;

@@ -6,7 +6,10 @@ import type { MeshHost } from './host.ts';
  * Resolves when each node knows what its peers know of the graph. A broadcast that overtakes the one it builds on is
  * lost, and the node would ask for it only minutes later.
  */
-export async function spreadGossip(host: MeshHost): Promise<void> {
+export async function spreadGossip(host: {
+  readonly simulation: Pick<MeshHost['simulation'], 'nodes' | 'outcome'>;
+  quiet(): Promise<void>;
+}): Promise<void> {
   const { simulation } = host;
   const nodes = simulation.nodes.filter(({ isReady }) => isReady).map(({ node }) => node);
   for (let before = -1; ;) {

@@ -12,6 +12,11 @@ export class MeshClock extends VirtualClock {
     now: () => this.now(),
     setTimer: (delayMs, callback) => this.#setWork(delayMs, callback),
   };
+  /** No timer of this clock counts as work, however short. */
+  readonly forWaiting: Clock = {
+    now: () => this.now(),
+    setTimer: (delayMs, callback) => super.setTimer(delayMs, callback),
+  };
   /** Called when a timer is set that counts as work. */
   onWork: () => void = () => {};
   /** Called before each timer of a run. It returns true if it has resolved promises, whose jobs must come first. */

@@ -203,7 +203,7 @@ export class MeshNode extends MeshProgram<Node> {
 
 const names = new Map(Object.entries(MESSAGE_TYPE_NUMBERS).map(([name, number]) => [number, name]));
 
-const typeOf = (message: Uint8Array): string => {
+export const typeOf = (message: Uint8Array): string => {
   const number = ((message[0] ?? 0) << 8) | (message[1] ?? 0);
   return names.get(number) ?? String(number);
 };

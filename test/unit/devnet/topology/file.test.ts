@@ -6,8 +6,9 @@ import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { dataLimits, readData } from '../../../../src/adapters/files/data-file.ts';
 import { InputError } from '../../../../src/common/input/errors.ts';
-import { fileFormats, readTopology, topologyText } from '../../../../src/devnet/topology/file.ts';
+import { readTopology } from '../../../../src/devnet/topology/file.ts';
 import { flagsOf } from '../../../../src/devnet/topology/node-settings.ts';
+import { fileFormats, topologyText } from '../../../../src/devnet/topology/text.ts';
 import {
   MAX_CHANNELS,
   MAX_NODES,

@@ -4,7 +4,7 @@ import { LEAST_SAT, payToRevoke } from '../../cheat/revoke.ts';
 /** Tells of a node that broadcasts a revoked commitment, and loses the whole channel for it. */
 import type { ChannelPart } from '../../dashboard-route.ts';
 import { closeBooks, openBooks } from '../books.ts';
-import { check, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
+import { check, refusal, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
 import { channelAt, channelToSend, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
 import { lookAtChannel, msat, sat } from '../words.ts';
 
@@ -15,6 +15,21 @@ export const cheat: Lesson = {
   numSteps: 5,
   cast: async (room) => play(room, await channelToSend(room, LEAST_SAT)),
 };
+
+/** Returns the lesson for a channel that the user has chosen. `channel` names it as the cheater's API takes it. */
+export const cheatOn = (cheater: string, channel: string): Lesson => ({
+  ...cheat,
+  async cast(room) {
+    const { channelId } = await channelAt(room, cheater, channel);
+    const isChosen = (end: End): boolean => end.name === cheater && end.channelId === channelId;
+    const end = await channelToSend(room, LEAST_SAT, isChosen);
+    if (isChosen(end)) return play(room, end);
+    throw refusal(
+      `a cheat needs an open channel over which ${cheater} can send ${sat(LEAST_SAT)}, and no second one with that peer`,
+      'choose another channel or cheater',
+    );
+  },
+});
 
 async function* play(room: Classroom, end: End): Script {
   const { name: cheater, peer: victim, channelId } = end;
