@@ -1,5 +1,24 @@
 /** Declares what a page needs to run a playground. It imports only types, so that the page stays small. */
-import type { ControlMessage } from '../cluster/control/contract.ts';
+import type { ControlMessage, Mesh } from '../cluster/control/contract.ts';
+
+/** A message of the Lightning protocol, with the names of its two nodes. */
+export interface WireMessage {
+  readonly from: string;
+  readonly to: string;
+  readonly type: string;
+}
+
+export interface PlaygroundMesh extends Mesh {
+  /** The time of the mesh's virtual clock. */
+  readonly nowMs: number;
+  readonly messages: {
+    readonly isPaused: boolean;
+    /** A step delivers the first of these. */
+    readonly waiting: readonly WireMessage[];
+    /** The message that the last step of this pause has delivered. */
+    readonly last?: WireMessage | undefined;
+  };
+}
 
 /** A request as the cluster's control server takes it. */
 export interface PlaygroundRequest {
@@ -21,7 +40,7 @@ export interface PlaygroundAnswer {
 export interface Step {
   /** The place on the mesh's timeline: so many timers had run before. */
   readonly at: number;
-  readonly method?: 'POST' | 'DELETE' | undefined;
+  readonly method?: 'GET' | 'POST' | 'DELETE' | undefined;
   readonly path?: string | undefined;
   readonly body?: string | undefined;
   /** A digest of the mesh at that place, by which a replay notices that it has gone another way. */
@@ -42,7 +61,7 @@ export interface PlaygroundOptions {
   readonly steps?: unknown;
   /** Gets what `/cluster/events` sends, from the end of the replay on. The first message is the mesh. */
   readonly onMessage?: (message: ControlMessage) => void;
-  /** Gets all steps so far: after each new one, and at most once a second while the mesh goes on by itself. */
+  /** Gets all steps so far: after each new one, and when the mesh has changed by itself. */
   readonly onSteps?: (steps: readonly Step[]) => void;
   readonly onProgress?: (progress: Progress) => void;
   /** Gets a sentence for the visitor if a replay has gone another way, or a link can hold no more. */
