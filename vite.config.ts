@@ -6,23 +6,13 @@ import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { defineConfig, type Plugin } from 'vite';
-import { contract, methodNames } from './src/api/contract.ts';
+import { API_METHODS, apiMethodsModule } from './scripts/bundling/api-methods.ts';
 
-const METHODS = 'virtual:api-methods';
-
-/** The API's table of methods for the browser, without the schemas: `{ getinfo: 'GET /v1/info' }`. */
 function apiMethods(): Plugin {
   return {
     name: 'api-methods',
-    resolveId: (id) => (id === METHODS ? `\0${METHODS}` : undefined),
-    load(id) {
-      if (id !== `\0${METHODS}`) return undefined;
-      const routes = methodNames.map((name) => [name, `${contract[name].http.method} ${contract[name].http.path}`]);
-      const needs = methodNames.map((name) => [name, contract[name].needs]);
-      return Object.entries({ routes, needs })
-        .map(([name, entries]) => `export const ${name} = ${JSON.stringify(Object.fromEntries(entries))};`)
-        .join('');
-    },
+    resolveId: (id) => (id === API_METHODS ? `\0${API_METHODS}` : undefined),
+    load: (id) => (id === `\0${API_METHODS}` ? apiMethodsModule() : undefined),
   };
 }
 

@@ -4,6 +4,7 @@ import { isBuiltin } from 'node:module';
 import { basename, resolve } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
 import { packageVersion } from '../../src/adapters/process/version.ts';
+import { API_METHODS, apiMethodsModule } from './api-methods.ts';
 import { BITCORE_BUILTINS, bitcoreInterpreter } from './bitcore-interpreter.ts';
 import { inlineWasm } from './inline-wasm.ts';
 
@@ -26,6 +27,15 @@ const browserVariants: Plugin = {
   },
 };
 
+const apiMethods: Plugin = {
+  name: 'api-methods',
+  setup(bundler) {
+    const [filter, namespace] = [new RegExp(`^${API_METHODS}$`), 'api-methods'];
+    bundler.onResolve({ filter }, ({ path }) => ({ path, namespace }));
+    bundler.onLoad({ filter, namespace }, () => ({ contents: apiMethodsModule() }));
+  },
+};
+
 /** esbuild cannot tell that nothing uses `z.locales`, whose translations are more than half of zod. */
 const englishZod: Plugin = {
   name: 'english-zod',
@@ -36,10 +46,14 @@ const englishZod: Plugin = {
   },
 };
 
-/** `entry` is a path from the root of the checkout. Throws if it needs a module of Node.js, and names the way there. */
-export async function browserBundle(entry: string): Promise<BrowserBundle> {
+/**
+ * `entry` is a path from the root of the checkout, whose exports become the variable `globalName`. Throws if it needs a
+ * module of Node.js, and names the way there.
+ */
+export async function browserBundle(entry: string, globalName?: string): Promise<BrowserBundle> {
   const { outputFiles, metafile } = await build({
     entryPoints: [entry],
+    globalName,
     outdir: 'dist',
     write: false,
     bundle: true,
@@ -50,7 +64,7 @@ export async function browserBundle(entry: string): Promise<BrowserBundle> {
     external: ['node:*'],
     inject: [BITCORE_BUILTINS],
     define: { RUNNEL_VERSION: JSON.stringify(packageVersion()), 'import.meta.url': 'location.href' },
-    plugins: [browserVariants, inlineWasm, englishZod, bitcoreInterpreter],
+    plugins: [browserVariants, apiMethods, inlineWasm, englishZod, bitcoreInterpreter],
     metafile: true,
     logLevel: 'warning',
   });

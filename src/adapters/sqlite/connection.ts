@@ -13,9 +13,9 @@ export interface PreparedStatement {
   raw?(isOn: true): unknown;
   safeIntegers?(isOn: true): unknown;
   columns(): readonly { readonly name: string }[];
-  get(parameters: Bindable[]): unknown;
-  all(parameters: Bindable[]): unknown[];
-  run(parameters: Bindable[]): { readonly changes: number };
+  get(parameters: unknown[]): unknown;
+  all(parameters: unknown[]): unknown[];
+  run(parameters: unknown[]): { readonly changes: number };
   /** Frees the statement, where no garbage collector does. */
   finalize?(): void;
 }

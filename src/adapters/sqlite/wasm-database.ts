@@ -38,10 +38,10 @@ function prepare({ capi, wasm }: Wasm.Sqlite3Static, database: Wasm.Database, sq
       : wasm.heap8u().slice(start, end);
   }
 
-  const rowsOf = (parameters: Bindable[], limit = Infinity): Bindable[][] =>
+  const rowsOf = (parameters: unknown[], limit = Infinity): Bindable[][] =>
     withRawCode(() => {
       const rows: Bindable[][] = [];
-      if (parameters.length > 0) statement.bind(parameters);
+      if (parameters.length > 0) statement.bind(parameters as Bindable[]);
       while (rows.length < limit && sqlite3_step(pointer) === capi.SQLITE_ROW)
         rows.push(names.map((_name, column) => valueAt(column)));
       // A reset returns the error of the last step.
