@@ -1,18 +1,11 @@
 /** `runnel audit export` writes a channel's header and its journal into one file, page by page. */
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { equals } from 'uint8arrays';
-import { bytesOf } from '../../protocols/hex.ts';
 import { syncFolder } from '../adapters/files/files.ts';
-import { hashEntry } from '../lightning/channels/journal.ts';
 import type { Client, Input, Output } from '../sdk/client/client.ts';
-import { entryLine } from '../services/audit/entry-line.ts';
-import { headerLine } from '../services/audit/header.ts';
+import { writeAuditFile } from '../services/audit/write-file.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Progress } from './follow.ts';
-
-/** One request asks for this many entries. */
-const PAGE = 200;
 
 /**
  * Writes the lines of a channel's audit file through `write`, one after the other. Throws `NotDoneError` if the journal
@@ -25,31 +18,13 @@ export async function exportLines(
   write: (text: string) => void,
 ): Promise<Output<'audit'>> {
   const audit = await client.audit(input);
-  const { funding, node } = audit.signatures;
-  write(`${headerLine(audit.header, { funding: bytesOf(funding), node: bytesOf(node) })}\n`);
-  let previous: Uint8Array | undefined;
-  for (let done = 0; done < audit.numEntries;) {
-    progress.show(`${done} of ${audit.numEntries} entries …`);
-    const { entries } = await client.journal({
-      channel: audit.channelId,
-      from: audit.first + done,
-      limit: Math.min(PAGE, audit.numEntries - done),
-    });
-    const lines: string[] = [];
-    for (const { sequence, text, hash } of entries) {
-      const bytes = bytesOf(hash);
-      const follows =
-        sequence === audit.first + done && (previous === undefined || equals(hashEntry(previous, text), bytes));
-      if (!follows) throw moved();
-      lines.push(`${entryLine(text, bytes)}\n`);
-      previous = bytes;
-      done += 1;
-    }
-    if (lines.length === 0) throw moved();
-    write(lines.join(''));
-  }
+  const readPage = (from: number, limit: number) => {
+    progress.show(`${from - audit.first} of ${audit.numEntries} entries …`);
+    return client.journal({ channel: audit.channelId, from, limit });
+  };
+  const isWhole = await writeAuditFile(audit, readPage, write);
   progress.clear();
-  if (previous === undefined || !equals(previous, bytesOf(audit.headHash))) throw moved();
+  if (!isWhole) throw moved();
   return audit;
 }
 
