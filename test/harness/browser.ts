@@ -21,6 +21,7 @@ export interface Look {
   readonly width?: number;
   readonly height?: number;
   readonly calm?: boolean;
+  readonly offline?: boolean;
 }
 
 /** One visitor with a fresh tab of their own. */
@@ -37,10 +38,11 @@ export class Visitor {
   static async open(
     browser: Browser,
     link: string,
-    { theme = 'light', width = 1_280, height = 860, calm = false }: Look = {},
+    { theme = 'light', width = 1_280, height = 860, calm = false, offline = false }: Look = {},
   ): Promise<Visitor> {
     const context = await browser.newContext({
       viewport: { width, height },
+      offline,
       colorScheme: theme,
       reducedMotion: calm ? 'reduce' : 'no-preference',
       // The visitor has read the browser's warning of the node's own certificate, and goes on.
@@ -132,7 +134,7 @@ export class Visitor {
     this.page.on('pageerror', (error) => this.offences.push(String(error.stack ?? error)));
     this.page.on('request', (request) => {
       const url = request.url();
-      if (url !== link && !url.startsWith(`${origin}/`) && !/^(?:data|blob):/.test(url))
+      if (url.split('#')[0] !== link.split('#')[0] && !url.startsWith(`${origin}/`) && !/^(?:data|blob):/.test(url))
         this.offences.push(`a request to ${url}`);
     });
     this.page.on('websocket', (socket) => {

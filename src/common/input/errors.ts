@@ -5,6 +5,7 @@ export type InputErrorCode =
   | 'invalid_encoding'
   | 'invalid_amount'
   | 'invalid_answer'
+  | 'invalid_link'
   | 'invalid_tower_address'
   | 'file_unreadable'
   | 'file_too_large'

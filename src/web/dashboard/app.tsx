@@ -1,12 +1,20 @@
-import type { ComponentType } from 'preact';
+import type { ComponentChildren, ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { View } from '../../devnet/cluster/dashboard-route.ts';
 import { replace, route, routeNode } from './api/location.ts';
-import { clusterMesh, implementationOf, isCluster, isTowerOnly, served, viewedNode } from './api/server.ts';
+import {
+  clusterMesh,
+  implementationOf,
+  isCluster,
+  isPlayground,
+  isTowerOnly,
+  served,
+  viewedNode,
+} from './api/server.ts';
 import { token } from './api/session.ts';
 import { rights } from './state/rights.ts';
 import { Lazy } from './ui/lazy.tsx';
-import { sectionOf } from './ui/pages.ts';
+import { isOffered, sectionOf } from './ui/pages.ts';
 import { Header, LimitsNotice, LostNotice, Tabs, homeHref } from './ui/shell.tsx';
 import { Waiting } from './ui/states.tsx';
 import { Toasts } from './ui/toasts.tsx';
@@ -52,8 +60,9 @@ const foreignLoads: Partial<typeof loads> = {
   streams: notOfForeign,
 };
 
-export function App() {
-  if (token.value === undefined) {
+/** The children stand between the header and the view. */
+export function App({ children }: { readonly children?: ComponentChildren }) {
+  if (token.value === undefined && !isPlayground.value) {
     return (
       <>
         <TokenForm />
@@ -74,6 +83,7 @@ export function App() {
         Skip to the content
       </a>
       <Header />
+      {children}
       <LessonBar />
       <main id="main" tabIndex={-1}>
         <LostNotice />
@@ -113,7 +123,7 @@ function CurrentView() {
       replace({ ...route.value, node: owner });
   }, [view, node, owner]);
   if (served.value === undefined || isWithoutNode(view)) return <Waiting />;
-  if (view === undefined) {
+  if (view === undefined || !isOffered(view)) {
     return (
       <>
         <h1>There is no such page</h1>

@@ -3,6 +3,7 @@ import { signal } from '@preact/signals';
 import type { NodeClient, Output } from '../api/types.ts';
 import { download } from '../lib/download.ts';
 import { counted } from '../lib/text.ts';
+import { nowMs } from '../state/clock.ts';
 import { ActionButton } from '../ui/action.tsx';
 
 type Downloads = Readonly<Record<string, { readonly timeMs: number; readonly channelIds: readonly string[] }>>;
@@ -26,7 +27,7 @@ export function DownloadBackup({ client }: { readonly client: NodeClient }) {
     const { nodeId, channels } = await client.call('verifybackup', { backup });
     download('channel.backup', backup);
     const channelIds = channels.map(({ channelId }) => channelId);
-    downloads.value = { ...stored(), [nodeId]: { timeMs: Date.now(), channelIds } };
+    downloads.value = { ...stored(), [nodeId]: { timeMs: nowMs(), channelIds } };
     localStorage.setItem(KEY, JSON.stringify(downloads.value));
     return `The backup has ${counted(channels.length, 'channel')}. Keep it on another machine than the node`;
   };

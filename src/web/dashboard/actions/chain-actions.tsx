@@ -5,7 +5,7 @@ import { perVbyte } from '../../../common/feerates.ts';
 import { autoMineText, durationText, feesText } from '../../../devnet/cluster/chain/texts.ts';
 import { MAX_REORG_DEPTH } from '../../../devnet/cluster/choices.ts';
 import { send } from '../api/request.ts';
-import { clusterMesh } from '../api/server.ts';
+import { clusterMesh, isPlayground } from '../api/server.ts';
 import type { ClusterMesh } from '../api/types.ts';
 import { counted } from '../lib/text.ts';
 import { Field, FormAction } from '../ui/action.tsx';
@@ -44,7 +44,7 @@ export function ChainControls() {
           <FeeSpike fees={rules.fees} isEmbedded={mesh.chain === 'embedded'} />
           <Withhold />
           <Reorg />
-          <Warp />
+          {!isPlayground.value && <Warp />}
         </div>
       </div>
     </section>

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { isForeign } from '../api/server.ts';
+import { clusterMesh, isPlayground } from '../api/server.ts';
 import type { NodeClient } from '../api/types.ts';
 import { nameOr, satText } from '../lib/text.ts';
 import { Check, Field, Form, FormAction } from '../ui/action.tsx';
@@ -14,12 +15,18 @@ import { openingQuote } from './quotes.ts';
 import { SpendAction } from './spend-action.tsx';
 import { warned } from './spending.ts';
 
-const NodeField = () => <Field name="node" label="Node" required hint="<node id>@<host>:<port>, or the id alone" />;
+const NodeField = () =>
+  isPlayground.value ? (
+    <Field name="node" label="Node" required hint="Its name, such as bob, or its id" />
+  ) : (
+    <Field name="node" label="Node" required hint="<node id>@<host>:<port>, or the id alone" />
+  );
 
 /** Changes nothing if the node is connected already. */
 function connect(client: NodeClient, node = '') {
   const [nodeId = '', address] = node.trim().split('@');
-  return client.call('connect', { nodeId, address });
+  const named = clusterMesh.value?.nodes.find(({ name }) => name === nodeId.toLowerCase());
+  return client.call('connect', { nodeId: named?.nodeId ?? nodeId, address });
 }
 
 /** Asks for the peer too, unless `nodeId` and `name` are given. */
@@ -86,7 +93,9 @@ export function ConnectPeer({
         return `Connected to ${name}`;
       }}
     >
-      <Field name="address" label="Address" hint="host:port or a multiaddr. Leave it empty to search the mesh." />
+      {!isPlayground.value && (
+        <Field name="address" label="Address" hint="host:port or a multiaddr. Leave it empty to search the mesh." />
+      )}
     </FormAction>
   );
 }

@@ -3,7 +3,7 @@ import { grouped } from '../../../common/short-amounts.ts';
 import { MAX_BLOCKS } from '../../../devnet/cluster/choices.ts';
 import { ApiFailure } from '../api/failure.ts';
 import { send } from '../api/request.ts';
-import { clusterMesh } from '../api/server.ts';
+import { clusterMesh, isPlayground } from '../api/server.ts';
 import type { ClusterDaemon, ClusterMesh } from '../api/types.ts';
 import { ActionButton, Field, FormAction } from '../ui/action.tsx';
 
@@ -73,10 +73,10 @@ export function NodeControls({ node: { name, state } }: { readonly node: Cluster
   );
 }
 
-/** Lets one end of a channel cheat the other, for the cluster's tower to punish. */
+/** Lets one end of a channel cheat the other, for the cluster's tower to punish, or in the playground the victim. */
 export function StartCheat({ channelId, ends }: { readonly channelId: string; readonly ends: readonly string[] }) {
   const { tower, cheat } = clusterMesh.value ?? {};
-  if (isPreparing() || tower === undefined || cheat?.state === 'playing') return null;
+  if (isPreparing() || (tower === undefined && !isPlayground.value) || cheat?.state === 'playing') return null;
   return (
     <FormAction
       title="Cheat in this channel"
@@ -89,8 +89,11 @@ export function StartCheat({ channelId, ends }: { readonly channelId: string; re
       }}
     >
       <p>
-        The cheater pays the other node, and then broadcasts its commitment from before that payment. The other node is
-        dead meanwhile, so only {tower.name} can punish it. This ends the channel.
+        The cheater pays the other node, and then broadcasts its commitment from before that payment.{' '}
+        {tower === undefined
+          ? 'The other node punishes it.'
+          : `The other node is dead meanwhile, so only ${tower.name} can punish it.`}{' '}
+        This ends the channel.
       </p>
       <div class="field">
         <label for="field-cheater">Cheater</label>

@@ -27,8 +27,10 @@ export const newKey = (client: NodeClient): { readonly idempotencyKey?: string }
 export const isRepeatable = ({ method, input }: Quote): boolean =>
   method === 'pay' || input.idempotencyKey !== undefined;
 
+const KEY = 'runnel-unanswered';
+
 /** Each token has its own idempotency keys, so a call that another token repeated would spend again. */
-const storageKey = ({ name = '' }: NodeClient): string => `runnel-unanswered ${name} ${rights()?.token?.id ?? 'owner'}`;
+const storageKey = ({ name = '' }: NodeClient): string => `${KEY} ${name} ${rights()?.token?.id ?? 'owner'}`;
 
 /** Returns the call to this node that was confirmed in this tab, and may or may not have spent its money. */
 export const unanswered = (client: NodeClient): Quote | undefined =>
@@ -39,6 +41,11 @@ export const isUnanswered = (client: NodeClient, quote: Quote): boolean =>
 
 export function forget(client: NodeClient, quote: Quote): void {
   if (isUnanswered(client, quote)) sessionStorage.removeItem(storageKey(client));
+}
+
+/** The nodes of a playground end with the page, and their unanswered calls with them. */
+export function forgetAll(): void {
+  for (const key of Object.keys(sessionStorage)) if (key.startsWith(KEY)) sessionStorage.removeItem(key);
 }
 
 /** These failures tell how the first call ended. Any other refusal of a repeated call says nothing about that. */
@@ -78,7 +85,14 @@ async function call(client: NodeClient, { method, input, facts }: Quote): Promis
 }
 
 /** Returns the message for a payment. Throws if the payment failed. */
-function outcomeOf({ status, amountMsat, feeMsat, failure, finishedAt, alreadyPaid }: Output<'payment'>): string {
+export function outcomeOf({
+  status,
+  amountMsat,
+  feeMsat,
+  failure,
+  finishedAt,
+  alreadyPaid,
+}: Output<'payment'>): string {
   if (status === 'failed')
     throw new ApiFailure('payment_failed', `the payment failed: ${failure?.message ?? 'no reason is known'}`);
   const amount = satText(msatOf(amountMsat));

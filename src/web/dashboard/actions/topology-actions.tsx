@@ -1,6 +1,6 @@
 /** Offers the actions that change which nodes and channels a cluster has, and saves them as a file. */
 import { send } from '../api/request.ts';
-import { clusterMesh } from '../api/server.ts';
+import { clusterMesh, isPlayground } from '../api/server.ts';
 import { download } from '../lib/download.ts';
 import { ActionButton, Field, FormAction } from '../ui/action.tsx';
 import { control, isPreparing } from './cluster-actions.tsx';
@@ -28,7 +28,7 @@ function ChannelTerms() {
 }
 
 /** Lets the user choose one of the nodes that are up, or `none` if that text is given. */
-function NodeChoice(props: {
+export function NodeChoice(props: {
   readonly name: string;
   readonly label: string;
   readonly at: number;
@@ -84,7 +84,7 @@ export function TopologyControls() {
         <NodeChoice name="to" label="Other node" at={-1} />
         <ChannelTerms />
       </FormAction>
-      <ActionButton act={saveAsFile}>Save as file</ActionButton>
+      {!isPlayground.value && <ActionButton act={saveAsFile}>Save as file</ActionButton>}
     </>
   );
 }

@@ -112,7 +112,8 @@ function connect({ stream, probe }: EventSource, withToken: string): () => void 
   };
 }
 
-function dispatch(text: string): void {
+/** Gives one message of the stream to the listeners. */
+export function dispatch(text: string): void {
   const message = JSON.parse(text) as NodeEvent | { node: string; event: NodeEvent } | { mesh: ClusterMesh };
   if ('mesh' in message) for (const listener of meshListeners) listener(message.mesh);
   else if ('event' in message) for (const listener of listeners) listener(message.event, message.node);

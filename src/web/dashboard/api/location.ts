@@ -1,6 +1,7 @@
 /** Gives the page's address as a signal. */
 import { computed, signal } from '@preact/signals';
 import { formatRoute, parseRoute, type Route } from '../../../devnet/cluster/dashboard-route.ts';
+import { splitFragment } from '../lib/fragment.ts';
 import { takeTokenFromAddress } from './session.ts';
 
 // The token must be gone before any other code reads the address.
@@ -12,7 +13,7 @@ window.addEventListener('hashchange', () => {
 });
 
 /** The view that the address names, or undefined if there is no such view. */
-export const route = computed(() => parseRoute(hash.value));
+export const route = computed(() => parseRoute(splitFragment(hash.value).view));
 /** The node of a cluster that the address names. */
 export const routeNode = computed(() => route.value?.node);
 
@@ -25,7 +26,7 @@ export function go(to: Route): void {
  * back button does not go through each of them.
  */
 export function replace(to: Route): void {
-  history.replaceState(null, '', formatRoute(to));
+  history.replaceState(history.state, '', `#${splitFragment(location.hash).situation}${formatRoute(to).slice(1)}`);
   hash.value = location.hash;
 }
 

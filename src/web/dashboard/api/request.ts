@@ -1,7 +1,18 @@
 /** Sends requests to the server that this page came from. */
-import { sendByFetch, type ClientRequest } from '../../../sdk/client/request.ts';
+import { sendByFetch, type Answer, type ClientRequest } from '../../../sdk/client/request.ts';
 import { ApiFailure } from './failure.ts';
 import { signOut, token } from './session.ts';
+
+/** Carries a request to whatever answers it. Rejects if no answer comes. */
+export type Transport = (request: ClientRequest, signal: AbortSignal | undefined) => Promise<Answer>;
+
+let transport: Transport = (request, signal) =>
+  sendByFetch({ url: location.origin, token: token.value }, request, { signal, cache: 'no-store' });
+
+/** The playground has no server, and sends all requests to its worker. */
+export function setTransport(other: Transport): void {
+  transport = other;
+}
 
 /** Sends a request with a body of JSON, if there is one. Rejects as `call` does. */
 export const send = (method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<unknown> =>
@@ -13,7 +24,7 @@ export async function call(request: ClientRequest, signal: AbortSignal | undefin
   let status: number;
   let json: unknown;
   try {
-    const answer = await sendByFetch({ url: location.origin, token: used }, request, { signal, cache: 'no-store' });
+    const answer = await transport(request, signal);
     ({ status } = answer);
     json = JSON.parse(answer.text);
   } catch (error) {

@@ -10,10 +10,13 @@ import type { ClusterMesh, NodeClient } from './types.ts';
 export interface Served {
   readonly kind: 'node' | 'tower' | 'cluster';
   readonly version: string;
+  /** True if the cluster runs in the page's own worker. */
+  readonly playground?: boolean;
 }
 
 export const served = signal<Served | undefined>(undefined);
 export const isCluster = computed(() => served.value?.kind === 'cluster');
+export const isPlayground = computed(() => served.value?.playground === true);
 export const isTowerOnly = computed(() => served.value?.kind === 'tower');
 /** A cluster's nodes and links, from the stream of events. Undefined for a single node. */
 export const clusterMesh = signal<ClusterMesh | undefined>(undefined);
@@ -59,7 +62,13 @@ export const isViewed = (node: string | undefined): boolean => node === routeNod
 
 const RETRY_MS = 2_000;
 
+function keepMesh(mesh: ClusterMesh): void {
+  clusterMesh.value = mesh;
+}
+
 export async function startServing(): Promise<void> {
+  // The playground sends its mesh before its first answer.
+  onMesh(keepMesh);
   try {
     served.value = (await send('GET', '/dashboard.json')) as Served;
   } catch {
@@ -68,8 +77,5 @@ export async function startServing(): Promise<void> {
   }
   if (!isCluster.value)
     return keepConnected({ stream: '/v1/events', probe: isTowerOnly.value ? '/v1/tower' : '/v1/info' });
-  onMesh((mesh) => {
-    clusterMesh.value = mesh;
-  });
-  keepConnected({ stream: '/cluster/events', probe: '/cluster/mesh' });
+  if (!isPlayground.value) keepConnected({ stream: '/cluster/events', probe: '/cluster/mesh' });
 }

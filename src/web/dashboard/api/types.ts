@@ -7,6 +7,7 @@ import type { Implementation } from '../../../devnet/cluster/choices.ts';
 import type { LessonRun } from '../../../devnet/cluster/lessons/contract.ts';
 import type { LinkView } from '../../../devnet/link-shaping/inputs.ts';
 import type { LinkShape } from '../../../devnet/link-shaping/shape.ts';
+import type { PlaygroundMesh } from '../../../devnet/playground/contract.ts';
 
 export type { MethodName };
 export type Input<Name extends MethodName> = z.input<Contract[Name]['input']>;
@@ -49,6 +50,9 @@ export interface ClusterMesh {
     readonly withheld: readonly { readonly txid: string; readonly untilHeight: number }[];
     readonly warpedSeconds: number;
   };
+  /** Only the playground has these two. */
+  readonly nowMs?: PlaygroundMesh['nowMs'];
+  readonly messages?: PlaygroundMesh['messages'];
   /** The random payments that the cluster makes for people to watch. */
   readonly traffic: { readonly perSecond: number; readonly succeeded: number; readonly failed: number };
 }

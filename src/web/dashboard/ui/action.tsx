@@ -1,5 +1,5 @@
 /** Runs an action on a node, at most once at a time, and shows its progress and its error. */
-import { useSignal, type ReadonlySignal, type Signal } from '@preact/signals';
+import { signal, useSignal, type ReadonlySignal, type Signal } from '@preact/signals';
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import { InputError } from '../../../common/input/errors.ts';
@@ -17,6 +17,9 @@ export interface Action {
    */
   run(act: () => Promise<string | undefined>): Promise<boolean>;
 }
+
+/** Says why actions may not end by themselves at present. A form that waits shows it. */
+export const reasonToWait = signal<string | undefined>(undefined);
 
 const listeners = new Set<() => void>();
 
@@ -106,6 +109,7 @@ export function Form(props: FormProps<string | undefined>) {
     <form ref={form} onSubmit={(event) => void submit(event)}>
       {props.children}
       {action.failure.value !== undefined && <Problem failure={action.failure.value} />}
+      {action.isBusy.value && reasonToWait.value !== undefined && <p class="notice">{reasonToWait.value}</p>}
       <div class="buttons">
         <button type="button" onClick={leave.go}>
           {leave.text}

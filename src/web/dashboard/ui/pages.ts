@@ -1,4 +1,5 @@
 import type { View } from '../../../devnet/cluster/dashboard-route.ts';
+import { isPlayground } from '../api/server.ts';
 
 interface Section {
   readonly title: string;
@@ -49,6 +50,11 @@ export const sections: readonly Section[] = [
     isForOwner: true,
   },
 ];
+
+/** These pages are about other programs, which cannot reach a node of the playground. */
+const FOR_PROGRAMS: ReadonlySet<View> = new Set(['trade', 'streams', 'connections', 'tokens', 'webhooks']);
+
+export const isOffered = (view: View): boolean => !isPlayground.value || !FOR_PROGRAMS.has(view);
 
 export const sectionOf = (view: View | undefined): Section | undefined =>
   view && sections.find(({ pages, detail }) => view === detail || pages.some(([page]) => page === view));

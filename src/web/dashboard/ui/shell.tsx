@@ -4,13 +4,13 @@ import { labelOf } from '../../../devnet/cluster/choices.ts';
 import { formatRoute, type View } from '../../../devnet/cluster/dashboard-route.ts';
 import { connection } from '../api/events.ts';
 import { go, hrefOf, route } from '../api/location.ts';
-import { clusterMesh, isCluster, isTowerOnly, viewedNode } from '../api/server.ts';
+import { clusterMesh, isCluster, isPlayground, isTowerOnly, viewedNode } from '../api/server.ts';
 import { signOut } from '../api/session.ts';
 import { harmless } from '../lib/text.ts';
 import { nodeInfo } from '../state/node-info.ts';
 import { rights } from '../state/rights.ts';
 import { Badge, type Tone } from './badge.tsx';
-import { sectionOf, sections } from './pages.ts';
+import { isOffered, sectionOf, sections } from './pages.ts';
 import { SearchForm } from './search-form.tsx';
 import { ThemeChooser } from './theme.tsx';
 import { clearToasts } from './toasts.tsx';
@@ -37,6 +37,7 @@ export function Header() {
         {isCluster.value && <NodeChooser />}
         {sections.slice(0, isTowerOnly.value ? 1 : undefined).map((section) => {
           const [[view]] = section.pages;
+          if (!isOffered(view)) return null;
           const isHere =
             section === sectionOf(route.value?.view) && (!isCluster.value || route.value?.node !== undefined);
           return <PageLink key={view} view={view} title={section.title} isHere={isHere} node={viewedNode.value} />;
@@ -51,16 +52,18 @@ export function Header() {
       <div class="top-end">
         <NodeState />
         <ThemeChooser />
-        <button
-          type="button"
-          class="quiet"
-          onClick={() => {
-            clearToasts();
-            signOut();
-          }}
-        >
-          Sign out
-        </button>
+        {!isPlayground.value && (
+          <button
+            type="button"
+            class="quiet"
+            onClick={() => {
+              clearToasts();
+              signOut();
+            }}
+          >
+            Sign out
+          </button>
+        )}
       </div>
     </header>
   );
@@ -70,10 +73,11 @@ export function Header() {
 export function Tabs() {
   const { view: here, node } = route.value ?? {};
   const section = sectionOf(here);
-  if (section === undefined || section.pages.length === 1 || here === section.detail) return null;
+  const pages = section?.pages.filter(([view]) => isOffered(view)) ?? [];
+  if (section === undefined || pages.length === 1 || here === section.detail) return null;
   return (
     <nav class="section-tabs screen-only" aria-label={section.title}>
-      {section.pages.map(([view, title]) => (
+      {pages.map(([view, title]) => (
         <PageLink key={view} view={view} title={title} isHere={view === here} node={node} />
       ))}
     </nav>
@@ -142,7 +146,7 @@ function NodeState() {
     <p class="node-state" role="status">
       {!isCluster.value && info !== undefined && <strong>{harmless(info.alias, 32)}</strong>}
       {height !== undefined && <span class="muted">block {height}</span>}
-      <Badge tone={tone}>{text}</Badge>
+      {isPlayground.value ? <Badge tone="good">play money</Badge> : <Badge tone={tone}>{text}</Badge>}
     </p>
   );
 }

@@ -1,6 +1,7 @@
 import { signal } from '@preact/signals';
 import { localTime } from '../../../common/local-time.ts';
 import { ago } from '../lib/time.ts';
+import { virtualNowMs } from '../state/clock.ts';
 
 const now = signal(Date.now());
 setInterval(() => {
@@ -11,7 +12,7 @@ setInterval(() => {
 export function Ago({ timeMs }: { readonly timeMs: number }) {
   return (
     <time dateTime={new Date(timeMs).toISOString()} title={localTime(timeMs)}>
-      {ago(timeMs, now.value)}
+      {ago(timeMs, virtualNowMs.value ?? now.value)}
     </time>
   );
 }

@@ -5,6 +5,7 @@ import type { EntryKind } from '../../../../services/accounting/entry.ts';
 import { currentClient } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
 import { firstMidnight } from '../../lib/days.ts';
+import { nowMs } from '../../state/clock.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Panel, Table } from '../../ui/panel.tsx';
 import { Loaded } from '../../ui/states.tsx';
@@ -40,7 +41,7 @@ const REFRESH_MS = 60_000;
 
 export function Income() {
   const client = currentClient();
-  const first = firstMidnight(chosenDays(), new Date());
+  const first = firstMidnight(chosenDays(), new Date(nowMs()));
   const period = { since: first.getTime(), zone: Intl.DateTimeFormat().resolvedOptions().timeZone };
   const loader = useLoader(
     `income ${period.since}`,

@@ -97,7 +97,7 @@ export function ClusterSummary() {
             { number: 'On chain, sat' },
             { number: 'Earned, sat' },
             { number: 'Alarms' },
-            'Process',
+            'Actions',
           ]}
         >
           {mesh.nodes.map((node) => (

@@ -3,7 +3,7 @@ import { ConnectAnyPeer } from '../../actions/channel-actions.tsx';
 import { Send } from '../../actions/payment-actions.tsx';
 import { Receive } from '../../actions/receive-actions.tsx';
 import { routeNode } from '../../api/location.ts';
-import { currentClient, implementationOf, isCluster, isTowerOnly, isViewed } from '../../api/server.ts';
+import { currentClient, implementationOf, isCluster, isPlayground, isTowerOnly, isViewed } from '../../api/server.ts';
 import { nameOr } from '../../lib/text.ts';
 import { may } from '../../state/rights.ts';
 import { Loaded } from '../../ui/states.tsx';
@@ -70,7 +70,7 @@ function NodeOverview() {
           <ForeignNote name={client.name} />
           <SyncLine sync={overview.sync} daemon="node" />
           <Alarms alarms={overview.alarms} />
-          {isOfRunnel && may('open') && <NextStep client={client} overview={overview} />}
+          {isOfRunnel && !isPlayground.value && may('open') && <NextStep client={client} overview={overview} />}
           {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
           <Figures overview={overview} />
           <Liquidity overview={overview} />

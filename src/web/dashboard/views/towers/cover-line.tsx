@@ -1,3 +1,4 @@
+import { isPlayground } from '../../api/server.ts';
 import { harmless } from '../../lib/text.ts';
 import { Badge } from '../../ui/badge.tsx';
 import './towers.css';
@@ -7,6 +8,8 @@ export const COVER_REFRESH_MS = 3_000;
 
 /** Says in one line whether the node, or one of its channels, is safe while the node is away. */
 export function CoverLine({ cover }: { readonly cover: { readonly covered: boolean; readonly text: string } }) {
+  // The playground has no towers to advise.
+  if (isPlayground.value) return null;
   return (
     <p class={`cover ${cover.covered ? 'covered' : 'exposed'}`}>
       <Badge tone={cover.covered ? 'good' : 'warn'}>{cover.covered ? 'covered' : 'not covered'}</Badge>

@@ -1,6 +1,7 @@
 import type { Msat } from '../../../../../protocols/units.ts';
 import { formatGroupedMsat, grouped, msatOf, share } from '../../../../common/short-amounts.ts';
 import { everyDay } from '../../lib/days.ts';
+import { nowMs } from '../../state/clock.ts';
 
 /** Returns the number of requests in sums, in groups of digits. */
 export const countOf = (sums: readonly { readonly requests: number }[]): string =>
@@ -12,7 +13,7 @@ export function Days(props: {
   readonly sums: readonly { readonly day?: string | undefined; readonly amountMsat: string }[];
   readonly first: Date;
 }) {
-  const days = everyDay(props.sums, props.first, new Date()).map(({ day, sum }) => ({
+  const days = everyDay(props.sums, props.first, new Date(nowMs())).map(({ day, sum }) => ({
     day,
     msat: msatOf(sum?.amountMsat),
   }));

@@ -1,0 +1,207 @@
+/** Visits the file of `runnel playground` from disk and offline, and does by clicks what its guide offers. */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import type { Browser } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { catalog } from '../../src/devnet/cluster/lessons/catalog.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
+import { pack } from '../../src/web/playground/situation.ts';
+import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
+import { compilePrograms } from '../harness/cluster/programs.ts';
+
+/** `./scripts/screenshots` names a folder. */
+const pictures = process.env.RUNNEL_SCREENSHOTS;
+const SLOW = { timeout: 240_000 };
+const PATIENT = { timeout: 40_000 };
+
+const runnel = async (...args: string[]): Promise<string> =>
+  (await promisify(execFile)(process.execPath, [programPath('runnel'), ...args])).stdout;
+
+describeInBrowser('the playground', () => {
+  let folder: string;
+  let file: string;
+  let browser: Browser;
+  let visitor: Visitor;
+
+  const visit = async (fragment = '', theme: 'light' | 'dark' = 'light'): Promise<void> => {
+    expect(visitor?.offences ?? []).toEqual([]);
+    await visitor?.leave();
+    visitor = await Visitor.open(browser, file + fragment, {
+      theme,
+      offline: true,
+      calm: true,
+      width: 1_440,
+      height: 900,
+    });
+    visitor.page.setDefaultTimeout(PATIENT.timeout);
+  };
+  const press = (name: string) => visitor.page.getByRole('button', { name, exact: true }).first().click();
+  const submit = async (name: string): Promise<void> => {
+    await visitor.page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+    await visitor.page.getByRole('dialog').waitFor({ state: 'hidden' });
+  };
+  const pay = async (amountSat: string): Promise<void> => {
+    await press('Pay …');
+    await visitor.fills('Amount in sat', amountSat);
+    await submit('Pay');
+  };
+  const seesPaid = (amount: string) => visitor.sees(new RegExp(`^${amount} sat paid, for a fee`));
+  const openLink = async (link: string): Promise<void> => {
+    await press('Open link …');
+    await visitor.fills('Link', link);
+    await press('Replay');
+  };
+  const bar = () => visitor.page.getByRole('region', { name: 'Lesson', exact: true });
+  const look = () => bar().getByText('Look at:').getByRole('link').click();
+  const pauseLesson = async (): Promise<void> => {
+    await look();
+    await bar().getByText('paused', { exact: true }).waitFor();
+  };
+  const stepTo = async (last: number): Promise<void> => {
+    const numDone = Number(/step (\d+) of/.exec(await bar().innerText())?.[1]);
+    for (let step = numDone + 1; step <= last; step++) {
+      await press('Next step');
+      await bar().getByText(`step ${step} of`).waitFor();
+    }
+  };
+  const meshRows = () => visitor.page.getByRole('listbox').getByRole('option').allInnerTexts();
+
+  beforeAll(async () => {
+    compilePrograms();
+    folder = mkdtempSync(join(tmpdir(), 'runnel-playground-'));
+    await runnel('playground', '--out', join(folder, 'runnel.html'));
+    file = pathToFileURL(join(folder, 'runnel.html')).href;
+    browser = await startBrowser();
+    await visit();
+  }, SLOW.timeout);
+  afterEach(() => expect(visitor.offences).toEqual([]));
+  afterAll(async () => {
+    await browser?.close();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  it('welcomes a visitor, who pays and sees the route', SLOW, async () => {
+    await visitor.sees('real nodes with play money');
+    await visitor.sees('4 nodes, 3 channels');
+    expect(await visitor.page.getByText(/^(Sign out|Apps)$/).count()).toBe(0);
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+    await pay('500');
+    await seesPaid('500');
+    expect(visitor.place).toMatch(/^#v1\.[\w-]+\/mesh\?payment=/);
+  });
+
+  it('delivers a payment message by message', SLOW, async () => {
+    await press('Pause messages');
+    await pay('50 000');
+    await visitor.sees(/Next.*: alice → bob update_add_htlc/);
+    for (const message of [
+      'alice → bob update_add_htlc',
+      'alice → bob commitment_signed',
+      'bob → alice revoke_and_ack',
+    ]) {
+      await press('Next message');
+      await visitor.sees(`Delivered: ${message}`);
+    }
+    if (pictures !== undefined) {
+      await expect.poll(() => visitor.page.locator('.toast').count(), PATIENT).toBe(0);
+      await visitor.page.screenshot({ path: join(pictures, 'playground.png') });
+    }
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+    await visitor.clicks('link', 'Look inside');
+    await visitor.sees('entries in the journal');
+    await press('Resume');
+    await seesPaid('50.000');
+  });
+
+  it('adds a node and a channel, cuts a link, and kills a node', SLOW, async () => {
+    await visitor.clicks('link', 'Mesh');
+    await press('Cut the link');
+    await visitor.find('option', /(alice – bob|bob – alice).*cut/).waitFor();
+    await press('Mend the link');
+    await press('Kill');
+    await visitor.find('option', 'bob down').waitFor();
+    await press('Start');
+    await visitor.find('option', 'bob up').waitFor();
+    await press('Add node …');
+    await visitor.fills('Name', 'erin');
+    await submit('Add');
+    await press('Add channel …');
+    await visitor.page.getByLabel('Opener').selectOption('dave');
+    await submit('Add');
+    await visitor.sees('5 nodes, 5 channels');
+    await pay('700');
+    await seesPaid('700');
+  });
+
+  it('punishes a cheat, and exports an audit file that verifies', SLOW, async () => {
+    await press('Cheat …');
+    await submit('Cheat');
+    await pauseLesson();
+    await stepTo(4);
+    await visitor.sees('bob punishes');
+    await look();
+    await visitor.seesHeading('Channel with alice');
+    await visitor.page
+      .getByRole('main')
+      .getByText(/penalty/i)
+      .filter({ visible: true })
+      .first()
+      .waitFor();
+    await press('Export audit …');
+    const [download] = await Promise.all([visitor.page.waitForEvent('download'), submit('Export')]);
+    const path = join(folder, download.suggestedFilename());
+    await download.saveAs(path);
+    expect(await runnel('audit', 'verify', path)).toMatch(/state at the end:? +clos.*WHAT IS CORRECT\n/s);
+  });
+
+  it("replays a copied link in another browser, whatever the sender's path", SLOW, async () => {
+    await visitor.page.goBack();
+    await visitor.clicks('link', 'Mesh');
+    await visitor.find('option', /alice – erin|erin – alice/).waitFor();
+    await visitor.find('option', /bob – carol|carol – bob/).waitFor();
+    const rows = await meshRows();
+    await visitor.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    await press('Copy link');
+    await visitor.sees('The link is copied');
+    const { hash } = new URL(await visitor.page.evaluate<string>('navigator.clipboard.readText()'));
+
+    await visit(hash.slice(0, 100), 'dark');
+    await visitor.sees('This link is damaged or cut off');
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+    await openLink(`file:///C:/Downloads/runnel.html${hash}`);
+    await visitor.sees('bob punishes');
+    await expect.poll(meshRows, PATIENT).toEqual(rows);
+    expect(await visitor.page.getByRole('alert').allInnerTexts()).toEqual([]);
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+  });
+
+  it('starts again, and returns from a link in the address bar to its own steps and view', SLOW, async () => {
+    await press('Start again');
+    await visitor.sees('4 nodes, 3 channels');
+    await pay('321');
+    await seesPaid('321');
+    await visitor.clicks('link', 'Payments');
+    await visitor.find('row', /321/).waitFor();
+    await visitor.goTo(`#${pack({ seed: 'other', steps: [{ '<img src=x>': 1 }] })}/mesh`);
+    await visitor.seesHeading('The playground cannot go on');
+    expect(await visitor.page.locator('img').count()).toBe(0);
+    await visitor.page.evaluate('history.back()');
+    await visitor
+      .find('row', /321/)
+      .getByText(/just now|(s|min) ago/)
+      .waitFor();
+  });
+
+  it.each(catalog)('plays the lesson $name to its end', SLOW, async ({ title, numSteps }) => {
+    await visitor.clicks('link', 'Lessons');
+    await visitor.page.getByRole('region', { name: title, exact: true }).getByRole('button').click();
+    await pauseLesson();
+    await stepTo(numSteps);
+    await bar().getByText('done', { exact: true }).waitFor();
+    await bar().getByRole('button', { name: 'Close' }).click();
+  });
+});
