@@ -5,6 +5,7 @@ import { signLatestCommitment } from '../cluster/cheat/commitment.ts';
 import { ClusterControl } from '../cluster/control/control.ts';
 import type { Controls } from '../cluster/control/routes.ts';
 import type { Classroom } from '../cluster/lessons/classroom.ts';
+import { STEP_SECONDS } from '../cluster/lessons/contract.ts';
 import { controlledRoom } from '../cluster/lessons/controlled-room.ts';
 import { Lessons } from '../cluster/lessons/lessons.ts';
 import { cheatOn } from '../cluster/lessons/stories/cheat.ts';
@@ -17,7 +18,6 @@ import type { World } from './world.ts';
 
 /** A transaction waits for its blocks up to this long, so that a visitor can see it wait. */
 const MEMPOOL_POLL_MS = 5_000;
-const CHEAT_STEP_MS = 5_000;
 const FIRST_PAYMENT = { kind: 'invoice', amountMsat: 21_000_000n } as const;
 
 export interface PlaygroundControls extends Controls {
@@ -38,7 +38,7 @@ export function controlsOf(world: World, onError: (error: unknown) => void): Pla
     // A cluster's cheat needs a tower. Here the victim punishes, as the lesson tells it.
     cheats: {
       last: undefined,
-      begin: (cheater, channel) => lessons.play(room(), cheatOn(cheater, channel), CHEAT_STEP_MS),
+      begin: (cheater, channel) => lessons.play(room(), cheatOn(cheater, channel), 1_000 * STEP_SECONDS),
       assertFree() {},
       close() {},
     },

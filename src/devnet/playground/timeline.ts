@@ -1,3 +1,4 @@
+import { isWorkWaiting } from '../../common/runtime/other-work.ts';
 import { MeshError } from '../testing/mesh-error.ts';
 import type { MeshClock } from '../testing/simulated/clock.ts';
 import { settled } from '../testing/virtual-clock.ts';
@@ -5,6 +6,8 @@ import type { Site } from '../topology/site.ts';
 
 /** The virtual clock may be this far ahead of real time, and catches up this much after a delay. */
 const SLACK_MS = 50;
+/** A timer runs this often also in a mesh at rest, so that a visitor's step finds the clock up to date. */
+const BEAT_MS = 250;
 const [PATIENCE_MS, POLL_MS] = [120_000, 50];
 /** In a mesh that never gets quiet, nobody waits longer than this for it. */
 const MAX_BUSY_MS = 2_000;
@@ -27,6 +30,8 @@ export class Timeline {
   constructor(clock: MeshClock, onError: (error: unknown) => void) {
     this.#clock = clock;
     this.#onError = onError;
+    const beat = (): void => void clock.forWaiting.setTimer(BEAT_MS, beat);
+    beat();
   }
 
   /** The number of timers that have run. */
@@ -34,10 +39,10 @@ export class Timeline {
     return this.#position;
   }
 
-  /** Runs timers as fast as it can, until `isThere` or none is left. Call it only before `play`. */
+  /** Runs timers as fast as it can, until `isThere`. Call it only before `play`. */
   async rush(isThere: () => boolean): Promise<void> {
     await this.settle();
-    while (!isThere() && this.#clock.pending > 0) await this.#runTimer();
+    while (!isThere()) await this.#runTimer();
   }
 
   /** Runs jobs, and timers at the pace of real time, until `stop`. During a pause the nodes only finish their work. */
@@ -67,7 +72,8 @@ export class Timeline {
   /** Resolves when nothing more can happen without a timer. */
   async settle(): Promise<void> {
     for (;;) {
-      await settled();
+      do await settled();
+      while (isWorkWaiting());
       const due = [...this.#waits].find(({ holds }) => !this.#isStopped && holds());
       if (due === undefined) return;
       this.#waits.delete(due);

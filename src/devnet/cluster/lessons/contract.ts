@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { count } from '../../../api/fields.ts';
 
 /** A step stays this long before the next begins: enough to read some fifty words. */
-const STEP_SECONDS = 12;
+export const STEP_SECONDS = 12;
 const MAX_STEP_SECONDS = 600;
 
 const step = z.object({
