@@ -60,7 +60,8 @@ compile() {
   esbuild src/web/checkout/main.tsx --bundle --minify --target=es2022 --tsconfig=tsconfig.dashboard.json --loader:.css=text \
     --log-level=warning --outfile=dist/checkout/element.js || status=1
   tsc -p tsconfig.build.json --declaration false && node dist/scripts/bundle-programs.js &&
-    node dist/src/web/statechart/generate.js dashboard dist/charts || status=1
+    node dist/src/web/statechart/generate.js dashboard dist/charts &&
+    node dist/scripts/bundle-playground.js dist/charts || status=1
   # The build of the dashboard empties its folder, so the charts move there afterwards.
   wait "$pages" && [ "$status" -eq 0 ] && mv dist/charts dist/dashboard/ && touch dist/.built
 }

@@ -1,6 +1,6 @@
 /** Groups the verbs of `runnel` by what people want to do. Help and documentation show them in this order. */
 export const topics: readonly (readonly [topic: string, verbs: readonly string[]])[] = [
-  ['To start', ['init', 'daemon', 'cluster', 'chain', 'demo checkout', 'demo shop', 'demo radio']],
+  ['To start', ['init', 'daemon', 'cluster', 'playground', 'chain', 'demo checkout', 'demo shop', 'demo radio']],
   ['The node', ['getinfo', 'overview', 'doctor', 'search', 'dashboard', 'debuglevel', 'stop', 'passphrase', 'service']],
   [
     'The wallet',

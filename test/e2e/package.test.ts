@@ -190,6 +190,8 @@ describe('the package', () => {
       expect(await alice('nwc', 'create')).toMatch(connection);
 
       expect(await alice('statechart', 'channel')).toContain('<title>Channel</title>');
+      expect(await run(folder, runnel, 'playground')).toContain('The playground is in runnel.html');
+      expect(readFileSync(at('runnel.html'), 'utf8')).toContain('<title>Runnel playground</title>');
       const { channels } = JSON.parse(await alice('channels', '--json')) as { channels: [{ channelId: string }] };
       await alice('audit', 'export', channels[0].channelId, '--out', at('channel.audit'));
       expect(await run(folder, runnel, 'audit', 'verify', 'channel.audit', '--json')).toContain('"entries"');

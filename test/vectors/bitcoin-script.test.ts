@@ -1,6 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
+import { browserBundle } from '../../scripts/bundling/browser-bundle.ts';
 import { verifyScript } from '../../src/adapters/bitcore/verify.ts';
 import { CONSENSUS_FLAGS, STANDARD_FLAGS, ScriptFlag } from '../../src/bitcoin/script/flags.ts';
 import { parseAsm, parseFlags, readVectors } from './bitcoin-vectors.ts';
@@ -43,6 +44,12 @@ describe("Bitcoin Core's script_tests", () => {
       if (verdict !== vector.expected) differences.set(vector.name, verdict);
     }
     expect(differences).toEqual(BEFORE_BIP_66);
+  });
+
+  it('give the same verdicts with the part of bitcore-lib that the playground has', async () => {
+    const { script } = await browserBundle('src/adapters/bitcore/verify.ts', 'bundle');
+    const bundled = new Function(`${script}\nreturn bundle.verifyScript;`)() as typeof verifyScript;
+    expect(vectors.filter((vector) => run(vector, vector.flags, bundled) !== run(vector, vector.flags))).toEqual([]);
   });
 
   it('have no difference left where strict DER is asked for', () => {
@@ -102,7 +109,11 @@ function toVector(row: unknown[]): ScriptVector {
 }
 
 /** The vectors are spends of a one-output transaction, as the file's own header describes. */
-function run({ witness, amountSat, scriptSig, scriptPubKey }: ScriptVector, flags: number): string {
+function run(
+  { witness, amountSat, scriptSig, scriptPubKey }: ScriptVector,
+  flags: number,
+  verify = verifyScript,
+): string {
   const credit = new Transaction();
   credit.addInput(new Uint8Array(32), 0xffffffff, 0xffffffff, Uint8Array.of(0, 0));
   credit.addOutput(scriptPubKey, amountSat);
@@ -110,5 +121,5 @@ function run({ witness, amountSat, scriptSig, scriptPubKey }: ScriptVector, flag
   spend.addInput(credit.getHash(), 0, 0xffffffff, scriptSig);
   spend.addOutput(new Uint8Array(0), amountSat);
   spend.setWitness(0, witness);
-  return verifyScript(scriptPubKey, flags, { transaction: spend, index: 0, amountSat }) ?? 'OK';
+  return verify(scriptPubKey, flags, { transaction: spend, index: 0, amountSat }) ?? 'OK';
 }

@@ -12,6 +12,7 @@ import { doctorVerb } from './doctor.ts';
 import { fetchVerb } from './fetch.ts';
 import { initVerb } from './init.ts';
 import { passphraseVerb } from './passphrase.ts';
+import { playgroundVerb } from './playground.ts';
 import { proxyVerb } from './proxy.ts';
 import { qrVerb } from './qr.ts';
 import { serviceVerb } from './service.ts';
@@ -59,6 +60,7 @@ const localVerbs: readonly LocalVerb[] = [
   completionVerb,
   statechartVerb,
   simulateVerb,
+  playgroundVerb,
   dashboardVerb,
   fetchVerb,
   proxyVerb,
