@@ -3,7 +3,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
+import type { Locator } from 'playwright-core';
 import { programPath } from '../../../src/devnet/cluster/programs.ts';
 import { countArgument } from '../shared/arguments.ts';
 import { percentile, table } from '../shared/figures.ts';
@@ -12,22 +14,26 @@ import { startBrowser } from '../viewer/chromium.ts';
 const PAGE = new URL('../../../playground/runnel.html', import.meta.url);
 const CLUSTER = ['cluster', '--nodes', '4', '--topology', 'line', '--payments', '1', '--no-open'];
 
+/** Playwright's own waiting looks only twice a second. */
+async function shown(locator: Locator): Promise<void> {
+  for (const endMs = performance.now() + 120_000; !(await locator.isVisible()); await sleep(50)) {
+    if (performance.now() > endMs) throw new Error(`the page did not show ${String(locator)} in two minutes`);
+  }
+}
+
 /** Times a new Chromium, with empty caches, until the page says that the payment of its form has arrived. */
 async function timePlayground(): Promise<{ launchedMs: number; openedMs: number }> {
   const launchedAt = performance.now();
   const browser = await startBrowser();
   try {
     const page = await browser.newPage();
-    page.setDefaultTimeout(120_000);
     const openedAt = performance.now();
     await page.goto(PAGE.href);
-    // A locator would look only twice a second.
-    const shown = (text: string) =>
-      page.waitForFunction(`document.getElementById('app').textContent.includes('${text}')`, null, { polling: 25 });
-    await shown('Pay …');
-    await page.getByRole('button', { name: 'Pay …' }).first().click();
+    const pay = page.getByRole('button', { name: 'Pay …' }).first();
+    await shown(pay);
+    await pay.click();
     await page.getByRole('dialog').getByRole('button', { name: 'Pay', exact: true }).click();
-    await shown('paid, for a fee');
+    await shown(page.getByText('paid, for a fee').first());
     return { launchedMs: performance.now() - launchedAt, openedMs: performance.now() - openedAt };
   } finally {
     await browser.close();
