@@ -13,7 +13,7 @@ import { MAX_TEXT, notInPlayground } from './limits.ts';
 import type { World } from './world.ts';
 
 /** These methods only read, although their input comes in a body. */
-const READS: readonly MethodName[] = ['search', 'estimatepayment', 'verifybackup', 'verifymessage'];
+const READS: readonly MethodName[] = ['search', 'verifybackup', 'verifymessage'];
 
 /** Says what these methods would do. */
 const IMPOSSIBLE: Partial<Record<MethodName, string>> = {

@@ -250,7 +250,8 @@ describe('the stream', () => {
 
   it('begins with the mesh, and tells the events of every node as it told them, with amounts as text', async () => {
     const listener = await Listener.open();
-    await until(() => expect(listener.meshes).toHaveLength(1));
+    // The change to 'ready' is told with a delay, so a second mesh may follow at once.
+    await until(() => expect(listener.meshes[0]).toBeDefined());
     expect(listener.meshes[0]).toMatchObject({ links: [{ a: 'alice', b: 'bob' }] });
     const payment = {
       type: 'payment',

@@ -3,8 +3,9 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { contract, methodNames } from '../../../../src/api/contract.ts';
 import type { ControlMessage } from '../../../../src/devnet/cluster/control/contract.ts';
 import type { Playground, PlaygroundMesh, Progress, Step } from '../../../../src/devnet/playground/contract.ts';
-import { MAX_STEPS, MAX_TEXT, MAX_TIMERS } from '../../../../src/devnet/playground/limits.ts';
+import { MAX_HEIGHT, MAX_NODES, MAX_STEPS, MAX_TEXT, MAX_TIMERS } from '../../../../src/devnet/playground/limits.ts';
 import { startPlayground } from '../../../../src/devnet/playground/playground.ts';
+import { World } from '../../../../src/devnet/playground/world.ts';
 
 const PATIENT = { timeout: 60_000, interval: 20 };
 const started: Playground[] = [];
@@ -141,6 +142,14 @@ describe('the playground', { timeout: 180_000 }, () => {
     expect(await codeOf('/cluster/mine', ' '.repeat(MAX_TEXT + 1))).toBe('request_too_large');
     await stop();
     expect(await codeOf('/cluster/mine')).toBe('playground_stopped');
+  });
+
+  it('refuses nodes and blocks above its limits', async () => {
+    const world = new World('1', { onMessages() {}, onError() {} });
+    for (let count = 0; count < MAX_NODES; count++) world.simulation.add(`node${count}`);
+    await expect(world.add({ name: 'zoe' })).rejects.toThrow('at most 20 nodes');
+    await expect(world.rpc.call('generatetoaddress', [MAX_HEIGHT])).rejects.toThrow('at most 20000 blocks');
+    world.stop();
   });
 
   it.each([
