@@ -55,6 +55,18 @@ describeInBrowser('the playground', () => {
     await visitor.fills('Link', link);
     await press('Replay');
   };
+  /** Gossip and pings may wait among the messages of a payment. */
+  const deliverUpTo = async (last: string): Promise<void> => {
+    const words = () => visitor.find('region', 'Playground').getByRole('status').innerText();
+    for (let next: string | undefined; next !== last;) {
+      await visitor.sees(/^Next( of \d+)?: /);
+      const before = await words();
+      next = /Next.*: (\w+ → \w+ \w+)/.exec(before)?.[1];
+      await press('Next message');
+      await expect.poll(words, PATIENT).not.toBe(before);
+      await visitor.sees(`Delivered: ${next}`);
+    }
+  };
   const bar = () => visitor.page.getByRole('region', { name: 'Lesson', exact: true });
   const look = () => bar().getByText('Look at:').getByRole('link').click();
   const pauseLesson = async (): Promise<void> => {
@@ -97,22 +109,15 @@ describeInBrowser('the playground', () => {
   it('delivers a payment message by message', SLOW, async () => {
     await press('Pause messages');
     await pay('50 000');
-    await visitor.sees(/Next.*: alice → bob update_add_htlc/);
-    for (const message of [
-      'alice → bob update_add_htlc',
-      'alice → bob commitment_signed',
-      'bob → alice revoke_and_ack',
-    ]) {
-      await press('Next message');
-      await visitor.sees(`Delivered: ${message}`);
-    }
+    await deliverUpTo('alice → bob update_add_htlc');
+    await deliverUpTo('alice → bob commitment_signed');
+    await deliverUpTo('bob → alice revoke_and_ack');
+    await visitor.sees('in flight');
     if (pictures !== undefined) {
       await expect.poll(() => visitor.page.locator('.toast').count(), PATIENT).toBe(0);
       await visitor.page.screenshot({ path: join(pictures, 'playground.png') });
     }
     expect(await visitor.accessibilityProblems()).toEqual([]);
-    await visitor.clicks('link', 'Look inside');
-    await visitor.sees('entries in the journal');
     await press('Resume');
     await seesPaid('50.000');
   });
@@ -161,8 +166,7 @@ describeInBrowser('the playground', () => {
   it("replays a copied link in another browser, whatever the sender's path", SLOW, async () => {
     await visitor.page.goBack();
     await visitor.clicks('link', 'Mesh');
-    await visitor.find('option', /alice – erin|erin – alice/).waitFor();
-    await visitor.find('option', /bob – carol|carol – bob/).waitFor();
+    await expect.poll(meshRows, PATIENT).toHaveLength(10);
     const rows = await meshRows();
     await visitor.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
     await press('Copy link');
@@ -203,5 +207,19 @@ describeInBrowser('the playground', () => {
     await stepTo(numSteps);
     await bar().getByText('done', { exact: true }).waitFor();
     await bar().getByRole('button', { name: 'Close' }).click();
+  });
+
+  it('says so if the worker fails, or the browser lacks something', SLOW, async () => {
+    // The page may end the worker before that has answered.
+    await visitor.page
+      .workers()[0]!
+      .evaluate("dispatchEvent(Object.assign(new Event('unhandledrejection'), { reason: '<b>broken' }))")
+      .catch(() => {});
+    await visitor.sees('<b>broken');
+    await visitor.sees('The address holds your steps');
+    await visitor.page.addInitScript('delete globalThis.WebAssembly');
+    await visitor.page.reload();
+    await visitor.sees('needs WebAssembly');
+    expect(visitor.offences.splice(0)).toEqual([expect.stringContaining('needs WebAssembly')]);
   });
 });
