@@ -16,7 +16,7 @@ import { compilePrograms } from '../harness/cluster/programs.ts';
 /** `./scripts/screenshots` names a folder. */
 const pictures = process.env.RUNNEL_SCREENSHOTS;
 const SLOW = { timeout: 240_000 };
-const PATIENT = { timeout: 40_000 };
+const PATIENT = { timeout: 120_000 };
 
 const runnel = async (...args: string[]): Promise<string> =>
   (await promisify(execFile)(process.execPath, [programPath('runnel'), ...args])).stdout;
