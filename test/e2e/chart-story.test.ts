@@ -25,6 +25,10 @@ const PLACES = `(() => {
   };
 })()`;
 
+/** Measures the smallest letters of the pictures as they are on the screen. */
+const SMALLEST = `Math.min(...[...document.querySelectorAll('.chart-scroll text')].map(
+  (text) => parseFloat(getComputedStyle(text).fontSize) * text.getScreenCTM().d))`;
+
 describeInBrowser('the chart as a story', () => {
   const folder = mkdtempSync(join(tmpdir(), 'runnel-story-'));
   const path = join(folder, 'report.html');
@@ -73,7 +77,7 @@ describeInBrowser('the chart as a story', () => {
     await goTo(signing);
     await visitor.sees(/^We signed the peer's commitment 1 with the new HTLC; now the peer must revoke/);
     await visitor.find('button', "Peer's commitment › Peer must revoke › We signed last, active").waitFor();
-    expect(await texts('.edge.taken text')).toEqual(['we sign', '[online]']);
+    expect(await texts('.edge.taken text')).toEqual(['we sign [online]', '/ send', 'commitment_signed']);
     expect(await texts('.edge.next text')).toContain('revoke_and_ack');
     expect(await visitor.find('list', 'Active states').getByRole('listitem').count()).toBe(6);
     expect(await visitor.find('link', 'BOLT 2').getAttribute('href')).toMatch(
@@ -129,7 +133,7 @@ describeInBrowser('the chart as a story', () => {
   });
 
   it.each([
-    [1_440, 900],
+    [1_280, 800],
     [390, 844],
   ])(
     'keeps each state in its place at %i × %i, in letters of 12 pixels',
@@ -138,8 +142,8 @@ describeInBrowser('the chart as a story', () => {
       await open({ width, height });
       await chart().waitFor();
       const places = await visitor.page.evaluate(PLACES);
-      expect(places).toMatchObject({ scrolls: width < 1_440, widensPage: false });
-      expect(await visitor.smallestText('.chart-scroll')).toBe(12);
+      expect(places).toMatchObject({ scrolls: width < 1_280, widensPage: false });
+      expect(await visitor.page.evaluate(SMALLEST)).toBeCloseTo(12, 1);
       for (const { sequence, transitions } of moments) {
         if (Object.keys(transitions).length === 0) continue;
         await goTo(sequence);

@@ -114,16 +114,21 @@ function reasonsOf(transitions: readonly ChartTransition[], textWidth: number): 
   const width = Math.max(
     textWidth,
     widest(
-      told.flatMap(({ event }) => event.split(' ')),
+      told.flatMap(({ event, sent }) => `${event} ${sent}`.split(' ')),
       'label',
     ),
   );
   const reasons = groupBy(told, ({ event, guard }) => event || guard).map((alike) => {
-    const { event, guard } = alike[0];
+    const { event, guard, sent } = alike[0];
+    const isSent = told.every((other) => other.sent === sent);
     const parts = [event, alike.every((other) => other.guard === guard) ? guard : ''].filter(Boolean);
     const whole = wrap(parts.join(' '), 'label', width);
+    const lines =
+      whole.length === 1
+        ? whole
+        : parts.flatMap((part) => wrap(part, 'label', width > 60 && !part.startsWith('got ') ? width + 10 : width));
     return {
-      lines: whole.length === 1 ? whole : parts.flatMap((part) => wrap(part, 'label', width > 60 ? width + 10 : width)),
+      lines: sent && isSent ? [...lines, ...wrap(sent, 'label', width)] : lines,
       transitions: alike.map(({ id }) => id),
     };
   });

@@ -13,10 +13,12 @@ export interface Hints {
   readonly folded: readonly string[];
   /** The transition with this guard applies everywhere. It is also drawn from the state that waits for it. */
   readonly awaited: Readonly<Record<string, string>>;
+  /** These states are drawn as final: the node unloads the machine in them, although its other regions have no end. */
+  readonly ends: readonly string[];
 }
 
 /** GitHub shows a picture of this width, with its margins, without shrinking it. */
-const usual: Hints = { width: 990, textWidth: 84, order: [], spine: [], folded: [], awaited: {} };
+const usual: Hints = { width: 990, textWidth: 84, order: [], spine: [], folded: [], awaited: {}, ends: [] };
 
 const special: Readonly<Record<string, Partial<Hints>>> = {
   channel: {
@@ -39,6 +41,7 @@ const special: Readonly<Record<string, Partial<Hints>>> = {
     spine: ['opening', 'confirming', 'normal', 'shuttingDown', 'signingClose', 'closing', 'closed'],
     folded: ['lifecycle', 'quiescence'],
     awaited: { isLocalCommitment: 'channel.lifecycle.failed' },
+    ends: ['channel.lifecycle.closed', 'channel.lifecycle.abandoned'],
   },
   forwarding: { order: ['received', 'offering', 'waiting', 'offered', 'failing', 'failed', 'stranded'] },
   htlc: { width: 1_376, textWidth: 46 },

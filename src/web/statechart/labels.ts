@@ -5,11 +5,17 @@ import { LINE, widest } from './text.ts';
 /** A label names all of its reasons if they need no more lines than this. */
 const MOST_LINES = 3;
 
-export function labelLines(reasons: readonly Reason[]): readonly string[] {
-  const all = reasons.flatMap(({ lines }, at) =>
-    at < reasons.length - 1 ? lines.with(lines.length - 1, `${lines.at(-1)},`) : lines,
-  );
-  if (all.length <= MOST_LINES || reasons.length === 1) return all;
+/** `room` is the label's size in the layout. A page needs it when it names only some of the arrow's reasons. */
+export function labelLines(reasons: readonly Reason[], room?: Size): readonly string[] {
+  const all = reasons.flatMap(({ lines }, at) => {
+    if (at === 0) return lines;
+    // Two messages share their verb: "got funding_signed or funding_created".
+    const [first, ...rest] = lines[0] === 'got' && reasons[at - 1]?.lines[0] === 'got' ? lines.slice(1) : lines;
+    return [`or ${first}`, ...rest];
+  });
+  const { width, height } = sizeOfLines(all);
+  const fits = all.length <= MOST_LINES && (!room || (width <= room.width && height <= room.height));
+  if (fits || reasons.length === 1) return all;
   return [...(reasons[0]?.lines ?? []), `or ${reasons.length - 1} more`];
 }
 

@@ -18,6 +18,8 @@ const elk = new Elk.default();
 
 /** Where arrows lead down, long lines of text take less room than many. */
 const TEXT_WIDTH_DOWN = 104;
+/** A region that is big enough to start folded needs shorter lines, so that all of it fits a screen's width. */
+const TEXT_WIDTH_CROWDED = 78;
 
 /** A region keeps its direction while a reader unfolds a state. With many unfolded it leads down, like a page. */
 const isPage = (unfolded: readonly string[]): boolean => unfolded.length > 2;
@@ -66,7 +68,7 @@ const optionsOf = (direction: Direction, seed: number, top: number, side: number
   'elk.spacing.portsSurrounding': direction === 'RIGHT' ? '[top=10,bottom=10]' : '[top=22,left=22,bottom=12,right=12]',
   'elk.spacing.edgeLabel': '0',
   'elk.spacing.nodeSelfLoop': '26',
-  'elk.layered.spacing.nodeNodeBetweenLayers': direction === 'RIGHT' ? '12' : '14',
+  'elk.layered.spacing.nodeNodeBetweenLayers': direction === 'RIGHT' ? '11' : '14',
   'elk.layered.spacing.edgeNodeBetweenLayers': '10',
   'elk.layered.spacing.edgeEdgeBetweenLayers': '7',
   'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
@@ -87,10 +89,11 @@ function mostOnOneSide(graph: Graph, { id }: Shape): number {
 }
 
 async function viewOf(chart: Chart, region: ChartState, unfolded: string[], direction: Direction): Promise<View> {
-  const { textWidth, spine } = hintsOf(chart.name);
+  const { textWidth, spine, folded } = hintsOf(chart.name);
   const which = isPage(unfolded) ? 'all' : unfolded.at(-1)?.split('.').at(-1);
   const seed = seeds[which ? `${region.id} ${which}` : region.id] ?? 1;
-  const graph = graphOf(chart, region, unfolded, direction === 'RIGHT' ? textWidth : TEXT_WIDTH_DOWN);
+  const widthDown = folded.includes(region.label) ? TEXT_WIDTH_CROWDED : TEXT_WIDTH_DOWN;
+  const graph = graphOf(chart, region, unfolded, direction === 'RIGHT' ? textWidth : widthDown);
   // ELK only grows a state that already has room for its arrows.
   const roomy = ({ width, height }: Size, least: number): Size =>
     direction === 'RIGHT' ? { width, height: Math.max(height, least) } : { width: Math.max(width, least + 24), height };

@@ -10,6 +10,8 @@ const arrow = (mark: string): Drawn => el('g', { class: `edge ${mark}` }, ...wir
 export const liveLegend: readonly LegendEntry[] = [
   [el('g', { class: 'node active' }, rect('body', SAMPLE, 5)), 'active'],
   [arrow('taken'), 'just taken'],
+  [el('g', { class: 'node taken' }, rect('body', SAMPLE, 5)), 'just left'],
+  [el('g', { class: 'node active taken' }, rect('body', SAMPLE, 5)), 'just entered'],
   [arrow('next'), 'can come next, if its [condition] holds'],
 ];
 

@@ -3,7 +3,7 @@
  * node does.
  */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { actionName, eventName, guardText } from './wording.ts';
+import { actionName, conditionOf, eventName, guardText, type Condition } from './wording.ts';
 
 export type StateType = 'atomic' | 'compound' | 'parallel' | 'final';
 
@@ -32,6 +32,8 @@ export interface ChartTransition {
    */
   readonly event: string;
   readonly guard?: string;
+  /** What the guard asks of the active states, if anything. */
+  readonly needs?: Condition;
   /** True if the transition comes after others for the same event, and has no guard of its own. */
   readonly isElse: boolean;
   readonly actions: readonly string[];
@@ -86,12 +88,16 @@ function stateOf(node: AnyStateNode, title: string, idOf: (node: AnyStateNode) =
 
 function transitionsOf(node: AnyStateNode, idOf: (node: AnyStateNode) => string): ChartTransition[] {
   const ordered: (readonly AnyTransitionDefinition[])[] = [...node.transitions.values(), node.always ?? []];
+  const needsOf = (guard: unknown): Pick<ChartTransition, 'needs'> => {
+    const needs = conditionOf(guard, node.machine.implementations.guards);
+    return needs === null ? {} : { needs };
+  };
   return ordered.flatMap((candidates) =>
     candidates.map((definition, index) => ({
       id: `${idOf(node)}:${eventName(definition.eventType) || 'always'}:${index}`,
       source: idOf(node),
       event: eventName(definition.eventType),
-      ...(definition.guard !== undefined && { guard: guardText(definition.guard) }),
+      ...(definition.guard !== undefined && { guard: guardText(definition.guard), ...needsOf(definition.guard) }),
       isElse: index > 0 && definition.guard === undefined,
       actions: definition.actions.map(actionName),
       targets: (definition.target ?? []).map(idOf),

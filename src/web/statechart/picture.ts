@@ -1,4 +1,5 @@
 /** Draws a chart as a tree of SVG elements. A page hands the tree to Preact, and a file gets it as text. */
+import { hintsOf } from './hints.ts';
 import { labelLines, sizeOfLines } from './labels.ts';
 import type { Box, LaidOutChart, LaidOutLink, Point, Reason, Shape, TitledState, View } from './laid-out.ts';
 import type { Arranged } from './regions.ts';
@@ -49,7 +50,7 @@ export function picture(chart: LaidOutChart, { width, height, cells }: Arranged,
             rect(`${frame.kind}${isRegion(chart, frame) ? ' region' : ''} ${marksOf(frame.id, marks)}`, frame, 10),
           ),
         ),
-        ...view.links.map((link) => arrow(chart, link, marks)),
+        ...view.links.map((link) => arrow(chart, view, link, marks)),
         ...view.shapes.filter(({ kind }) => kind !== 'group').map((shape) => box(chart, view, shape, marks)),
       ),
     );
@@ -125,7 +126,8 @@ function box(chart: LaidOutChart, view: View, shape: Shape & Box, marks: Marks):
     // A page explains a state below the picture, so only a file has the description here.
     el('title', {}, [id, ...(marks.control ? tokens : [state.description])].join('\n')),
     rect('body', body, 8),
-    state.type === 'final' && rect('final', { x: x + 3, y: y + 3, width: width - 6, height: height - 6 }, 5),
+    (state.type === 'final' || hintsOf(chart.name).ends.includes(id)) &&
+      rect('final', { x: x + 3, y: y + 3, width: width - 6, height: height - 6 }, 5),
     state.isInitial && initial(shape),
     ...text('name', title, kind === 'folded' ? { ...shape, height: lines.length * LINE + 12 } : body),
     ...(kind === 'folded' ? hidden(chart, shape, marks) : []),
@@ -174,19 +176,32 @@ function token(labels: readonly string[], state: Box): Drawn {
 
 function arrow(
   chart: LaidOutChart,
+  view: View,
   { from, to, isRepeated, isMain, points, label, reasons }: LaidOutLink,
   marks: Marks,
 ): Drawn {
   const isEverywhere = from.startsWith('any ');
   // A state's own variant of what applies everywhere has a guard that the label lacks, so it is not promised as next.
   const isVariant = (id: string): boolean => isEverywhere && !isBelow(to, id.slice(0, id.indexOf(':')));
+  // A transition that is drawn twice was taken once: along the arrow of the state that it left.
+  const isTakenElsewhere = (id: string): boolean =>
+    isEverywhere &&
+    view.links.some(
+      (link) =>
+        link.isRepeated &&
+        marks.taken?.has(link.from) &&
+        link.reasons.some(({ transitions }) => transitions.includes(id)),
+    );
   const has = (mark: (typeof MARKS)[number] | undefined, { transitions }: Reason): boolean =>
     mark !== undefined &&
     (!isRepeated || marks[mark]?.has(from) === true) &&
-    transitions.some((id) => marks[mark]?.has(id) && !(mark === 'next' && isVariant(id)));
+    transitions.some(
+      (id) =>
+        marks[mark]?.has(id) && !(mark === 'next' && isVariant(id)) && !(mark === 'taken' && isTakenElsewhere(id)),
+    );
   const mark = MARKS.find((each) => reasons.some((reason) => has(each, reason)));
   const marked = reasons.filter((reason) => has(mark, reason));
-  const lines = labelLines(mark === 'taken' ? marked.slice(0, 1) : [...new Set([...marked, ...reasons])]);
+  const lines = labelLines(mark === undefined ? reasons : marked.slice(0, mark === 'taken' ? 1 : undefined), label);
   const { width, height } = sizeOfLines(lines);
   const place = { x: label.x + (label.width - width) / 2, y: label.y + (label.height - height) / 2, width, height };
   const code = chart.transitions
@@ -222,6 +237,6 @@ export function wire(points: readonly Point[]): Drawn[] {
   const angle = Math.round((Math.atan2(end.y - last.y, end.x - last.x) * 180) / Math.PI);
   return [
     el('path', { class: 'wire', d: steps.join('') }),
-    el('path', { class: 'tip', d: 'M-.5 0l-7-3.5v7z', transform: `translate(${end.x} ${end.y}) rotate(${angle})` }),
+    el('path', { class: 'tip', d: 'M-.5 0l-8-4v8z', transform: `translate(${end.x} ${end.y}) rotate(${angle})` }),
   ];
 }

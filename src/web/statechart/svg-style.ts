@@ -24,7 +24,7 @@ ${edge} .words{fill:${words}}`;
 a text{fill:${accent};text-decoration:underline}
 .paper{fill:${pick('#fff', '#0f1315')}}
 .sheet{fill:${sheet};stroke:${line}}
-.divider{stroke:${line};stroke-dasharray:7 5}
+.divider{stroke:${muted};stroke-width:1.4;stroke-dasharray:7 5}
 .frame{fill:${tint};stroke:${muted};stroke-width:1.2}
 .region{fill:none;stroke-dasharray:7 5}
 .group{fill:${line};fill-opacity:.07;stroke:${line};stroke-opacity:.7}
@@ -36,7 +36,7 @@ a text{fill:${accent};text-decoration:underline}
 .any .body{fill:${sheet};stroke-dasharray:2 2.5}
 .any .words{font-style:italic}
 .wire{fill:none;stroke:${line};stroke-width:1.2}
-.tip{fill:${line};stroke-linejoin:round}
+.tip{fill:${muted};stroke-linejoin:round}
 .plate{fill:${tint}}
 .entry-dot .wire{stroke:${ink}}
 .entry-dot .tip{fill:${ink}}
@@ -50,6 +50,7 @@ a text{fill:${accent};text-decoration:underline}
 ${lit('.edge.spine', muted, 1.8, tint, ink)}
 ${lit('.edge.next', accent, 2, weak, accent)}
 ${lit('.everywhere.next', accent, 1.1, sheet, accent)}
+.edge.next .plate{stroke:${accent};stroke-width:.8}
 ${lit('.edge.taken', taken, 3, taken, on)}
 ${lit('.edge.route', route, 2.6, route, on)}
 ${lit('.edge:hover', ink, 2.6, ink, on)}

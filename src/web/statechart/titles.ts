@@ -7,10 +7,11 @@ type ByChart = Readonly<Record<string, Readonly<Record<string, string>>>>;
 export const stateTitles: ByChart = {
   channel: {
     reestablishing: 'Catching up',
+    refusing: 'Ended for good',
     idle: 'Not begun',
     awaitingAcceptance: 'Peer must accept',
     fundingTransaction: 'We make the funding',
-    awaitingSignature: 'Peer must sign',
+    awaitingSignature: 'Peer must sign refund',
     awaitingFunding: 'Peer must fund',
     depth: 'Our side',
     'depth.shallow': 'Unconfirmed',
@@ -24,10 +25,10 @@ export const stateTitles: ByChart = {
     replying: 'We must answer',
     sent: 'Peer must answer',
     draining: 'Settling HTLCs',
-    negotiatingClose: 'Agreeing on a fee',
+    negotiatingClose: 'Legacy fee talks',
     signingClose: 'Signing the close',
     ready: 'Ready',
-    proposed: 'Peer must sign',
+    proposed: 'Peer must sign close',
     failed: 'Force closing',
     fallenBehind: 'State lost',
     closing: 'Closing on chain',
@@ -48,12 +49,12 @@ export const stateTitles: ByChart = {
     revokedLast: 'We revoked last',
     localCommitment: 'Our commitment',
     'localCommitment.current': 'Up to date',
-    outdated: 'Peer must sign',
+    outdated: 'Peer must sign updates',
     'announcement.shallow': 'Not announced',
     trusted: 'Used on trust',
     missing: 'Funding missing',
-    exchanging: 'Peer must sign',
-    active: 'Updates allowed',
+    exchanging: 'Peer must announce',
+    active: 'Not paused',
     initiator: 'Quiescent: we lead',
     responder: 'Quiescent: peer leads',
   },
@@ -80,6 +81,14 @@ export const stateTitles: ByChart = {
     RCVD_REMOVE_ACK_COMMIT: 'Out of both',
     SENT_REMOVE_ACK_REVOCATION: 'Gone',
   },
+  batch: { accepting: 'Peers must accept', signing: 'Peers must sign' },
+  'client-session': { unneeded: 'Not needed', away: 'Not reached' },
+  'htlc-output': { claimBuried: 'Claim is deep', takeBuried: "Peer's claim is deep" },
+  'light-chain': { awaitingFirst: 'Awaiting first peer', awaitingOthers: 'Awaiting other peers' },
+  payment: { waiting: 'In flight' },
+  peer: { apart: 'Kept apart', heard: 'Alive' },
+  'peer-copy': { away: 'Peer offline', listening: 'Awaiting the copy', due: 'Update due', current: 'Up to date' },
+  'tower-link': { away: 'Not reached', current: 'Up to date' },
 };
 
 /** A key is an event or a whole guard. An empty text leaves a guard to the state's details. */
@@ -89,9 +98,12 @@ export const phrases: ByChart = {
     open: 'we open',
     close: 'we close',
     fail: 'failure',
-    placeNeeded: 'evicted',
-    isWorthless: '',
-    quiesce: 'we ask',
+    placeNeeded: 'we forget it',
+    isWorthless: 'never funded',
+    recover: 'from backup',
+    outdated: 'state is old',
+    isUnfunded: 'reorg',
+    quiesce: 'we pause',
     disconnected: 'link ends',
     restored: 'link ends',
     dropConnection: 'link ends',
@@ -143,6 +155,7 @@ export const phrases: ByChart = {
     'isAnnounced and mayAnnounce and isNormal and in connection.online': 'public, six blocks',
     'isUnconfirmed and (not holdsTrustedMoney or in lifecycle.failed or isClosing)': 'unconfirmed',
     isUnconfirmed: 'unconfirmed',
+    'isDeepEnough and in connection.online': 'deep enough',
     isFunded: '',
     fundingTimedOut: 'timeout',
   },
@@ -154,7 +167,32 @@ export const phrases: ByChart = {
     remove: 'fulfill or fail',
     disconnected: 'link lost',
   },
+  'client-session': { backlogIs: 'by backlog' },
+  invoice: { mppTimeout: 'parts time out', blockHeight: 'block' },
+  peer: { want: 'wanted', unwant: 'not wanted' },
+  'stream-payer': { unexpired: 'expiry undone', unspent: 'spend undone' },
+  'stream-payee': { unspent: 'spend undone' },
+  'watched-channel': { hasCheaterTaken: 'cheater took it', hasTaken: 'tower took it' },
 };
+
+/** These actions of the channel send the message that moves its protocol on. */
+export const sentBy: Readonly<Record<string, string>> = {
+  sendOpenChannel: 'open_channel',
+  acceptChannel: 'accept_channel',
+  createFunding: 'funding_created',
+  signFunding: 'funding_signed',
+  sendReady: 'channel_ready',
+  signCommitment: 'commitment_signed',
+  sendShutdown: 'shutdown',
+  proposeClose: 'closing_complete',
+  signClose: 'closing_sig',
+  sendStfu: 'stfu',
+  answerStfu: 'stfu',
+};
+
+/** Tells whether an event is a message of the peer. */
+export const isMessage = (event: string): boolean =>
+  event.includes('_') || ['shutdown', 'stfu', 'version', 'verack'].includes(event);
 
 const words = (name: string): string =>
   name
@@ -174,12 +212,22 @@ export function titleOf({ id, path, label }: Pick<ChartState, 'id' | 'path' | 'l
   return title.charAt(0).toUpperCase() + title.slice(1);
 }
 
-/** Returns a transition's event and its guard in brackets. The peer's messages keep their names of the BOLTs. */
-export function phraseOf({ source, event, guard, isElse }: ChartTransition): { event: string; guard: string } {
-  const plain = (name: string): string => phrases[chartIn(source)]?.[name] ?? (name.includes('_') ? name : words(name));
+/** Returns the parts of `event [guard] / send message`. Messages keep their names of the BOLTs. */
+export function phraseOf({
+  source,
+  event,
+  guard,
+  isElse,
+  actions,
+}: ChartTransition): Record<'event' | 'guard' | 'sent', string> {
+  const plain = (name: string): string =>
+    phrases[chartIn(source)]?.[name] ?? (isMessage(name) ? `got ${name}` : words(name));
+  // What is sent after a lost connection is only a repetition.
+  const sent = event === 'reestablished' ? undefined : actions.map((name) => sentBy[name]).find(Boolean);
   const condition = plain(guard ?? (isElse ? 'else' : ''));
   return {
     event: event === '*' ? 'any other event' : plain(event) || (condition ? '' : 'at once'),
     guard: condition && `[${condition}]`,
+    sent: sent ? `/ send ${sent}` : '',
   };
 }

@@ -40,6 +40,26 @@ export function guardText(guard: unknown): string {
   }
 }
 
+/** Holds what a guard asks of the active states. A text is a state's path, and null is a question about other data. */
+export type Condition =
+  | string
+  | null
+  | { readonly not: Condition }
+  | { readonly all: readonly Condition[] }
+  | { readonly any: readonly Condition[] };
+
+/** `named` has the machine's guards by their names. Returns null if the guard asks for no state. */
+export function conditionOf(guard: unknown, named: Readonly<Record<string, unknown>>): Condition {
+  if (guard === undefined) return null;
+  if (typeof guard === 'string') return conditionOf(named[guard], named);
+  const { guards = [], stateValue } = guard as Partial<Combined>;
+  if (kindOf(guard) === STATE_IN) return stateText(stateValue);
+  const operands = guards.map((operand) => conditionOf(operand, named));
+  if (operands.every((operand) => operand === null)) return null;
+  if (kindOf(guard) === NOT) return { not: operands[0] ?? null };
+  return kindOf(guard) === AND ? { all: operands } : { any: operands };
+}
+
 const inBrackets = (guard: unknown): string => `(${guardText(guard)})`;
 
 /** Converts `{ connection: 'online' }` to `connection.online`. An id stays as it is. */

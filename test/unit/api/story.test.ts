@@ -1,7 +1,10 @@
 /** The sentence and the lit transitions of each entry, over the whole journals of channels that end in different ways. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { StateValue } from '../../../src/api/fields.ts';
+import { activeStates } from '../../../src/web/dashboard/ui/chart/active.ts';
+import { nextTransitions } from '../../../src/web/dashboard/ui/chart/next.ts';
 import { takenHops } from '../../../src/web/dashboard/ui/chart/taken.ts';
+import { isLeaf } from '../../../src/web/dashboard/ui/chart/tree.ts';
 import { stepOf } from '../../../src/web/dashboard/views/channel/step.ts';
 import { treeOf } from '../../harness/channel/chart-tree.ts';
 import { ending, eventful, guarded, ordinary, restored, stuck, unfunded } from '../../harness/channel/stories.ts';
@@ -129,6 +132,24 @@ describe.each(lives)('the story of %s', (_name, play, told) => {
       if (late > 0)
         expect(numberIn(/on chain at block (\d+)/, moments[late - 1])).toBe(`${moments[late]!.blockHeight}`);
     }
+  });
+
+  it('had lit as next the transition by which each region then left its state', async () => {
+    const tree = await treeOf('channel');
+    const unlit = journals.flat().flatMap((moment) => {
+      const step = stepOf(moment);
+      const active = activeStates(tree.nodes, step.before);
+      const next = nextTransitions(
+        tree,
+        tree.nodes.filter((node) => isLeaf(node) && active.has(node.id)),
+      );
+      const hops = takenHops(tree, step, moment.stateValue as StateValue);
+      return Object.keys(moment.transitions)
+        .map((region) => hops.find(({ to }) => to.split('.')[1] === region)!.transition.id)
+        .filter((id) => !next.has(id))
+        .map((id) => `${id} by ${step.event} in ${JSON.stringify(step.before)}`);
+    });
+    expect(unlit).toEqual([]);
   });
 
   it('lights a way through each region that changed', async () => {

@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { contract } from '../../../../src/api/contract.ts';
 import type { StateValue } from '../../../../src/api/fields.ts';
 import { activeStates, activeWords } from '../../../../src/web/dashboard/ui/chart/active.ts';
+import { nextTransitions } from '../../../../src/web/dashboard/ui/chart/next.ts';
 import { channelRoutes, idsOn } from '../../../../src/web/dashboard/ui/chart/routes.ts';
-import { nextTransitions, takenHops } from '../../../../src/web/dashboard/ui/chart/taken.ts';
+import { takenHops } from '../../../../src/web/dashboard/ui/chart/taken.ts';
 import { stepOf } from '../../../../src/web/dashboard/views/channel/step.ts';
 import { chartOf } from '../../../../src/web/statechart/charts.ts';
 import { treeOf } from '../../../harness/channel/chart-tree.ts';
@@ -73,6 +74,28 @@ it('what applies everywhere can come next, unless the state takes the event itse
   const mayFail = (state: string): boolean =>
     nextTransitions(tree, [{ id: `channel.lifecycle.${state}` }]).has('channel.lifecycle:fail:0');
   expect(['normal', 'opening.idle', 'closed'].map(mayFail)).toEqual([true, false, false]);
+});
+
+it.each([
+  ['normal', 'online', ['shutdown', 'revoke_and_ack', 'revocationSent', 'hasUpdatesToReceive', 'quiesce', 'stfu']],
+  ['shuttingDown.sent', 'online', ['shutdown', 'revoke_and_ack', 'revocationSent', 'hasUpdatesToReceive']],
+  ['normal', 'offline', []],
+  ['failed', 'refusing', []],
+])('the other regions decide what can come next while a channel is %s and %s', async (life, link, expected) => {
+  const tree = await treeOf('channel');
+  const paths = [
+    `lifecycle.${life}`,
+    `connection.${link}`,
+    'remoteCommitment.awaitingRevocation.signedLast',
+    'localCommitment.current',
+    'quiescence.active',
+  ];
+  const next = nextTransitions(
+    tree,
+    paths.map((path) => ({ id: `channel.${path}` })),
+  );
+  const withPeer = tree.transitions.filter(({ id }) => next.has(id) && /Commitment|quiescence|:shutdown/.test(id));
+  expect(withPeer.map(({ event, guard }) => event || guard)).toEqual(expected);
 });
 
 it.each([

@@ -3,6 +3,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { escapeMarkup } from '../../../../src/common/markup.ts';
+import { nextTransitions } from '../../../../src/web/dashboard/ui/chart/next.ts';
+import { waysFrom } from '../../../../src/web/dashboard/ui/chart/ways.ts';
 import { BOLTS_COMMIT, splitCitation } from '../../../../src/web/statechart/bolt-links.ts';
 import { chartOf } from '../../../../src/web/statechart/charts.ts';
 import { dashboardData, documents, drawAll } from '../../../../src/web/statechart/files.ts';
@@ -10,9 +12,10 @@ import type { Box, LaidOutChart } from '../../../../src/web/statechart/laid-out.
 import { layOut } from '../../../../src/web/statechart/layout.ts';
 import { chartNames, type ChartName } from '../../../../src/web/statechart/names.ts';
 import type { Documented } from '../../../../src/web/statechart/pages.ts';
+import { picture } from '../../../../src/web/statechart/picture.ts';
 import { arrange, firstViews, fullViews, toggled } from '../../../../src/web/statechart/regions.ts';
 import { renderSvg, svgOf } from '../../../../src/web/statechart/svg.ts';
-import { phrases, stateTitles } from '../../../../src/web/statechart/titles.ts';
+import { phrases, sentBy, stateTitles } from '../../../../src/web/statechart/titles.ts';
 import { distance, tanglesOf } from '../../../harness/tangles.ts';
 
 const folder = resolve(import.meta.dirname, '../../../../docs/reference/statecharts');
@@ -138,11 +141,37 @@ it('the six regions of the channel fit 640 pixels of height without a crossing, 
   expect(main.map(({ points }) => points.at(-1)!.x > points[0]!.x)).toEqual(Array(6).fill(true));
 });
 
-it.each(['channel', 'htlc'] as const)('the plain words of %s are for names that its machine has', (name) => {
+it.each(chartNames)('the plain words of %s are for names that its machine has', (name) => {
   const { states, transitions } = drawnOf(name).chart;
   const names = transitions.flatMap(({ event, guard }) => [event, guard]);
-  expect(Object.keys(stateTitles[name]!).filter((key) => !states.some(({ id }) => id.endsWith(`.${key}`)))).toEqual([]);
-  expect(Object.keys(phrases[name]!).filter((key) => !names.includes(key))).toEqual([]);
+  expect(
+    Object.keys(stateTitles[name] ?? {}).filter((key) => !states.some(({ id }) => id.endsWith(`.${key}`))),
+  ).toEqual([]);
+  expect(Object.keys(phrases[name] ?? {}).filter((key) => !names.includes(key))).toEqual([]);
+});
+
+it('the actions that are said to send a message are those of the channel', () => {
+  const actions = drawnOf('channel').chart.transitions.flatMap((transition) => transition.actions);
+  expect(actions).toEqual(expect.arrayContaining(Object.keys(sentBy)));
+});
+
+it.each(['failed', 'normal'])('our commitment in a block lights one arrow from %s, although it has two', (state) => {
+  const { laidOut } = drawnOf('channel');
+  const { id } = laidOut.transitions.find(({ guard }) => guard === 'isLocalCommitment')!;
+  const taken = new Set([id, `channel.lifecycle.${state}`]);
+  const drawn = JSON.stringify(picture(laidOut, arrange(firstViews(laidOut), laidOut.width), { taken }));
+  expect(drawn.match(/edge[a-z ]* taken/g)).toEqual([state === 'failed' ? 'edge taken' : 'edge everywhere taken']);
+});
+
+it.each([
+  ['opening.idle', 'we open / send open_channel → Peer must accept'],
+  ['confirming.theirs.received', 'both ready [online] → Open for payments'],
+  ['shuttingDown.draining', '[no HTLC left] → Signing the close'],
+  ['failed', 'funding spent [by us] → Closing on chain'],
+  ['closing.mutual', 'block [resolved] → Closed'],
+])('the usual way out of %s is told first', (state, way) => {
+  const [{ laidOut }, id] = [drawnOf('channel'), `channel.lifecycle.${state}`];
+  expect(waysFrom(laidOut, id, nextTransitions(laidOut, [{ id }]))[0]).toBe(way);
 });
 
 describe('docs/reference/statecharts', () => {

@@ -11,7 +11,12 @@ import { chartNames } from '../../../../src/web/statechart/names.ts';
 it.each(chartNames)('XState makes the same chart of the exported code of %s', async (name) => {
   const chart = await chartOf(name);
   const [, call] = renderXstate(chart).split('export const machine =');
-  expect(walk(name, chart.title, runInThisContext(`(createMachine) => ${call}`)(createMachine))).toEqual(chart);
+  // The export has only the names of guards, so it cannot tell which states they ask for.
+  const transitions = chart.transitions.map((transition) => ({ ...transition, needs: undefined }));
+  expect(walk(name, chart.title, runInThisContext(`(createMachine) => ${call}`)(createMachine))).toEqual({
+    ...chart,
+    transitions,
+  });
 });
 
 it.each(chartNames)('the conditions in the SCXML of %s are ECMAScript, and name its states', async (name) => {

@@ -13,9 +13,10 @@ import { Loaded } from '../states.tsx';
 import { activeStates } from './active.ts';
 import { Explained } from './explained.tsx';
 import { loadChart, type ChartData } from './load-chart.ts';
+import { nextTransitions } from './next.ts';
 import { channelRoutes, idsOn, type Route } from './routes.ts';
 import { StateText, titlePath } from './state-text.tsx';
-import { nextTransitions, takenHops, type Step } from './taken.ts';
+import { takenHops, type Step } from './taken.ts';
 import { isLeaf, isWithin } from './tree.ts';
 import { reveal, Viewport, zoomed } from './viewport.tsx';
 import './chart.css';
@@ -33,6 +34,9 @@ interface Props {
   /** Shows only the regions of these names, such as `lifecycle`. */
   readonly regions?: readonly string[] | undefined;
 }
+
+/** A picture shrinks to this share of its size to fit a laptop. Its letters get narrower, but keep their height. */
+const TIGHTEST = 0.89;
 
 // Pages share this style sheet with the exported files, so it is text and no CSS file.
 const sheet = new CSSStyleSheet();
@@ -60,8 +64,10 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
   useLayoutEffect(() => {
     const measure = (): void => void (room.value = frame.current?.offsetWidth || chart.width);
     measure();
-    addEventListener('resize', measure);
-    return () => removeEventListener('resize', measure);
+    // The page's scroll bar takes room without a resize of the window. Drawing within the observer would call it again.
+    const observer = new ResizeObserver(() => requestAnimationFrame(measure));
+    if (frame.current) observer.observe(frame.current);
+    return () => observer.disconnect();
   }, []);
   useLayoutEffect(() => void (chosen.value = undefined), [JSON.stringify(value)]);
   useLayoutEffect(() => {
@@ -70,7 +76,8 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
   }, [views.value]);
 
   const shown = views.value.filter(({ region }) => regions?.some((name) => region.endsWith(`.${name}`)) ?? true);
-  const arranged = arrange(shown, regions ? room.value : Math.max(room.value, chart.width));
+  const arranged = arrange(shown, regions ? Math.floor(room.value / TIGHTEST) : Math.max(room.value, chart.width));
+  const tightness = room.value / arranged.width >= TIGHTEST ? Math.min(1, room.value / arranged.width) : 1;
   const placed = tokens.map((token) => ({ label: token.label, states: activeStates(nodes, token.value) }));
   const tokensIn = (id: string): string[] => placed.filter(({ states }) => states.has(id)).map((token) => token.label);
   const active = new Set([...activeStates(nodes, value), ...placed.flatMap(({ states }) => [...states])]);
@@ -109,7 +116,9 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
     };
   }
 
-  const origins = active.size === 0 && chosen.value ? [chosen.value] : leaves;
+  const origins =
+    active.size === 0 && chosen.value ? [chosen.value] : nodes.filter((node) => isLeaf(node) && active.has(node.id));
+  const next = nextTransitions(chart, origins);
   const lit: Marks =
     route.value && !compact
       ? { route: idsOn(chart, route.value) }
@@ -118,7 +127,7 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
             ...hops.flatMap(({ transition, from }) => [transition.id, boxOf(from) ?? from]),
             ...entered.flatMap(({ id }) => boxOf(id) ?? []),
           ]),
-          next: new Set([...nextTransitions(chart, origins), ...origins.map(({ id }) => id)]),
+          next: new Set([...next, ...origins.map(({ id }) => id)]),
         };
   const full = fullViews(chart);
   const isFull = full.every((view) => views.value.includes(view));
@@ -166,13 +175,15 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
           </button>
           <button
             type="button"
-            onClick={() => (scale.value = Math.min(1.5, (frame.current?.clientWidth ?? room.value) / arranged.width))}
+            onClick={() =>
+              (scale.value = Math.min(1.5, (frame.current?.clientWidth ?? room.value) / arranged.width / tightness))
+            }
           >
             Fit
           </button>
         </div>
       )}
-      <Viewport {...{ frame, scale, label }} size={arranged}>
+      <Viewport {...{ frame, scale, tightness, label }} size={arranged}>
         {rendered(picture(chart, arranged, { active, control, tokens: tokensIn, ...lit }))}
       </Viewport>
       {!compact && (
@@ -196,7 +207,14 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
           )}
           <div class="state-text" aria-live={chosen.value || route.value ? 'polite' : 'off'}>
             {route.value && <Explained text={route.value.text} />}
-            {explained && (chosen.value || !route.value) && <StateText chart={chart} state={explained} hops={hops} />}
+            {explained && (chosen.value || !route.value) && (
+              <StateText
+                chart={chart}
+                state={explained}
+                hops={hops}
+                next={active.has(explained.id) ? next : nextTransitions(chart, [explained])}
+              />
+            )}
           </div>
         </>
       )}

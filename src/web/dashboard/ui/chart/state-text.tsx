@@ -1,18 +1,12 @@
 import { splitCitation } from '../../../statechart/bolt-links.ts';
 import type { LaidOutChart, TitledState } from '../../../statechart/laid-out.ts';
-import type { ChartTransition } from '../../../statechart/model.ts';
-import { phraseOf } from '../../../statechart/titles.ts';
-import { codeOf, groupBy } from '../../../statechart/transitions.ts';
+import { codeOf } from '../../../statechart/transitions.ts';
 import { Explained } from './explained.tsx';
-import { nextTransitions, type Hop } from './taken.ts';
-import { isBelow, isWithin } from './tree.ts';
+import type { Hop } from './taken.ts';
+import { isWithin } from './tree.ts';
+import { told, waysFrom } from './ways.ts';
 
-const told = (transition: ChartTransition): string =>
-  Object.values(phraseOf({ ...transition, isElse: false }))
-    .join(' ')
-    .trim();
-
-/** Returns a state's title after those of the states around it: `Lifecycle › Opening › Peer must sign`. */
+/** Returns a state's title after those of the states around it: `Lifecycle › Opening › Peer must accept`. */
 export const titlePath = (nodes: readonly TitledState[], state: TitledState): string =>
   nodes
     .filter(({ id, path }) => path.length > 0 && isWithin(state.id, id))
@@ -24,19 +18,12 @@ export function StateText(props: {
   readonly chart: LaidOutChart;
   readonly state: TitledState;
   readonly hops: readonly Hop[];
+  readonly next: ReadonlySet<string>;
 }) {
-  const { chart, state, hops } = props;
+  const { chart, state, hops, next } = props;
   const titleOf = (id: string | undefined): string | undefined => chart.nodes.find((node) => node.id === id)?.title;
   const came = hops.findLast(({ to }) => isWithin(state.id, to));
-  const ahead = nextTransitions(chart, [state]);
-  // The picture hides these arrows inside a folded state. It always shows those that apply everywhere.
-  const next = chart.transitions
-    .filter(({ id, source, targets }) => ahead.has(id) && !targets.some((target) => isBelow(target, source)))
-    .toSorted((a, b) => b.source.length - a.source.length);
-  const ways = groupBy(next, ({ targets }) => targets.join()).map(
-    (alike) => `${[...new Set(alike.map(told))].join(', ')} → ${titleOf(alike[0]?.targets[0])}`,
-  );
-  if (ahead.size > next.length) ways.push('a lit arrow from “any state”');
+  const ways = waysFrom(chart, state.id, next);
   const { text, link } = splitCitation(state.description ?? '');
   const code = [...codeOf(state, chart), ...(state.tags.length > 0 ? [`tags: ${state.tags.join(', ')}`] : [])];
   return (
@@ -60,7 +47,7 @@ export function StateText(props: {
         )}
         {ways.length > 0 && (
           <>
-            <span class="muted">Next:</span> {ways.join('; ')}.
+            <span class="muted">Next:</span> {ways.join('; or ')}.
           </>
         )}
       </p>

@@ -72,21 +72,3 @@ function costOf({ event, isAlways }: ChartTransition, step: Step, isFirst: boole
   if (isAlways || event === 'onDone') return 2;
   return step.others.includes(event) ? 20 : undefined;
 }
-
-/**
- * Returns the ids of the transitions that can leave these states. A state that takes an event without a guard keeps
- * it from the states around it. Guards are not evaluated.
- */
-export function nextTransitions({ transitions }: Tree, states: readonly { readonly id: string }[]): Set<string> {
-  const next = states.flatMap(({ id }) => {
-    const reachable = transitions.filter(({ source }) => isWithin(id, source));
-    const certain = reachable.filter(({ guard }) => guard === undefined);
-    return reachable.filter(
-      ({ source, event, isAlways }) =>
-        !certain.some(
-          (inner) => isBelow(inner.source, source) && (inner.event === event || (inner.event === '*' && !isAlways)),
-        ),
-    );
-  });
-  return new Set(next.filter(({ targets }) => targets.length > 0).map(({ id }) => id));
-}

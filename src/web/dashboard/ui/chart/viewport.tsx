@@ -2,6 +2,7 @@ import type { Signal } from '@preact/signals';
 import type { ComponentChildren, RefObject } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Point, Size } from '../../../statechart/laid-out.ts';
+import { FONT_SIZE } from '../../../statechart/text.ts';
 import { moveFocus } from './roving.ts';
 
 export const zoomed = (scale: number, factor: number): number => Math.min(3, Math.max(0.2, scale * factor));
@@ -11,6 +12,8 @@ export function Viewport(props: {
   readonly frame: RefObject<HTMLDivElement | null>;
   readonly size: Size;
   readonly scale: Signal<number>;
+  /** All but the height of letters is drawn at this share of `scale`. */
+  readonly tightness: number;
   readonly label: string;
   readonly children: ComponentChildren;
 }) {
@@ -18,6 +21,7 @@ export function Viewport(props: {
     frame,
     size: { width, height },
     scale,
+    tightness,
     label,
     children,
   } = props;
@@ -58,8 +62,9 @@ export function Viewport(props: {
     // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- what scrolls must be reachable by keyboard
     <div class="chart-scroll" ref={frame} role="group" aria-label={label} tabIndex={0}>
       <svg
-        width={width * scale.value}
-        height={height * scale.value}
+        width={width * scale.value * tightness}
+        height={height * scale.value * tightness}
+        style={{ '--letters': `${Math.ceil((100 * FONT_SIZE) / tightness) / 100}px` }}
         viewBox={`0 0 ${width} ${height}`}
         {...{ onWheel, onPointerMove, onKeyDown: moveFocus }}
       >

@@ -1,6 +1,5 @@
-/** Adds up the transitions of a whole journal from its parts, and says which of them deserve an auditor's look. */
+/** Adds up the transitions of a whole journal from its parts. */
 import type { Counted } from '../../../../api/journal/survey.ts';
-import type { ChartTransition } from '../../../statechart/model.ts';
 
 /** A tally keeps the first and the last so many entries of each transition. */
 export const KEPT_AT_EACH_END = 100;
@@ -32,22 +31,3 @@ export function added(tally: Tally | undefined, part: Counted): Tally {
   }
   return { from: before?.from ?? part.from, next: part.next, taken };
 }
-
-const UNUSUAL_EVENTS = new Set([
-  'error',
-  'warning',
-  'forceClose',
-  'disconnected',
-  'restored',
-  'blockDisconnected',
-  'fundingMissing',
-  'preimageSeen',
-]);
-const UNUSUAL_ACTION = /^(?:fail|warn|refuse|hangUp|drop|noteRefused)/;
-const UNUSUAL_TARGET = /\.(?:abandoned|failed|fallenBehind|closing\.(?!mutual|simple))/;
-
-/** Tells whether a transition is a fault, a refusal, an interruption, or an end other than a cooperative close. */
-export const isUnusual = ({ event, actions, targets }: ChartTransition): boolean =>
-  UNUSUAL_EVENTS.has(event) ||
-  actions.some((name) => UNUSUAL_ACTION.test(name)) ||
-  targets.some((id) => UNUSUAL_TARGET.test(id));

@@ -2,11 +2,12 @@ import { useSignal } from '@preact/signals';
 import type { ChartTransition } from '../../../statechart/model.ts';
 import { loadChart, type ChartData } from '../../ui/chart/load-chart.ts';
 import { titlePath } from '../../ui/chart/state-text.tsx';
+import { isUnusual } from '../../ui/chart/unusual.ts';
 import { Panel, Table } from '../../ui/panel.tsx';
 import { Loaded } from '../../ui/states.tsx';
 import { Choice } from './choice.tsx';
 import type { JournalReader } from './moments.ts';
-import { added, isUnusual, KEPT_AT_EACH_END, NEVER, type Taken, type Tally } from './tally.ts';
+import { added, KEPT_AT_EACH_END, NEVER, type Taken, type Tally } from './tally.ts';
 import { useLoaded } from './use-loaded.ts';
 
 interface Props {
