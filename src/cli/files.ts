@@ -19,10 +19,13 @@ export function readNamedFile(path: string): string {
   }
 }
 
-/** Writes a file for its owner alone. A crash leaves the old file. Throws `NotDoneError`. */
-export function writeNamedFile(path: string, content: string | Uint8Array): void {
+/** A file without secrets gets this mode, so that the user's umask decides who reads it. */
+export const ORDINARY_MODE = 0o666;
+
+/** Writes a file, by default for its owner alone. A crash leaves the old file. Throws `NotDoneError`. */
+export function writeNamedFile(path: string, content: string | Uint8Array, mode?: number): void {
   try {
-    writeFileDurably(userPath(path), content);
+    writeFileDurably(userPath(path), content, mode);
   } catch (error) {
     if (!(error instanceof RunnelError)) throw error;
     throw new NotDoneError(exitStatus.failed, error.code, error.message);

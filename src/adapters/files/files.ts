@@ -3,14 +3,14 @@ import { dirname } from 'node:path';
 import { toStorageError } from '../../common/storage/errors.ts';
 
 /**
- * Writes a small file for its owner alone (mode 0600). Once this returns, the whole file is on the disk. A crash before
+ * Writes a small file, by default for its owner alone. Once this returns, the whole file is on the disk. A crash before
  * that leaves the old file. Throws `StorageError`.
  */
-export function writeFileDurably(path: string, content: string | Uint8Array): void {
+export function writeFileDurably(path: string, content: string | Uint8Array, mode = 0o600): void {
   const temporary = `${path}.new`;
   try {
     rmSync(temporary, { force: true });
-    const file = openSync(temporary, 'wx', 0o600);
+    const file = openSync(temporary, 'wx', mode);
     try {
       // On a full disk `writeSync` writes a part and reports no error.
       writeFileSync(file, content);

@@ -2,7 +2,7 @@
 import { Argument, Option } from 'commander';
 import { harmless, json, table } from '../../common/text.ts';
 import { chartNames, chartTitles, type ChartName } from '../../web/statechart/names.ts';
-import { writeNamedFile } from '../files.ts';
+import { ORDINARY_MODE, writeNamedFile } from '../files.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
@@ -46,7 +46,7 @@ export const statechartVerb: LocalVerb = {
     const text = asJson && format !== 'json' ? `${json({ name, format, content })}\n` : content;
     if (out === undefined) surroundings.out(text);
     else {
-      writeNamedFile(out, text);
+      writeNamedFile(out, text, ORDINARY_MODE);
       surroundings.err(`written to ${harmless(out)}\n`);
     }
   },

@@ -12,6 +12,8 @@ import { makePayment } from './payments.ts';
  */
 const MAX_IN_FLIGHT = 64;
 const PAYMENT_TIMEOUT_SECONDS = 20;
+/** A timer with a longer delay runs at once. */
+const MAX_PAUSE_MS = 2 ** 31 - 1;
 /** Amounts are 100 to 5,000 sat, with a fraction of a satoshi. */
 const [LEAST_MSAT, MOST_MSAT] = [100_000, 5_000_000];
 
@@ -75,7 +77,7 @@ export class Traffic {
   }
 
   #payLater(): void {
-    this.#cancelNext = this.#clock.setTimer(Math.floor(1_000 / this.#perSecond), () => {
+    this.#cancelNext = this.#clock.setTimer(Math.min(Math.floor(1_000 / this.#perSecond), MAX_PAUSE_MS), () => {
       this.#payLater();
       void this.#pay();
     });

@@ -1,5 +1,5 @@
 /** `runnel statechart`, without a node and without a data folder. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -45,6 +45,13 @@ describe('runnel statechart', () => {
       stderr: `written to ${path}\n`,
     });
     expect(readFileSync(path, 'utf8')).toBe(stdout);
+  });
+
+  it('gives its file the permissions of an ordinary file, since a chart holds no secret', async () => {
+    const [chart, ordinary] = [join(folder, 'chart.svg'), join(folder, 'ordinary')];
+    await statechart('no-output', '--out', chart);
+    writeFileSync(ordinary, '');
+    expect(statSync(chart).mode).toBe(statSync(ordinary).mode);
   });
 
   it('draws a chart, and tells it in Mermaid', async () => {

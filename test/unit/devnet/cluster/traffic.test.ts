@@ -53,6 +53,15 @@ describe('payments for show', () => {
     expect(new Set(paid.map((one) => one.split(' ')[0])).size).toBe(3);
   });
 
+  it('do not flood the nodes at a rate whose pause is too long for a timer', async () => {
+    const { nodes, paid } = mesh();
+    const traffic = new Traffic(nodes, new HashSeeded('test'));
+    traffic.set(1e-7);
+    await seconds(1);
+    traffic.set(0);
+    expect(paid).toHaveLength(0);
+  });
+
   it('are the same for the same seed', async () => {
     const runs: string[][] = [];
     for (const seed of ['one', 'one', 'other']) {

@@ -154,6 +154,10 @@ describe('the time of a mesh', () => {
     const mesh = await meshFor({ channels: PAIR });
     await mesh.revert(await mesh.snapshot());
     expect(await pay(mesh.alice, mesh.bob)).toBe('succeeded');
+    // A replay lets other work run between its parts.
+    const { channels } = await mesh.alice.channels();
+    const { taken } = await mesh.alice.journaltransitions({ channel: channels[0]?.channelId ?? '' });
+    expect(taken).not.toEqual([]);
   });
 });
 
