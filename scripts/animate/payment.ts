@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
 import { choosePorts, startCluster } from '../../src/devnet/cluster/cluster.ts';
-import { startDashboard } from '../../src/devnet/cluster/dashboard.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { openChannels, waitForChannels, waitForGossip } from '../../src/devnet/cluster/open-channels.ts';
 import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
@@ -13,6 +12,7 @@ import { StateFolder } from '../../src/devnet/cluster/state.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { startBrowser } from '../bench/viewer/chromium.ts';
+import { dashboardForPictures } from './dashboard.ts';
 import { gifOf } from './gif.ts';
 
 /** GitHub's column is about this wide. */
@@ -145,15 +145,7 @@ try {
   await waitForChannels(cluster, edges);
   await waitForGossip(cluster, edges);
   const traffic = new Traffic(cluster.nodes, new HashSeeded('animation'));
-  const dashboard = await startDashboard({
-    cluster,
-    edges,
-    traffic,
-    blockIntervalSeconds: 0,
-    port: 0,
-    logPath: join(state.path, 'dashboard.log'),
-  });
-  dashboard.control.setReady();
+  const dashboard = await dashboardForPictures({ cluster, edges, traffic, logPath: join(state.path, 'dashboard.log') });
   const [, bob, carol] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];
   const frames = await film(dashboard.link, carol, bob).finally(() => dashboard.close());
   writeFileSync(file, gifOf(frames, FRAME_MS));

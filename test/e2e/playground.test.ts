@@ -49,6 +49,12 @@ describeInBrowser('the playground', () => {
     await visitor.fills('Amount in sat', amountSat);
     await submit('Pay');
   };
+  const refusesCheat = async (reason: RegExp): Promise<void> => {
+    await press('Cheat …');
+    await press('Cheat');
+    await visitor.sees(reason);
+    await submit('Cancel');
+  };
   const seesPaid = (amount: string) => visitor.sees(new RegExp(`^${amount} sat paid, for a fee`));
   const openLink = async (link: string): Promise<void> => {
     await press('Open link …');
@@ -124,11 +130,13 @@ describeInBrowser('the playground', () => {
 
   it('adds a node and a channel, cuts a link, and kills a node', SLOW, async () => {
     await visitor.clicks('link', 'Mesh');
-    await press('Cut the link');
+    await visitor.find('button', 'Cut the link').dblclick({ delay: 100 });
     await visitor.find('option', /(alice – bob|bob – alice).*cut/).waitFor();
+    await refusesCheat(/link between alice and bob is cut/);
     await press('Mend the link');
     await press('Kill');
     await visitor.find('option', 'bob down').waitFor();
+    await refusesCheat(/\bstart bob first/i);
     await press('Start');
     await visitor.find('option', 'bob up').waitFor();
     await press('Add node …');
@@ -144,7 +152,9 @@ describeInBrowser('the playground', () => {
 
   it('punishes a cheat, and exports an audit file that verifies', SLOW, async () => {
     await press('Cheat …');
+    await visitor.sees('This plays as a lesson');
     await submit('Cheat');
+    await visitor.page.getByRole('button', { name: 'Kill', disabled: true }).waitFor();
     await pauseLesson();
     await stepTo(4);
     await visitor.sees('bob punishes');

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { startDashboard } from '../../src/devnet/cluster/dashboard.ts';
+import { dashboardForPictures } from '../../scripts/animate/dashboard.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
@@ -60,17 +60,9 @@ describeInBrowser('the pictures in docs/screenshots', () => {
     const logs = mkdtempSync(join(tmpdir(), 'runnel-screenshots-'));
     const cluster = await startTestCluster(5, edges);
     const traffic = new Traffic(cluster.nodes, new HashSeeded('screenshots'));
-    const dashboard = await startDashboard({
-      cluster,
-      edges,
-      traffic,
-      blockIntervalSeconds: 0,
-      port: 0,
-      logPath: join(logs, 'log'),
-    });
+    const dashboard = await dashboardForPictures({ cluster, edges, traffic, logPath: join(logs, 'log') });
     const browser = await startBrowser();
     try {
-      dashboard.control.setReady();
       traffic.set(3);
       const [alice, , , dave] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess, NodeProcess];
       const dark = await Visitor.open(browser, dashboard.link, { width: 1_280, height: 800, theme: 'dark' });

@@ -4,7 +4,7 @@ import { Miner } from '../cluster/chain/miner.ts';
 import { signLatestCommitment } from '../cluster/cheat/commitment.ts';
 import { ClusterControl } from '../cluster/control/control.ts';
 import type { Controls } from '../cluster/control/routes.ts';
-import type { Classroom } from '../cluster/lessons/classroom.ts';
+import { refusal, type Classroom } from '../cluster/lessons/classroom.ts';
 import { STEP_SECONDS } from '../cluster/lessons/contract.ts';
 import { controlledRoom } from '../cluster/lessons/controlled-room.ts';
 import { Lessons } from '../cluster/lessons/lessons.ts';
@@ -31,6 +31,7 @@ export function controlsOf(world: World, onError: (error: unknown) => void): Pla
   const clock = simulation.clock.forWaiting;
   const traffic = new Traffic(nodes, simulation.random.fork('random payments'), clock);
   const lessons = new Lessons(clock);
+  const links = world.makeLinks();
   const control: ClusterControl = new ClusterControl({
     nodes,
     lessons,
@@ -50,7 +51,7 @@ export function controlsOf(world: World, onError: (error: unknown) => void): Pla
       height: async () => simulation.chain.height,
     },
     warp: () => Promise.reject(notInPlayground('move its clocks forward')),
-    links: world.makeLinks(),
+    links,
     until: timeline.until,
     mining: { clock, pollMs: MEMPOOL_POLL_MS },
     // Blocks at an interval would make a replay the slower the longer the page was open.
@@ -59,9 +60,19 @@ export function controlsOf(world: World, onError: (error: unknown) => void): Pla
   });
   const topology = new PlaygroundLayout(world, control, traffic);
 
-  function room(): Classroom {
+  /** Refuses at once what only the visitor can put right. A lesson would wait for it, and allow no change meanwhile. */
+  function assertPlayable(): void {
     if (gate.isPaused)
       throw new ApiError('conflict', 'messages_paused', 'the messages are paused', { hint: 'resume them first' });
+    const down = nodes.find(({ state }) => state !== 'up');
+    if (down !== undefined)
+      throw new ApiError('unavailable', 'node_down', `${down.name} does not run`, { hint: `start ${down.name} first` });
+    const cut = topology.layout().channels.find(({ from, to }) => links.isBroken(from, to));
+    if (cut !== undefined) throw refusal(`the link between ${cut.from} and ${cut.to} is cut`, 'mend their link first');
+  }
+
+  function room(): Classroom {
+    assertPlayable();
     return {
       ...controlledRoom({ control, topology, traffic, signal: lessons.signal }),
       rpc,

@@ -74,7 +74,7 @@ export class PlaygroundLayout extends LayoutControl {
     };
   }
 
-  protected layout(): Topology {
+  layout(): Topology {
     return this.#layout;
   }
 

@@ -4,7 +4,7 @@
  */
 import { signal } from '@preact/signals';
 import { splitFragment } from '../dashboard/lib/fragment.ts';
-import { BEGINNING, pack, unpack, type Situation } from './situation.ts';
+import { BEGINNING, escapeView, pack, unpack, type Situation } from './situation.ts';
 
 /** Browsers limit how often a page may change its address. */
 const WRITE_MS = 400;
@@ -44,7 +44,7 @@ export function updateAddress(): void {
   }
   const { situation, view } = splitFragment(location.hash);
   if (situation !== '' && situation !== packed && visitOfEntry() !== visit) leave();
-  else history.replaceState({ visit }, '', `#${packed}/${view.replace(/^\//, '') || 'mesh'}`);
+  else history.replaceState({ visit }, '', `#${packed}/${escapeView(view).replace(/^\//, '') || 'mesh'}`);
 }
 
 function leave(): void {

@@ -58,9 +58,13 @@ export function unpack(text: string): Situation {
   }
 }
 
+/** Escapes the characters of a view that `fragmentIn` would take for the text around a link. */
+export const escapeView = (view: string): string =>
+  view.replaceAll(/['#]|[.,)]$/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
+
 /** Returns the fragment of a pasted link, which a mail may have wrapped or put in brackets. Throws `InputError`. */
 export function fragmentIn(pasted: string): string {
-  const link = pasted.replaceAll(/[\s<>"'`]/g, '').replace(/[.,)]{1,3}$/, '');
+  const link = pasted.replaceAll(/[\s<>"`]/g, '').replaceAll(/^'|[.,)']{1,4}$/g, '');
   const { situation, view } = splitFragment(link.slice(link.lastIndexOf('#') + 1));
   if (situation === '')
     throw new InputError('invalid_link', `This is no link of the playground: expected “#v${VERSION}.” in it.`);

@@ -38,7 +38,7 @@ export function Stepper() {
   // Not every message leads to an event, and the views must show each single step.
   useEffect(() => {
     if (isPaused) generation.value++;
-  }, [isPaused, nowMs, waiting.length]);
+  }, [isPaused, nowMs, JSON.stringify(messages)]);
   return (
     <>
       <div class="buttons">

@@ -108,7 +108,7 @@ async function putInOrder(room: Classroom, before: Topology): Promise<string> {
   }
   const pairs = listed(lost.map(({ from, to }) => `${from} – ${to}`));
   const opened = lost.length === 1 ? `a new channel joins ${pairs}` : `new channels join ${pairs}`;
-  return `All nodes run. ${defaultPolicy.irrevocableDepth} more blocks have made the close final, and ${opened}.`;
+  return `All nodes run. ${defaultPolicy.irrevocableDepth} more blocks have made the close final, and ${opened}, so that you can play again.`;
 }
 
 /** Returns both ends of each channel that is ending, since one of its nodes may not know that yet. */

@@ -6,6 +6,7 @@ import { send } from '../api/request.ts';
 import { clusterMesh, isPlayground } from '../api/server.ts';
 import type { ClusterDaemon, ClusterMesh } from '../api/types.ts';
 import { ActionButton, Field, FormAction } from '../ui/action.tsx';
+import { isOver } from '../views/lessons/lesson-bar.tsx';
 
 /** Calls the control server, which always answers with the mesh after the call. */
 export async function control(
@@ -23,12 +24,19 @@ export async function control(
  */
 export const isPreparing = (): boolean => clusterMesh.value?.phase === 'preparing';
 
+/** Says why nodes and links cannot be changed, if a lesson is being played. */
+export function lessonInTheWay(): string | undefined {
+  const lesson = clusterMesh.value?.lesson;
+  return lesson === undefined || isOver(lesson) ? undefined : 'A lesson is being played. Wait for its end, or stop it.';
+}
+
 export function NodeControls({ node: { name, state } }: { readonly node: ClusterDaemon }) {
   if (isPreparing()) return null;
   const path = (what: string): string => `/cluster/nodes/${encodeURIComponent(name)}/${what}`;
   if (state !== 'up') {
     return (
       <ActionButton
+        whyNot={lessonInTheWay()}
         class="primary"
         busyText="Starting …"
         act={async () => {
@@ -43,6 +51,7 @@ export function NodeControls({ node: { name, state } }: { readonly node: Cluster
   return (
     <>
       <ActionButton
+        whyNot={lessonInTheWay()}
         class="danger"
         act={async () => {
           await control(path('kill'));
@@ -52,6 +61,7 @@ export function NodeControls({ node: { name, state } }: { readonly node: Cluster
         Kill
       </ActionButton>
       <ActionButton
+        whyNot={lessonInTheWay()}
         busyText="Stopping …"
         act={async () => {
           await control(path('stop'));
@@ -61,6 +71,7 @@ export function NodeControls({ node: { name, state } }: { readonly node: Cluster
         Stop
       </ActionButton>
       <ActionButton
+        whyNot={lessonInTheWay()}
         busyText="Restarting …"
         act={async () => {
           await control(path('restart'));
@@ -77,6 +88,7 @@ export function NodeControls({ node: { name, state } }: { readonly node: Cluster
 export function StartCheat({ channelId, ends }: { readonly channelId: string; readonly ends: readonly string[] }) {
   const { tower, cheat } = clusterMesh.value ?? {};
   if (isPreparing() || (tower === undefined && !isPlayground.value) || cheat?.state === 'playing') return null;
+  if (lessonInTheWay() !== undefined) return null;
   return (
     <FormAction
       title="Cheat in this channel"
@@ -95,6 +107,12 @@ export function StartCheat({ channelId, ends }: { readonly channelId: string; re
           : `The other node is dead meanwhile, so only ${tower.name} can punish it.`}{' '}
         This ends the channel.
       </p>
+      {isPlayground.value && (
+        <p>
+          This plays as a lesson, during which you cannot change the mesh. The cheater loses its whole balance in the
+          channel. Afterwards the lesson opens a new channel in its place, so the mesh looks as before.
+        </p>
+      )}
       <div class="field">
         <label for="field-cheater">Cheater</label>
         <select id="field-cheater" name="cheater">

@@ -12,7 +12,7 @@ import { ApiFailure } from '../api/failure.ts';
 import { clusterMesh } from '../api/server.ts';
 import { ActionButton, FormAction, useAction } from '../ui/action.tsx';
 import { Problem } from '../ui/states.tsx';
-import { control, isPreparing } from './cluster-actions.tsx';
+import { control, isPreparing, lessonInTheWay } from './cluster-actions.tsx';
 
 interface Ends {
   readonly a: string;
@@ -29,6 +29,7 @@ export function LinkControl({ a, b }: Ends) {
   if (isPreparing()) return null;
   return (
     <ActionButton
+      whyNot={lessonInTheWay()}
       act={async () => {
         await control(isCut ? '/cluster/links/mend' : '/cluster/links/cut', { a, b });
         return isCut ? `The link between ${a} and ${b} is mended` : `The link between ${a} and ${b} is cut`;
@@ -136,6 +137,7 @@ function Mute({ a, b }: Ends) {
   if (linkOf({ a, b })?.muted?.includes(a) === true) return <span>{`Nothing of ${a} reaches ${b}.`}</span>;
   return (
     <ActionButton
+      whyNot={lessonInTheWay()}
       act={async () => {
         await control('/cluster/links/cut', { a, b, oneWay: true });
         return `Nothing of ${a} reaches ${b}`;
@@ -195,6 +197,7 @@ export function AllLinksControl() {
       </FormAction>
       {mesh.links.some(isBroken) && (
         <ActionButton
+          whyNot={lessonInTheWay()}
           act={async () => {
             await control('/cluster/links/heal');
             return 'All links are whole';

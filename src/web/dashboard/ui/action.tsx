@@ -29,6 +29,9 @@ export function onActionEnded(listener: () => void): () => void {
   return () => listeners.delete(listener);
 }
 
+/** The error that was shown last. The next action removes it, since that may remove its cause. */
+let lastFailure: Signal<ApiFailure | undefined> | undefined;
+
 export function useAction(): Action {
   const isBusy = useSignal(false);
   const failure = useSignal<ApiFailure | undefined>(undefined);
@@ -36,6 +39,7 @@ export function useAction(): Action {
     if (isBusy.value) return false;
     isBusy.value = true;
     failure.value = undefined;
+    if (lastFailure !== undefined) lastFailure.value = undefined;
     try {
       const message = await act();
       if (message !== undefined) toast(message, 'good');
@@ -43,6 +47,7 @@ export function useAction(): Action {
     } catch (error) {
       if (error instanceof InputError) failure.value = new ApiFailure('invalid_input', error.message);
       else failure.value = error instanceof ApiFailure ? error : new ApiFailure('page_error', String(error));
+      lastFailure = failure;
       return false;
     } finally {
       isBusy.value = false;
@@ -52,11 +57,13 @@ export function useAction(): Action {
   return { isBusy, failure, run };
 }
 
-/** Shows a button that does one thing. */
+/** Shows a button that does one thing. It ignores the second click of a double click, which might undo the first. */
 export function ActionButton(props: {
   readonly act: () => Promise<string>;
   readonly class?: string;
   readonly busyText?: string;
+  /** Disables the button, and says why. */
+  readonly whyNot?: string | undefined;
   readonly children: ComponentChildren;
 }) {
   const action = useAction();
@@ -66,7 +73,9 @@ export function ActionButton(props: {
         type="button"
         class={props.class}
         aria-disabled={action.isBusy.value}
-        onClick={() => void action.run(props.act)}
+        disabled={props.whyNot !== undefined}
+        title={props.whyNot}
+        onClick={({ detail }) => detail < 2 && void action.run(props.act)}
       >
         {action.isBusy.value ? (props.busyText ?? 'Working …') : props.children}
       </button>

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { deflateRawSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { fragmentIn, pack, unpack } from '../../../../src/web/playground/situation.ts';
+import { parseRoute } from '../../../../src/devnet/cluster/dashboard-route.ts';
+import { escapeView, fragmentIn, pack, unpack } from '../../../../src/web/playground/situation.ts';
 
 const situation = { seed: 'größe', steps: [{ at: 7, method: 'POST', path: '/cluster/mine', body: '{"blocks":1}' }] };
 const packed = pack(situation)!;
@@ -35,6 +36,12 @@ describe("a playground's link", () => {
     expect(pack(large)).toBeUndefined();
     expect(() => unpack(linkOf(JSON.stringify(large)))).toThrow('more steps');
     expect(() => unpack(`v1.${'A'.repeat(200_000)}`)).toThrow('more steps');
+  });
+
+  it.each(['Thanks...', "bob's (tea)", 'order#7,'])('keeps a view that searches for %s', (q) => {
+    const link = `runnel.html#${packed}${escapeView(encodeURI(`/search?q=${q}`))}`;
+    for (const text of [link, `('${link}').`])
+      expect(parseRoute(fragmentIn(text).slice(1 + packed.length))?.query).toEqual({ q });
   });
 
   it('is found in what people paste', () => {

@@ -45,7 +45,7 @@ async function* play(room: Classroom, end: End): Script {
     yield {
       title: `${peer} vanishes`,
       text:
-        `${peer}'s process is killed at block ${await heightIn(room)}. ${payer} cannot take the HTLC back, since ` +
+        `${peer}'s node is killed at block ${await heightIn(room)}. ${payer} cannot take the HTLC back, since ` +
         `${peer} may still return with the preimage. The payment is neither paid nor failed: ${payer} can only wait.`,
       look: await look(`${payer}'s channel: offline, with the HTLC`),
     };

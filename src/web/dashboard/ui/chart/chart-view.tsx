@@ -70,9 +70,12 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
     return () => observer.disconnect();
   }, []);
   useLayoutEffect(() => void (chosen.value = undefined), [JSON.stringify(value)]);
+  const revealLit = (): void => reveal(frame.current, route.value ? '.edge.route' : '.node.active');
+  useLayoutEffect(revealLit, [route.value]);
   useLayoutEffect(() => {
     const id = chosen.value?.id;
-    reveal(frame.current, id ? `[data-frame="${id}"], [data-id="${id}"]` : '.node.active');
+    if (id) reveal(frame.current, `[data-frame="${id}"], [data-id="${id}"]`);
+    else revealLit();
   }, [views.value]);
 
   const shown = views.value.filter(({ region }) => regions?.some((name) => region.endsWith(`.${name}`)) ?? true);
@@ -129,6 +132,10 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
           ]),
           next: new Set([...next, ...origins.map(({ id }) => id)]),
         };
+  function fit(): void {
+    scale.value = Math.min(1.5, (frame.current?.clientWidth ?? room.value) / arranged.width / tightness);
+    requestAnimationFrame(revealLit);
+  }
   const full = fullViews(chart);
   const isFull = full.every((view) => views.value.includes(view));
   return (
@@ -173,12 +180,7 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
           >
             +
           </button>
-          <button
-            type="button"
-            onClick={() =>
-              (scale.value = Math.min(1.5, (frame.current?.clientWidth ?? room.value) / arranged.width / tightness))
-            }
-          >
+          <button type="button" onClick={fit}>
             Fit
           </button>
         </div>
@@ -197,6 +199,9 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
                 {meaning}
               </li>
             ))}
+            {shown.some(({ links }) => links.some(({ reasons }) => reasons.length > 1)) && (
+              <li>“or 2 more”: two other events take the same arrow. Point at it to see them.</li>
+            )}
           </ul>
           {leaves.length > 0 && (
             <ul class="active-states" aria-label="Active states">

@@ -74,11 +74,13 @@ export function Viewport(props: {
   );
 }
 
-/** Scrolls the picture, but nothing around it, so that an element of it is in view. */
+/** Scrolls the picture, but nothing around it, so that these elements are in view, or else the topmost of them. */
 export function reveal(frame: HTMLElement | null, selector: string): void {
-  const [outer, inner] = [frame, frame?.querySelector(selector)].map((each) => each?.getBoundingClientRect());
-  if (!outer || !inner) return;
+  const boxes = [...(frame?.querySelectorAll(selector) ?? [])].map((each) => each.getBoundingClientRect());
+  const [first] = boxes.toSorted((a, b) => a.top - b.top);
+  if (!frame || !first) return;
+  const outer = frame.getBoundingClientRect();
   const shift = (start: 'left' | 'top', end: 'right' | 'bottom'): number =>
-    Math.min(inner[start] - outer[start] - 40, Math.max(0, inner[end] - outer[end] + 40));
-  frame?.scrollBy(shift('left', 'right'), shift('top', 'bottom'));
+    Math.min(first[start] - outer[start] - 40, Math.max(0, ...boxes.map((box) => box[end] - outer[end] + 40)));
+  frame.scrollBy(shift('left', 'right'), shift('top', 'bottom'));
 }

@@ -15,6 +15,7 @@ import { History } from './history.tsx';
 import { Moments, type JournalReader } from './moments.ts';
 import { shownNow, shownThen, type Detail, type Shown } from './shown.ts';
 import { Terms } from './terms.tsx';
+import { useHeldBack } from './use-held-back.ts';
 
 /** Shows one channel, either live or as it was after any entry of its journal. */
 export function ChannelPage() {
@@ -75,7 +76,9 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
   useEffect(() => {
     if (part !== undefined) document.getElementById(partId(part))?.scrollIntoView();
   }, [part, at]);
-  const shown = isPast ? shownThen(moment) : shownNow(detail);
+  // The chart waits for its sentence, so that both change together.
+  const present = useHeldBack(detail, moment === undefined || moment.sequence === told);
+  const shown = isPast ? shownThen(moment) : shownNow(present);
   return (
     <div class={`stack channel-page ${isPast ? 'past' : ''}`}>
       <Head client={client} detail={detail} shown={shown} isPast={isPast} />
