@@ -38,7 +38,9 @@ export class World {
   readonly rpc: ChainRpc = {
     call: async (method, params) => {
       const { chain } = this.simulation;
-      const blocks = method === 'generatetoaddress' ? Number(params?.[0]) : Number(method === 'generateblock');
+      // A reorganisation ends one block higher, and must be refused before it undoes any.
+      const addsOne = method === 'generateblock' || method === 'invalidateblock';
+      const blocks = method === 'generatetoaddress' ? Number(params?.[0]) : Number(addsOne);
       if (blocks > 0 && chain.height + blocks > MAX_HEIGHT) throw playgroundFull(`${MAX_HEIGHT} blocks`);
       return chain.rpc.call(method, params);
     },

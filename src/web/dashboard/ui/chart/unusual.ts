@@ -10,11 +10,20 @@ const UNUSUAL_EVENTS = new Set([
   'fundingMissing',
   'preimageSeen',
 ]);
+const UNUSUAL_GUARDS = new Set([
+  'isUnfunded',
+  'isUnspent',
+  'undoesSignedClose',
+  'undoesUnsignedClose',
+  'asksTooOften',
+  'isProposalOverdue',
+]);
 const UNUSUAL_ACTION = /^(?:fail|warn|refuse|hangUp|drop|noteRefused)/;
 const UNUSUAL_TARGET = /\.(?:abandoned|failed|fallenBehind|closing\.(?!mutual|simple))/;
 
 /** Tells whether a transition is a fault, a refusal, an interruption, or an end other than a cooperative close. */
-export const isUnusual = ({ event, actions, targets }: ChartTransition): boolean =>
+export const isUnusual = ({ event, guard = '', actions, targets }: ChartTransition): boolean =>
   UNUSUAL_EVENTS.has(event) ||
+  UNUSUAL_GUARDS.has(guard) ||
   actions.some((name) => UNUSUAL_ACTION.test(name)) ||
   targets.some((id) => UNUSUAL_TARGET.test(id));
