@@ -137,6 +137,8 @@ export interface AddHtlcCommand {
   readonly cltvExpiry: number;
   readonly onionRoutingPacket: Uint8Array;
   readonly pathKey?: Uint8Array;
+  /** The price of a just-in-time channel that was deducted from this HTLC (bLIP 25). */
+  readonly extraFeeMsat?: Msat;
 }
 
 /** One region of the chart sends these events to the others within the same step. */

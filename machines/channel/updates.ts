@@ -16,7 +16,7 @@ type Removal = MessageOf<'update_fulfill_htlc' | 'update_fail_htlc' | 'update_fa
 
 /** Offers an HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). The caller checked `offerViolation`. */
 export function offerHtlc({ data, htlcs }: ChannelContext, add: AddHtlcCommand): Step {
-  const { reference, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = add;
+  const { reference, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey, extraFeeMsat } = add;
   const htlc: HtlcDetails = {
     direction: 'offered',
     id: data.nextLocalHtlcId,
@@ -25,6 +25,7 @@ export function offerHtlc({ data, htlcs }: ChannelContext, add: AddHtlcCommand):
     cltvExpiry,
     onionRoutingPacket,
     ...(pathKey && { pathKey }),
+    ...(extraFeeMsat !== undefined && { extraFeeMsat }),
   };
   htlcs.add(htlc);
   return {
@@ -158,7 +159,7 @@ const removalMessages = (data: ChannelData, rows: readonly HtlcRow[]): ChannelEf
   rows.flatMap(({ details, removal }) => (removal ? [removalMessage(data, details.id, removal)] : []));
 
 function addMessage(data: ChannelData, htlc: HtlcDetails): ChannelEffect {
-  const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = htlc;
+  const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey, extraFeeMsat } = htlc;
   const channelId = channelIdOf(data);
   return {
     type: 'send',
@@ -171,6 +172,7 @@ function addMessage(data: ChannelData, htlc: HtlcDetails): ChannelEffect {
       cltvExpiry,
       onionRoutingPacket,
       ...(pathKey && { pathKey }),
+      ...(extraFeeMsat !== undefined && { extraFeeMsat }),
     },
   };
 }

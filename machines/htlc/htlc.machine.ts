@@ -10,6 +10,8 @@ export interface HtlcDetails {
   readonly onionRoutingPacket: Uint8Array;
   /** An HTLC inside a blinded path has this key, without which its onion cannot be peeled. */
   readonly pathKey?: Uint8Array;
+  /** The price of a just-in-time channel that was deducted from this HTLC (bLIP 25). */
+  readonly extraFeeMsat?: Msat;
 }
 
 /** `attribution` is the 920 bytes of BOLT 4's `attribution_data`. It is absent, not undefined, where there is none. */

@@ -125,6 +125,8 @@ export const bolt2Messages = {
     {
       /** The BOLT calls this record `blinded_path`. */
       pathKey: record(0, curvePoint),
+      /** A liquidity provider has deducted this from the amount that the onion names (bLIP 25). */
+      extraFeeMsat: record(65537, limitMsat),
     },
   ),
   update_fulfill_htlc: message(

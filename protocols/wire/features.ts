@@ -6,7 +6,7 @@ interface Feature {
   readonly dependsOn?: string;
 }
 
-/** These are the features of BOLT 9, "Assigned Feature Flags", `keysend` of bLIP 3, and bLIP 39's for invoices. */
+/** These are the features of BOLT 9, "Assigned Feature Flags", and of bLIPs 3, 39 and 50. */
 export const FEATURES = {
   option_data_loss_protect: { bit: 0, assumed: true },
   option_upfront_shutdown_script: { bit: 4 },
@@ -33,6 +33,7 @@ export const FEATURES = {
   option_simple_close: { bit: 60, dependsOn: 'option_shutdown_anysegwit' },
   option_splice: { bit: 62 },
   bolt11_blinded_paths: { bit: 262 },
+  option_supports_lsps: { bit: 728 },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export type FeatureName = keyof typeof FEATURES;

@@ -1,3 +1,4 @@
+import { blipMessages } from './blips.ts';
 import { bolt1Messages } from './bolt1.ts';
 import { bolt2Messages } from './bolt2.ts';
 import { bolt4Messages } from './bolt4.ts';
@@ -16,6 +17,7 @@ export const messageTables = {
   ...bolt2Messages,
   ...bolt4Messages,
   ...bolt7Messages,
+  ...blipMessages,
   ...streamMessages,
 };
 

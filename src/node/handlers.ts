@@ -201,12 +201,14 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     },
     onStream: (nodeId, message) => peerStreams.message(nodeId, message),
     onOnionMessage: (nodeId, message) => parts.messenger.receive(nodeId, message),
+    onLsps: (nodeId, payload) => parts.lsps.receive(nodeId, payload),
     storage: parts.peerStorage,
     onPeer(nodeId, isUp) {
       parts.peerStorage.peerChanged(nodeId, isUp);
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });
       peerStreams.peerChanged(nodeId, isUp);
       if (isUp) backups.peerConnected(nodeId);
+      else parts.lsps.peerDisconnected(nodeId);
       if (isUp) gossip.peerConnected(nodeId, hasFeature(peers.features(nodeId), 'gossip_queries'));
       else gossip.peerDisconnected(nodeId);
     },

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../protocols/units.ts';
 import type { TokenStore } from '../api/tokens/token-store.ts';
 import type { Dispatcher } from '../common/runtime/dispatcher.ts';
+import type { LspsLink } from '../lightning/lsps/lsps-link.ts';
 import type { OfferHub } from '../lightning/offers/offer-hub.ts';
 import type { Messenger } from '../lightning/onion-messages/messenger.ts';
 import type { Sales } from '../lightning/payments/http-records/sales.ts';
@@ -25,6 +26,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly nodeId: NodeId;
   readonly dispatcher: Dispatcher;
   readonly messenger: Messenger;
+  readonly lsps: LspsLink;
   readonly mail: Mail;
   readonly nwc: NwcConnections;
   readonly tokens: TokenStore;

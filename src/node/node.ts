@@ -1,6 +1,7 @@
 import { hexOf } from '../../protocols/hex.ts';
 import { TokenStore } from '../api/tokens/token-store.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
+import { LspsLink } from '../lightning/lsps/lsps-link.ts';
 import { Sales } from '../lightning/payments/http-records/sales.ts';
 import { Orders } from '../lightning/payments/orders.ts';
 import { Rates } from '../lightning/rates/rates.ts';
@@ -42,6 +43,7 @@ export function createNode(options: NodeOptions): Node {
   const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed }, stopping.signal);
   const network = createNetwork(options, { nodeId, dispatcher, ...rows, ...channels, ...chain });
   const messenger = createMessenger(options, { nodeId, ...channels, ...network });
+  const lsps = new LspsLink({ ...options, ...network });
   const tokens = new TokenStore(options);
   const payments = createPayments(options, {
     nodeId,
@@ -65,6 +67,7 @@ export function createNode(options: NodeOptions): Node {
     ...chain,
     ...network,
     messenger,
+    lsps,
     mail: createMail(options, { messenger, tokens }),
     nwc: new NwcConnections(options, tokens, () => node),
     tokens,

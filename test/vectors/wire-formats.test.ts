@@ -88,10 +88,13 @@ function writeRecord(fields: Format['fields'], value: unknown): number[] {
   return writeFields(fields, value as Record<string, unknown>);
 }
 
+/** bLIP 25 adds this record to `update_add_htlc`. */
+const EXTRA_FEE: Format['records'] = { extra_fee_msat: { type: 65537, fields: [['u64', 'amount_msat']] } };
+
 /** The message as its format has it, written without any of the code under test. */
 function writeMessage(format: Format, message: Message): Uint8Array {
   const values = message as unknown as Readonly<Record<string, unknown>>;
-  const records = Object.entries(format.records).flatMap(([name, { type, fields }]) => {
+  const records = Object.entries({ ...format.records, ...EXTRA_FEE }).flatMap(([name, { type, fields }]) => {
     const value = values[RENAMED[`${name}_record`] ?? camelCase(name)];
     if (value === undefined) return [];
     const bytes = writeRecord(fields, value);
@@ -103,7 +106,7 @@ function writeMessage(format: Format, message: Message): Uint8Array {
 }
 
 const boltNames = (Object.keys(messageTables) as MessageName[]).filter(
-  (name): name is keyof typeof formats => !Object.hasOwn(streamMessages, name),
+  (name): name is keyof typeof formats => name !== 'lsps' && !Object.hasOwn(streamMessages, name),
 );
 
 describe('the message formats of BOLT 1, 2 and 7', () => {

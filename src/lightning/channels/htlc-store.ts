@@ -14,6 +14,7 @@ interface HtlcRecord {
   readonly cltv_expiry: number;
   readonly onion: Uint8Array;
   readonly path_key: Uint8Array | null;
+  readonly extra_fee_msat: Msat | null;
   readonly state: HtlcRow['state'];
   readonly removal: string | null;
   readonly attribution: Uint8Array | null;
@@ -59,6 +60,7 @@ export class HtlcStore {
         cltvExpiry: row.cltv_expiry,
         onionRoutingPacket: row.onion,
         ...(row.path_key && { pathKey: row.path_key }),
+        ...(row.extra_fee_msat !== null && { extraFeeMsat: row.extra_fee_msat }),
       },
       state: row.state,
       removal: removalOf(row),
@@ -125,10 +127,11 @@ export class HtlcStore {
       state,
     );
     this.#database.run(
-      'INSERT OR REPLACE INTO htlc_onions VALUES (?, ?, ?, ?, ?)',
+      'INSERT OR REPLACE INTO htlc_onions VALUES (?, ?, ?, ?, ?, ?)',
       ...key,
       onionRoutingPacket,
       pathKey,
+      details.extraFeeMsat,
     );
   }
 

@@ -126,4 +126,5 @@ export const channelMigrations: readonly Migration[] = [
     name: 'our first balances, which outlive the journals',
     sql: 'ALTER TABLE channels ADD COLUMN first_local_msat INTEGER;',
   },
+  { name: 'extra fees of HTLCs', sql: 'ALTER TABLE htlc_onions ADD COLUMN extra_fee_msat INTEGER;' },
 ];

@@ -27,6 +27,7 @@ export interface PeerRouterOptions {
   readonly onGossip: (nodeId: NodeId, bytes: Uint8Array) => void;
   readonly onStream: (nodeId: NodeId, message: StreamMessage) => void;
   readonly onOnionMessage: (nodeId: NodeId, message: MessageOf<'onion_message'>) => void;
+  readonly onLsps: (nodeId: NodeId, payload: Uint8Array) => void;
   readonly storage: Pick<PeerStorage, 'message' | 'mayBeLost'>;
   readonly onPeer: (nodeId: NodeId, isUp: boolean) => void;
 }
@@ -90,6 +91,9 @@ export class PeerRouter implements PeerHandlers {
         return;
       case 'onion_message':
         this.#options.onOnionMessage(nodeId, message);
+        return;
+      case 'lsps':
+        this.#options.onLsps(nodeId, message.payload);
         return;
       case 'peer_storage':
       case 'peer_storage_retrieval':

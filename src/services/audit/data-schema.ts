@@ -140,6 +140,7 @@ const htlcDetails = object<HtlcDetails>({
   cltvExpiry: count,
   onionRoutingPacket: bytes(1366),
   pathKey: bytes(33).optional(),
+  extraFeeMsat: amount.optional(),
 });
 
 const attribution = bytes(920).optional();

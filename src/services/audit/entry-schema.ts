@@ -81,6 +81,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
     cltvExpiry: count,
     onionRoutingPacket: bytes(1366),
     pathKey: bytes(33).optional(),
+    extraFeeMsat: amount.optional(),
   }),
   removeHtlc: event('removeHtlc', { id: amount, removal: htlcRemoval }),
   feeEstimate: event('feeEstimate', { feeratePerKw: count }),

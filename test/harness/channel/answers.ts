@@ -54,7 +54,9 @@ export function sampleFor(party: Party, peer: Party): { readonly [N in MessageNa
     closerAndCloseeOutputs: signature,
   });
   const samples: {
-    readonly [N in Exclude<MessageName, Bolt1 | Gossip | 'onion_message' | StreamMessage['type']>]: MessageOf<N>;
+    readonly [
+      N in Exclude<MessageName, Bolt1 | Gossip | 'onion_message' | 'lsps' | StreamMessage['type']>
+    ]: MessageOf<N>;
   } = {
     open_channel: {
       type: 'open_channel',

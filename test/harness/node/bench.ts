@@ -144,6 +144,7 @@ export class Bench {
       onGossip: (nodeId) => void this.left.push(`gossip of ${nodeId}`),
       onStream: (nodeId, { type }) => void this.left.push(`${type} of ${nodeId}`),
       onOnionMessage: () => {},
+      onLsps: () => {},
       onPeer: () => {},
     });
     for (const { index } of this.channels.all()) {

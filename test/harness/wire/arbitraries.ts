@@ -137,7 +137,7 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
       cltvExpiry: u32,
       onionRoutingPacket: bytes(1366),
     },
-    { pathKey: point },
+    { pathKey: point, extraFeeMsat: u64 },
   ),
   update_fulfill_htlc: message(
     'update_fulfill_htlc',
@@ -268,6 +268,7 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
   stream_payment: message('stream_payment', { outpoint, totalMsat: msat, signature }, { text: data }),
   close_stream: message('close_stream', { outpoint, totalMsat: msat, signature }, {}),
   stream_total: message('stream_total', { outpoint, status: u8, totalMsat: msat, signature }, {}),
+  lsps: message('lsps', { payload: data }, {}),
   stream_refused: message('stream_refused', { outpoint, data }, {}),
 };
 

@@ -131,7 +131,9 @@ describe('at the ends of the types on the wire', () => {
   });
 
   // The journal of a channel has no messages about stream channels.
-  const inJournals = (Object.keys(arbitraries) as MessageName[]).filter((name) => !Object.hasOwn(streamMessages, name));
+  const inJournals = (Object.keys(arbitraries) as MessageName[]).filter(
+    (name) => name !== 'lsps' && !Object.hasOwn(streamMessages, name),
+  );
 
   it.each(inJournals)('%s is shown by field', async (name) => {
     let journal: Output<'journal'>;
