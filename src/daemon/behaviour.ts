@@ -17,6 +17,8 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     maxUnbackedSat: config.channel.maxUnbackedSat,
     zeroConfPeers: config.channel.zeroConfPeers,
     ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
+    buying: config.liquidity,
+    ...(config.provider.capitalSat > 0n && { selling: config.provider }),
     legacyClose: config.legacyClose,
     forwardingPolicy: {
       feeBaseMsat: Number(config.policy.feeBaseMsat),

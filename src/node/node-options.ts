@@ -23,6 +23,8 @@ import type { Weights } from '../lightning/routing/weights.ts';
 import type { WebhookSender } from '../services/feed/webhook-sender.ts';
 import type { StreamMargins } from '../services/stream-channels/margins.ts';
 import type { Recovery } from './channels/backups.ts';
+import type { BuyingSettings } from './liquidity/buying/settings.ts';
+import type { SellingSettings } from './liquidity/selling/settings.ts';
 import type { NostrTransport } from './nwc/transport.ts';
 import type { ChosenPolicy } from './policies/forwarding-policies.ts';
 
@@ -72,6 +74,10 @@ export interface NodeOptions {
   readonly maxUnbackedSat?: Sat;
   /** These peers may use the channels that they open before the funding confirms (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
+  /** The node buys inbound liquidity within these limits (default: `defaultBuying`). */
+  readonly buying?: BuyingSettings;
+  /** The node sells channels on these terms (default: it sells none). */
+  readonly selling?: SellingSettings;
   /** The node does not offer `option_simple_close`, so the opener pays for each mutual close. */
   readonly legacyClose?: boolean;
   /** These rules for stream channels replace the chain's usual ones (`marginsOf`). */

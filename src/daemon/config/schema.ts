@@ -12,7 +12,9 @@ import { logLevel } from '../../api/contract/node.ts';
 import { nodeId } from '../../api/fields.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
 import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
+import { liquiditySettings } from './liquidity-settings.ts';
 import { nwcSettings } from './nwc-settings.ts';
+import { providerSettings } from './provider-settings.ts';
 import { publicSettings } from './public-settings.ts';
 import { rateSettings } from './rate-settings.ts';
 import { torSettings } from './tor-settings.ts';
@@ -278,6 +280,8 @@ export const configSchema = z.strictObject({
     })
     .describe('Terms of stream channels'),
   rates: rateSettings,
+  liquidity: liquiditySettings,
+  provider: providerSettings,
   nwc: nwcSettings,
   addresses: z
     .strictObject({

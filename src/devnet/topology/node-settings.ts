@@ -35,9 +35,10 @@ function table<Shape extends Record<string, z.ZodType>>(what: string, shape: Sha
   return fields(what, loose) as unknown as z.ZodType<Given<Values>, Typed<Values>>;
 }
 
-const { color, legacyClose, policy, jamming, routing, channel } = configSchema.shape;
+const { color, legacyClose, policy, jamming, routing, channel, liquidity, provider } = configSchema.shape;
 const { followIntervalSeconds, followBurst, ...ofOneChannel } = policy.shape;
 const { zeroConfPeers: _needsNodeIds, ...terms } = channel.shape;
+const { providers: _alsoNeedsNodeIds, ...buying } = liquidity.shape;
 
 function checkFollowing({ followMinPpm, followMaxPpm }: Given<Config['policy']>, context: z.RefinementCtx): void {
   const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
@@ -61,6 +62,8 @@ export const nodeSettings = {
   jamming: table('jamming', jamming.shape).optional(),
   routing: table('routing', routing.shape).optional(),
   channel: table("a node's terms for channels", terms).optional(),
+  liquidity: table('the limits for buying liquidity', buying).optional(),
+  provider: table("a provider's terms", provider.shape).optional(),
 };
 export type NodeSettings = z.output<z.ZodObject<typeof nodeSettings>>;
 

@@ -48,10 +48,11 @@ export const nodeFeatures = encodeFeatures({ ...spoken, keysend: 'optional' });
 /** Adds and removes the features that depend on the owner's settings. */
 export function asChosen(
   features: Uint8Array,
-  options: Pick<NodeOptions, 'channelPolicy' | 'legacyClose'>,
+  options: Pick<NodeOptions, 'channelPolicy' | 'legacyClose' | 'selling'>,
 ): Uint8Array {
   const isOff = (bit: number): boolean => options.legacyClose === true && bit === FEATURES.option_simple_close.bit + 1;
-  return encodeFeatureBits(
-    featureBits(withLargeChannels(features, options.channelPolicy)).filter((bit) => !isOff(bit)),
-  );
+  const bits = featureBits(withLargeChannels(features, options.channelPolicy)).filter((bit) => !isOff(bit));
+  // bLIP 50, "Lightning Feature Bit": only providers set this bit.
+  if (options.selling !== undefined) bits.push(FEATURES.option_supports_lsps.bit + 1);
+  return encodeFeatureBits(bits);
 }

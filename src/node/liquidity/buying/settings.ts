@@ -1,0 +1,18 @@
+import type { NodeId, Sat } from '../../../../protocols/units.ts';
+
+/** The owner's limits for buying inbound liquidity. The table `[liquidity]` of the settings describes each. */
+export interface BuyingSettings {
+  readonly maxPriceSat: Sat;
+  readonly monthlyBudgetSat: Sat;
+  readonly keepInboundSat: Sat;
+  readonly maxTrustedSat: Sat;
+  readonly providers: readonly NodeId[];
+}
+
+export const defaultBuying: BuyingSettings = {
+  maxPriceSat: 0n,
+  monthlyBudgetSat: 50_000n,
+  keepInboundSat: 0n,
+  maxTrustedSat: 250_000n,
+  providers: [],
+};
