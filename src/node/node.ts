@@ -12,6 +12,7 @@ import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { createWebhooks } from './feed/create-webhooks.ts';
 import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
+import { buyingMigrations } from './liquidity/buying/schema.ts';
 import { createMail } from './network/create-mail.ts';
 import { createMessenger } from './network/create-messenger.ts';
 import { createNetwork } from './network/create-network.ts';
@@ -93,6 +94,7 @@ export function createNode(options: NodeOptions): Node {
     ...streams,
     ...peerStreams,
   };
+  options.database.migrate('buying', buyingMigrations);
   parts.channels.start(channelWorld(parts));
   parts.peers.start(peerHandlers(parts));
   streams.streams.start(streamListener(parts));

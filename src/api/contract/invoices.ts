@@ -18,6 +18,7 @@ import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { HASH, INVOICE } from './examples.ts';
 import { label } from './labels.ts';
+import { jitPurchase } from './liquidity.ts';
 import { history, pageEnd } from './lists.ts';
 import { requestFacts } from './offer-fields.ts';
 import { convertedAt, convertedPrice, priceInput } from './rates.ts';
@@ -58,6 +59,9 @@ export const invoice = z
     }),
     ...withIso({ createdAt: unixSeconds, expiresAt: unixSeconds.optional(), paidAt: unixSeconds.optional() }),
     receivedMsat: msat.optional(),
+    liquidityFeeMsat: msat
+      .optional()
+      .meta({ description: 'What a provider deducted for a channel; the payer has paid this and `receivedMsat`' }),
     refundedMsat: msat.optional().meta({
       description: 'What refunds have taken of it, fees included; a refund in flight counts with its highest fee',
     }),
@@ -71,6 +75,7 @@ export const invoice = z
 export const newInvoice = invoice
   .extend({
     invoice: z.string().meta({ description: 'Invoice of BOLT 11' }),
+    jit: jitPurchase.optional().meta({ description: 'Present if the payment of this invoice buys a channel' }),
     reserveWarning,
     inboundWarning: z.string().optional().meta({
       description: 'Present if the node has too little inbound liquidity for this invoice now, and the token may read',
