@@ -23,12 +23,17 @@ export interface Need {
 /**
  * Gives each node the coins for the channels that it will open. Each channel gets a coin of its own, so
  * that no channel has to wait for the change of another. One more coin pays the fees when channels end. Resolves once
- * the wallets hold the coins.
+ * the wallets hold the coins. The nodes named in `empty` get none unless they have a need.
  */
-export async function fundWallets({ chain, nodes }: Cluster, needs: readonly Need[]): Promise<void> {
+export async function fundWallets(
+  { chain, nodes }: Cluster,
+  needs: readonly Need[],
+  empty: readonly string[] = [],
+): Promise<void> {
   const addresses: string[] = [];
   for (const node of nodes) {
     const own = needs.filter((need) => need.node === node);
+    if (own.length === 0 && empty.includes(node.name)) continue;
     const { onchain } = await node.client.balance();
     if (onchain.confirmedSat > total(own)) continue;
     for (const _ of range(0, own.length + 1)) addresses.push((await node.client.newaddress()).address);

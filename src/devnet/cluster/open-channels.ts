@@ -1,16 +1,17 @@
 import { listed } from '../../common/listed.ts';
 /** Opens the channels of the topology that are missing, and waits until they are usable and every node knows them. */
 import type { Output } from '../../sdk/client/client.ts';
+import { capitalOf, meetPeers } from '../topology/newcomers.ts';
 import { openChannel } from '../topology/open.ts';
 import { isLasting, isUsable } from '../topology/site.ts';
-import { depthFor, type Topology, type TopologyChannel } from '../topology/topology.ts';
+import { depthFor, type Topology, type TopologyChannel, type TopologyNode } from '../topology/topology.ts';
 import type { Cluster } from './cluster.ts';
 import { mendingGossip } from './foreign/lost-gossip.ts';
 import { fundWallets, waitForChain } from './funding.ts';
 import { channelOf, edgesOf } from './layout.ts';
 import type { NodeProcess } from './node-process.ts';
 import { distancesFrom, pairKey, type Edge } from './topology.ts';
-import { forEachLimited, patienceMs, waitUntil } from './wait.ts';
+import { forEachLimited, patienceMs, untilFor, waitUntil } from './wait.ts';
 
 const OPENINGS_AT_ONCE = 2;
 
@@ -26,25 +27,38 @@ interface Link {
 export async function connectAll(cluster: Cluster, layout: Topology, say: (text: string) => void): Promise<void> {
   const edges = edgesOf(layout);
   say('connecting the nodes and opening channels');
-  const opened = await openChannels(cluster, edges, depthFor(layout.nodes));
+  const opened = await openChannels(cluster, edges, layout.nodes);
   await waitForChannels(cluster, edges);
   const kept = edges.length - opened;
   if (edges.length === 1) say(`1 channel is usable${kept > 0 ? ', from an earlier run' : ''}`);
   else say(`${edges.length} channels are usable${kept > 0 ? `, ${kept} of them from an earlier run` : ''}`);
   await waitForGossip(cluster, edges);
+  await connectPeers(cluster, layout);
   say('every node knows every channel');
 }
 
-/** Opens the missing channels and mines blocks. Returns how many were opened. */
-export async function openChannels(cluster: Cluster, edges: readonly Edge[], depth = depthFor([])): Promise<number> {
+/** Connects the nodes to the `peers` that the topology names. */
+export function connectPeers({ nodes, links }: Cluster, layout: Topology): Promise<void> {
+  const connect = (from: NodeProcess, to: NodeProcess): Promise<void> => links.connect(from, to);
+  return meetPeers({ members: () => nodes, connect, until: untilFor(nodes) }, layout.nodes);
+}
+
+/** Funds openers and providers, opens the missing channels and mines blocks. Returns how many were opened. */
+export async function openChannels(
+  cluster: Cluster,
+  edges: readonly Edge[],
+  settings: readonly TopologyNode[] = [],
+): Promise<number> {
   const links = edges.map((edge) => linkOf(cluster, edge));
   await forEachLimited(links, OPENINGS_AT_ONCE, ({ opener, accepter }) => cluster.links.connect(opener, accepter));
   const missing = await linksWithout(links);
-  if (missing.length > 0) {
-    await fundWallets(
-      cluster,
-      missing.map(({ opener, channel }) => ({ node: opener, amountSat: channel.capacitySat })),
-    );
+  const needs = [
+    ...missing.map(({ opener, channel }) => ({ node: opener, amountSat: channel.capacitySat })),
+    ...cluster.nodes.map((node, index) => ({ node, amountSat: settings[index] ? capitalOf(settings[index]) : 0n })),
+  ].filter(({ amountSat }) => amountSat > 0n);
+  if (needs.length > 0) {
+    const empty = settings.filter((node) => node.empty === true).map(({ name }) => name);
+    await fundWallets(cluster, needs, empty);
     await forEachLimited(missing, OPENINGS_AT_ONCE, async ({ opener, accepter, channel }) => {
       await openChannel(opener, accepter, channel);
     });
@@ -55,7 +69,7 @@ export async function openChannels(cluster: Cluster, edges: readonly Edge[], dep
   }
   // This is needed even if no channel was opened, since an earlier run may have ended before its channels were deep
   // enough.
-  await cluster.chain.mine(depth);
+  await cluster.chain.mine(depthFor(settings));
   await waitForChain(cluster);
   return missing.length;
 }

@@ -16,6 +16,8 @@ export interface ClusterOptions {
   readonly nodes: number;
   /** Nodes of these implementations follow Runnel's. */
   readonly with?: Implementation[];
+  /** True to add a provider of inbound liquidity, and a shop that starts empty. */
+  readonly liquidity?: boolean;
   readonly topology: TopologyKind;
   /** A file with a topology, which takes the place of `nodes` and `topology`. */
   readonly file?: string;
@@ -60,6 +62,7 @@ Examples:
   $ ${program}
   $ ${program} --nodes 8 --topology small-world --seed 7
   $ ${program} --with lnd,cln,eclair    # three more nodes, of other implementations
+  $ ${program} --liquidity              # a shop without coins buys its first channel from a provider
   $ ${program} --from shop.mesh         # as \`runnel cluster save\` or a test has saved it
   $ ${program} --file shop.yaml         # your own nodes, channels and fees
   $ ${program} --chain bitcoind
@@ -84,6 +87,12 @@ export function createClusterCommand(program: string): Command {
       )
         .argParser(implementationList)
         .conflicts('file'),
+    )
+    .addOption(
+      new Option(
+        '--liquidity',
+        'Add two nodes: provider, which sells channels, and shop, which has no coins and no channel; --check pays the shop',
+      ).conflicts(['file', 'from']),
     )
     .addOption(
       new Option('--topology <kind>', 'Which nodes have channels with each other').choices(topologies).default('mesh'),

@@ -18,7 +18,7 @@ export async function chooseSettings(options: ClusterOptions, state: StateFolder
       .update(JSON.stringify(asJson(given)))
       .digest('hex');
   if (earlier !== undefined) assertSameOrigin(earlier, givenHash, options, state);
-  for (const name of ['nodes', 'with', 'topology', 'seed', 'chain'] as const) {
+  for (const name of ['nodes', 'with', 'liquidity', 'topology', 'seed', 'chain'] as const) {
     if (earlier === undefined || !options.given.has(name) || String(earlier[name]) === String(options[name])) continue;
     const had = earlier[name] === undefined ? `no --${name}` : `--${name} ${String(earlier[name])}`;
     throw new StateError(
@@ -30,6 +30,7 @@ export async function chooseSettings(options: ClusterOptions, state: StateFolder
   const first = {
     nodes: given?.nodes.length ?? options.nodes,
     with: foreign,
+    liquidity: options.liquidity,
     topology,
     seed,
     chain,
@@ -38,7 +39,10 @@ export async function chooseSettings(options: ClusterOptions, state: StateFolder
   };
   const nodes = layoutOf(earlier ?? first).nodes.length;
   if (nodes > MAX_NODES)
-    throw new RunnelError('too_many_nodes', `--nodes and --with make ${nodes} nodes: choose at most ${MAX_NODES}`);
+    throw new RunnelError(
+      'too_many_nodes',
+      `--nodes and ${options.liquidity ? 'the other options' : '--with'} make ${nodes} nodes: choose at most ${MAX_NODES}`,
+    );
   const { basePort } = options;
   // The nodes of an earlier run rely on its tower, so a cluster keeps one for good.
   const numTowers = options.tower || earlier?.towerPort !== undefined ? 1 : 0;

@@ -15,6 +15,8 @@ const settingsSchema = z.strictObject({
   nodes: z.int().min(1).max(MAX_NODES),
   /** Nodes of these implementations follow Runnel's. */
   with: z.array(z.enum(implementations)).optional(),
+  /** A provider and an empty shop follow all other nodes. */
+  liquidity: z.boolean().optional(),
   topology: z.enum(topologies),
   /** The nodes and channels, if they came from a file or were changed. `nodes` and `topology` then count no more. */
   layout: topologySchema.optional(),

@@ -1,9 +1,11 @@
 /** Keeps the cluster running after its first payments, and says what to try then. */
 import { dirname } from 'node:path';
 import { shellWord } from '../../adapters/process/shell.ts';
+import { isProvider } from '../topology/newcomers.ts';
 import { labelOf } from './choices.ts';
 import type { Cluster } from './cluster.ts';
 import type { Dashboard } from './dashboard.ts';
+import { layoutOf } from './layout.ts';
 import type { ClusterOptions } from './options.ts';
 import type { StateFolder } from './state.ts';
 import type { Traffic } from './traffic.ts';
@@ -51,7 +53,15 @@ export function invitation({
 }): string {
   const { nodes, chain, tower } = cluster;
   const names = nodes.map(({ name }) => name);
-  const [first = '', last = ''] = [names[0], names.at(-1)];
+  const layout = layoutOf(state.settings());
+  const shop = layout.nodes.some(isProvider) ? layout.nodes.find(({ empty }) => empty === true)?.name : undefined;
+  const [first = ''] = names;
+  const { name: last = '', id: lastId = '' } = nodes.findLast(({ name }) => name !== shop) ?? {};
+  const buying =
+    shop === undefined
+      ? ''
+      : `  ${shop} liquidity quotes 1000000  # what providers ask for a channel\n` +
+        `  ${shop} invoice 50000             # ${shop} began without a channel: let ${first} pay this\n`;
   const commands = names.length > 3 ? `${names.slice(0, 3).join(', ')}, …` : names.join(', ');
   const { blockInterval: seconds, traffic } = options;
   const blocks = seconds === 0 ? 'without new blocks' : `with a block every ${seconds} s`;
@@ -59,7 +69,7 @@ export function invitation({
   const page =
     dashboard === undefined
       ? ''
-      : `  Dashboard of all nodes:  ${dashboard.link}\n  Its page Lessons plays five stories step by step, such as a cheat and its punishment.\n\n`;
+      : `  Dashboard of all nodes:  ${dashboard.link}\n  Its page Lessons plays stories step by step, such as a cheat and its punishment.\n\n`;
   const watching = tower === undefined ? '' : `  ${first} towers                   # and: ${tower.name} tower guests\n`;
   const foreign = nodes.find(({ implementation }) => implementation !== undefined);
   const own =
@@ -83,11 +93,11 @@ ${page}${cheating}Try this in another terminal:
   ${first} channels                 # and: ${first} channel <its id>
   ${last} invoice 2500 --description coffee
   ${first} pay <the invoice>
-  ${first} keysend ${nodes.at(-1)?.id ?? ''} 1000
-  ${first} route ${nodes.at(-1)?.id ?? ''} 100000 --why
+  ${first} keysend ${lastId} 1000
+  ${first} route ${lastId} 100000 --why
   ${first} close <a channel> --force
   ${first} pending                  # shows when its money is back
-${watching}${own}  ${first} --help${steering}
+${buying}${watching}${own}  ${first} --help${steering}
 
 ${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
 Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})

@@ -8,7 +8,7 @@ import { distancesFrom } from './ways.ts';
 /** The opener gets this much for the fee of the funding. */
 const FEES_SAT = 100_000n;
 /** Each side gets a fee reserve that lets it forward as many HTLCs as a channel can hold. */
-const RESERVE_SAT = 2_500_000n;
+export const RESERVE_SAT = 2_500_000n;
 
 /** Throws `ApiError` if a channel cannot be opened now, or could not be once the node `joining` runs. */
 export function assertOpenable(site: Site, channel: TopologyChannel, joining?: TopologyNode): void {
@@ -25,7 +25,7 @@ export async function addChannel(site: Site, channel: TopologyChannel): Promise<
   await site.connect(from, to);
   await fund(site, [
     [from, channel.capacitySat + FEES_SAT + RESERVE_SAT],
-    [to, RESERVE_SAT],
+    [to, to.settings.empty === true ? 0n : RESERVE_SAT],
   ]);
   const channelId = await openChannel(from, to, channel);
   await site.mine(depthFor([from.settings, to.settings]));
@@ -41,7 +41,7 @@ export async function addChannel(site: Site, channel: TopologyChannel): Promise<
 }
 
 /** Sees to it that each wallet holds its amount. */
-async function fund(site: Site, needs: readonly (readonly [Member, bigint])[]): Promise<void> {
+export async function fund(site: Site, needs: readonly (readonly [Member, bigint])[]): Promise<void> {
   const lacking = async (): Promise<typeof needs> => {
     const balances = await Promise.all(needs.map(([{ client }]) => client.balance()));
     return needs.filter(([, amountSat], index) => (balances[index]?.onchain.confirmedSat ?? 0n) < amountSat);

@@ -3,7 +3,7 @@ import { configSchema } from '../../daemon/config/schema.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import type { SidePolicy } from './node-settings.ts';
 import { assertUp, isLasting, type Member, type Site } from './site.ts';
-import type { Topology, TopologyChannel } from './topology.ts';
+import { withPresentPeers, type Topology, type TopologyChannel } from './topology.ts';
 
 /**
  * Returns the nodes, and all open channels between them, however they were opened. The amount of an HTLC under way
@@ -32,7 +32,7 @@ export async function surveyTopology(site: Site): Promise<Topology> {
       }
     }
   }
-  return { nodes: members.map(({ settings }) => settings), channels };
+  return { nodes: withPresentPeers(members.map(({ settings }) => settings)), channels };
 }
 
 /** Returns, under the node's name, what it asks on this channel other than on a new one. */

@@ -18,17 +18,33 @@ export const DEFAULT_CAPACITY_SAT = 1_000_000n;
 /** No node can be set to accept a smaller channel. */
 const MIN_CAPACITY_SAT = 1_000n;
 /** A wallet funds each channel from one block's reward. */
-const MAX_CAPACITY_SAT = 1_000_000_000n;
+export const MAX_CAPACITY_SAT = 1_000_000_000n;
 
 /** Thrown for a topology, or a change of one, that cannot be built. */
 export class TopologyError extends RunnelError {}
+
+/** One peer needs no brackets, so that `--set peers=alice` works. */
+const peerNames = shortOrLong(
+  (input) => !Array.isArray(input),
+  nodeName.transform((name): readonly string[] => [name]),
+  z
+    .array(nodeName)
+    .max(MAX_NODES, { error: `expected at most ${MAX_NODES} names` })
+    .readonly(),
+);
 
 export const nodeFields = fields('a node', {
   name: nodeName,
   /** Without it, the node is Runnel's. */
   implementation: z.enum(implementations, { error: `expected one of ${implementations.join(', ')}` }).optional(),
+  /** An empty node gets no coins, except for the channels that it opens. */
+  empty: z.boolean({ error: 'expected true or false' }).optional(),
+  /** The node connects to these at its start, without a channel, and gets their gossip. */
+  peers: peerNames.optional(),
   ...nodeSettings,
-}).superRefine(({ name: _name, implementation, ...settings }, context) => {
+}).superRefine(({ name, implementation, empty: _empty, peers, ...settings }, context) => {
+  if (peers?.includes(name) === true)
+    context.addIssue({ code: 'custom', path: ['peers'], message: `expected other nodes than ${name} itself` });
   if (implementation === undefined) return;
   for (const [key] of Object.entries(settings).filter(([, value]) => value !== undefined)) {
     const message = `expected none for a node of ${implementation}: these are Runnel's settings; fees go into a channel's policies`;
@@ -165,6 +181,14 @@ const listOf = <Item extends z.ZodType>(item: Item, most: number, what: string) 
     .max(most, { error: `expected at most ${most} ${what}` })
     .pipe(z.array(item));
 
+const notListed = (name: string): string => `${name} is not among the nodes: correct the name, or add it to nodes`;
+
+/** Takes the nodes that have left a mesh from the `peers` of those that stay. */
+export function withPresentPeers(nodes: readonly TopologyNode[]): TopologyNode[] {
+  const names = new Set(nodes.map(({ name }) => name));
+  return nodes.map((node) => (node.peers ? { ...node, peers: node.peers.filter((peer) => names.has(peer)) } : node));
+}
+
 export const topologySchema = fields('a topology', {
   nodes: listOf(nodeSchema, MAX_NODES, 'nodes').optional(),
   channels: listOf(channelSchema, MAX_CHANNELS, 'channels').default([]),
@@ -178,15 +202,15 @@ export const topologySchema = fields('a topology', {
   for (const [index, name] of names.entries()) {
     if (names.indexOf(name) < index) refuse(['nodes', index], `expected each name once, got ${name} again`);
   }
+  for (const [index, { peers = [] }] of (listed ?? []).entries()) {
+    for (const peer of peers) if (!names.includes(peer)) refuse(['nodes', index, 'peers'], notListed(peer));
+  }
   for (const [index, channel] of channels.entries()) {
     const problem = capacityProblem(channel, nodes);
     if (problem !== undefined) refuse(['channels', index, 'capacitySat'], problem);
     for (const side of ['from', 'to'] as const) {
       if (names.includes(channel[side])) continue;
-      refuse(
-        ['channels', index, side],
-        `${channel[side]} is not among the nodes: correct the name, or add it to nodes`,
-      );
+      refuse(['channels', index, side], notListed(channel[side]));
     }
   }
   return { nodes, channels };

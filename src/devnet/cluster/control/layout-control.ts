@@ -1,9 +1,10 @@
 /** Adds nodes and channels to a mesh that runs, and takes them away. A subclass says how its nodes come and go. */
 import { addChannel, assertOpenable } from '../../topology/add-channel.ts';
 import { channelsBetween, channelsOfLeaver, closeChannels } from '../../topology/close-channels.ts';
-import { assertRoomFor, oneAtATime, type Site } from '../../topology/site.ts';
+import { assertJoinable, equip } from '../../topology/newcomers.ts';
+import { oneAtATime, type Site } from '../../topology/site.ts';
 import { surveyTopology } from '../../topology/survey.ts';
-import type { Topology, TopologyChannel, TopologyNode } from '../../topology/topology.ts';
+import { withPresentPeers, type Topology, type TopologyChannel, type TopologyNode } from '../../topology/topology.ts';
 import type { Traffic } from '../traffic.ts';
 import type { ClusterControl } from './control.ts';
 
@@ -37,15 +38,21 @@ export abstract class LayoutControl {
   }
 
   /** Starts a node, and then adds its first channels. If one of them is impossible, the node is not started. */
-  async addNode(node: TopologyNode, first: readonly TopologyChannel[] = []): Promise<void> {
-    await this.#change([], async (site, { nodes, channels }) => {
-      assertRoomFor(site, node.name);
-      for (const channel of first) assertOpenable(site, channel, node);
-      await this.enlist(node);
-      this.#save({ nodes: [...nodes, node], channels });
-      await this.#control.heard();
-    });
-    for (const channel of first) await this.addChannel(channel);
+  addNode(node: TopologyNode, first: readonly TopologyChannel[] = []): Promise<void> {
+    const ends = first.flatMap(({ from, to }) => [from, to]);
+    return this.#change(ends, () => this.join(node, first));
+  }
+
+  /** Does the work of `addNode` at once. A lesson calls this, since all other changes are refused while it plays. */
+  async join(node: TopologyNode, first: readonly TopologyChannel[]): Promise<void> {
+    const [site, { nodes, channels }] = [this.site(), this.layout()];
+    assertJoinable(site, node);
+    for (const channel of first) assertOpenable(site, channel, node);
+    await this.enlist(node);
+    this.#save({ nodes: [...nodes, node], channels });
+    await this.#control.heard();
+    for (const channel of first) await this.#open(channel);
+    await equip(this.site(), [node]);
   }
 
   removeNode(name: string): Promise<void> {
@@ -57,16 +64,13 @@ export abstract class LayoutControl {
       await closeChannels(site, closing);
       // The node leaves the list before it stops, so that nobody can start it again meanwhile.
       const end = this.unlist(name);
-      this.#save({ nodes: nodes.filter((each) => each.name !== name), channels: others });
+      this.#save({ nodes: withPresentPeers(nodes.filter((each) => each.name !== name)), channels: others });
       await end();
     });
   }
 
   addChannel(channel: TopologyChannel): Promise<void> {
-    return this.#change([channel.from, channel.to], async (site, { nodes, channels }) => {
-      await addChannel(site, channel);
-      this.#save({ nodes, channels: [...channels, channel] });
-    });
+    return this.#change([channel.from, channel.to], () => this.#open(channel));
   }
 
   removeChannel(a: string, b: string): Promise<void> {
@@ -76,6 +80,12 @@ export abstract class LayoutControl {
       this.#save({ nodes, channels: channels.filter((channel) => !isTheirs(channel)) });
       await closeChannels(site, closing);
     });
+  }
+
+  async #open(channel: TopologyChannel): Promise<void> {
+    const { nodes, channels } = this.layout();
+    await addChannel(this.site(), channel);
+    this.#save({ nodes, channels: [...channels, channel] });
   }
 
   /** Runs a change that needs the nodes of these names, after all changes before it. */

@@ -13,7 +13,7 @@ import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import { DATABASE_FILE } from '../../../daemon/data-files.ts';
 import { loadingError } from '../../testing/mesh-file.ts';
 import type { MeshImage, NodeImage } from '../../testing/mesh-image.ts';
-import type { Topology } from '../../topology/topology.ts';
+import { withPresentPeers, type Topology } from '../../topology/topology.ts';
 import { ChainProcess, writeWarp } from '../chain-process.ts';
 import { faucetAddress } from '../chain/faucet.ts';
 import type { ChainKind } from '../choices.ts';
@@ -37,7 +37,7 @@ export function savedMesh(path: string, image: MeshImage): SavedMesh {
 
 /** Returns the nodes of a saved mesh. Its channels are known once they run. */
 export const nodesOf = ({ image }: SavedMesh): Topology => ({
-  nodes: image.nodes.map(({ settings }) => settings),
+  nodes: withPresentPeers(image.nodes.map(({ settings }) => settings)),
   channels: [],
 });
 

@@ -1,3 +1,4 @@
+import { equip } from '../../topology/newcomers.ts';
 import type { Topology } from '../../topology/topology.ts';
 import { holdCommands } from '../hold-commands.ts';
 import { assertDuration } from '../mesh-error.ts';
@@ -11,7 +12,7 @@ import { openChannels } from './open-channels.ts';
 import { platform } from './platform.ts';
 import { snapshotCommands } from './snapshots.ts';
 import { spreadGossip, waitForEnabling } from './spread-gossip.ts';
-import { topologyCommands } from './topology.ts';
+import { siteOf, topologyCommands } from './topology.ts';
 
 /** Starts a mesh in this process, from a topology or from an image. The host gives access to the simulation beneath. */
 export async function startInProcess(
@@ -28,11 +29,8 @@ export async function startInProcess(
       await spreadGossip(host);
     } else {
       await host.add(...origin.nodes);
-      await openChannels(
-        host,
-        origin.channels,
-        origin.nodes.map(({ name }) => name),
-      );
+      await openChannels(host, origin.channels, origin.nodes);
+      await equip(siteOf(host), origin.nodes);
     }
     return { mesh, host };
   } catch (error) {

@@ -14,7 +14,13 @@ const defaults = configSchema.parse(Object.fromEntries(tables.map((table) => [ta
 export const wordsOf = (name: string): string => generateMnemonic(() => sha256(Buffer.from(`test mesh ${name}`)));
 
 /** Returns the options with which a node behaves as a daemon does that has these settings. */
-export function optionsOf({ name, implementation: _none, ...settings }: TopologyNode): Partial<NodeOptions> {
+export function optionsOf({
+  name,
+  implementation: _none,
+  empty: _empty,
+  peers: _peers,
+  ...settings
+}: TopologyNode): Partial<NodeOptions> {
   const config = overlaid(defaults, settings);
   return {
     ...behaviourOf(config),

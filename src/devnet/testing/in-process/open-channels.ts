@@ -1,6 +1,6 @@
 import type { Sat } from '../../../../protocols/units.ts';
 import { openChannel, type Party } from '../../topology/open.ts';
-import type { TopologyChannel } from '../../topology/topology.ts';
+import type { TopologyChannel, TopologyNode } from '../../topology/topology.ts';
 import { MeshError } from '../mesh-error.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../simulated/mesh.ts';
 import type { MeshHost } from './host.ts';
@@ -13,18 +13,21 @@ const FEES_SAT = 100_000n;
 
 /**
  * Funds and opens channels, and resolves once every node that can hear of them has. The wallets of `newcomers` get coins
- * for a test to spend.
+ * for a test to spend, unless they are to start empty.
  */
 export async function openChannels(
   host: MeshHost,
   channels: readonly TopologyChannel[],
-  newcomers: readonly string[] = [],
+  newcomers: readonly TopologyNode[] = [],
 ): Promise<void> {
   const { simulation } = host;
-  simulation.chain.fund([
-    ...newcomers.flatMap((name) => Array.from({ length: COINS_PER_NODE }, () => coinFor(host, name, COIN_SAT))),
+  const coins = [
+    ...newcomers
+      .filter(({ empty }) => empty !== true)
+      .flatMap(({ name }) => Array.from({ length: COINS_PER_NODE }, () => coinFor(host, name, COIN_SAT))),
     ...channels.map(({ from, capacitySat }) => coinFor(host, from, capacitySat + FEES_SAT)),
-  ]);
+  ];
+  if (coins.length > 0) simulation.chain.fund(coins);
   await simulation.everybodySees();
   if (channels.length === 0) return host.quiet();
   for (const channel of channels) await open(host, channel);

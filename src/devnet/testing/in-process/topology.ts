@@ -1,7 +1,8 @@
 /** Changes the nodes and channels of a mesh in one process. */
 import { addChannel } from '../../topology/add-channel.ts';
 import { channelsBetween, channelsOfLeaver, closeChannels } from '../../topology/close-channels.ts';
-import { assertRoomFor, oneAtATime, type Site } from '../../topology/site.ts';
+import { assertJoinable, equip } from '../../topology/newcomers.ts';
+import { oneAtATime, type Site } from '../../topology/site.ts';
 import { surveyTopology } from '../../topology/survey.ts';
 import { MeshError } from '../mesh-error.ts';
 import type { TopologyCommands } from '../topology-commands.ts';
@@ -19,9 +20,10 @@ export function topologyCommands(host: MeshHost): TopologyCommands {
   const changes: TopologyChanges = {
     addNode: (node) =>
       inTurn(async () => {
-        assertRoomFor(site, node.name);
+        assertJoinable(site, node);
         await host.add(node);
-        await openChannels(host, [], [node.name]);
+        await openChannels(host, [], [node]);
+        await equip(site, [node]);
       }),
     removeNode: (name) =>
       inTurn(async () => {
