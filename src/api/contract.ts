@@ -1,7 +1,3 @@
-/**
- * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
- * interface that the node implements all derive from this table.
- */
 import type { z } from 'zod';
 import type { Hangup } from '../common/hangup.ts';
 import { auditMethods } from './contract/audit.ts';
@@ -19,6 +15,11 @@ import { invoicesMethods } from './contract/invoices.ts';
 import { journalSurveyMethods } from './contract/journal-survey.ts';
 import { keepHtlcsMethods } from './contract/keep-htlcs.ts';
 import { labelsMethods } from './contract/labels.ts';
+/**
+ * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
+ * interface that the node implements all derive from this table.
+ */
+import { liquiditySalesMethods } from './contract/liquidity-sales.ts';
 import { mailMethods } from './contract/mail.ts';
 import { messagesMethods } from './contract/messages.ts';
 import { momentsMethods } from './contract/moments.ts';
@@ -103,6 +104,7 @@ export const contract = {
   ...mailMethods,
   ...messagesMethods,
   ...nwcMethods,
+  ...liquiditySalesMethods,
   ...tokensMethods,
 };
 

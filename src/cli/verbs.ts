@@ -50,6 +50,7 @@ const groupSummaries: Readonly<Record<string, string>> = {
   audit: 'Export a channel as a file that proves its history, and check such files',
   backup: 'Export or check the backup of the channels',
   demo: 'Try what Runnel is for, with play money',
+  liquidity: 'Buy and sell inbound liquidity',
   nwc: 'Connect wallet apps by Nostr Wallet Connect, each with its own budget',
   stream: 'Open and close stream channels, through which a payment is one signature',
   token: 'Make, list and revoke tokens with limits, for shops, apps and Prometheus',

@@ -15,6 +15,7 @@ import type { Towers } from '../services/watchtower/client/towers.ts';
 import type { PeerStorage } from './backup/peer-storage.ts';
 import type { ChainParts } from './chain/create-chain.ts';
 import type { ChannelParts } from './channels/create-channels.ts';
+import type { Provider } from './liquidity/selling/provider.ts';
 import type { NetworkParts } from './network/create-network.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NwcConnections } from './nwc/connections.ts';
@@ -39,4 +40,5 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly webhooks: Webhooks;
   readonly peerStorage: PeerStorage;
   readonly towers: Towers;
+  readonly provider: Provider;
 }

@@ -13,6 +13,7 @@ import { createChannels } from './channels/create-channels.ts';
 import { createWebhooks } from './feed/create-webhooks.ts';
 import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
 import { buyingMigrations } from './liquidity/buying/schema.ts';
+import { Provider } from './liquidity/selling/provider.ts';
 import { createMail } from './network/create-mail.ts';
 import { createMessenger } from './network/create-messenger.ts';
 import { createNetwork } from './network/create-network.ts';
@@ -93,6 +94,7 @@ export function createNode(options: NodeOptions): Node {
     towers: createTowers(options, { dispatcher, ...channels, ...chain }),
     ...streams,
     ...peerStreams,
+    provider: new Provider(options),
   };
   options.database.migrate('buying', buyingMigrations);
   parts.channels.start(channelWorld(parts));

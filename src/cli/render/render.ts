@@ -1,6 +1,3 @@
-/**
- * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
- */
 import type { Output, VerbName } from '../../api/contract.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { harmless, list, section, table, time } from '../../common/text.ts';
@@ -16,6 +13,10 @@ import {
 } from './channels.ts';
 import { renderCode } from './codes.ts';
 import { renderFeed, renderNewWebhook, renderReplay, renderWebhooks } from './feed.ts';
+/**
+ * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
+ */
+import { renderLiquiditySales } from './liquidity-sales.ts';
 import { renderCleared, renderInbox, renderSent } from './mail.ts';
 import { renderSignature, renderSigner } from './messages.ts';
 import { renderMoment } from './moment.ts';
@@ -190,6 +191,7 @@ const renderers: Renderers = {
   rate: renderRate,
   acceptrate: renderRate,
   fetchinvoice: renderFetched,
+  liquiditySales: renderLiquiditySales,
   payout: renderPayout,
   payouts: renderPayouts,
   cancelpayout: renderPayout,

@@ -13,6 +13,7 @@ import { feeEstimatesApi } from './fee-estimates-api.ts';
 import { feedApi } from './feed-api.ts';
 import { graphApi } from './graph-api.ts';
 import { infoApi } from './info-api.ts';
+import { liquiditySalesApi } from './liquidity-sales-api.ts';
 import { mailApi } from './mail-api.ts';
 import { messagesApi } from './messages-api.ts';
 import { nwcApi } from './nwc-api.ts';
@@ -85,6 +86,7 @@ export function nodeApi(node: Node): NodeApi {
     ...ratesApi(node),
     ...purchasesApi(node),
     ...salesApi(node),
+    ...liquiditySalesApi(node),
     ...payerProofApi(node),
     ...refundsApi(node),
     ...streamsApi(node),

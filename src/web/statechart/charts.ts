@@ -16,6 +16,8 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   offer: async () => (await import('../../../machines/offer/offer.machine.ts')).offerMachine,
   request: async () => (await import('../../../machines/offer/request.machine.ts')).requestMachine,
   payout: async () => (await import('../../../machines/offer/payout.machine.ts')).payoutMachine,
+  order: async () => (await import('../../../machines/liquidity/order.machine.ts')).orderMachine,
+  'jit-sale': async () => (await import('../../../machines/liquidity/jit-sale.machine.ts')).jitSaleMachine,
   peer: async () => (await import('../../../machines/peer/peer.machine.ts')).peerMachine,
   'peer-copy': async () => (await import('../../../machines/backup/peer-copy.machine.ts')).peerCopyMachine,
   'bitcoin-peer': async () => (await import('../../../machines/light/bitcoin-peer.machine.ts')).bitcoinPeerMachine,

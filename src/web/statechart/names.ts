@@ -9,6 +9,8 @@ export const chartTitles = {
   offer: 'Offer',
   request: 'Request for an invoice or a payment',
   payout: 'Payout',
+  order: 'Channel order',
+  'jit-sale': 'Just-in-time sale',
   peer: 'Peer',
   'peer-copy': 'Copy of the backup at a peer',
   'bitcoin-peer': 'Bitcoin peer of a light node',

@@ -18,6 +18,7 @@ import { rateMigrations } from '../../../lightning/rates/rate-store.ts';
 import { liquidityMigrations } from '../../../lightning/routing/liquidity/liquidity-store.ts';
 import { chainMigrations } from '../../../node/chain/chain-feed.ts';
 import { buyingMigrations } from '../../../node/liquidity/buying/schema.ts';
+import { saleMigrations } from '../../../node/liquidity/selling/sale-store.ts';
 import { updateMigrations } from '../../../node/network/channel-updates.ts';
 import { nwcMigrations } from '../../../node/nwc/store.ts';
 import { booksMigrations } from '../../../node/payments/create-payments.ts';
@@ -60,5 +61,6 @@ export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   'peer storage': blobMigrations,
   towers: towerMigrations,
   'lnd-towers': lndTowerMigrations,
+  'liquidity sales': saleMigrations,
   buying: buyingMigrations,
 };

@@ -21,6 +21,6 @@ export const defaultSelling: SellingSettings = {
   maxChannelSat: 10_000_000n,
   jitChannelSat: 500_000n,
   leaseBlocks: 4_320,
-  unpaidBudgetSat: 20_000n,
+  unpaidBudgetSat: 100_000n,
   batchSeconds: 5,
 };

@@ -1,0 +1,52 @@
+import type { StateValueFrom } from 'xstate';
+import { channelClosed, saleSetup, soldStates } from './sale-setup.ts';
+
+const SOURCE = '(bLIP 52, "5. Channel Opening And Forwarding")';
+const fail = { target: 'failed', actions: ['forgetChannel', 'noteProblem'] } as const;
+
+/** A provider runs this chart for each channel that it opens because a payment for the buyer has arrived (LSPS2). */
+export const jitSaleMachine = saleSetup.createMachine({
+  id: 'jit-sale',
+  description:
+    'A channel that this node opens just in time for a payment. The price is deducted from the first payment that ' +
+    'the buyer takes.',
+  context: ({ input }) => input,
+  initial: 'opening',
+  on: { '*': { actions: 'reportUnexpected' } },
+  states: {
+    opening: {
+      description: `All parts of a payment are held. The buyer has to accept a zero-conf channel and sign. ${SOURCE}`,
+      on: {
+        accepted: { actions: 'noteCost' },
+        funded: { target: 'unpaid', actions: 'noteFunding' },
+        interrupted: fail,
+        refused: fail,
+      },
+    },
+    unpaid: {
+      description: `The channel is funded. It carries only a payment from which its price is deducted. ${SOURCE}`,
+      on: {
+        forward: { target: 'forwarding', actions: 'noteParts' },
+        timedOut: { target: 'reclaiming', actions: 'close' },
+        channelClosed,
+      },
+    },
+    forwarding: {
+      description:
+        'The buyer is offered the parts of one payment, each less its share of the price. If it fails one, as it ' +
+        `does with a probe, the channel waits for the next payment. ${SOURCE}`,
+      on: {
+        partEnded: [
+          { guard: 'isPaidInFull', target: 'leased', actions: ['countPart', 'notePaid'] },
+          { guard: 'isLastPart', target: 'unpaid', actions: 'countPart' },
+          { actions: 'countPart' },
+        ],
+        channelClosed,
+      },
+    },
+    ...soldStates('(bLIP 52, "1. API Information")'),
+    failed: { description: `No channel was opened, and nothing was spent. ${SOURCE}`, tags: 'finished' },
+  },
+});
+
+export type JitSaleState = StateValueFrom<typeof jitSaleMachine>;

@@ -1,0 +1,66 @@
+import type { Msat, Sat } from '../../protocols/units.ts';
+import type { Unexpected } from '../payment/stepping.ts';
+
+/** The charts of an order and of a just-in-time sale keep this data beside their state. */
+export interface SaleData {
+  /** The buyer pays this price for the channel. */
+  readonly feeMsat: Msat;
+  /** The payment with this hash pays the price, or is meant to. */
+  readonly paymentHash: Uint8Array;
+  /** The chart gets `timedOut` at this time. */
+  readonly deadlineMs: number;
+  /** So many openings have begun for the sale. */
+  readonly attempts: number;
+  /** The channel's share of the funding fee, and the estimated fee of a cooperative close. */
+  readonly costSat: Sat;
+  /** The on-chain fees if the buyer never pays and the channel must be force closed. */
+  readonly riskSat: Sat;
+  readonly channelIndex?: number | undefined;
+  readonly funding?: SaleFunding;
+  /** Of the parts that carry the price, so many are in flight, and so many are not fulfilled. */
+  readonly parts?: { readonly inFlight: number; readonly unpaid: number };
+  readonly paidAtMs?: number;
+  readonly endedAtMs?: number;
+  /** Says why the sale came to nothing. */
+  readonly problem?: string;
+}
+
+export interface SaleFunding {
+  readonly channelId: string;
+  readonly outpoint: string;
+  readonly atMs: number;
+}
+
+export type SaleInput =
+  /** The hold invoice of an order holds the whole price. */
+  | { readonly type: 'paymentHeld' }
+  | { readonly type: 'paymentSettled' }
+  | { readonly type: 'paymentCanceled' }
+  /** The turn of this event creates the channel. */
+  | { readonly type: 'open'; readonly channelIndex: number }
+  /** The buyer has accepted the channel, and the wallet has chosen the coins. */
+  | { readonly type: 'accepted'; readonly costSat: Sat; readonly riskSat: Sat }
+  | { readonly type: 'funded'; readonly funding: SaleFunding }
+  /** The opening has ended through no fault of the buyer: by a restart, or by another buyer of the batch. */
+  | { readonly type: 'interrupted' }
+  | { readonly type: 'refused'; readonly problem: string }
+  | {
+      readonly type: 'forward';
+      readonly paymentHash: Uint8Array;
+      readonly feeMsat: Msat;
+      readonly numParts: number;
+      readonly riskSat: Sat;
+    }
+  | { readonly type: 'partEnded'; readonly isPaid: boolean }
+  | { readonly type: 'timedOut' }
+  | { readonly type: 'leaseEnded' }
+  | { readonly type: 'channelClosed' };
+
+export type SaleEvent = SaleInput & { readonly nowMs: number };
+
+export type SaleEffect = { readonly type: 'refund' | 'close' | 'forceClose' } | Unexpected;
+
+/** A paid order is refunded if its opening has not begun within this time. */
+export const ORDER_PATIENCE_MS = 10 * 60_000;
+/** The buyer of an unpaid channel has this long to agree to a cooperative close. */
+export const CLOSE_PATIENCE_MS = 24 * 60 * 60_000;
