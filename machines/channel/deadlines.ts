@@ -73,3 +73,12 @@ const isClaimed = ({ details, state, removal }: HtlcRow): boolean =>
 const hasHeldPreimage = ({ heldRemovals = [] }: ChannelData, { details }: HtlcRow): boolean =>
   details.direction === 'received' &&
   heldRemovals.some(({ id, removal }) => id === details.id && removal.kind === 'fulfilled');
+
+/** The states in which our commitment can still end the channel. */
+export const FORCEABLE: ReadonlySet<string> = new Set([
+  'confirming',
+  'normal',
+  'shuttingDown',
+  'negotiatingClose',
+  'signingClose',
+]);

@@ -65,7 +65,13 @@ export type CircuitEvent =
       readonly blockHeight: number;
       /** The incoming peer's share of the channel allows this. */
       readonly admission: Admission;
+      /** A held forward pays this share of its channel's price, which is deducted from its amount (bLIP 25). */
+      readonly extraFeeMsat?: Msat;
     }
+  /** The onion names a channel that this node has promised to open for the payment (bLIP 52). */
+  | { readonly type: 'hold' }
+  /** The held forward gets no channel. */
+  | { readonly type: 'noChannel'; readonly failure: FailureMessage }
   /** After a restart the incoming channel repeats that it holds the HTLC and that nothing was decided about it. */
   | { readonly type: 'htlcReceived' }
   | { readonly type: 'htlcOffered'; readonly id: bigint }
@@ -101,6 +107,7 @@ export type CircuitEffect =
       readonly cltvExpiry: number;
       readonly onionRoutingPacket: Uint8Array;
       readonly pathKey: Uint8Array | undefined;
+      readonly extraFeeMsat?: Msat | undefined;
     }
   | {
       readonly type: 'fulfillIncoming';
@@ -112,7 +119,7 @@ export type CircuitEffect =
 
 export type CircuitActor = ActorRefFrom<typeof forwardingMachine>;
 
-/** Creates a circuit. Its first event must be `forward`. */
+/** Creates a circuit. Its first event must be `forward` or `hold`. */
 export function createCircuit(data: CircuitData, emit: (effect: CircuitEffect) => void): CircuitActor {
   return createActor(cachedLogic(forwardingMachine), { input: { data, emit } }).start();
 }

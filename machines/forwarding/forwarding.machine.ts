@@ -69,22 +69,29 @@ export const forwardingMachine = setup({
         ? {}
         : { data: { outgoing: { ...outgoing, channelIndex: channel.channelIndex } } },
     ),
-    offer: step('forward', ({ outgoing: { amountMsat, cltvExpiry } }, { channel, onionRoutingPacket, pathKey }) =>
-      channel === undefined
-        ? {}
-        : {
-            effects: [
-              {
-                type: 'offerHtlc',
-                channelIndex: channel.channelIndex,
-                amountMsat,
-                cltvExpiry,
-                onionRoutingPacket,
-                pathKey,
-              },
-            ],
-          },
+    offer: step(
+      'forward',
+      ({ outgoing: { amountMsat, cltvExpiry } }, { channel, onionRoutingPacket, pathKey, extraFeeMsat }) =>
+        channel === undefined
+          ? {}
+          : {
+              effects: [
+                {
+                  type: 'offerHtlc',
+                  channelIndex: channel.channelIndex,
+                  amountMsat,
+                  cltvExpiry,
+                  onionRoutingPacket,
+                  pathKey,
+                  extraFeeMsat,
+                },
+              ],
+            },
     ),
+    deductFee: step('forward', ({ outgoing }, { extraFeeMsat = 0n }) => ({
+      data: { outgoing: { ...outgoing, amountMsat: outgoing.amountMsat - extraFeeMsat } },
+    })),
+    failHeld: step('noChannel', (_data, { failure }) => fail({ by: 'us', failure })),
     noteOffered: step('htlcOffered', ({ outgoing }, { id }) => ({ data: { outgoing: { ...outgoing, id } } })),
     failTemporarily: step('htlcRefused', (_data, { channelUpdate }) =>
       fail({ by: 'us', failure: channelFailure(channelUpdate) }),
@@ -127,6 +134,7 @@ export const forwardingMachine = setup({
           { guard: 'mustWait', target: 'waiting', actions: 'noteChannel' },
           { target: 'offering', actions: ['noteChannel', 'offer'] },
         ],
+        hold: 'held',
       },
     },
     offering: {
@@ -152,6 +160,20 @@ export const forwardingMachine = setup({
         ],
         htlcReceived: {},
         htlcRefused: { target: 'failing', actions: 'failTemporarily' },
+        htlcEnded: 'failed',
+      },
+    },
+    held: {
+      description:
+        'The next node buys a channel with this payment. The forward waits for the other parts and for that channel, ' +
+        'for 90 seconds at most. (bLIP 52, "4. Payment")',
+      on: {
+        forward: [
+          { guard: 'breaksRule', target: 'failing', actions: 'refuse' },
+          { target: 'offering', actions: ['noteChannel', 'deductFee', 'offer'] },
+        ],
+        noChannel: { target: 'failing', actions: 'failHeld' },
+        htlcReceived: {},
         htlcEnded: 'failed',
       },
     },

@@ -77,6 +77,7 @@ function channelChanged(
   backups.changed(channel);
   parts.peerStorage.channelChanged(channel, before);
   parts.towers.changed(channel);
+  parts.provider.channelChanged(channel);
   balanceFees.consider(channel);
   if (channel.lifecycle !== 'opening' && channel.lifecycle !== 'abandoned') {
     if (lifecycleOf(before) === 'opening') closingScript.used();
@@ -116,7 +117,16 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
     channels,
     payments,
     // The money feed comes last, since it records what the others write.
-    others: [parts.offers, feed, streams, backups, parts.towers.revoked, parts.webhooks, parts.moneyFeed],
+    others: [
+      parts.offers,
+      feed,
+      streams,
+      backups,
+      parts.towers.revoked,
+      parts.provider,
+      parts.webhooks,
+      parts.moneyFeed,
+    ],
     onDiscarded(error) {
       logger.error({ err: error }, 'a turn was discarded: nothing of it was written or sent');
       for (const channelIndex of channels.takeReloaded())

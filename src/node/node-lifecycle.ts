@@ -62,6 +62,7 @@ export class NodeLifecycle {
     for (const { index: channelIndex } of channels.all())
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
     this.#parts.peerStorage.restorer.start();
+    this.#parts.provider.start();
     await network.start(networkHandlers(this.#parts));
     // `stop` may have run while the network started, and could not stop it yet.
     if (signal.aborted) await network.stop();
@@ -84,6 +85,7 @@ export class NodeLifecycle {
     parts.follower.stop();
     this.#cancelDeadlines();
     parts.endings.stop();
+    parts.provider.stop();
     parts.opener.abortAll('the node is stopping');
     parts.accepter.stop();
     parts.peerStreams.stop(reason);

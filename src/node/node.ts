@@ -94,7 +94,7 @@ export function createNode(options: NodeOptions): Node {
     towers: createTowers(options, { dispatcher, ...channels, ...chain }),
     ...streams,
     ...peerStreams,
-    provider: new Provider(options),
+    provider: new Provider({ options, dispatcher, lsps, payments, ...channels, ...chain, ...network }),
   };
   options.database.migrate('buying', buyingMigrations);
   parts.channels.start(channelWorld(parts));

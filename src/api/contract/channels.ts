@@ -357,6 +357,10 @@ export const channelsMethods = {
           .boolean()
           .optional()
           .meta({ description: 'Close without the peer; our money stays locked for longer' }),
+        breakLease: z
+          .boolean()
+          .optional()
+          .meta({ description: 'Close a channel that this node has sold, although its lease has not ended' }),
       })
       .refine(({ force, address }) => force !== true || address === undefined, {
         error: "expected no address together with force: a force close always pays to the node's wallet",

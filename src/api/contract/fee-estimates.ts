@@ -51,6 +51,10 @@ export const feeEstimatesMethods = {
       feeratePerKw: z.int().optional().meta({
         description: 'Feerate that the node chose for a withdrawal or an opening; absent if the call named one',
       }),
+      leaseWarning: z
+        .string()
+        .optional()
+        .meta({ description: 'Given if the close would break the lease of a channel that this node has sold' }),
       reserveWarning: reserveWarning.meta({
         description: 'Present if the action would leave HTLCs in flight without the coins that their claims need',
       }),

@@ -48,6 +48,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   breach_found:
     'keep the tower running and connected to its chain backend, and start the cheated node: only it can take the rest; `runnel tower guests` shows the penalty',
   channel_frozen: 'restart the node, and report what the log says about the fault',
+  sale_refused:
+    '`runnel liquidity sales` shows what is in use: send coins to the wallet, raise provider.unpaid_budget_sat, or wait until the unpaid channels are closed',
   channel_jammed:
     'you can wait: other peers still get through, and the HTLCs end by their expiry; `runnel forwards --status inFlight` shows them, and if they are honest, raise jamming.slots_percent or jamming.liquidity_percent',
   webhook_failing:

@@ -27,6 +27,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `tower_check_failed`: a tower has failed to show that it would punish a cheater;
  * - `breach_found`: this tower has seen a peer of a node that it watches for broadcast a revoked commitment;
  * - `channel_frozen`: a fault in this node has frozen a channel until the next start;
+ * - `sale_refused`: this provider turns buyers away, for lack of coins or because too many channels are unpaid;
  * - `channel_jammed`: forwards from one peer stay in a channel and take that peer's share of it;
  * - `rate_refused`: sales in a currency are refused, since its exchange rate is missing or implausible;
  * - `webhook_failing`: the receiver of a webhook has not acknowledged an event for ten minutes;
@@ -59,6 +60,7 @@ export type AlarmCode =
   | 'tower_check_failed'
   | 'breach_found'
   | 'channel_frozen'
+  | 'sale_refused'
   | 'channel_jammed'
   | 'rate_refused'
   | 'webhook_failing'

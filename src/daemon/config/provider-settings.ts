@@ -31,7 +31,7 @@ export const providerSettings = z
     unpaidBudgetSat: sat
       .default(defaultSelling.unpaidBudgetSat)
       .describe('On-chain fees that the node risks in any 24 hours on channels that are not paid for yet, in sat'),
-    batchSeconds: integer(0, 600)
+    batchSeconds: integer(0, 300)
       .default(defaultSelling.batchSeconds)
       .describe('Seconds for which a paid order waits for others that can share its funding transaction'),
   })

@@ -98,7 +98,7 @@ export class CircuitStore {
       incoming.channelIndex,
       u64(incoming.id),
     ];
-    // The outgoing channel rarely changes. Setting it each time would write a page of its index each time.
+    // The outgoing channel rarely changes, and the amount only with it. Setting it would write a page of its index.
     const { changes } = this.#database.run(
       `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?
          WHERE incoming_channel = ? AND incoming_htlc_u64 = ? AND outgoing_channel IS ?`,
@@ -113,7 +113,7 @@ export class CircuitStore {
        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
        ON CONFLICT DO UPDATE SET state = excluded.state, outgoing_htlc_u64 = excluded.outgoing_htlc_u64,
          preimage = excluded.preimage, failure = excluded.failure, finished_ms = excluded.finished_ms,
-         outgoing_channel = excluded.outgoing_channel`,
+         outgoing_channel = excluded.outgoing_channel, outgoing_msat = excluded.outgoing_msat`,
       ...progressAndKey,
       paymentHash,
       incoming.amountMsat,

@@ -16,6 +16,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { forwardRecord, type CircuitStore } from './circuit-store.ts';
 import type { OwnChannel } from './directory.ts';
 import { ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
+import { HeldForwards } from './held-forwards.ts';
 import { htlcKey } from './htlc-key.ts';
 import { type LaneCounts } from './lanes.ts';
 import { newCircuit, restoredCircuit, storedCircuit, type ForwardRequest, type LiveCircuit } from './live-circuit.ts';
@@ -38,6 +39,7 @@ const REFERENCE = 'forward/';
 
 /** The forwarding circuits that are not finished. There are at most as many as HTLCs in our channels. */
 export class Circuits {
+  readonly held: HeldForwards;
   readonly #options: CircuitsOptions;
   readonly #byIncoming = new Map<string, LiveCircuit>();
   readonly #byOutgoing = new Map<string, LiveCircuit>();
@@ -49,6 +51,7 @@ export class Circuits {
   constructor(options: CircuitsOptions) {
     this.#options = options;
     this.#queue = new ForwardQueue(options, (key) => this.#resume(key));
+    this.held = new HeldForwards(options, this.#queue, (circuit, event) => this.#send(circuit, event));
     this.#load();
   }
 
@@ -73,14 +76,17 @@ export class Circuits {
     const lane = this.#queue.laneOf(request.channelIndex, outgoing.channel?.channelIndex);
     const circuit = newCircuit(request, outgoing, lane, clock.now());
     this.#byIncoming.set(circuit.key, circuit);
-    this.#admit(circuit, request.next, outgoing.channel);
+    if (outgoing.channel === undefined && this.held.wants(request.next)) this.#send(circuit, { type: 'hold' });
+    else this.#admit(circuit, request.next, outgoing.channel);
   }
 
   /**
    * Takes the notice, repeated after a restart, that a channel holds the HTLC. Returns false if no circuit knows it.
    */
-  received(htlc: HtlcLocation): boolean {
-    return this.#tell(this.#byIncoming.get(htlcKey(htlc)), { type: 'htlcReceived' });
+  received(htlc: HtlcLocation, readAgain: () => ForwardRequest | undefined): boolean {
+    const circuit = this.#byIncoming.get(htlcKey(htlc));
+    if (circuit?.actor.state === 'held') circuit.request ??= readAgain();
+    return this.#tell(circuit, { type: 'htlcReceived' });
   }
 
   /** Takes a channel's answer to the request `reference`. Returns false if the request was not made by a circuit. */
@@ -187,6 +193,7 @@ export class Circuits {
   /** Stops all timers. */
   stop(): void {
     this.#queue.stop();
+    this.held.clear();
   }
 
   #load(): void {
@@ -196,6 +203,7 @@ export class Circuits {
       this.#byIncoming.set(circuit.key, circuit);
       this.#index(circuit);
       this.#queue.moved(circuit, undefined);
+      this.held.moved(circuit, undefined);
     }
   }
 
@@ -205,6 +213,8 @@ export class Circuits {
     const { actor, refusedBy } = circuit;
     const { incoming, outgoing } = actor.data;
     const blockHeight = directory.blockHeight();
+    const isUnpaid = ({ channelIndex }: OwnChannel): boolean => this.held.holder?.isUnpaid(channelIndex) === true;
+    if (named !== undefined && isUnpaid(named)) named = { ...named, isUsable: false };
     const choice =
       named &&
       chooseChannel({
@@ -213,7 +223,7 @@ export class Circuits {
         blockHeight,
         isBlinded: pathKey !== undefined,
         named: typeof to === 'bigint' ? named : undefined,
-        toPeer: () => directory.toPeer(named.peer),
+        toPeer: () => directory.toPeer(named.peer).filter((each) => !isUnpaid(each)),
         refusedBy,
         admissionTo: (channelIndex) => this.#queue.admission(circuit, channelIndex),
       });
@@ -272,6 +282,7 @@ export class Circuits {
     for (const effect of circuit.actor.send(event)) this.#perform(circuit, effect);
     if (outgoing.id !== circuit.actor.data.outgoing.id) this.#forgetOutgoing(outgoing);
     this.#index(circuit);
+    this.held.moved(circuit, state);
     this.#queue.moved(circuit, state);
   }
 
@@ -318,7 +329,7 @@ export class Circuits {
     const { incoming, paymentHash } = circuit.actor.data;
     switch (effect.type) {
       case 'offerHtlc': {
-        const { channelIndex, amountMsat, cltvExpiry, onionRoutingPacket, pathKey } = effect;
+        const { channelIndex, amountMsat, cltvExpiry, onionRoutingPacket, pathKey, extraFeeMsat = 0n } = effect;
         presentTurn.offerHtlc(channelIndex, {
           reference: REFERENCE + circuit.key,
           amountMsat,
@@ -326,6 +337,7 @@ export class Circuits {
           cltvExpiry,
           onionRoutingPacket,
           ...(pathKey && { pathKey }),
+          ...(extraFeeMsat > 0n && { extraFeeMsat }),
         });
         return;
       }

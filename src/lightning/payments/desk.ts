@@ -1,4 +1,6 @@
 import type { Msat } from '../../../protocols/units.ts';
+import type { TurnEvent } from '../../common/runtime/turn.ts';
+import type { HeldForwards } from './held-forwards.ts';
 import type { Invoices } from './invoices.ts';
 import type { PaymentPlan, PayRequest } from './payment-request.ts';
 import type { Payments } from './payments.ts';
@@ -20,8 +22,10 @@ export interface PaymentsDesk {
   listen(listener: PaymentsListener): void;
   // The members below work only within a turn.
   afterCommit(action: () => void): void;
+  dispatch(event: TurnEvent): void;
+  readonly held: HeldForwards;
   plan(request: PayRequest): PaymentPlan;
-  readonly invoices: Pick<Invoices, 'create' | 'get' | 'withdraw' | 'discard'>;
+  readonly invoices: Pick<Invoices, 'create' | 'get' | 'settle' | 'withdraw' | 'discard'>;
   readonly payments: Pick<Payments, 'pay' | 'stateOf' | 'budgets'>;
 }
 

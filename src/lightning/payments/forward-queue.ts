@@ -12,6 +12,9 @@ const PLACES: Partial<Record<CircuitState, Place>> = {
   stranded: 'passing',
 };
 
+/** Tells whether a circuit in this state has an outgoing HTLC, or has asked for one. */
+export const isPassing = (state: CircuitState): boolean => PLACES[state] === 'passing';
+
 export interface ForwardQueueOptions extends LanesOptions {
   readonly directory: ChannelDirectory;
   /** Runs `work` soon, in a turn of its own. */

@@ -21,8 +21,11 @@ export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, Lane
   readonly actor: LiveActor<CircuitEvent, CircuitEffect, CircuitState, CircuitData>;
   /** The lane follows the outgoing channel. Undefined if one of the two channels is unknown. */
   lane: Lane<LiveCircuit> | undefined;
-  /** A circuit that waits is forwarded with this. It is not stored, so a restart refuses those that wait. */
-  readonly request: ForwardRequest | undefined;
+  /**
+   * A circuit that waits or is held is forwarded with this. It is not stored: a restart refuses those that wait, and
+   * reads the onions of held ones again.
+   */
+  request: ForwardRequest | undefined;
   /** The indexes of the channels that have refused the HTLC. Like the request, they are not stored. */
   readonly refusedBy: number[];
   finishedAtMs: number | undefined;

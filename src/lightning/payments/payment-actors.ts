@@ -189,6 +189,8 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       begin: (work) => this.begin(work),
       listen: (listener) => void (this.#listener = listener),
       afterCommit: (action) => this.#presentTurn.afterCommit(action),
+      dispatch: (event) => this.#presentTurn.dispatch(event),
+      held: this.#circuits.held,
       plan,
       invoices: this.invoices,
       payments: this.payments,

@@ -1,7 +1,7 @@
 import type { AddHtlcCommand } from '../../../machines/channel/events.ts';
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
-import type { Turn } from '../../common/runtime/turn.ts';
+import type { Turn, TurnEvent } from '../../common/runtime/turn.ts';
 
 /** The turn that is being made now. The payments' actors reach the channels and the node only through it. */
 export class PresentTurn {
@@ -26,6 +26,10 @@ export class PresentTurn {
   /** Settles or fails an HTLC that we received. */
   removeHtlc({ channelIndex, id }: HtlcLocation, removal: HtlcRemoval): void {
     this.#now().dispatch({ to: 'channel', channelIndex, event: { type: 'removeHtlc', id, removal } });
+  }
+
+  dispatch(event: TurnEvent): void {
+    this.#now().dispatch(event);
   }
 
   /** Runs `action` once the turn is on disk. */

@@ -10,6 +10,7 @@ import type { Circuits } from './circuits.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { HtlcKeeper } from './htlc-keeper.ts';
 import type { Invoices } from './invoices.ts';
+import type { ForwardRequest } from './live-circuit.ts';
 import type { MaskedFailures } from './masked-failures.ts';
 import { readOnion, type Instruction, type ReadOnion } from './onion-reader.ts';
 import type { OnionsSeen } from './onions-seen.ts';
@@ -44,13 +45,21 @@ export class Receiver {
   receive(channelIndex: number, htlc: HtlcDetails): void {
     const { circuits, invoices, keeper, maskedFailures, upstream } = this.#options;
     const location = { channelIndex, id: htlc.id };
-    if (circuits.received(location) || invoices.received(location) || maskedFailures.has(location)) return;
+    if (circuits.received(location, () => this.#forwardOf(channelIndex, htlc))) return;
+    if (invoices.received(location) || maskedFailures.has(location)) return;
     if (keeper.has(location)) return;
     upstream.received(location);
     const onion = this.#read(channelIndex, htlc);
     if (onion === undefined) return;
     const failure = this.#open(channelIndex, htlc, onion);
     if (failure !== undefined) this.#fail(location, onion, failure);
+  }
+
+  /** Reads the onion of a forward again. */
+  #forwardOf(channelIndex: number, htlc: HtlcDetails): ForwardRequest | undefined {
+    const { instruction, sharedSecret, introducedOnionHash } = readOnion(htlc, this.#options.signer);
+    if (instruction.type !== 'forward') return undefined;
+    return { channelIndex, htlc, next: instruction.next, sharedSecret, introducedOnionHash };
   }
 
   #fail(location: HtlcLocation, { sharedSecret, introducedOnionHash }: ReadOnion, failure: FailureMessage): void {
@@ -115,9 +124,10 @@ export class Receiver {
    */
   #unwelcome(instruction: Instruction): FailureMessage {
     if (instruction.type !== 'forward') return { type: 'temporary_node_failure' };
-    const { directory } = this.#options;
+    const { directory, circuits } = this.#options;
     const { shortChannelId, channel } = outgoingChannel(directory, instruction.next);
-    if (channel === undefined) return { type: 'unknown_next_peer' };
+    if (channel === undefined)
+      return circuits.held.wants(instruction.next) ? channelFailure(new Uint8Array()) : { type: 'unknown_next_peer' };
     return channelFailure(directory.channelUpdate(channel.channelIndex, shortChannelId));
   }
 }

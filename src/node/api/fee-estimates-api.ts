@@ -132,8 +132,11 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
           return merge(input);
         case 'open':
           return opening(input);
-        case 'close':
-          return close(findLiveChannel(node, input.channel ?? ''), input);
+        case 'close': {
+          const channel = findLiveChannel(node, input.channel ?? '');
+          const leaseWarning = node.provider.leaseWarning(channel);
+          return { ...(await close(channel, input)), ...(leaseWarning !== undefined && { leaseWarning }) };
+        }
         case 'bumpfee':
           return raise(findWaitingTransaction(node, input.txid ?? ''), input.feeratePerKw);
       }

@@ -57,17 +57,25 @@ export interface ChannelOpenerOptions {
 }
 
 /** The peers of the other channels see this reason, so it names nobody. */
-const GIVEN_UP = 'another channel that the same transaction was to fund could not be opened';
+export const GIVEN_UP = 'another channel that the same transaction was to fund could not be opened';
+
+/** Whoever asks for an opening hears of its end, and may set its pace. */
+export interface Asker {
+  readonly resolve: (channels: readonly LiveChannel[]) => void;
+  readonly reject: (error: Error) => void;
+  /** The peers have this long to answer (default `OPENING_TIMEOUT_MS`). */
+  readonly patienceMs?: number;
+  /** Called when all peers have accepted. The asker must call `fund` or end a channel. The peers' time then begins anew. */
+  readonly approve?: (outputs: readonly FundRequest[], fund: () => void) => void;
+}
 
 /** Channels that are opened together, and the user who waits for them. */
-interface Batch {
+interface Batch extends Asker {
   readonly channels: readonly LiveChannel[];
   readonly actor: ActorRefFrom<typeof batchMachine>;
   /** The effects of the last event, until they are performed. */
   readonly effects: BatchEffect[];
-  readonly cancelTimer: () => void;
-  readonly resolve: (channels: readonly LiveChannel[]) => void;
-  readonly reject: (error: Error) => void;
+  cancelTimer: () => void;
 }
 
 /** Opens channels: one, or several that one transaction funds. Of these, all are opened or none. */
@@ -85,20 +93,22 @@ export class ChannelOpener {
    * `OpenError` with each peer's reason if the opening fails.
    */
   open(requests: readonly OpenRequest[]): Promise<readonly LiveChannel[]> {
-    const { dispatcher, isUp } = this.#options;
     return new Promise((resolve, reject) => {
-      const begin = (turn: Turn): void => {
-        const offline = requests.flatMap(({ nodeId }) => (isUp(nodeId) ? [] : [nodeId]));
-        if (offline.length > 0) throw offlineError(offline);
-        const channels = requests.map((request) => this.#create(request));
-        this.#begin(channels, { resolve, reject });
-        for (const [position, { index: channelIndex }] of channels.entries()) {
-          const { pushMsat = 0n } = requests[position] ?? {};
-          turn.dispatch({ to: 'channel', channelIndex, event: { type: 'open', pushMsat } });
-        }
-      };
-      dispatcher.inTurn(begin).catch(reject);
+      this.#options.dispatcher.inTurn((turn) => this.begin(requests, turn, { resolve, reject })).catch(reject);
     });
+  }
+
+  /** Begins an opening within a turn, and returns its channels. Throws `OpenError` if a peer is not connected. */
+  begin(requests: readonly OpenRequest[], turn: Turn, asker: Asker): readonly LiveChannel[] {
+    const offline = requests.flatMap(({ nodeId }) => (this.#options.isUp(nodeId) ? [] : [nodeId]));
+    if (offline.length > 0) throw offlineError(offline);
+    const channels = requests.map((request) => this.#create(request));
+    this.#begin(channels, asker);
+    for (const [position, { index: channelIndex }] of channels.entries()) {
+      const { pushMsat = 0n } = requests[position] ?? {};
+      turn.dispatch({ to: 'channel', channelIndex, event: { type: 'open', pushMsat } });
+    }
+    return channels;
   }
 
   /** Takes a channel's request for its funding output, which follows the peer's `accept_channel`. */
@@ -171,7 +181,7 @@ export class ChannelOpener {
     });
   }
 
-  #begin(channels: readonly LiveChannel[], asker: Pick<Batch, 'resolve' | 'reject'>): void {
+  #begin(channels: readonly LiveChannel[], asker: Asker): void {
     const effects: Batch['effects'] = [];
     const data = {
       channels: channels.map(({ index }) => index),
@@ -180,10 +190,15 @@ export class ChannelOpener {
       failures: new Map(),
     };
     const actor = createActor(batchMachine, { input: { data, emit: (effect) => void effects.push(effect) } });
-    const cancelTimer = this.#options.clock.setTimer(OPENING_TIMEOUT_MS, () => this.#send(batch, { type: 'timedOut' }));
-    const batch: Batch = { channels, actor, effects, cancelTimer, ...asker };
+    const batch: Batch = { channels, actor, effects, cancelTimer: () => {}, ...asker };
+    this.#awaitPeers(batch);
     actor.start();
     for (const { index } of channels) this.#batches.set(index, batch);
+  }
+
+  #awaitPeers(batch: Batch): void {
+    const { patienceMs = OPENING_TIMEOUT_MS } = batch;
+    batch.cancelTimer = this.#options.clock.setTimer(patienceMs, () => this.#send(batch, { type: 'timedOut' }));
   }
 
   #noteEnd(batch: Batch, { index: channelIndex, lifecycle, data }: LiveChannel): void {
@@ -195,7 +210,7 @@ export class ChannelOpener {
   /** Gives the event to the chart and does what follows. Only `signed` needs the turn. */
   #send(batch: Batch, event: BatchEvent, turn?: Turn): void {
     batch.actor.send(event);
-    for (const effect of batch.effects.splice(0)) this.#perform(effect, turn);
+    for (const effect of batch.effects.splice(0)) this.#perform(batch, effect, turn);
     const { value, context } = batch.actor.getSnapshot();
     if (value !== 'opened' && value !== 'failed') return;
     this.#forget(batch);
@@ -203,11 +218,16 @@ export class ChannelOpener {
     else batch.reject(failedError(batch.channels, context.data.failures));
   }
 
-  #perform(effect: BatchEffect, turn: Turn | undefined): void {
+  #perform(batch: Batch, effect: BatchEffect, turn: Turn | undefined): void {
     const { dispatcher, fund, logger } = this.#options;
     switch (effect.type) {
       case 'fund':
-        fund(effect.requests);
+        if (batch.approve === undefined) return fund(effect.requests);
+        batch.cancelTimer();
+        batch.approve([...effect.requests.values()], () => {
+          this.#awaitPeers(batch);
+          fund(effect.requests);
+        });
         return;
       case 'complete':
         for (const [channelIndex, { message, bytes }] of effect.signatures)

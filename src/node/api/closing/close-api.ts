@@ -1,4 +1,5 @@
 import { equals } from 'uint8arrays';
+import { FORCEABLE } from '../../../../machines/channel/deadlines.ts';
 import type { CloseCommand } from '../../../../machines/channel/events.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
@@ -11,6 +12,7 @@ import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Towers } from '../../../services/watchtower/client/towers.ts';
 import { closingFeerate } from '../../fees/feerates.ts';
+import type { Provider } from '../../liquidity/selling/provider.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { summaryOf } from '../channels/channel-views.ts';
 import { shownLive } from '../channels/shown-channel.ts';
@@ -27,22 +29,20 @@ export interface CloseParts extends RaiseFeeParts {
   readonly reserve: ReserveParts['reserve'];
   readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'chainName'>;
   readonly towers: Pick<Towers, 'compare'>;
+  readonly provider: Pick<Provider, 'leaseWarning'>;
 }
-
-/** The states in which our commitment can still end the channel. */
-const FORCEABLE: ReadonlySet<string> = new Set([
-  'confirming',
-  'normal',
-  'shuttingDown',
-  'negotiatingClose',
-  'signingClose',
-]);
 
 /** Closes a channel together with its peer, or by force with our commitment. */
 export function closeChannel(node: CloseParts, channel: LiveChannel, options: CloseOptions): Promise<Output<'close'>> {
   if (node.channels.isFrozen(channel.index)) {
     throw new ApiError('unavailable', 'channel_frozen', 'the channel is frozen after a fault in this node', {
       hint: 'restart the node, and report it',
+    });
+  }
+  const lease = options.breakLease === true ? undefined : node.provider.leaseWarning(channel);
+  if (lease !== undefined) {
+    throw new ApiError('refused', 'channel_leased', lease, {
+      hint: 'wait for the end of the lease, or break your promise with `--break-lease`',
     });
   }
   if (options.force === true) return forceClose(node, channel);

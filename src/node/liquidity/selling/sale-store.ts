@@ -26,6 +26,11 @@ export interface OrderTerms {
   readonly announce: boolean;
   readonly confirmations: number;
   readonly confirmsWithinBlocks: number;
+  /**
+   * Only LDK sends the token as null. It wants null back, and cannot read the payment state `HOLD`: after that it
+   * ignores the provider. So it is told `PAID` while its payment is held.
+   */
+  readonly hasNullToken: boolean;
 }
 
 /** One buyer has `own` entries, and all buyers together have `all`. */
@@ -76,6 +81,10 @@ export class SaleStore {
   constructor(database: Database) {
     this.#database = database;
     database.migrate('liquidity sales', saleMigrations);
+  }
+
+  get isEmpty(): boolean {
+    return this.#database.get('SELECT id FROM liquidity_sales LIMIT 1') === undefined;
   }
 
   get(id: string): Sale | undefined {

@@ -1,4 +1,5 @@
-import type { Sat } from '../../../../protocols/units.ts';
+import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
+import { maxOf, minOf, type Sat } from '../../../../protocols/units.ts';
 
 /** The terms on which a provider sells channels. The table `[provider]` of the settings describes each. */
 export interface SellingSettings {
@@ -24,3 +25,11 @@ export const defaultSelling: SellingSettings = {
   unpaidBudgetSat: 100_000n,
   batchSeconds: 5,
 };
+
+/** Narrows the sizes on sale to those that the node may open at all. */
+export function withinPolicy(settings: SellingSettings, policy: ChannelPolicy): SellingSettings {
+  const maxChannelSat = minOf(settings.maxChannelSat, policy.maxFundingSatoshis);
+  const within = (capacitySat: Sat): Sat => minOf(maxOf(capacitySat, policy.minFundingSatoshis), maxChannelSat);
+  const sizes = { minChannelSat: within(settings.minChannelSat), jitChannelSat: within(settings.jitChannelSat) };
+  return { ...settings, ...sizes, maxChannelSat };
+}

@@ -1,0 +1,59 @@
+/** These functions give the price of a channel, and what it may cost its provider on chain. */
+import { openingFeeMsat, type OpeningFeeParams } from '../../protocols/lsps/lsps2.ts';
+import { maxOf, sumOf, type Msat, type Sat } from '../../protocols/units.ts';
+import { FORMAT } from '../channel/balances.ts';
+import { htlcTransactionWeight, openerCost } from '../commitment/fees.ts';
+
+/** A funding has this weight with one coin and change, and a cooperative close with two outputs. */
+const FUNDING_WEIGHT = 612;
+const CLOSING_WEIGHT = 676;
+/** After a force close the wallet pays for the anchor's child, for a coin and change beside each HTLC, and for sweeps. */
+const CHILD_WEIGHT = 720;
+const COIN_AND_CHANGE_WEIGHT = 396;
+const SWEEP_WEIGHT = 490;
+
+const feeSat = (weight: number, feeratePerKw: number): Sat => BigInt(Math.ceil((weight * feeratePerKw) / 1_000));
+
+/** Returns the fees for opening a channel and closing it cooperatively. */
+export const chainCostSat = (feeratePerKw: number, fundingFeeSat: Sat = feeSat(FUNDING_WEIGHT, feeratePerKw)): Sat =>
+  fundingFeeSat + feeSat(CLOSING_WEIGHT, feeratePerKw);
+
+/** Returns what a force close with this many expired HTLCs costs beyond a cooperative close. */
+export function forceCloseExtraSat(feeratePerKw: number, numHtlcs: number): Sat {
+  const htlcWeight = htlcTransactionWeight(FORMAT, 'offered') + COIN_AND_CHANGE_WEIGHT + SWEEP_WEIGHT;
+  const weight = CHILD_WEIGHT + SWEEP_WEIGHT + numHtlcs * htlcWeight - CLOSING_WEIGHT;
+  return openerCost(FORMAT, feeratePerKw, numHtlcs) + feeSat(weight, feeratePerKw);
+}
+
+export const priceSat = (
+  { feeBaseSat, feePpm }: { readonly feeBaseSat: Sat; readonly feePpm: number },
+  capacitySat: Sat,
+  feeratePerKw: number,
+): Sat => feeBaseSat + (capacitySat * BigInt(feePpm) + 999_999n) / 1_000_000n + chainCostSat(feeratePerKw);
+
+/**
+ * Returns the fee for a payment whose amount the payer chose. ldk-node applies the proportion to the amount that
+ * arrives, and refuses more. The bLIP lets a provider deduct less than its formula gives, so this node does.
+ */
+export function variableFeeMsat(params: OpeningFeeParams, paymentMsat: Msat): Msat | undefined {
+  if (openingFeeMsat(params, paymentMsat) === undefined) return undefined;
+  const proportional = BigInt(params.proportional);
+  return maxOf(params.min_fee_msat, (paymentMsat * proportional) / (1_000_000n + proportional));
+}
+
+/**
+ * Returns each part's share of the fee, or undefined if the parts cannot all keep `minimumMsat` (bLIP 52, "5. Channel
+ * Opening And Forwarding"). The shares are proportional, so a buyer gains nothing by taking only some parts.
+ */
+export function feeShares(amountsMsat: readonly Msat[], feeMsat: Msat, minimumMsat: Msat): Msat[] | undefined {
+  const spare = amountsMsat.map((amountMsat) => amountMsat - maxOf(minimumMsat, 1n));
+  let spareLeftMsat = sumOf(spare);
+  let feeLeftMsat = feeMsat;
+  if (spareLeftMsat < feeMsat || spare.some((spareMsat) => spareMsat < 0n)) return undefined;
+  return spare.map((spareMsat) => {
+    const shareMsat = spareMsat === 0n ? 0n : (feeLeftMsat * spareMsat) / spareLeftMsat;
+    feeLeftMsat -= shareMsat;
+    spareLeftMsat -= spareMsat;
+    return shareMsat;
+  });
+}

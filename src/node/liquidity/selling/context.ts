@@ -1,0 +1,21 @@
+import type { NodeParts } from '../../node-parts.ts';
+import type { Capital } from './capital.ts';
+import type { SaleFeerates } from './sale-feerates.ts';
+import type { ChannelSales } from './sales.ts';
+import type { SellingSettings } from './settings.ts';
+
+/** A provider uses these parts of its node. */
+export type ProviderParts = Pick<
+  NodeParts,
+  'options' | 'dispatcher' | 'channels' | 'opener' | 'wallet' | 'feed' | 'alarms' | 'peers' | 'lsps' | 'payments'
+>;
+
+/** The files of this folder share these. */
+export interface Selling extends ProviderParts {
+  readonly settings: SellingSettings;
+  readonly sales: ChannelSales;
+  readonly capital: Capital;
+  readonly feerates: SaleFeerates;
+  /** Has the provider review its sales in one of the next turns. */
+  readonly wake: () => void;
+}

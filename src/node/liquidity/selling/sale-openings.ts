@@ -1,0 +1,145 @@
+import type { FundRequest } from '../../../../machines/batch/batch.ts';
+import { channelIdOf } from '../../../../machines/channel/context.ts';
+import { chainCostSat, forceCloseExtraSat } from '../../../../machines/liquidity/sale-prices.ts';
+import { harmless, shortened } from '../../../../protocols/harmless-text.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { Sat } from '../../../../protocols/units.ts';
+import { WalletError } from '../../../bitcoin/wallet/wallet.ts';
+import { failureWords } from '../../../lightning/channels/entry-words.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { GIVEN_UP } from '../../channels/channel-opener.ts';
+import type { Selling } from './context.ts';
+import { sharesOver, UNKNOWN_PEER, type JitPayment } from './jit-payments.ts';
+import type { Feerates } from './sale-feerates.ts';
+import type { Sale } from './sale-store.ts';
+import { exposureSat } from './sales.ts';
+
+/** A buyer has this long to accept its channel, and again to sign. Other buyers may wait for it meanwhile. */
+const ANSWER_MS = 15_000;
+const MAX_PROBLEM_LENGTH = 300;
+
+interface Opening {
+  readonly channels: readonly LiveChannel[];
+  readonly feeratePerKw: number;
+  /** A just-in-time channel is opened for this payment. */
+  readonly payment: JitPayment | undefined;
+}
+
+/** All buyers of the opening have accepted. */
+interface Accepted {
+  readonly outputs: readonly FundRequest[];
+  readonly fund: () => void;
+}
+
+/** Opens the channels of sales, and tells each sale how that ended. All methods must be called within a turn. */
+export class SaleOpenings {
+  readonly #selling: Selling;
+  readonly #byChannel = new Map<number, Opening>();
+  readonly #accepted = new Map<Opening, Accepted>();
+  /** These openings hold coins, whose change others can spend once they end. */
+  readonly #signing = new Set<Opening>();
+
+  constructor(selling: Selling) {
+    this.#selling = selling;
+  }
+
+  /** Returns the new channels in the order of the sales, whose buyers must be connected. */
+  begin(sales: readonly Sale[], feerates: Feerates, payment?: JitPayment): readonly LiveChannel[] {
+    const { opener, payments, wake } = this.#selling;
+    const requests = sales.map(({ buyer, capacitySat, kind, order }) => ({
+      nodeId: buyer,
+      amountSat: capacitySat,
+      pushMsat: 0n,
+      announce: order?.announce ?? false,
+      isZeroConf: kind === 'jit',
+      ...feerates,
+    }));
+    const ended = (): void => {
+      this.#accepted.delete(opening);
+      this.#signing.delete(opening);
+      wake();
+    };
+    const channels = opener.begin(requests, payments.desk, {
+      resolve: ended,
+      reject: ended,
+      patienceMs: ANSWER_MS,
+      approve: (outputs, fund) => {
+        this.#accepted.set(opening, { outputs, fund });
+        wake();
+      },
+    });
+    const opening: Opening = { channels, feeratePerKw: feerates.fundingFeeratePerKw, payment };
+    for (const { index } of channels) this.#byChannel.set(index, opening);
+    return channels;
+  }
+
+  review(): void {
+    for (const sale of this.#selling.sales.inState('opening')) this.#noteEnd(sale);
+    for (const [opening, accepted] of this.#accepted) this.#approve(opening, accepted);
+  }
+
+  /** Only a funded channel is on disk, so one that is missing after a restart has cost nothing. */
+  #noteEnd({ id, channelIndex = -1 }: Sale): void {
+    const { sales, channels, payments, options } = this.#selling;
+    const channel = channels.get(channelIndex);
+    if (channel?.lifecycle === 'opening') return;
+    const opening = this.#byChannel.get(channelIndex);
+    this.#byChannel.delete(channelIndex);
+    if (channel?.data.funding !== undefined && channel.lifecycle !== 'abandoned') {
+      const { txid, outputIndex } = channel.data.funding;
+      const ids = { channelId: hexOf(channelIdOf(channel.data)), outpoint: `${displayTxid(txid)}:${outputIndex}` };
+      return sales.send(id, { type: 'funded', funding: { atMs: options.clock.now(), ...ids } });
+    }
+    const failure = opening?.channels.find(({ index }) => index === channelIndex)?.data.failure;
+    if (failure === undefined || failure.reason === GIVEN_UP) return sales.send(id, { type: 'interrupted' });
+    sales.send(id, { type: 'refused', problem: harmless(shortened(failureWords(failure), MAX_PROBLEM_LENGTH)) });
+    // bLIP 52, "5. Channel Opening And Forwarding": only a buyer's `error` tells the payer not to try again.
+    for (const { key } of opening?.payment?.parts ?? [])
+      payments.desk.held.fail(key, failure.by === 'remote' ? UNKNOWN_PEER : undefined);
+  }
+
+  /** This is the last moment at which a sale can be refused at no cost, and the first at which its cost is known. */
+  #approve(opening: Opening, { outputs, fund }: Accepted): void {
+    const { sales, capital, payments } = this.#selling;
+    const { channels, feeratePerKw, payment } = opening;
+    const last = channels.at(-1);
+    if (last === undefined || channels.some(({ lifecycle }) => lifecycle !== 'opening')) return;
+    const feeSat = this.#fundingFeeSat(outputs, feeratePerKw);
+    if (feeSat === undefined && this.#signing.size > 0) return;
+    this.#accepted.delete(opening);
+    if (feeSat === undefined) return this.#refuse(last, capital.refuse('coins'));
+    if (payment !== undefined) {
+      if (!payment.parts.every(({ key }) => payments.desk.held.has(key)))
+        return this.#refuse(last, 'the payment is no longer held');
+      if (sharesOver(last, payment) === undefined)
+        return this.#refuse(last, "the buyer's limits for HTLCs, or its reserve, do not admit the payment");
+    }
+    const count = BigInt(channels.length);
+    for (const [place, channel] of channels.entries()) {
+      const sale = sales.ofChannel(channel.index);
+      if (sale === undefined) return this.#refuse(channel, 'the sale has ended');
+      // With the place added, the rounded shares sum to the fee.
+      const costSat = chainCostSat(feeratePerKw, (feeSat + BigInt(place)) / count);
+      const riskSat = costSat + forceCloseExtraSat(feeratePerKw, payment?.parts.length ?? 0);
+      if (!capital.mayRisk(exposureSat({ ...sale, costSat, riskSat }) - exposureSat(sale)))
+        return this.#refuse(channel, capital.refuse('budget'));
+      sales.send(sale.id, { type: 'accepted', costSat, riskSat });
+    }
+    this.#signing.add(opening);
+    fund();
+  }
+
+  #fundingFeeSat(outputs: readonly FundRequest[], feeratePerKw: number): Sat | undefined {
+    const { wallet } = this.#selling;
+    try {
+      return wallet.rehearse(() => wallet.fundTransaction({ outputs, feeratePerKw, reference: 'sale' })).feeSat;
+    } catch (error) {
+      if (error instanceof WalletError) return undefined;
+      throw error;
+    }
+  }
+
+  #refuse({ index: channelIndex }: LiveChannel, reason: string): void {
+    this.#selling.dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'fundingUnavailable', reason } });
+  }
+}
