@@ -166,7 +166,7 @@ export const forwardingMachine = setup({
     held: {
       description:
         'The next node buys a channel with this payment. The forward waits for the other parts and for that channel, ' +
-        'for 90 seconds at most. (bLIP 52, "4. Payment")',
+        'for 90 seconds at most, as bLIP 52 has it. (BOLT 2, "Forwarding HTLCs")',
       on: {
         forward: [
           { guard: 'breaksRule', target: 'failing', actions: 'refuse' },

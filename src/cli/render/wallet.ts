@@ -98,7 +98,12 @@ export function renderBump({ txid, kind, bumpedTxid, feeSat, warning }: Output<'
 
 export function renderEstimate(estimate: Output<'estimatefee'>): string {
   const { feeSat, amountSat } = estimate;
-  return list({ 'fee (sat)': feeSat, 'amount (sat)': amountSat, 'share of the amount': feeShare(estimate) });
+  return list({
+    'fee (sat)': feeSat,
+    'amount (sat)': amountSat,
+    'share of the amount': feeShare(estimate),
+    lease: estimate.leaseWarning,
+  });
 }
 
 /** Returns the fee in percent of the amount, with a decimal below 10 %. Returns undefined if there is no amount. */

@@ -43,7 +43,7 @@ const special: Readonly<Record<string, Partial<Hints>>> = {
     awaited: { isLocalCommitment: 'channel.lifecycle.failed' },
     ends: ['channel.lifecycle.closed', 'channel.lifecycle.abandoned'],
   },
-  forwarding: { order: ['received', 'offering', 'waiting', 'offered', 'failing', 'failed', 'stranded'] },
+  forwarding: { order: ['received', 'held', 'offering', 'waiting', 'offered', 'failing', 'failed', 'stranded'] },
   htlc: { width: 1_376, textWidth: 46 },
 };
 

@@ -105,6 +105,11 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     topic: 'Channels',
     meaning: 'A fault in this node has stopped a channel until the next start.',
   },
+  sale_refused: {
+    topic: 'Channels',
+    meaning: 'This provider turns buyers away: its wallet has too few coins, or too many of its channels are unpaid.',
+    see: '[selling liquidity](../operating/selling-liquidity.md)',
+  },
   channel_jammed: {
     topic: 'Channels',
     meaning: "Forwards from one peer stay unresolved in a channel, and take up that peer's share of it.",
