@@ -41,7 +41,7 @@ export type SaleInput =
   /** The buyer has accepted the channel, and the wallet has chosen the coins. */
   | { readonly type: 'accepted'; readonly costSat: Sat; readonly riskSat: Sat }
   | { readonly type: 'funded'; readonly funding: SaleFunding }
-  /** The opening has ended through no fault of the buyer: by a restart, or by another buyer of the batch. */
+  /** A restart, a lost connection or another buyer of the batch has ended the opening. */
   | { readonly type: 'interrupted' }
   | { readonly type: 'refused'; readonly problem: string }
   | {

@@ -138,7 +138,9 @@ export class Market {
     self.start();
     await mesh.runFor(100);
     await mesh.outcome(mesh.connect(self, provider));
+    // A buyer stays connected, also when an opening fails.
     self.node.peers.want(provider.nodeId);
+    self.node.peers.unwant = () => {};
     return new Client(this, self);
   }
 

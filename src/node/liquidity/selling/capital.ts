@@ -10,7 +10,7 @@ export const SHORTAGES = {
   capital: 'the provider has too little capital left on offer',
   coins: "the provider's wallet has too few coins",
   budget: "the provider's daily budget for unpaid channels is used up",
-  unpaid: "half of the provider's capital is in unpaid channels",
+  unpaid: "too much of the provider's capital is in unpaid channels",
 } as const;
 
 export type Shortage = keyof typeof SHORTAGES;
@@ -24,6 +24,8 @@ export class Capital {
   readonly #parts: CapitalParts;
   readonly #settings: SellingSettings;
   readonly #sales: ChannelSales;
+  /** The budget had no room for this amount when it was last asked. */
+  #refusedRiskSat: Sat = 0n;
 
   constructor(parts: CapitalParts, settings: SellingSettings, sales: ChannelSales) {
     this.#parts = parts;
@@ -31,9 +33,12 @@ export class Capital {
     this.#sales = sales;
   }
 
-  /** Returns the capacity that can be sold now. */
-  roomSat(): Sat {
-    return maxOf(minOf(this.#onOfferSat(), this.#spendableSat()), 0n);
+  /** Returns the capacity of the largest just-in-time channel that can be opened now. */
+  largestJitSat(): Sat {
+    return minOf(
+      minOf(this.#onOfferSat(), this.#spendableSat()),
+      minOf(this.#unpaidRoomSat(), this.#settings.maxChannelSat),
+    );
   }
 
   /** Returns why this capacity cannot be sold now. `riskSat` is given if the channel is opened before it is paid. */
@@ -42,12 +47,14 @@ export class Capital {
     if (capacitySat > this.#spendableSat()) return 'coins';
     if (riskSat === undefined) return undefined;
     if (!this.mayRisk(riskSat)) return 'budget';
-    const unpaid = this.#sales.live().filter(({ kind, paidAtMs }) => kind === 'jit' && paidAtMs === undefined);
-    return 2n * capacityOf(unpaid) >= this.#settings.capitalSat ? 'unpaid' : undefined;
+    return capacitySat > this.#unpaidRoomSat() ? 'unpaid' : undefined;
   }
 
   mayRisk(moreSat: Sat): boolean {
-    return moreSat <= 0n || this.#sales.budgetUsedSat() + moreSat <= this.#settings.unpaidBudgetSat;
+    if (moreSat <= 0n) return true;
+    const hasRoom = this.#sales.budgetUsedSat() + moreSat <= this.#settings.unpaidBudgetSat;
+    this.#refusedRiskSat = hasRoom ? 0n : moreSat;
+    return hasRoom;
   }
 
   /** Tells the owner that a buyer was turned away, and returns the reason. To be sold out is no cause for alarm. */
@@ -57,13 +64,19 @@ export class Capital {
     return SHORTAGES[shortage];
   }
 
-  /** Ends the alarm if a usual channel can be sold again, and half of the budget is free. */
+  /** Ends the alarm if a usual channel can be sold again. */
   reviewAlarm(): void {
     const { alarms } = this.#parts;
     if (!alarms.list().some(({ code }) => code === 'sale_refused')) return;
-    const { jitChannelSat, unpaidBudgetSat } = this.#settings;
-    const shortage = this.shortage(jitChannelSat, unpaidBudgetSat / 2n);
+    const shortage = this.shortage(this.#settings.jitChannelSat, this.#refusedRiskSat);
     if (shortage === undefined || shortage === 'capital') alarms.clear('sale_refused', 'provider');
+  }
+
+  /** Probes cost their sender nothing, so unpaid channels may bind only half of the capital, or one usual channel. */
+  #unpaidRoomSat(): Sat {
+    const { capitalSat, jitChannelSat } = this.#settings;
+    const unpaid = this.#sales.live().filter(({ kind, paidAtMs }) => kind === 'jit' && paidAtMs === undefined);
+    return maxOf(capitalSat / 2n, jitChannelSat) - capacityOf(unpaid);
   }
 
   #onOfferSat(): Sat {

@@ -6,7 +6,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { encodeJson } from '../../../../protocols/json.ts';
 import { LSPS_CODES, LspsRefusal } from '../../../../protocols/lsps/errors.ts';
 import type { OpeningFeeParams } from '../../../../protocols/lsps/lsps2.ts';
-import { maxOf, minOf, sumOf, toMsat, type Msat, type NodeId, type Sat } from '../../../../protocols/units.ts';
+import { maxOf, sumOf, toMsat, type Msat, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import type { LspsHandlers } from '../../../lightning/lsps/lsps-link.ts';
 import { newAlias } from '../../channels/aliases.ts';
 import type { Selling } from './context.ts';
@@ -75,7 +75,7 @@ function largestChannelSat({ settings, capital, sales }: Selling, buyer: NodeId,
   const riskSat = chainCostSat(feeratePerKw) + forceCloseExtraSat(feeratePerKw, 1);
   const shortage = capital.shortage(settings.jitChannelSat, riskSat);
   if (shortage !== undefined) capital.refuse(shortage);
-  const newSat = shortage === undefined ? minOf(capital.roomSat(), settings.maxChannelSat) : 0n;
+  const newSat = shortage === undefined ? capital.largestJitSat() : 0n;
   return sales
     .inState('opening', 'unpaid', 'forwarding')
     .filter((sale) => sale.kind === 'jit' && sale.buyer === buyer)

@@ -38,7 +38,7 @@ export function deliverPayments(selling: Selling, openings: SaleOpenings, paymen
       continue;
     }
     if (sold.some(({ sale }) => sale.state === 'opening' || sale.state === 'forwarding')) continue;
-    const unpaid = sold.filter(({ sale }) => sale.paidAtMs === undefined);
+    const unpaid = sold.filter(({ sale }) => sale.state === 'unpaid');
     const suited = unpaid.find(({ sale, channel }) => suits(sale, channel, payment));
     if (suited !== undefined) charge(selling, payment, suited.sale, suited.channel);
     else if (unpaid.length >= MAX_UNPAID_OF_BUYER) fail(selling, payment);
@@ -48,7 +48,6 @@ export function deliverPayments(selling: Selling, openings: SaleOpenings, paymen
 
 /** The fee of a small payment does not buy the channel that a large probe has opened. */
 const suits = (sale: Sale, channel: LiveChannel, payment: JitPayment): boolean =>
-  sale.state === 'unpaid' &&
   (channel.lifecycle === 'confirming' || channel.lifecycle === 'normal') &&
   (payment.capacitySat >= sale.capacitySat || payment.feeMsat >= sale.feeMsat) &&
   sharesOver(channel, payment) !== undefined;

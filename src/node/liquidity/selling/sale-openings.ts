@@ -16,6 +16,8 @@ import { exposureSat } from './sales.ts';
 
 /** A buyer has this long to accept its channel, and again to sign. Other buyers may wait for it meanwhile. */
 const ANSWER_MS = 15_000;
+/** An order whose buyer keeps losing the connection is refunded after this many openings. */
+const MAX_ATTEMPTS = 5;
 const MAX_PROBLEM_LENGTH = 300;
 
 interface Opening {
@@ -79,7 +81,7 @@ export class SaleOpenings {
   }
 
   /** Only a funded channel is on disk, so one that is missing after a restart has cost nothing. */
-  #noteEnd({ id, channelIndex = -1 }: Sale): void {
+  #noteEnd({ id, kind, attempts, channelIndex = -1 }: Sale): void {
     const { sales, channels, payments, options } = this.#selling;
     const channel = channels.get(channelIndex);
     if (channel?.lifecycle === 'opening') return;
@@ -91,11 +93,14 @@ export class SaleOpenings {
       return sales.send(id, { type: 'funded', funding: { atMs: options.clock.now(), ...ids } });
     }
     const failure = opening?.channels.find(({ index }) => index === channelIndex)?.data.failure;
-    if (failure === undefined || failure.reason === GIVEN_UP) return sales.send(id, { type: 'interrupted' });
+    const isDisconnected = failure?.code === 'connection_lost';
+    const mayReturn = isDisconnected && kind === 'order' && attempts < MAX_ATTEMPTS;
+    if (failure === undefined || failure.reason === GIVEN_UP || mayReturn)
+      return sales.send(id, { type: 'interrupted' });
     sales.send(id, { type: 'refused', problem: harmless(shortened(failureWords(failure), MAX_PROBLEM_LENGTH)) });
     // bLIP 52, "5. Channel Opening And Forwarding": only a buyer's `error` tells the payer not to try again.
     for (const { key } of opening?.payment?.parts ?? [])
-      payments.desk.held.fail(key, failure.by === 'remote' ? UNKNOWN_PEER : undefined);
+      payments.desk.held.fail(key, failure.by === 'remote' && !isDisconnected ? UNKNOWN_PEER : undefined);
   }
 
   /** This is the last moment at which a sale can be refused at no cost, and the first at which its cost is known. */

@@ -70,6 +70,26 @@ describe('a just-in-time sale', () => {
     expect([market.failures, market.fundings]).toEqual([['unknown_next_peer'], []]);
   });
 
+  it('lets the payer try again if the buyer disconnects before it signs', async () => {
+    const market = await Market.open();
+    const client = await market.client();
+    client.self.loses = (type) => type === 'funding_signed';
+    await market.begin(await client.jitInvoice(AMOUNT));
+    await market.mesh.runFor(2_000);
+    client.self.crash();
+    await market.mesh.until('the sale has failed', () => market.states.includes('failed'));
+    expect([market.failures, market.provider.node.wallet.reservations()]).toEqual([['temporary_channel_failure'], []]);
+  });
+
+  it('opens nothing once a full mempool makes the risk exceed the budget', async () => {
+    const market = await Market.open();
+    const invoice = await (await market.client()).jitInvoice(AMOUNT);
+    await market.mesh.chain.setFees({ mempoolMinimum: 25_000, estimate: 25_000 });
+    await market.mesh.runFor(10_000);
+    expect([await market.pay(invoice), market.states]).toEqual([['failed'], []]);
+    expect(alarmsOf(market.provider)).toEqual(['sale_refused']);
+  });
+
   it('funds no channel whose limits would not admit the payment', async () => {
     const market = await Market.open({
       policyOf: (name) => (name === 'client1' ? { maxHtlcValueInFlightPpm: 10_000n } : {}),

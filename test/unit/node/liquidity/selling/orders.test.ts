@@ -72,6 +72,14 @@ it('refunds buyers who stall a batch in turn, and opens the other channels', asy
   expect([market.fundings.length, market.provider.node.wallet.reservations()]).toEqual([1, []]);
 });
 
+it('refunds an order that is paid after the owner has stopped selling', async () => {
+  const market = await Market.open();
+  const { invoice } = await (await market.client()).order();
+  market.provider.options = {};
+  await market.skip(1_000);
+  expect([await market.pay(invoice), market.states]).toEqual([['failed'], ['refunded']]);
+});
+
 it('refunds an order whose buyer stays away', async () => {
   const market = await Market.open();
   const client = await market.client();
@@ -83,7 +91,7 @@ it('refunds an order whose buyer stays away', async () => {
 it.each([
   ['capital', { selling: { capitalSat: 300_000n } }, []],
   ['coins', { coinsSat: [300_000n, 50_000n] }, ['sale_refused']],
-])('refunds the order for which the %s do not suffice, and takes no more', async (word, options, alarms) => {
+])('refunds the order for which it lacks the %s, and takes no more', async (word, options, alarms) => {
   const market = await Market.open(options);
   const invoices = await market.crowd(2, async (client) => (await client.order()).invoice);
   expect((await market.pay(...invoices)).sort()).toEqual(['failed', 'succeeded']);
