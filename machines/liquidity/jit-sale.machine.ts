@@ -1,10 +1,12 @@
 import type { StateValueFrom } from 'xstate';
 import { channelClosed, saleSetup, soldStates } from './sale-setup.ts';
 
-const SOURCE = '(bLIP 52, "5. Channel Opening And Forwarding")';
 const fail = { target: 'failed', actions: ['forgetChannel', 'noteProblem'] } as const;
 
-/** A provider runs this chart for each channel that it opens because a payment for the buyer has arrived (LSPS2). */
+/**
+ * A provider runs this chart for each channel that it opens because a payment for the buyer has arrived (bLIP 52,
+ * "5. Channel Opening And Forwarding").
+ */
 export const jitSaleMachine = saleSetup.createMachine({
   id: 'jit-sale',
   description:
@@ -15,7 +17,7 @@ export const jitSaleMachine = saleSetup.createMachine({
   on: { '*': { actions: 'reportUnexpected' } },
   states: {
     opening: {
-      description: `All parts of a payment are held. The buyer has to accept a zero-conf channel and sign. ${SOURCE}`,
+      description: 'All parts of a payment are held. The buyer has to accept a zero-conf channel and sign.',
       on: {
         accepted: { actions: 'noteCost' },
         funded: { target: 'unpaid', actions: 'noteFunding' },
@@ -24,7 +26,7 @@ export const jitSaleMachine = saleSetup.createMachine({
       },
     },
     unpaid: {
-      description: `The channel is funded. It carries only a payment from which its price is deducted. ${SOURCE}`,
+      description: 'The channel is funded. It carries only a payment from which its price is deducted.',
       on: {
         forward: { target: 'forwarding', actions: 'noteParts' },
         timedOut: { target: 'reclaiming', actions: 'close' },
@@ -34,7 +36,7 @@ export const jitSaleMachine = saleSetup.createMachine({
     forwarding: {
       description:
         'The buyer is offered the parts of one payment, each less its share of the price. If it fails one, as it ' +
-        `does with a probe, the channel waits for the next payment. ${SOURCE}`,
+        'does with a probe, the channel waits for the next payment.',
       on: {
         partEnded: [
           { guard: 'isPaidInFull', target: 'leased', actions: ['countPart', 'notePaid'] },
@@ -44,8 +46,8 @@ export const jitSaleMachine = saleSetup.createMachine({
         channelClosed,
       },
     },
-    ...soldStates('(bLIP 52, "1. API Information")'),
-    failed: { description: `No channel was opened, and nothing was spent. ${SOURCE}`, tags: 'finished' },
+    ...soldStates,
+    failed: { description: 'No channel was opened, and nothing was spent.', tags: 'finished' },
   },
 });
 

@@ -3,7 +3,7 @@ import { saleSetup, soldStates } from './sale-setup.ts';
 
 const refund = { target: 'refunded', actions: ['forgetChannel', 'noteProblem', 'refund'] } as const;
 
-/** A provider runs this chart for each channel that a buyer orders and pays in advance (LSPS1). */
+/** A provider runs this chart for each channel that a buyer orders and pays in advance (bLIP 51, "4.1 Channel Open"). */
 export const orderMachine = saleSetup.createMachine({
   id: 'order',
   description:
@@ -14,13 +14,13 @@ export const orderMachine = saleSetup.createMachine({
   on: { '*': { actions: 'reportUnexpected' } },
   states: {
     awaitingPayment: {
-      description: 'The buyer has a hold invoice. No capital is set aside yet. (bLIP 51, "2. lsps1.create_order")',
+      description: 'The buyer has a hold invoice. No capital is set aside yet.',
       on: { paymentHeld: { target: 'queued', actions: 'startWaiting' }, timedOut: 'expired' },
     },
     queued: {
       description:
         'The payment is held. The order waits for its buyer to be connected, and for other orders that can share ' +
-        'its funding transaction. (bLIP 51, "Note about Channel Batching")',
+        'its funding transaction.',
       on: {
         open: { target: 'opening', actions: 'noteChannel' },
         refused: refund,
@@ -31,7 +31,7 @@ export const orderMachine = saleSetup.createMachine({
     opening: {
       description:
         'The buyer has to accept the channel and sign. If another buyer of the batch does not, this order is ' +
-        'queued again. (bLIP 51, "4.1 Channel Open")',
+        'queued again.',
       on: {
         accepted: { actions: 'noteCost' },
         funded: { target: 'settling', actions: 'noteFunding' },
@@ -40,20 +40,19 @@ export const orderMachine = saleSetup.createMachine({
       },
     },
     settling: {
-      description:
-        'The channel is funded, so this node takes the payment. (bLIP 51, "3.1 Lightning Payments using BOLT-11")',
+      description: 'The channel is funded, so this node takes the payment.',
       on: {
         paymentSettled: { target: 'leased', actions: 'notePaid' },
         paymentCanceled: { target: 'reclaiming', actions: 'close' },
       },
     },
-    ...soldStates('(bLIP 51, "4. Channel")'),
+    ...soldStates,
     refunded: {
-      description: 'No channel was opened, and the payment went back to its payer. (bLIP 51, "4.1 Channel Open")',
+      description: 'No channel was opened, and the payment went back to its payer.',
       tags: 'finished',
     },
     expired: {
-      description: 'Nobody paid the invoice in time. The order is deleted. (bLIP 51, "3. Payment")',
+      description: 'Nobody paid the invoice in time. The order is deleted.',
       tags: 'finished',
     },
   },

@@ -55,25 +55,24 @@ export const saleSetup = setup({
 
 export const channelClosed = { target: 'closed', actions: 'noteEnd' } as const;
 
-/** `source` cites the section of the bLIP that promises the lease. */
-export const soldStates = (source: string) =>
-  ({
-    leased: {
-      description: `The channel is paid for. This node has promised to keep it open until the lease ends. ${source}`,
-      on: { leaseEnded: 'leaseOver', channelClosed },
-    },
-    leaseOver: {
-      description: `The lease has ended. The channel stays open until one side closes it. ${source}`,
-      on: { channelClosed },
-    },
-    reclaiming: {
-      description:
-        'The channel was never paid for, so this node closes it to get its capital back. After a day without the ' +
-        `buyer's help, it closes by force. ${source}`,
-      on: { timedOut: { actions: 'forceClose' }, channelClosed },
-    },
-    closed: {
-      description: `The channel is closed, and its capacity is on offer again. ${source}`,
-      tags: 'finished',
-    },
-  }) as const;
+/** The lease is `channel_expiry_blocks` in bLIP 51, and `min_lifetime` in bLIP 52. */
+export const soldStates = {
+  leased: {
+    description: 'The channel is paid for. This node has promised to keep it open until the lease ends.',
+    on: { leaseEnded: 'leaseOver', channelClosed },
+  },
+  leaseOver: {
+    description: 'The lease has ended. The channel stays open until one side closes it.',
+    on: { channelClosed },
+  },
+  reclaiming: {
+    description:
+      'The channel was never paid for, so this node closes it to get its capital back. After a day without the ' +
+      "buyer's help, it closes by force.",
+    on: { timedOut: { actions: 'forceClose' }, channelClosed },
+  },
+  closed: {
+    description: 'The channel is closed, and its capacity is on offer again.',
+    tags: 'finished',
+  },
+} as const;

@@ -181,6 +181,7 @@ export class Circuits {
   }
 
   reset(): void {
+    const before = new Map(this.#byIncoming);
     this.#byIncoming.clear();
     this.#byOutgoing.clear();
     this.#touched.clear();
@@ -188,6 +189,7 @@ export class Circuits {
     this.#queue.lanes.clear();
     this.stop();
     this.#load();
+    for (const [key, circuit] of this.#byIncoming) if (this.held.has(key)) circuit.request = before.get(key)?.request;
   }
 
   /** Stops all timers. */

@@ -33,6 +33,11 @@ interface Accepted {
   readonly fund: () => void;
 }
 
+interface Refusal {
+  readonly channelIndex: number;
+  readonly reason: string;
+}
+
 /** Opens the channels of sales, and tells each sale how that ended. All methods must be called within a turn. */
 export class SaleOpenings {
   readonly #selling: Selling;
@@ -77,7 +82,7 @@ export class SaleOpenings {
 
   review(): void {
     for (const sale of this.#selling.sales.inState('opening')) this.#noteEnd(sale);
-    for (const [opening, accepted] of this.#accepted) this.#approve(opening, accepted);
+    this.#approveNext();
   }
 
   /** Only a funded channel is on disk, so one that is missing after a restart has cost nothing. */
@@ -103,35 +108,50 @@ export class SaleOpenings {
       payments.desk.held.fail(key, failure.by === 'remote' && !isDisconnected ? UNKNOWN_PEER : undefined);
   }
 
-  /** This is the last moment at which a sale can be refused at no cost, and the first at which its cost is known. */
-  #approve(opening: Opening, { outputs, fund }: Accepted): void {
-    const { sales, capital, payments } = this.#selling;
-    const { channels, feeratePerKw, payment } = opening;
-    const last = channels.at(-1);
-    if (last === undefined || channels.some(({ lifecycle }) => lifecycle !== 'opening')) return;
-    const feeSat = this.#fundingFeeSat(outputs, feeratePerKw);
-    if (feeSat === undefined && this.#signing.size > 0) return;
-    this.#accepted.delete(opening);
-    if (feeSat === undefined) return this.#refuse(last, capital.refuse('coins'));
-    if (payment !== undefined) {
-      if (!payment.parts.every(({ key }) => payments.desk.held.has(key)))
-        return this.#refuse(last, 'the payment is no longer held');
-      if (sharesOver(last, payment) === undefined)
-        return this.#refuse(last, "the buyer's limits for HTLCs, or its reserve, do not admit the payment");
+  /** Funds or refuses one accepted opening. The next review takes the next, with the coins that are left. */
+  #approveNext(): void {
+    const { dispatcher, payments, wake } = this.#selling;
+    for (const [opening, { outputs, fund }] of this.#accepted) {
+      if (!this.#isUnderWay(opening)) continue;
+      const feeSat = this.#fundingFeeSat(outputs, opening.feeratePerKw);
+      if (feeSat === undefined && this.#signing.size > 0) continue;
+      const refusal = this.#refusal(opening, feeSat);
+      return payments.desk.afterCommit(() => {
+        this.#accepted.delete(opening);
+        if (refusal !== undefined) {
+          const { channelIndex, reason } = refusal;
+          dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'fundingUnavailable', reason } });
+        } else if (this.#isUnderWay(opening)) {
+          this.#signing.add(opening);
+          fund();
+        }
+        if (this.#accepted.size > 0) wake();
+      });
     }
-    const count = BigInt(channels.length);
-    for (const [place, channel] of channels.entries()) {
+  }
+
+  /**
+   * Tells each sale its cost, or returns the channel that must not be funded. This is the last moment at which a sale
+   * can be refused for free. If the coins do not suffice, the newest sale gives way.
+   */
+  #refusal({ channels, feeratePerKw, payment }: Opening, feeSat: Sat | undefined): Refusal | undefined {
+    const { sales, capital, payments } = this.#selling;
+    for (const [place, channel] of channels.toReversed().entries()) {
+      const because = (reason: string): Refusal => ({ channelIndex: channel.index, reason });
       const sale = sales.ofChannel(channel.index);
-      if (sale === undefined) return this.#refuse(channel, 'the sale has ended');
+      if (feeSat === undefined) return because(capital.refuse('coins'));
+      if (sale === undefined || payment?.parts.some(({ key }) => !payments.desk.held.has(key)))
+        return because('the payment is no longer held');
+      if (payment !== undefined && sharesOver(channel, payment) === undefined)
+        return because("the buyer's limits for HTLCs, or its reserve, do not admit the payment");
       // With the place added, the rounded shares sum to the fee.
-      const costSat = chainCostSat(feeratePerKw, (feeSat + BigInt(place)) / count);
+      const costSat = chainCostSat(feeratePerKw, (feeSat + BigInt(place)) / BigInt(channels.length));
       const riskSat = costSat + forceCloseExtraSat(feeratePerKw, payment?.parts.length ?? 0);
       if (!capital.mayRisk(exposureSat({ ...sale, costSat, riskSat }) - exposureSat(sale)))
-        return this.#refuse(channel, capital.refuse('budget'));
+        return because(capital.refuse('budget'));
       sales.send(sale.id, { type: 'accepted', costSat, riskSat });
     }
-    this.#signing.add(opening);
-    fund();
+    return undefined;
   }
 
   #fundingFeeSat(outputs: readonly FundRequest[], feeratePerKw: number): Sat | undefined {
@@ -144,7 +164,7 @@ export class SaleOpenings {
     }
   }
 
-  #refuse({ index: channelIndex }: LiveChannel, reason: string): void {
-    this.#selling.dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'fundingUnavailable', reason } });
+  #isUnderWay({ channels }: Opening): boolean {
+    return channels.every(({ index }) => this.#selling.channels.get(index)?.lifecycle === 'opening');
   }
 }
