@@ -37,6 +37,11 @@ export interface CircuitsOptions extends ForwardQueueOptions {
 
 const REFERENCE = 'forward/';
 
+const LOSSES: Partial<Record<CircuitState, string>> = {
+  stranded: 'the incoming HTLC of a forward ended on chain while the outgoing one is still in flight',
+  lost: 'the outgoing HTLC of a forward was paid, the incoming one was not',
+};
+
 /** The forwarding circuits that are not finished. There are at most as many as HTLCs in our channels. */
 export class Circuits {
   readonly held: HeldForwards;
@@ -303,27 +308,10 @@ export class Circuits {
 
   /** Reports money that this forward has lost or may lose. */
   #warn({ key, actor: { state, data } }: LiveCircuit): void {
-    const { publish } = this.#options;
-    const loss = {
-      type: 'loss',
-      key: REFERENCE + key,
-      paymentHash: data.paymentHash,
-      amountMsat: data.outgoing.amountMsat,
-    } as const;
-    if (state === 'stranded') {
-      publish({
-        ...loss,
-        isCertain: false,
-        reason: 'the incoming HTLC of a forward ended on chain while the outgoing one is still in flight',
-      });
-    }
-    if (state === 'lost') {
-      publish({
-        ...loss,
-        isCertain: true,
-        reason: 'the outgoing HTLC of a forward was paid, the incoming one was not',
-      });
-    }
+    const reason = LOSSES[state];
+    if (reason === undefined) return;
+    const loss = { paymentHash: data.paymentHash, amountMsat: data.outgoing.amountMsat, isCertain: state === 'lost' };
+    this.#options.publish({ type: 'loss', key: REFERENCE + key, reason, ...loss });
   }
 
   #perform(circuit: LiveCircuit, effect: CircuitEffect): void {

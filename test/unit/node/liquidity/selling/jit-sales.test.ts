@@ -46,7 +46,7 @@ describe('a just-in-time sale', () => {
     const market = await Market.open({ coinsSat: [5_000_000n] });
     const sell = async (count: number) =>
       (await market.crowd(count, async (client) => market.pay(await client.jitInvoice(AMOUNT)))).flat();
-    expect([await sell(2), market.failures]).toEqual([['succeeded', 'failed'], ['temporary_channel_failure']]);
+    expect([await sell(2), market.states]).toEqual([['succeeded', 'failed'], ['leased']]);
     await market.mine(1);
     expect(await sell(3)).toEqual(Array(3).fill('succeeded'));
   });
