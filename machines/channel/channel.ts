@@ -96,7 +96,7 @@ export type ChannelPublicKeys = Pick<
 
 export interface NewChannel extends Pick<
   ChannelData,
-  'channelType' | 'isZeroConf' | 'localAlias' | 'feeEstimatePerKw'
+  'channelType' | 'isZeroConf' | 'isJit' | 'localAlias' | 'feeEstimatePerKw'
 > {
   readonly channelIndex: number;
   readonly isOpener: boolean;

@@ -129,6 +129,8 @@ export interface ChannelData {
   readonly channelType?: Uint8Array | undefined;
   /** This node agreed to use the channel before a block holds its funding. */
   readonly isZeroConf?: true;
+  /** A provider opened the channel for a just-in-time invoice, so its HTLCs may name a deduction (bLIP 52). */
+  readonly isJit?: true;
   readonly fundingSatoshis: Sat;
   readonly openingFeeratePerKw: number;
   readonly local: SideParameters;

@@ -39,7 +39,8 @@ export function openChannelViolation(data: ChannelData, policy: ChannelPolicy, m
         'error',
       ),
     () => channelTypeViolation(data, message.channelType),
-    () => fundsViolation(policy, message, 'the accepter'),
+    // A provider may make a just-in-time channel little larger than its first payment.
+    () => fundsViolation(data.isJit ? { ...policy, minFundingSatoshis: 0n } : policy, message, 'the accepter'),
     () =>
       must(
         message.fundingSatoshis === data.fundingSatoshis,

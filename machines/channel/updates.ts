@@ -1,5 +1,6 @@
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { failureCode as codeOf } from '../../protocols/onion/failures.ts';
+import { MAX_MSAT } from '../../protocols/units.ts';
 import { attributionData } from '../../protocols/wire/bolt2.ts';
 import { decode, encode } from '../../protocols/wire/codec.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
@@ -53,6 +54,7 @@ export function refuseHtlc({ data, htlcs, environment }: ChannelContext, add: Ad
 export function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'update_add_htlc'>): Step {
   const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = message;
   const pathKey = hasNegotiated(data, 'option_route_blinding') ? message.pathKey : undefined;
+  const extraFeeMsat = data.isJit && message.extraFeeMsat;
   htlcs.add({
     direction: 'received',
     id,
@@ -61,6 +63,7 @@ export function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'
     cltvExpiry,
     onionRoutingPacket,
     ...(pathKey && { pathKey }),
+    ...(extraFeeMsat !== undefined && extraFeeMsat <= MAX_MSAT && { extraFeeMsat }),
   });
   return { data: { nextRemoteHtlcId: data.nextRemoteHtlcId + 1n } };
 }

@@ -51,6 +51,8 @@ export interface PartArrived {
   readonly amtToForwardMsat: Msat;
   readonly outgoingCltvValue: number;
   readonly payment: PaymentData | undefined;
+  /** The peer says that it kept `extraFeeMsat` of this part. It may keep `allowedMsat` of all parts together. */
+  readonly deduction?: { readonly extraFeeMsat: Msat; readonly allowedMsat: Msat } | undefined;
   readonly blockHeight: number;
   readonly nowMs: number;
 }

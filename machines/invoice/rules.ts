@@ -1,7 +1,7 @@
 import { equals } from 'uint8arrays';
 import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { PaymentData } from '../../protocols/onion/payload.ts';
-import type { Msat } from '../../protocols/units.ts';
+import { maxOf, sumOf, type Msat } from '../../protocols/units.ts';
 import { FULFILMENT_BLOCKS } from '../channel/deadlines.ts';
 import type { InvoiceData, InvoicePart, PartArrived } from './invoice.ts';
 
@@ -34,7 +34,7 @@ export function partFailure(invoice: InvoiceData, event: PartArrived): FailureMe
   if (part.cltvExpiry < event.outgoingCltvValue) {
     return { type: 'final_incorrect_cltv_expiry', cltvExpiry: part.cltvExpiry };
   }
-  if (part.amountMsat < event.amtToForwardMsat) {
+  if (part.amountMsat < event.amtToForwardMsat && !isAgreedDeduction(invoice, event)) {
     return { type: 'final_incorrect_htlc_amount', incomingHtlcAmtMsat: part.amountMsat };
   }
   const isAcceptable =
@@ -43,6 +43,16 @@ export function partFailure(invoice: InvoiceData, event: PartArrived): FailureMe
     part.cltvExpiry >= blockHeight + invoice.minFinalCltvExpiryDelta;
   return isAcceptable ? undefined : unknownDetails(part, blockHeight);
 }
+
+/** Returns how much less these parts bring than their sender meant to arrive. */
+export const deductedMsat = (parts: readonly InvoicePart[]): Msat =>
+  sumOf(parts.map(({ amountMsat, amtToForwardMsat }) => maxOf(0n, amtToForwardMsat - amountMsat)));
+
+/** bLIP 52: a provider declares what it deducts from each part, and all deductions stay within its fee. */
+const isAgreedDeduction = ({ parts }: InvoiceData, { part, deduction }: PartArrived): boolean =>
+  deduction !== undefined &&
+  deductedMsat([part]) <= deduction.extraFeeMsat &&
+  deductedMsat([...parts, part]) <= deduction.allowedMsat;
 
 /**
  * Tells whether the held parts and this one make up the total. Their `amt_to_forward` counts (BOLT 4, "Basic Multi-Part

@@ -1,3 +1,7 @@
+/**
+ * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
+ * interface that the node implements all derive from this table.
+ */
 import type { z } from 'zod';
 import type { Hangup } from '../common/hangup.ts';
 import { auditMethods } from './contract/audit.ts';
@@ -15,11 +19,8 @@ import { invoicesMethods } from './contract/invoices.ts';
 import { journalSurveyMethods } from './contract/journal-survey.ts';
 import { keepHtlcsMethods } from './contract/keep-htlcs.ts';
 import { labelsMethods } from './contract/labels.ts';
-/**
- * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
- * interface that the node implements all derive from this table.
- */
 import { liquiditySalesMethods } from './contract/liquidity-sales.ts';
+import { liquidityMethods } from './contract/liquidity.ts';
 import { mailMethods } from './contract/mail.ts';
 import { messagesMethods } from './contract/messages.ts';
 import { momentsMethods } from './contract/moments.ts';
@@ -64,6 +65,7 @@ export const contract = {
   ...peersMethods,
   ...channelsMethods,
   ...openingsMethods,
+  ...liquidityMethods,
   ...quiescenceMethods,
   ...feeEstimatesMethods,
   ...momentsMethods,

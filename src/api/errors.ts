@@ -189,6 +189,18 @@ const known: readonly {
     hint: 'if the new rate is right, accept it with `runnel acceptrate <currency>`',
   },
   { code: /^rate_out_of_bounds$/, kind: 'unavailable', hint: 'if the rate is right, change the setting rates.bounds' },
+  {
+    code: /^liquidity_unavailable$/,
+    kind: 'conflict',
+    hint: 'nothing was paid; `runnel liquidity quotes <sat>` shows what providers offer',
+  },
+  {
+    code: /^liquidity_too_expensive$/,
+    kind: 'conflict',
+    hint: 'nothing was paid; to pay that much, name it with --max-price <sat>',
+  },
+  { code: /^liquidity_busy$/, kind: 'conflict', hint: '`runnel liquidity list` shows the orders' },
+  { code: /^liquidity_invalid$/, kind: 'invalid' },
   { code: /^rate_exceeded$/, hint: 'nothing was paid; to pay that much anyway, name it with --amount <sat>' },
   { code: /^offer_unknown$/, kind: 'notFound', hint: '`runnel offers` shows the offers of this node' },
   { code: /^payout_unknown$/, kind: 'notFound', hint: '`runnel payouts` shows the payouts of this node' },

@@ -13,6 +13,7 @@ import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress, followChannel, followInvoice, followPayment, showing, type Progress } from './follow.ts';
 import { checkDelivery, followInbox, NOT_HIDDEN } from './mail.ts';
 import type { Surroundings } from './main.ts';
+import { jitNote } from './render/liquidity.ts';
 import { renderEvidence } from './render/payments.ts';
 import { render } from './render/render.ts';
 import { invitationAdvice } from './render/tower.ts';
@@ -61,6 +62,18 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     const probe = await showing(progress, 'probing …', () => client.probe(call.input as Input<'probe'>));
     print('probe', probe);
     checkProbe(probe);
+  } else if (call.name === 'liquidityQuotes') {
+    print(
+      call.name,
+      await showing(progress, 'asking providers …', () =>
+        client.liquidityQuotes(call.input as Input<'liquidityQuotes'>),
+      ),
+    );
+  } else if (call.name === 'liquidityBuy') {
+    const { buyLiquidity, checkPurchase } = await import('./buy-liquidity.ts');
+    const purchase = await buyLiquidity(call, client, progress, settings);
+    print(call.name, purchase);
+    checkPurchase(purchase);
   } else if (isPaying(call.name)) {
     const payment = await runPayment(client, progress, call.name, call.input);
     print(call.name, payment);
@@ -119,7 +132,8 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       else settings.surroundings.err(`written to ${harmless(call.out)}\n`);
     } else print(call.name, output);
     await printQr(output);
-    const { inboundWarning } = Object(output) as { inboundWarning?: string };
+    const { inboundWarning, jit } = Object(output) as Partial<Output<'invoice'>>;
+    if (jit !== undefined && !settings.json) settings.surroundings.err(jitNote(jit));
     if (inboundWarning !== undefined && !settings.json)
       settings.surroundings.err(`Warning: ${harmless(inboundWarning)}.\n`);
     if (call.name === 'verifymessage') checkSignature(output as Output<'verifymessage'>);

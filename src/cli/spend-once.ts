@@ -34,6 +34,7 @@ const SPENDING: Readonly<Partial<Record<MethodName, Doubt>>> = {
   withdraw: lookAt('the transaction was sent', 'transactions'),
   open: lookAt('the channel was funded', 'channels'),
   openmany: lookAt('the channels were funded', 'channels'),
+  liquidityBuy: lookAt('the channel was ordered', 'liquidity list'),
   openstream: lookAt('the stream channel was funded', 'streams'),
   fundstream: lookAt('the stream channel was funded', 'streams'),
   paystream: lookAt(PAID, 'streams'),

@@ -8,7 +8,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ],
   ['Peers', ['connect', 'disconnect', 'peers']],
   ['Channels', ['open', 'open --many', 'channels', 'channel', 'setpolicy', 'quiesce', 'close', 'pending']],
-  ['Inbound liquidity', ['liquidity sales']],
+  ['Inbound liquidity', ['liquidity quotes', 'liquidity buy', 'liquidity list', 'liquidity sales']],
   ['Being paid', ['invoice', 'invoices', 'order', 'holdinvoice', 'settleinvoice', 'cancelinvoice', 'refund']],
   ['Prices in other currencies', ['rate', 'acceptrate']],
   ['Paying', ['decode', 'pay', 'keysend', 'payments', 'payment', 'label', 'rebalance', 'tip', 'tips', 'canceltips']],

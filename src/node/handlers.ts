@@ -90,9 +90,15 @@ function channelChanged(
   }
   if (channel.isEnded) {
     updates.prune();
-    if (channels.ofPeer(nodeId).length === 0 && !parts.peerStreams.isPaying(nodeId)) peers.unwant(nodeId);
+    releasePeer(parts, nodeId);
   }
   for (const event of parts.channelEvents.of(channel, before, htlcs, clock.now())) events.publish(event);
+}
+
+/** Ends the attempts to stay connected to a peer, unless a channel or a purchase needs it. */
+export function releasePeer({ channels, peerStreams, buyer, peers }: NodeParts, nodeId: NodeId): void {
+  if (channels.ofPeer(nodeId).length === 0 && !peerStreams.isPaying(nodeId) && !buyer.needs(nodeId))
+    peers.unwant(nodeId);
 }
 
 /** Tells the other parts about a stream channel that a turn has changed, once that turn is on disk. */
@@ -124,6 +130,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       backups,
       parts.towers.revoked,
       parts.provider,
+      parts.buyer,
       parts.webhooks,
       parts.moneyFeed,
     ],

@@ -70,6 +70,7 @@ export class NodeLifecycle {
     for (const channel of channels.all()) peers.want(hexOf(channel.data.remoteNodeId));
     peerStreams.start();
     this.#parts.nwc.start();
+    this.#parts.buyer.start();
     for (const channel of channels.all()) balanceFees.policyChanged(channel);
     // The announcer knows the channels once the turn that restores them is on disk.
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
@@ -92,6 +93,7 @@ export class NodeLifecycle {
     parts.messenger.stop(reason);
     parts.mail.stop();
     parts.nwc.stop();
+    parts.buyer.stop();
     parts.webhooks.stop();
     parts.peerStorage.stop();
     parts.peers.stop();

@@ -15,6 +15,7 @@ import type { Towers } from '../services/watchtower/client/towers.ts';
 import type { PeerStorage } from './backup/peer-storage.ts';
 import type { ChainParts } from './chain/create-chain.ts';
 import type { ChannelParts } from './channels/create-channels.ts';
+import type { Buyer } from './liquidity/buying/buyer.ts';
 import type { Provider } from './liquidity/selling/provider.ts';
 import type { NetworkParts } from './network/create-network.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -28,6 +29,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly dispatcher: Dispatcher;
   readonly messenger: Messenger;
   readonly lsps: LspsLink;
+  readonly buyer: Buyer;
   readonly mail: Mail;
   readonly nwc: NwcConnections;
   readonly tokens: TokenStore;

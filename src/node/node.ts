@@ -11,8 +11,10 @@ import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { createWebhooks } from './feed/create-webhooks.ts';
-import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
-import { buyingMigrations } from './liquidity/buying/schema.ts';
+import { channelWorld, peerHandlers, releasePeer, streamListener, turnHandlers } from './handlers.ts';
+import { Buyer } from './liquidity/buying/buyer.ts';
+import { defaultBuying } from './liquidity/buying/settings.ts';
+import type { Trust } from './liquidity/buying/trust.ts';
 import { Provider } from './liquidity/selling/provider.ts';
 import { createMail } from './network/create-mail.ts';
 import { createMessenger } from './network/create-messenger.ts';
@@ -43,11 +45,13 @@ export function createNode(options: NodeOptions): Node {
   const channels = createChannels(options);
   const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
   const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed }, stopping.signal);
-  const network = createNetwork(options, { nodeId, dispatcher, ...rows, ...channels, ...chain });
+  const isJit: Trust['expects'] = (peer, message) => parts.buyer.trust.expects(peer, message);
+  const network = createNetwork(options, { nodeId, isJit, dispatcher, ...rows, ...channels, ...chain });
   const messenger = createMessenger(options, { nodeId, ...channels, ...network });
   const lsps = new LspsLink({ ...options, ...network });
   const tokens = new TokenStore(options);
   const payments = createPayments(options, {
+    jit: (): Trust => parts.buyer.trust,
     nodeId,
     dispatcher,
     tokens,
@@ -95,8 +99,19 @@ export function createNode(options: NodeOptions): Node {
     ...streams,
     ...peerStreams,
     provider: new Provider({ options, dispatcher, lsps, payments, ...channels, ...chain, ...network }),
+    buyer: new Buyer({
+      ...options,
+      ...channels,
+      ...chain,
+      ...network,
+      nodeId,
+      dispatcher,
+      payments,
+      lsps,
+      settings: options.buying ?? defaultBuying,
+      release: (peer) => releasePeer(parts, peer),
+    }),
   };
-  options.database.migrate('buying', buyingMigrations);
   parts.channels.start(channelWorld(parts));
   parts.peers.start(peerHandlers(parts));
   streams.streams.start(streamListener(parts));

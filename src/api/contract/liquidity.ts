@@ -15,6 +15,7 @@ import {
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { BOB, HASH, INVOICE } from './examples.ts';
+import { keyFlag, spendingKey } from './idempotency.ts';
 
 const named = { provider: nodeId, alias: z.string().optional() };
 const leaseBlocks = count.meta({ description: 'Blocks for which the provider promises to keep the channel open' });
@@ -142,13 +143,14 @@ export const liquidityMethods = {
       maxPriceSat: sat
         .optional()
         .meta({ description: 'Highest price, without routing fees (default: the setting liquidity.max_price_sat)' }),
+      idempotencyKey: spendingKey,
       external: z.boolean().optional().meta({ description: 'Leave the payment to another wallet' }),
     }),
     output: purchase,
     cli: {
       verb: 'liquidity buy',
       args: ['amountSat'],
-      flags: { maxPriceSat: '--max-price <sat>' },
+      flags: { maxPriceSat: '--max-price <sat>', ...keyFlag },
       example: 'runnel liquidity buy 1000000 --max-price 4000',
     },
     example: { input: { amountSat: '1000000', maxPriceSat: '4000' }, output: examplePurchase },

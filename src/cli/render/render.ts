@@ -1,3 +1,6 @@
+/**
+ * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
+ */
 import type { Output, VerbName } from '../../api/contract.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { harmless, list, section, table, time } from '../../common/text.ts';
@@ -13,10 +16,8 @@ import {
 } from './channels.ts';
 import { renderCode } from './codes.ts';
 import { renderFeed, renderNewWebhook, renderReplay, renderWebhooks } from './feed.ts';
-/**
- * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
- */
 import { renderLiquiditySales } from './liquidity-sales.ts';
+import { renderLiquidityPurchase, renderLiquidityPurchases, renderQuotes } from './liquidity.ts';
 import { renderCleared, renderInbox, renderSent } from './mail.ts';
 import { renderSignature, renderSigner } from './messages.ts';
 import { renderMoment } from './moment.ts';
@@ -226,6 +227,9 @@ const renderers: Renderers = {
   forwards: renderForwards,
   signmessage: renderSignature,
   verifymessage: renderSigner,
+  liquidityQuotes: renderQuotes,
+  liquidityBuy: renderLiquidityPurchase,
+  liquidityPurchases: renderLiquidityPurchases,
   createnwc: renderNewNwc,
   nwcs: renderNwcs,
   revokenwc: renderRevokedNwc,

@@ -56,6 +56,10 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'no event is lost: `runnel webhook list` shows the error, and once the receiver works, `runnel webhook replay` posts what waits at once; `runnel webhook delete` ends the attempts',
   chain_away:
     'check that bitcoind runs, and that chain.rpc_url and its login are right; on a light node, check the network connection and chain.peers; deadlines do not wait',
+  provider_cheated:
+    '`runnel liquidity list` shows the purchase; ask the provider for the channel or a refund, and buy from another one meanwhile: the node avoids this one by itself',
+  inbound_low:
+    '`runnel liquidity quotes <sat>` shows the prices; raise liquidity.max_price_sat or liquidity.monthly_budget_sat, or order with `runnel liquidity buy <sat>`, which another wallet can pay',
   rate_refused:
     'ask again with `runnel rate <currency>`, which says what to do; the alarm ends with the next good rate',
   tor_away:

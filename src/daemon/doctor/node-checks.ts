@@ -128,6 +128,6 @@ export function checkLiquidity({ numChannels, liquidity, onchain, spendableMsat,
   if (toSatFloor(spendableMsat) === 0n)
     return warning(message, 'to pay, open a channel with `runnel open`, or be paid first');
   if (toSatFloor(receivableMsat) === 0n)
-    return warning(message, 'to be paid, spend from a channel, or ask a peer to open one to this node');
+    return warning(message, 'to be paid, buy a channel with `runnel liquidity buy <sat>`, or spend from one');
   return ok(message);
 }

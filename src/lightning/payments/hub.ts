@@ -115,13 +115,17 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
 
   /**
    * Makes an invoice, with route hints for channels that gossip does not announce. Rejects with `PaymentError` or
-   * `InvoiceError`.
+   * `InvoiceError`. `onMade` runs in the turn that makes it.
    */
-  createInvoice({ label, ...request }: InvoiceRequest & Label): Promise<InvoiceRecord> {
+  createInvoice(
+    { label, ...request }: InvoiceRequest & Label,
+    onMade?: (made: InvoiceRecord) => void,
+  ): Promise<InvoiceRecord> {
     return this.#actors.begin(() => {
       if (label !== undefined) this.labels.checkFree(label);
       const made = this.#actors.invoices.create(request);
       if (label !== undefined) this.labels.set('invoice', made.paymentHash, label);
+      onMade?.(made);
       return this.completeInvoice(made);
     });
   }
@@ -313,6 +317,13 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   /** Counts the actors in memory. */
   get liveActors(): PaymentActors['liveActors'] {
     return this.#actors.liveActors;
+  }
+
+  protected override completeInvoice(invoice: InvoiceRecord): InvoiceRecord {
+    const completed = super.completeInvoice(invoice);
+    if (invoice.receivedMsat === undefined) return completed;
+    const liquidityFeeMsat = this.#options.jit?.().feePaidMsat(invoice.paymentHash) ?? 0n;
+    return liquidityFeeMsat === 0n ? completed : { liquidityFeeMsat, ...completed };
   }
 
   protected override findPayment(paymentHash: Uint8Array): StoredPayment | undefined {

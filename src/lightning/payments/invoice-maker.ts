@@ -39,6 +39,8 @@ export interface InvoiceRequest {
   readonly blind?: boolean;
   /** The default is `wanted`. With `required`, the request is refused if no peer can begin a blinded path. */
   readonly hiding?: Hiding;
+  /** The invoice's only route hint, which names a channel that a provider opens when the payment comes (bLIP 52). */
+  readonly jitHint?: RouteHint;
   /** Writes the text of an invoice with blinded paths that is not one of BOLT 11. It may throw, and nothing is made. */
   readonly write?: (terms: BlindedTerms) => string;
 }
@@ -93,6 +95,10 @@ export const DEFAULT_HOLD_BLOCKS = 144;
 
 /** BOLT 11, "Feature Bits": this node accepts payments in several parts. */
 const FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required', basic_mpp: 'optional' });
+/** bLIP 52: a provider that does not know the amount cannot tell when it has all parts. */
+const ONE_PART_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required' });
+/** bLIP 52: so many blocks may come while the provider opens the channel. */
+const JIT_OPENING_BLOCKS = 2;
 
 /** Makes an invoice, with a new preimage unless the request has a payment hash. Throws `PaymentError` or `InvoiceError` if the request is not valid. */
 export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceRequest, nowMs: number): MadeInvoice {
@@ -115,9 +121,12 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
     ...(descriptionHash === undefined ? { description: description ?? '' } : { descriptionHash }),
   };
   if (request.blind !== true && request.write === undefined) {
-    const hints = routeHints(directory).map((hint) => [hint]);
+    const { jitHint } = request;
+    const hints = jitHint === undefined ? routeHints(directory).map((hint) => [hint]) : [[jitHint]];
+    const features = jitHint !== undefined && amountMsat === undefined ? ONE_PART_FEATURES : FEATURES;
+    const askedDelta = minFinalCltvExpiryDelta + (jitHint === undefined ? 0 : JIT_OPENING_BLOCKS);
     const text = encodeInvoice(
-      { paymentSecret: secret, minFinalCltvExpiryDelta, routeHints: hints, features: FEATURES, ...fields },
+      { paymentSecret: secret, minFinalCltvExpiryDelta: askedDelta, routeHints: hints, features, ...fields },
       (hash) => signer.signInvoice(hash),
     );
     return { text, paymentSecret: secret, isHidden: undefined, ...made };

@@ -3,6 +3,7 @@ import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machi
 import type { InvoiceEffect, InvoiceEvent, InvoicePart } from '../../../machines/invoice/invoice.ts';
 import { unknownDetails } from '../../../machines/invoice/rules.ts';
 import type { FinalPayload } from '../../../protocols/onion/payload.ts';
+import type { Msat } from '../../../protocols/units.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { isBolt12, type PaymentsListener } from './desk.ts';
@@ -13,6 +14,7 @@ import { InvoiceExpiry } from './invoice-expiry.ts';
 import { makeInvoice, type InvoiceMakerOptions, type InvoiceRequest } from './invoice-maker.ts';
 import { invoiceRecord } from './invoice-record.ts';
 import { hashKey, type InvoiceStore } from './invoice-store.ts';
+import type { JitGate } from './jit-gate.ts';
 import {
   liveInvoice,
   newInvoice,
@@ -51,6 +53,7 @@ export interface InvoicesOptions extends InvoiceMakerOptions {
   /** Called once it is on disk that the HTLCs which paid an invoice have ended. */
   readonly onSettled: (paymentHash: Uint8Array) => void;
   readonly onMoney?: MoneyListener;
+  readonly jit?: () => JitGate;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
@@ -170,9 +173,9 @@ export class Invoices {
 
   /** Takes an HTLC whose payment ends here. It pays an invoice, is a spontaneous payment, or is failed. */
   arrived({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
-    const { upstream, directory, clock } = this.#options;
+    const { upstream, directory, clock, jit } = this.#options;
     const { amtToForwardMsat, outgoingCltvValue, paymentData } = payload;
-    const { id, amountMsat, cltvExpiry } = htlc;
+    const { id, amountMsat, cltvExpiry, extraFeeMsat } = htlc;
     const part: InvoicePart = { channelIndex, id, amountMsat, cltvExpiry, amtToForwardMsat };
     const blockHeight = directory.blockHeight();
     const named = this.#find(htlc.paymentHash);
@@ -185,12 +188,15 @@ export class Invoices {
     }
     const invoice = known ?? this.#add(made);
     invoice.partSecrets.set(htlcKey(part), sharedSecret);
+    const allowed = (): Msat =>
+      jit?.().allowedFeeMsat(htlc.paymentHash, channelIndex, paymentData?.totalMsat ?? 0n) ?? 0n;
     this.#send(invoice, {
       type: 'partArrived',
       part,
       amtToForwardMsat,
       outgoingCltvValue,
       payment: paymentData,
+      deduction: extraFeeMsat === undefined ? undefined : { extraFeeMsat, allowedMsat: allowed() },
       blockHeight,
       nowMs: clock.now(),
     });
@@ -311,6 +317,7 @@ export class Invoices {
     const { receivedMsat: beforeMsat = 0n, paymentHash } = invoice.actor.data;
     for (const effect of invoice.actor.send(event)) this.#perform(invoice, effect);
     this.#indexParts(invoice);
+    this.#options.jit?.().invoiceChanged(invoice.key, invoice.actor.state, invoice.actor.data);
     const { receivedMsat = 0n } = invoice.actor.data;
     if (receivedMsat !== beforeMsat && isBolt12(invoice.invoice))
       this.#options.onReceived(paymentHash, beforeMsat, receivedMsat);

@@ -29,7 +29,7 @@ export interface PaymentActorsOptions
   extends
     Omit<InvoiceMakerOptions, 'signer'>,
     Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince'>,
-    Pick<InvoicesOptions, 'onSettled' | 'onMoney'>,
+    Pick<InvoicesOptions, 'onSettled' | 'onMoney' | 'jit'>,
     Pick<LanesOptions, 'peerShares'> {
   readonly stores: PaymentStores;
   readonly labels: Labels;
@@ -106,6 +106,8 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.keeper = new HtlcKeeper(common);
     this.#receiver = new Receiver({
       keeper: this.keeper,
+      jit: options.jit,
+      command: (work) => this.command(work),
       signer: options.signer,
       onionsSeen: this.#onionsSeen,
       circuits: this.#circuits,
@@ -277,6 +279,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
         const htlc = { channelIndex, id: notice.htlc.id };
         this.#upstream.ended(htlc);
         this.keeper.ended(htlc);
+        this.#receiver.ended(htlc);
         if (!circuits.ended(htlc, notice.removal)) this.invoices.ended(htlc, notice.removal);
       }
     }

@@ -9,7 +9,9 @@ import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { Circuits } from './circuits.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { HtlcKeeper } from './htlc-keeper.ts';
+import { htlcKey } from './htlc-key.ts';
 import type { Invoices } from './invoices.ts';
+import type { JitGate } from './jit-gate.ts';
 import type { ForwardRequest } from './live-circuit.ts';
 import type { MaskedFailures } from './masked-failures.ts';
 import { readOnion, type Instruction, type ReadOnion } from './onion-reader.ts';
@@ -28,11 +30,16 @@ export interface ReceiverOptions {
   readonly upstream: Upstream;
   readonly maskedFailures: MaskedFailures;
   readonly directory: ChannelDirectory;
+  readonly jit: (() => JitGate) | undefined;
+  /** Runs `work` in a turn of its own. Rejects if that turn is discarded. */
+  readonly command: (work: () => void) => Promise<void>;
 }
 
 /** Reads the onion of each received HTLC, and gives the HTLC to the actor that it concerns. */
 export class Receiver {
   readonly #options: ReceiverOptions;
+  /** These HTLCs wait unread while the node looks for the funding of their just-in-time channel. */
+  readonly #waiting = new Set<string>();
 
   constructor(options: ReceiverOptions) {
     this.#options = options;
@@ -48,7 +55,38 @@ export class Receiver {
     if (circuits.received(location, () => this.#forwardOf(channelIndex, htlc))) return;
     if (invoices.received(location) || maskedFailures.has(location)) return;
     if (keeper.has(location)) return;
+    if (this.#waiting.size > 0 && this.#waiting.has(htlcKey(location))) return;
     upstream.received(location);
+    const check = this.#options.jit?.().fundingCheck(channelIndex, htlc);
+    if (check === undefined) this.#take(location, htlc);
+    else void this.#takeAfter(check, location, htlc);
+  }
+
+  ended(location: HtlcLocation): void {
+    if (this.#waiting.size > 0) this.#waiting.delete(htlcKey(location));
+  }
+
+  /** If the node stops meanwhile, the channel reports the HTLC again after the next start. */
+  async #takeAfter(check: Promise<void>, location: HtlcLocation, htlc: HtlcDetails): Promise<void> {
+    const { command, presentTurn } = this.#options;
+    const key = htlcKey(location);
+    // An HTLC of a discarded turn was never committed, and must not be taken.
+    await new Promise<void>((resolve) => presentTurn.afterCommit(resolve));
+    if (this.#waiting.has(key)) return;
+    this.#waiting.add(key);
+    await check;
+    try {
+      await command(() => {
+        if (this.#waiting.delete(key)) this.#take(location, htlc);
+      });
+    } catch {
+      this.#waiting.delete(key);
+      await command(() => this.receive(location.channelIndex, htlc)).catch(() => {});
+    }
+  }
+
+  #take(location: HtlcLocation, htlc: HtlcDetails): void {
+    const { channelIndex } = location;
     const onion = this.#read(channelIndex, htlc);
     if (onion === undefined) return;
     const failure = this.#open(channelIndex, htlc, onion);
@@ -100,6 +138,8 @@ export class Receiver {
     // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
     // max_dust_htlc_exposure_msat".
     if (directory.isUnwelcome(channelIndex, htlc, instruction.type === 'forward')) return this.#unwelcome(instruction);
+    if (this.#options.jit?.().admits(channelIndex, htlc, instruction.type === 'forward') === false)
+      return this.#unwelcome(instruction);
     if (keeper.wants(htlc)) keeper.keep(channelIndex, htlc, () => this.#giveBack(channelIndex, htlc, onion));
     else if (instruction.type === 'receive')
       invoices.arrived({ channelIndex, htlc, payload: instruction.payload, sharedSecret });

@@ -102,6 +102,8 @@ export interface InvoiceRecord {
   readonly amountMsat: Msat | undefined;
   /** The price in another currency from which the amount was converted. */
   readonly price?: Conversion | undefined;
+  /** A provider deducted this from the payment, as the price of a channel. */
+  readonly liquidityFeeMsat?: Msat;
   readonly isHold: boolean;
   /**
    * The payment that a hold invoice holds. At the block height `cancelHeight` this node cancels the invoice by itself.

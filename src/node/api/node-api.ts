@@ -13,6 +13,7 @@ import { feeEstimatesApi } from './fee-estimates-api.ts';
 import { feedApi } from './feed-api.ts';
 import { graphApi } from './graph-api.ts';
 import { infoApi } from './info-api.ts';
+import { liquidityApi } from './liquidity-api.ts';
 import { liquiditySalesApi } from './liquidity-sales-api.ts';
 import { mailApi } from './mail-api.ts';
 import { messagesApi } from './messages-api.ts';
@@ -55,7 +56,7 @@ export function nodeApi(node: Node): NodeApi {
   const api: NodeApi = withReserveWarnings(node, {
     ...infoApi(node),
     ...overviewApi(node),
-    ...withSpendingKeys(node.wallet.spendingKeys, { ...walletApi(node), ...openApi(node) }),
+    ...withSpendingKeys(node.wallet.spendingKeys, { ...walletApi(node), ...openApi(node), ...liquidityApi(node) }),
     ...transactionsApi(node),
     ...peersApi(node),
     ...channelsApi(node),

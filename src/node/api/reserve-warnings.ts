@@ -1,14 +1,12 @@
 /** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
 import { sumOf, toSatFloor } from '../../../protocols/units.ts';
 import type { NodeApi } from '../../api/contract.ts';
-import { isAllowed } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve as Coins, Wallet } from '../../bitcoin/wallet/wallet.ts';
-import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
-import { inboundWarningOf } from './inbound-warning.ts';
+import { inboundNotes, type InboundParts } from './inbound-warning.ts';
 
 export interface ReserveParts {
   readonly wallet: Pick<Wallet, 'feeReserve'>;
@@ -44,10 +42,7 @@ export function forceCloseWarning({ wallet, reserve }: ReserveParts, channel: Li
 }
 
 /** Adds the warning to the methods that spend the wallet's coins, and to invoices that cannot be paid. */
-export function withReserveWarnings(
-  node: ReserveParts & { readonly channels: Pick<ChannelManager, 'all'> },
-  api: NodeApi,
-): NodeApi {
+export function withReserveWarnings(node: ReserveParts & InboundParts, api: NodeApi): NodeApi {
   const spending =
     <Args extends unknown[], Result>(method: (...args: Args) => Promise<Result>) =>
     async (...args: Args): Promise<Result & Warned> => {
@@ -56,16 +51,18 @@ export function withReserveWarnings(
       return { ...result, ...spendingWarning(node, before) };
     };
   const receiving =
-    <Args extends [unknown, (Token | undefined)?, ...unknown[]], Result extends { amountMsat?: bigint | undefined }>(
+    <
+      Args extends [unknown, (Token | undefined)?, ...unknown[]],
+      Result extends { paymentHash: string; amountMsat?: bigint | undefined },
+    >(
       method: (...args: Args) => Promise<Result>,
     ) =>
     async (...args: Args): Promise<Result & Warned> => {
       const [, caller] = args;
       const made = await method(...args);
       const { amountMsat } = made;
-      // A token that may only make invoices must not learn what the channels hold.
-      const inboundWarning = isAllowed(caller, ['read']) && inboundWarningOf(node.channels.all(), amountMsat);
-      const result = inboundWarning ? { inboundWarning, ...made } : made;
+      const notes = inboundNotes(node, made, caller);
+      const result = notes === undefined ? made : { ...notes, ...made };
       if (node.reserve.mayReceive(amountMsat ?? 0n)) return result;
       const reserveWarning = `the node will refuse this payment: without confirmed coins for the fees of a claim, it takes at most ${node.reserve.maxUnbackedSat} sat at a time. Send coins to an address of \`runnel newaddress\`, or raise channel.max_unbacked_sat`;
       return { ...result, reserveWarning };

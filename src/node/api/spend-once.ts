@@ -1,11 +1,12 @@
-/** Lets a caller whose answer was lost repeat a withdrawal or an opening, without spending twice. */
+/** Lets a caller whose answer was lost repeat a withdrawal, an opening or an order, without spending twice. */
 import { z } from 'zod';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { contract, type NodeApi } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
+import type { Token } from '../../api/tokens/token.ts';
 import type { KeyedCall, SpendingKeys } from '../../bitcoin/wallet/spending-keys.ts';
 
-type Spending = Pick<NodeApi, 'withdraw' | 'open'>;
+type Spending = Pick<NodeApi, 'withdraw' | 'open' | 'liquidityBuy'>;
 
 /** Writes a call's idempotency key before the call begins, so that no crash lets a key spend a second time. */
 export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, api: Methods): Methods {
@@ -13,23 +14,25 @@ export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, a
 
   const once =
     <Input extends { readonly idempotencyKey?: string | undefined }, Output>(
-      spend: (input: Input) => Promise<Output>,
+      spend: (input: Input, caller?: Token) => Promise<Output>,
       output: z.ZodType<Output>,
     ) =>
-    async (input: Input): Promise<Output> => {
-      const key = input.idempotencyKey;
-      if (key === undefined) return spend(input);
+    async (input: Input, caller?: Token): Promise<Output> => {
+      const { idempotencyKey } = input;
+      if (idempotencyKey === undefined) return spend(input, caller);
+      // Each token has keys of its own.
+      const key = caller === undefined ? idempotencyKey : `${caller.id}\n${idempotencyKey}`;
       const terms = termsOf(input);
       const earlier = keys.get(key);
       if (earlier !== undefined) {
         if (earlier.terms !== terms) {
-          const message = `the idempotency key ${JSON.stringify(key)} was used for a call with other fields`;
+          const message = `the idempotency key ${JSON.stringify(idempotencyKey)} was used for a call with other fields`;
           throw new ApiError('conflict', 'idempotency_key_taken', message);
         }
         return (running.get(key) as Promise<Output> | undefined) ?? z.decode(output, answerOf(earlier));
       }
       keys.begin(key, terms);
-      const call = spend(input).then(
+      const call = spend(input, caller).then(
         (answer) => {
           keys.end(key, { answer: JSON.stringify(z.encode(output, answer)) });
           return answer;
@@ -43,7 +46,12 @@ export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, a
       return call.finally(() => running.delete(key));
     };
 
-  return { ...api, withdraw: once(api.withdraw, contract.withdraw.output), open: once(api.open, contract.open.output) };
+  return {
+    ...api,
+    withdraw: once(api.withdraw, contract.withdraw.output),
+    open: once(api.open, contract.open.output),
+    liquidityBuy: once(api.liquidityBuy, contract.liquidityBuy.output),
+  };
 }
 
 const termsOf = (input: object): string =>
@@ -61,6 +69,6 @@ function answerOf({ answer, failure }: KeyedCall): unknown {
     });
   }
   throw new ApiError('conflict', 'first_call_interrupted', 'the first call with this key was interrupted', {
-    hint: '`runnel transactions` shows whether it spent anything; another try needs a new idempotency key',
+    hint: '`runnel transactions`, or `runnel liquidity list` for an order, shows whether it spent anything; another try needs a new idempotency key',
   });
 }

@@ -71,7 +71,7 @@ export class TrustedFundings {
     }
   }
 
-  async #look(channel: LiveChannel, { txid, outputIndex }: Funding, height: number): Promise<void> {
+  async #look(channel: LiveChannel, { txid }: Funding, height: number): Promise<void> {
     const { chain, wallet, alarms, irrevocableDepth, submit } = this.#options;
     const { index, data } = channel;
     const waited = height - data.openedAtHeight;
@@ -92,14 +92,20 @@ export class TrustedFundings {
       submit(index, { type: isTrusted ? 'fundingSeen' : 'fundingMissing' });
       return;
     }
-    const output = await chain.unspentOutput(displayTxid(txid), outputIndex);
-    const { scriptPubkey } = fundingOutput(data.local.fundingPubkey, negotiated(data).remote.fundingPubkey);
-    const isThere = output?.amountSat === data.fundingSatoshis && equals(output.script, scriptPubkey);
+    const isThere = await hasFunding(chain, channel);
     // The output of a channel that ends is also gone if the mempool holds the transaction that spends it.
     const mayBeSpent = channel.lifecycle === 'failed' || channel.lifecycle === 'closing';
     if (isThere) submit(index, { type: 'fundingSeen' });
     else if (waited >= RELAY_BLOCKS && !mayBeSpent) submit(index, { type: 'fundingMissing' });
   }
+}
+
+/** Tells whether a block or the mempool has the channel's funding output, with its amount and script. */
+export async function hasFunding(chain: Pick<Chain, 'unspentOutput'>, { data }: LiveChannel): Promise<boolean> {
+  if (data.funding === undefined) return false;
+  const output = await chain.unspentOutput(displayTxid(data.funding.txid), data.funding.outputIndex);
+  const { scriptPubkey } = fundingOutput(data.local.fundingPubkey, negotiated(data).remote.fundingPubkey);
+  return output?.amountSat === data.fundingSatoshis && equals(output.script, scriptPubkey);
 }
 
 const keyOf = ({ index }: LiveChannel): string => `zero-conf-${index}`;

@@ -26,6 +26,8 @@ export interface ChannelAccepterOptions {
   readonly newAlias: () => bigint;
   /** The owner lets these peers use their channels before the funding confirms. */
   readonly zeroConfPeers: readonly NodeId[];
+  /** Tells whether a just-in-time invoice waits for this channel, which is then used before it confirms too. */
+  readonly isJit: (nodeId: NodeId, message: MessageOf<'open_channel'>) => boolean;
   readonly blockHeight: () => number;
   /** Returns the estimate that bounds the fees of commitments, in sat per 1,000 weight. */
   readonly feeEstimate: () => number;
@@ -60,7 +62,8 @@ export class ChannelAccepter {
       turn.dispatch({ to: 'channel', channelIndex: namesake.index, event: { type: 'message', message }, bytes });
       return;
     }
-    const isTrusted = this.#options.zeroConfPeers.includes(nodeId);
+    const isJit = this.#options.isJit(nodeId, message);
+    const isTrusted = isJit || this.#options.zeroConfPeers.includes(nodeId);
     const refusal = typeRefusal(message, isTrusted) ?? this.#refusal(nodeId, temporaryChannelId, turn);
     if (refusal !== undefined) {
       const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: fromString(refusal, 'ascii') });
@@ -75,6 +78,7 @@ export class ChannelAccepter {
       temporaryChannelId,
       fundingSatoshis: message.fundingSatoshis,
       ...acceptedTerms(this.#options.featuresWith(nodeId), message, isTrusted),
+      ...(isJit && { isJit, isZeroConf: true }),
       localAlias: this.#options.newAlias(),
       announce: false,
       ...withEstimate(this.#options.feeEstimate()),

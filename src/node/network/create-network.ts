@@ -17,7 +17,7 @@ import { Router } from '../../lightning/routing/router.ts';
 import type { ChainParts } from '../chain/create-chain.ts';
 import { newAlias } from '../channels/aliases.ts';
 import { Backups } from '../channels/backups.ts';
-import { ChannelAccepter } from '../channels/channel-accepter.ts';
+import { ChannelAccepter, type ChannelAccepterOptions } from '../channels/channel-accepter.ts';
 import { ChannelOpener } from '../channels/channel-opener.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import { localChannels } from '../channels/local-channels.ts';
@@ -53,6 +53,7 @@ export interface NetworkParts {
 }
 
 type Earlier = { readonly nodeId: NodeId; readonly dispatcher: Dispatcher } & StreamRows &
+  Pick<ChannelAccepterOptions, 'isJit'> &
   Pick<ChannelParts, 'channels' | 'policies'> &
   Pick<ChainParts, 'startChain' | 'wallet' | 'closingScript' | 'feed' | 'alarms' | 'funding' | 'feeEstimate'>;
 
@@ -140,6 +141,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     }),
     accepter: new ChannelAccepter({
       ...opening,
+      isJit: earlier.isJit,
       zeroConfPeers: options.zeroConfPeers ?? [],
       send: (nodeId, messages) => peers.send(nodeId, messages),
     }),

@@ -6,6 +6,7 @@ import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { Migration } from '../../common/storage/database.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
 import { PaymentHub } from '../../lightning/payments/hub.ts';
+import type { JitGate } from '../../lightning/payments/jit-gate.ts';
 import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
 import { nodeName } from '../api/channels/shown-channel.ts';
@@ -23,6 +24,7 @@ type Earlier = {
   readonly tokens: TokenStore;
   readonly streams: Streams;
   readonly moneyFeed: MoneyFeed;
+  readonly jit: () => JitGate;
 } & Pick<ChannelParts, 'channels' | 'policies'> &
   Pick<ChainParts, 'feed' | 'alarms' | 'reserve' | 'wallet'> &
   Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements'>;
@@ -72,6 +74,7 @@ export function createPayments(
     tokens,
     streams,
     moneyFeed,
+    jit,
     channels,
     policies,
     feed,
@@ -89,6 +92,7 @@ export function createPayments(
   const payments: PaymentHub = new PaymentHub({
     database,
     tokens,
+    jit,
     lockedSince: (tokenId, sinceMs) => streams.lockedSince(tokenId, sinceMs),
     clock,
     randomBytes,

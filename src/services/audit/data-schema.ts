@@ -244,6 +244,7 @@ export const channelData = object<ChannelData>({
   announce: z.boolean(),
   channelType: bytesUpTo(8).optional(),
   isZeroConf: z.literal(true).optional(),
+  isJit: z.literal(true).optional(),
   fundingSatoshis: amount,
   openingFeeratePerKw: count,
   local: sideParameters,

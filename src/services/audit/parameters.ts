@@ -40,6 +40,7 @@ const termsOf = (data: ChannelData) => ({
   announce: data.announce,
   channelType: data.channelType,
   ...(data.isZeroConf === true && { isZeroConf: data.isZeroConf }),
+  ...(data.isJit === true && { isJit: data.isJit }),
   ...(data.localAlias !== undefined && { localAlias: data.localAlias }),
   isScriptPromised: data.local.upfrontShutdownScript.length > 0,
   feeratePerKw: data.feeratePerKw,

@@ -25,6 +25,7 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   'nostr-relay': async () => (await import('../../../machines/nwc/relay-link.machine.ts')).relayLinkMachine,
   credit: async () => (await import('../../../machines/credit/credit.machine.ts')).creditMachine,
   tip: async () => (await import('../../../machines/tip/tip.machine.ts')).tipMachine,
+  'liquidity-purchase': async () => (await import('../../../machines/liquidity/purchase.machine.ts')).purchaseMachine,
   'stream-payer': async () => (await import('../../../machines/stream/stream-payer.machine.ts')).streamPayerMachine,
   'stream-payee': async () => (await import('../../../machines/stream/stream-payee.machine.ts')).streamPayeeMachine,
   'tower-link': async () => (await import('../../../machines/tower/tower-link.machine.ts')).towerLinkMachine,

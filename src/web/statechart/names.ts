@@ -18,6 +18,7 @@ export const chartTitles = {
   'nostr-relay': 'Nostr relay',
   credit: 'Credit of a paywall',
   tip: 'Tip',
+  'liquidity-purchase': 'Purchase of a channel',
   'stream-payer': 'Stream channel of its payer',
   'stream-payee': 'Stream channel of its payee',
   'tower-link': 'Link to an own tower',

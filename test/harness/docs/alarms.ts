@@ -110,6 +110,16 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     meaning: 'This provider turns buyers away: its wallet has too few coins, or too many of its channels are unpaid.',
     see: '[selling liquidity](../operating/selling-liquidity.md)',
   },
+  provider_cheated: {
+    topic: 'Channels',
+    meaning: 'A provider has not delivered a channel that this node bought, or has closed it within the lease.',
+    see: '[dishonest providers](../operating/buying-liquidity.md#what-a-dishonest-provider-can-cost)',
+  },
+  inbound_low: {
+    topic: 'Channels',
+    meaning: 'The node can receive less than `liquidity.keep_inbound_sat`, and could not buy a channel.',
+    see: '[keeping inbound liquidity](../operating/buying-liquidity.md#keep-inbound-liquidity-above-a-level)',
+  },
   channel_jammed: {
     topic: 'Channels',
     meaning: "Forwards from one peer stay unresolved in a channel, and take up that peer's share of it.",

@@ -131,7 +131,7 @@ export class Bench {
       isUp: (nodeId) => this.up.has(nodeId),
       fund: (requests) => this.#leave(`fund ${[...requests.keys()].join(' ')}`),
     });
-    this.accepter = new ChannelAccepter({ ...opening, zeroConfPeers: [], send });
+    this.accepter = new ChannelAccepter({ ...opening, zeroConfPeers: [], isJit: () => false, send });
     this.router = new PeerRouter({
       storage: { message: () => {}, mayBeLost: () => false },
       channels: this.channels,

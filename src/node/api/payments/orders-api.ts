@@ -6,6 +6,7 @@ import { PaymentError } from '../../../lightning/payments/errors.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { Order, Orders } from '../../../lightning/payments/orders.ts';
 import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
+import type { Buyer } from '../../liquidity/buying/buyer.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
 import { defined, newInvoiceView } from './payment-views.ts';
@@ -16,8 +17,9 @@ const ORDER_SECONDS = 900;
 /** The parts of a node that these methods use. */
 export interface OrdersApiParts extends PricingParts {
   readonly options: Pick<NodeOptions, 'randomBytes'>;
+  readonly buyer: Pick<Buyer, 'createInvoice'>;
   readonly orders: Orders;
-  readonly payments: Pick<PaymentHub, 'createInvoice' | 'getInvoice' | 'invoiceLabelled' | 'setLabel'>;
+  readonly payments: Pick<PaymentHub, 'getInvoice' | 'invoiceLabelled' | 'setLabel'>;
 }
 
 type Terms = Omit<Input<'order'>, 'returnUrl' | 'cancelUrl'>;
@@ -45,7 +47,7 @@ export function ordersApi(node: OrdersApiParts): Pick<NodeApi, 'order' | 'showor
     }
     const request = await invoiceTermsOf(node, { ...terms, expirySeconds });
     // Any visitor of a shop can cause orders, so unpaid ones must not pile up.
-    return payments.createInvoice(defined({ isTemporary: true, tokenId, ...request }));
+    return node.buyer.createInvoice(defined({ isTemporary: true, tokenId, ...request }));
   }
 
   return {

@@ -59,6 +59,7 @@ export function invoiceView(invoice: InvoiceRecord): Output<'settleinvoice'> {
     ...(expiresAtMs !== undefined && { expiresAt: seconds(expiresAtMs) }),
     ...(paidAtMs !== undefined && { paidAt: seconds(paidAtMs) }),
     ...(receivedMsat !== undefined && { receivedMsat }),
+    ...(invoice.liquidityFeeMsat !== undefined && { liquidityFeeMsat: invoice.liquidityFeeMsat }),
     ...(refundedMsat !== undefined && { refundedMsat }),
     ...(preimage && { preimage: hexOf(preimage) }),
     ...recordsView(customRecords),

@@ -6,6 +6,7 @@ import type { Token } from '../../../api/tokens/token.ts';
 import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
+import type { Buyer } from '../../liquidity/buying/buyer.ts';
 import type { OwnChannels } from '../reads.ts';
 import { findCode } from '../refs/find-code.ts';
 import { findHash } from '../refs/find-hash.ts';
@@ -29,10 +30,10 @@ const notOwn = (paymentHash: string): ApiError =>
 /** The parts of a node that these methods use. */
 export interface PaymentsApiParts extends KnownNodes, OwnChannels, PricingParts {
   readonly channels: OwnChannels['channels'];
+  readonly buyer: Pick<Buyer, 'createInvoice'>;
   readonly offers: Pick<OfferHub, 'offers'>;
   readonly payments: Pick<
     PaymentHub,
-    | 'createInvoice'
     | 'getInvoice'
     | 'getPayment'
     | 'onionPayloads'
@@ -59,7 +60,7 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
     invoice: async (input, caller) => {
       const terms = await invoiceTermsOf(node, input);
       const isTemporary = input.temporary === true;
-      return newInvoiceView(await payments.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms })));
+      return newInvoiceView(await node.buyer.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms })));
     },
     invoices: async ({ paymentHash, label, status, offer, ...query }, caller) => {
       if (label !== undefined) {

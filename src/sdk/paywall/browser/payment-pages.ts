@@ -32,6 +32,7 @@ export interface PaymentPagesOptions {
 type Invoice = InvoiceState & {
   readonly paymentHash: string;
   readonly receivedMsat?: Msat | undefined;
+  readonly liquidityFeeMsat?: Msat | undefined;
   readonly price?: { readonly rate: string } | undefined;
 };
 /** The browser's open invoices by the names of their cookies, the oldest first. */
@@ -147,7 +148,9 @@ export class PaymentPages {
       }
     });
     if (invoice?.status === 'paid' && !isCredited()) {
-      ledger.topUp({ creditId, paymentHash, amountMsat: invoice.receivedMsat ?? 0n });
+      // The price of a channel that the payment bought is the seller's cost.
+      const amountMsat = (invoice.receivedMsat ?? 0n) + (invoice.liquidityFeeMsat ?? 0n);
+      ledger.topUp({ creditId, paymentHash, amountMsat });
       rate.paid(address, creditId);
     }
     return invoice ?? 503;

@@ -19,7 +19,7 @@ const apis = () => {
   const gossip = { store: { alias: () => undefined } };
   return {
     ...tokensApi({ tokens, payments, options: net }),
-    ...paymentsApi({ payments, gossip } as unknown as PaymentsApiParts),
+    ...paymentsApi({ payments, buyer: payments, gossip } as unknown as PaymentsApiParts),
   };
 };
 

@@ -23,7 +23,7 @@ const hexOfText = (text: string): string => Buffer.from(text).toString('hex');
 
 const apiOf = ({ hub }: FakeNode) => {
   const store = { alias: () => undefined, nodeIds: () => [] };
-  const parts = { payments: hub, gossip: { store }, channels: { all: () => [] } };
+  const parts = { payments: hub, buyer: hub, gossip: { store }, channels: { all: () => [] } };
   return paymentsApi(parts as unknown as PaymentsApiParts);
 };
 

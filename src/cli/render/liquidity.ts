@@ -1,0 +1,82 @@
+import { harmless } from '../../../protocols/harmless-text.ts';
+import type { Msat } from '../../../protocols/units.ts';
+import type { Output } from '../../api/contract.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { cut, list, table } from '../../common/text.ts';
+
+const NAME_WIDTH = 20;
+const BLOCKS_A_DAY = 144;
+
+export const providerName = ({ alias, provider }: { alias?: string | undefined; provider: string }): string =>
+  alias === undefined ? provider.slice(0, 16) : `${harmless(cut(alias, NAME_WIDTH))} (${provider.slice(0, 8)})`;
+
+export const blocksText = (blocks: number): string =>
+  blocks < 2 * BLOCKS_A_DAY ? `${blocks} blocks` : `${Math.round(blocks / BLOCKS_A_DAY)} days`;
+
+const feeText = (leastMsat: Msat, feePpm = 0): string =>
+  `${feePpm === 0 ? '' : `${feePpm / 10_000}%, at least `}${formatMsat(leastMsat)} sat`;
+
+export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
+  const rows = quotes.map((quote) => [
+    providerName(quote),
+    quote.priceSat,
+    quote.leaseBlocks === undefined ? undefined : blocksText(quote.leaseBlocks),
+    quote.jit && feeText(quote.jit.minFeeMsat, quote.jit.feePpm),
+    quote.numChannels,
+    quote.capacitySat,
+    blocksText(quote.ageBlocks),
+    quote.numDelivered,
+  ]);
+  const notes = quotes.flatMap((quote) => [
+    ...(quote.refusal === undefined ? [] : [`${providerName(quote)} names no price: ${quote.refusal}.`]),
+    ...(quote.cheated === undefined ? [] : [`${providerName(quote)} has not kept its word before: ${quote.cheated}.`]),
+  ]);
+  const none =
+    'No provider is known. Connect to a peer with `runnel connect` and wait for its gossip, or name one with --provider.';
+  const titles = ['PROVIDER', 'PRICE SAT', 'LEASE', 'JUST IN TIME', 'CHANNELS', 'CAPACITY', 'AGE', 'DELIVERED'];
+  return [table(titles, rows, none), ...notes.map((note) => harmless(note))].join('\n');
+}
+
+export const renderLiquidityPurchase = (purchase: Output<'liquidityBuy'>): string =>
+  list({
+    purchase: purchase.paymentHash,
+    state: purchase.text,
+    provider: providerName(purchase),
+    capacity: purchase.capacitySat === undefined ? undefined : `${purchase.capacitySat} sat`,
+    price: `${formatMsat(purchase.priceMsat)} sat`,
+    lease:
+      purchase.leaseEndHeight === undefined
+        ? blocksText(purchase.leaseBlocks)
+        : `until block ${purchase.leaseEndHeight}`,
+    channel: purchase.channelId,
+    invoice: purchase.invoice,
+  });
+
+export function renderLiquidityPurchases({ purchases, limits }: Output<'liquidityPurchases'>): string {
+  const rows = purchases.map((purchase) => [
+    purchase.paymentHash.slice(0, 8),
+    purchase.kind,
+    providerName(purchase),
+    purchase.capacitySat,
+    formatMsat(purchase.feePaidMsat || purchase.priceMsat),
+    purchase.leaseEndHeight,
+    purchase.text,
+  ]);
+  const titles = ['PURCHASE', 'KIND', 'PROVIDER', 'CAPACITY', 'PRICE SAT', 'LEASE ENDS', 'STATE'];
+  const parts = [
+    table(titles, rows, 'This node has bought no channel. `runnel liquidity quotes 1000000` shows what one costs.'),
+  ];
+  for (const { paymentHash, invoice } of purchases)
+    if (invoice !== undefined) parts.push(`Any wallet can pay for ${paymentHash.slice(0, 8)}:\n${harmless(invoice)}`);
+  if (limits !== undefined && limits.maxPriceSat > 0n)
+    parts.push(
+      list({
+        'spent in 30 days': `${formatMsat(limits.spentMsat)} of ${limits.monthlyBudgetSat} sat`,
+        'received on trust': `${formatMsat(limits.trustedMsat)} of ${limits.maxTrustedSat} sat`,
+      }),
+    );
+  return parts.join('\n\n');
+}
+
+export const jitNote = (jit: NonNullable<Output<'invoice'>['jit']>): string =>
+  `The payment buys a channel from ${providerName(jit)}, leased for ${blocksText(jit.leaseBlocks)}. The provider deducts ${feeText(jit.priceMsat, jit.feePpm)}.\n`;

@@ -1,0 +1,66 @@
+import { isPending } from '../../../../machines/liquidity/purchase.ts';
+import { maxOf, minOf, toMsat, toSatCeil } from '../../../../protocols/units.ts';
+import { reasonOf } from './errors.ts';
+import { comingMsat, lackingMsat } from './inbound.ts';
+import type { Orders } from './orders.ts';
+import type { BuyerParts } from './parts.ts';
+import type { Purchases } from './purchases.ts';
+import type { Trust } from './trust.ts';
+
+/** The rule waits so long after an order that brought no channel. If none could be placed, it waits a minute, and then twice as long each time up to this. */
+const PAUSE_MS = 3_600_000;
+const FIRST_PAUSE_MS = 60_000;
+/** Providers sell nothing much smaller, and the fees on chain would make up most of the price. */
+const LEAST_CHANNEL_SAT = 100_000n;
+
+/** Orders a channel whenever the node can receive less than `keepInboundSat`. */
+export class TopUp {
+  readonly #parts: BuyerParts;
+  readonly #purchases: Purchases;
+  readonly #trust: Trust;
+  readonly #orders: Orders;
+  #failures = 0;
+  #nextMs = 0;
+
+  constructor(parts: BuyerParts, purchases: Purchases, trust: Trust, orders: Orders) {
+    this.#parts = parts;
+    this.#purchases = purchases;
+    this.#trust = trust;
+    this.#orders = orders;
+  }
+
+  /** Must not be called again before it has resolved. */
+  async check(): Promise<void> {
+    const {
+      settings: { keepInboundSat },
+      alarms,
+      clock,
+      channelPolicy,
+    } = this.#parts;
+    const lackMsat = lackingMsat(this.#parts, this.#trust, toMsat(keepInboundSat));
+    if (lackMsat === 0n || (await comingMsat(this.#parts, this.#purchases)) >= lackMsat) {
+      this.#failures = 0;
+      return alarms.clear('inbound_low', 'rule');
+    }
+    const orders = this.#purchases.all().filter(({ kind }) => kind === 'order');
+    if (clock.now() < this.#nextMs || orders.some((order) => isPending(order) && order.state !== 'overdue')) return;
+    const raise = (reason: string): void =>
+      alarms.raise('inbound_low', 'rule', {
+        message: `the node can receive less than ${keepInboundSat} sat, and could not buy a channel: ${reason}`,
+      });
+    const last = orders.findLast(({ isAutomatic }) => isAutomatic);
+    if ((last?.state === 'unpaid' || last?.state === 'refunded') && clock.now() < last.changedMs + PAUSE_MS)
+      return raise(last.problem ?? 'the provider gave the payment back');
+    // The channel lifts the liquidity to about twice the level, or the next payment would cause the next order.
+    const wantedSat = maxOf(
+      keepInboundSat + toSatCeil(lackMsat),
+      maxOf(LEAST_CHANNEL_SAT, channelPolicy.minFundingSatoshis),
+    );
+    try {
+      await this.#orders.place({ amountSat: minOf(wantedSat, channelPolicy.maxFundingSatoshis), isAutomatic: true });
+    } catch (error) {
+      this.#nextMs = clock.now() + Math.min(FIRST_PAUSE_MS * 2 ** this.#failures++, PAUSE_MS);
+      raise(reasonOf(error));
+    }
+  }
+}
