@@ -66,6 +66,7 @@ export const seeds: Readonly<Record<string, number>> = {
   'channel.quiescence paused': 252,
   'channel.connection': 252,
   'channel.announcement': 252,
+  forwarding: 1005,
   'stream-payer': 252,
   'stream-payee': 252,
   'client-session': 3515,
