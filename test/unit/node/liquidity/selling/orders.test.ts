@@ -80,6 +80,16 @@ it('refunds an order that is paid after the owner has stopped selling', async ()
   expect([await market.pay(invoice), market.states]).toEqual([['failed'], ['refunded']]);
 });
 
+it('closes the channel of an order whose payment went back during the opening', async () => {
+  const market = await Market.open();
+  const { mesh, provider } = market;
+  const payment = await market.begin((await (await market.client()).order()).invoice);
+  await mesh.until('the opening has begun', () => market.states.includes('opening'));
+  await mesh.outcome(provider.node.payments.cancelInvoice(payment().paymentHash));
+  await market.mine(5);
+  expect(await market.report()).toMatchObject({ capitalInUseSat: 0n, sales: [{ state: 'closed', paid: false }] });
+});
+
 it('refunds an order whose buyer stays away', async () => {
   const market = await Market.open();
   const client = await market.client();
