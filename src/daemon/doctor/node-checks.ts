@@ -116,7 +116,10 @@ export function checkLiquidity({ numChannels, liquidity, onchain, spendableMsat,
     if (onchain.confirmedSat > 0n) return warning(message, 'open one with `runnel connect` and `runnel open`');
     if (onchain.unconfirmedSat > 0n)
       return warning(message, 'wait until your coins are in a block, then `runnel open`');
-    return warning(message, 'send coins to an address of `runnel newaddress`, and open one with `runnel open`');
+    return warning(
+      message,
+      'send coins to an address of `runnel newaddress`, and open one with `runnel open`; to be paid, buy one with `runnel liquidity buy <sat>`',
+    );
   }
   const message = `the node can send ${toSatFloor(spendableMsat)} sat and receive ${toSatFloor(receivableMsat)} sat`;
   const numOffline = liquidity.filter(({ state, connection }) => state === 'normal' && connection !== 'online').length;

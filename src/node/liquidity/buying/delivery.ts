@@ -83,7 +83,7 @@ function orderedChannel({ channels }: BuyerParts, purchases: Purchases, order: P
     const { index, data, lifecycle, isConfirmed } = channel;
     if (data.isOpener || data.isJit === true || index < firstChannelIndex || data.fundingSatoshis < capacitySat)
       return false;
-    if (lifecycle === 'opening' || !(isConfirmed || isAlive(channel))) return false;
+    if (lifecycle === 'opening' || !(isConfirmed || isAlive(channel) || lifecycle === 'shuttingDown')) return false;
     const suitsBetter = (other: Purchase): boolean =>
       isPending(other) && other.capacitySat === data.fundingSatoshis && other.capacitySat > capacitySat;
     return !others.some((other) => other.channelIndex === index || suitsBetter(other));

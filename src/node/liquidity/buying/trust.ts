@@ -1,3 +1,4 @@
+import { equals } from 'uint8arrays';
 import { hasVariation } from '../../../../machines/channel/channel-type.ts';
 import { wantsAnnouncement } from '../../../../machines/channel/opening.ts';
 import { minimumDepthFor } from '../../../../machines/channel/policy.ts';
@@ -66,11 +67,7 @@ export class Trust implements JitGate {
 
   /** Tells whether a just-in-time channel has had no payment yet. */
   isUnbought({ data, index }: LiveChannel): boolean {
-    return (
-      data.isJit === true &&
-      data.toLocalMsat === 0n &&
-      this.#purchases.ofChannel(index).every(({ paidMs }) => paidMs === undefined)
-    );
+    return data.isJit === true && data.toLocalMsat === 0n && !this.#isBought(index);
   }
 
   isOnTrust(channel: LiveChannel): boolean {
@@ -108,7 +105,9 @@ export class Trust implements JitGate {
 
   admits(channelIndex: number, { id, paymentHash }: HtlcDetails, isForward: boolean): boolean {
     const channel = this.#parts.channels.get(channelIndex);
-    if (channel === undefined || !this.isOnTrust(channel)) return true;
+    if (channel?.data.isJit !== true) return true;
+    if (this.#isSpread(channel, paymentHash)) return false;
+    if (!this.isOnTrust(channel)) return true;
     if (this.isUnbought(channel) && (isForward || this.#awaiting(hexOf(paymentHash))?.provider !== channel.nodeId))
       return false;
     return this.trustedMsat({ channelIndex, id }) <= toMsat(this.#parts.settings.maxTrustedSat);
@@ -151,7 +150,7 @@ export class Trust implements JitGate {
     const isTaken = state === 'settling';
     // A provider may give its channel for nothing. That is a purchase too, since its risk must be kept.
     const isGift = ({ channelIndex }: InvoicePart): boolean =>
-      isTaken && this.#isSold(purchase, channelIndex) && this.#purchases.ofChannel(channelIndex).length === 0;
+      isTaken && this.#isSold(purchase, channelIndex) && !this.#isBought(channelIndex);
     const part = parts.find((each) => deductedMsat([each]) > 0n) ?? parts.find(isGift);
     if (part === undefined) {
       send({ type: 'partsFailed' });
@@ -170,6 +169,22 @@ export class Trust implements JitGate {
   #awaiting(key: string): Purchase | undefined {
     const purchase = this.#purchases.get(key);
     return purchase?.state === 'offered' || purchase?.state === 'receiving' ? purchase : undefined;
+  }
+
+  #isBought(channelIndex: number): boolean {
+    return this.#purchases.ofChannel(channelIndex).some(({ paidMs }) => paidMs !== undefined);
+  }
+
+  /** A payment buys one channel. If its parts came over two, no purchase would keep the risk of the second. */
+  #isSpread(channel: LiveChannel, paymentHash: Uint8Array): boolean {
+    if (this.#awaiting(hexOf(paymentHash)) === undefined) return false;
+    const used = this.#parts.channels
+      .ofPeer(channel.nodeId)
+      .filter(
+        ({ data, htlcs }) =>
+          data.isJit && [...htlcs.rows()].some(({ details }) => equals(details.paymentHash, paymentHash)),
+      );
+    return used.length > 1 && used.some((each) => this.isUnbought(each));
   }
 
   #isSold({ provider }: Purchase, channelIndex: number): boolean {
