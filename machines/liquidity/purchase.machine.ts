@@ -50,7 +50,7 @@ export const purchaseMachine = setup({
   },
 }).createMachine({
   id: 'liquidity-purchase',
-  description: 'This node buys a channel from a provider: by an order (bLIP 51), or just in time (bLIP 52).',
+  description: 'This node buys a channel from a provider: by an order as in bLIP 51, or just in time as in bLIP 52.',
   context: ({ input }) => input,
   initial: 'agreed',
   on: { paid: { actions: 'notePayment' }, riskChanged: { actions: 'noteRisk' } },

@@ -9,6 +9,8 @@ export interface JitGate {
   fundingCheck(channelIndex: number, htlc: HtlcDetails): Promise<void> | undefined;
   /** Tells whether the HTLC stays within what the owner trusts providers with. */
   admits(channelIndex: number, htlc: HtlcDetails, isForward: boolean): boolean;
+  /** Tells whether the channel takes a payment with this hash. A new one takes only those that may buy it. */
+  isPayable(channelIndex: number, paymentHash: Uint8Array): boolean;
   /** Returns what the peer of this channel may deduct from all parts of a payment together. */
   allowedFeeMsat(paymentHash: Uint8Array, channelIndex: number, totalMsat: Msat): Msat;
   /** Hears of each step of an invoice within its turn. `key` is the payment hash in hex. */

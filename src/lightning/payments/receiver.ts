@@ -140,6 +140,9 @@ export class Receiver {
     if (directory.isUnwelcome(channelIndex, htlc, instruction.type === 'forward')) return this.#unwelcome(instruction);
     if (this.#options.jit?.().admits(channelIndex, htlc, instruction.type === 'forward') === false)
       return this.#unwelcome(instruction);
+    // This failure tells a wallet that probes before it pays that its payment would arrive.
+    if (this.#options.jit?.().isPayable(channelIndex, htlc.paymentHash) === false)
+      return unknownDetails(htlc, directory.blockHeight());
     if (keeper.wants(htlc)) keeper.keep(channelIndex, htlc, () => this.#giveBack(channelIndex, htlc, onion));
     else if (instruction.type === 'receive')
       invoices.arrived({ channelIndex, htlc, payload: instruction.payload, sharedSecret });

@@ -108,9 +108,14 @@ export class Trust implements JitGate {
     if (channel?.data.isJit !== true) return true;
     if (this.#isSpread(channel, paymentHash)) return false;
     if (!this.isOnTrust(channel)) return true;
-    if (this.isUnbought(channel) && (isForward || this.#awaiting(hexOf(paymentHash))?.provider !== channel.nodeId))
-      return false;
+    if (this.isUnbought(channel) && isForward) return false;
     return this.trustedMsat({ channelIndex, id }) <= toMsat(this.#parts.settings.maxTrustedSat);
+  }
+
+  isPayable(channelIndex: number, paymentHash: Uint8Array): boolean {
+    const channel = this.#parts.channels.get(channelIndex);
+    if (channel === undefined || !this.isOnTrust(channel) || !this.isUnbought(channel)) return true;
+    return this.#awaiting(hexOf(paymentHash))?.provider === channel.nodeId;
   }
 
   /** Every HTLC asks anew, since the provider can replace its funding in the mempool at any time. */

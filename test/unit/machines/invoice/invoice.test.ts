@@ -65,6 +65,18 @@ describe('what the payee checks of a part', () => {
     expect(failure({ payment: undefined }, { paymentSecret: undefined, amountMsat: undefined })).toBeUndefined();
   });
 
+  it('takes declared deductions while those of all parts stay within the agreed fee', () => {
+    const short = (id: bigint, byMsat: bigint): InvoicePart => ({ ...part(id, 500n), amountMsat: 500n - byMsat });
+    const second = (byMsat: bigint, extraFeeMsat: bigint) =>
+      failure(
+        { part: short(1n, byMsat), amtToForwardMsat: 500n, deduction: { extraFeeMsat, allowedMsat: 100n } },
+        { parts: [short(0n, 60n)] },
+      )?.type;
+    expect(second(40n, 40n)).toBeUndefined();
+    expect(second(41n, 41n)).toBe('final_incorrect_htlc_amount');
+    expect(second(40n, 39n)).toBe('final_incorrect_htlc_amount');
+  });
+
   it('refuses what it does not know, and tells no more than that', () => {
     expect(failure({ payment: undefined })).toEqual(details);
     expect(failure(payment(1_000n, new Uint8Array(32)))).toEqual(details);

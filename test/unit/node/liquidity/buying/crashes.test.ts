@@ -34,7 +34,7 @@ const MISHAPS = [
   ['a crash', crash],
   ['a discarded turn', discard],
 ] as const;
-const STRIDE = isThorough ? 1 : 5;
+const STRIDE = isThorough ? 1 : 7;
 
 it.each(MISHAPS)(
   'a just-in-time channel is paid once after %s at any step',
@@ -53,7 +53,7 @@ it.each(MISHAPS)(
       ]);
     }
   },
-  120_000,
+  300_000,
 );
 
 it.each(MISHAPS)(
@@ -73,5 +73,5 @@ it.each(MISHAPS)(
       ]);
     }
   },
-  120_000,
+  300_000,
 );

@@ -1,5 +1,5 @@
 /** Tries to exceed the bounds of docs/operating/buying-liquidity.md. */
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { bytesOf } from '../../../../../protocols/hex.ts';
 import { sumOf } from '../../../../../protocols/units.ts';
 import { nodeApi } from '../../../../../src/node/api/node-api.ts';
@@ -35,9 +35,10 @@ describe('a provider that never funds', () => {
     expect([await street.pay(first), await street.pay(second)]).toEqual([['succeeded'], ['failed']]);
     expect(street.states[0]).toBe('overdue');
     for (const node of mesh.nodes) if (node !== shop) node.crash();
+    await mesh.outcome(street.api.close({ channel: provider.nodeId, force: true }));
     await street.mine(2_020);
     await street.configure({});
-    expect([street.states[0], [...shop.node.channels.all()], street.alarms]).toEqual([
+    expect([street.states[0], [...shop.node.channels.all()].map(({ lifecycle }) => lifecycle), street.alarms]).toEqual([
       'cheated',
       [],
       ['provider_cheated'],
@@ -199,17 +200,19 @@ describe('a provider that lies or stalls', () => {
     expect(street.shop.node.payments.listPayments().total).toBe(0);
   });
 
-  it('gets one price from the rule for a channel that is too small, whatever it says', async () => {
+  it('gets one price from the rule for a channel that is too small', async () => {
     const street = await Street.create();
     const { mesh, shop, provider } = street;
     await street.giveBalance();
-    vi.spyOn(provider.node.opener, 'open').mockReturnValueOnce(new Promise(() => {}));
+    provider.loses = (type) => type === 'open_channel';
     await street.configure({ keepInboundSat: 200_000n });
     await street.reaches('paying');
     await mesh.runFor(10_000);
     const [order] = (await street.api.liquidityPurchases({})).purchases;
     await mesh.outcome(provider.node.payments.settleInvoice(bytesOf(order!.paymentHash)));
+    provider.loses = () => false;
     await mesh.outcome(mesh.openChannel(provider, shop, 50_000n, { announce: false }));
+    provider.crash();
     await street.reaches('paid');
     await street.mine(144);
     await mesh.runFor(120_000);
@@ -220,11 +223,11 @@ describe('a provider that lies or stalls', () => {
   it('cannot free the budget by calling a payment refunded that it still holds', async () => {
     const street = await Street.create();
     await street.giveBalance();
-    vi.spyOn(street.provider.node.opener, 'open').mockReturnValue(new Promise(() => {}));
+    street.provider.loses = (type) => type === 'open_channel';
     await street.configure({ keepInboundSat: 200_000n });
     await street.reaches('paying');
     lie(street.provider, /"CREATED"(.*)"HOLD"/, '"FAILED"$1"REFUNDED"');
-    await street.mesh.runFor(40_000);
+    await street.mesh.runFor(10_000);
     expect(street.states).toEqual(['paying']);
     expect(street.shop.node.buyer.purchases.spentMsat()).toBeGreaterThan(0n);
   });

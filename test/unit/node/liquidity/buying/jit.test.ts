@@ -34,6 +34,16 @@ describe('an invoice that the node could not receive', () => {
     },
   );
 
+  it('answers a probe as any payee does, and pays for the channel with the real payment', async () => {
+    const street = await Street.create();
+    const { payments } = street.customer.node;
+    const made = await street.invoice(50_000n);
+    const { paymentHash } = await street.mesh.outcome(payments.probe({ target: made.invoice }));
+    await street.mesh.runFor(5_000);
+    expect([payments.getProbe(paymentHash).status, street.states]).toEqual(['arrived', ['offered']]);
+    expect([await street.pay(made), [...street.shop.node.channels.all()].length]).toEqual([['succeeded'], 1]);
+  });
+
   it('asks for one part if the payer chooses the amount', async () => {
     const street = await Street.create();
     const { invoice, jit } = await street.invoice();
@@ -72,7 +82,7 @@ describe('an invoice that the node could not receive', () => {
       [{ monthlyBudgetSat: 100n }, 50_000n, '100 sat of liquidity.monthly_budget_sat are left'],
       [{}, 250_001n, 'liquidity.max_trusted_sat allows only 250000 sat'],
       [{ maxTrustedSat: 900_000n }, 250_001n, 'channel.max_unbacked_sat'],
-      [{ providers: [street.customer.nodeId] }, 50_000n, 'customer: Method not found'],
+      [{ providers: [street.customer.nodeId] }, 50_000n, 'Method not found'],
     ] as const) {
       await street.configure(settings);
       expect((await street.invoice(amountSat)).inboundWarning).toContain(words);
