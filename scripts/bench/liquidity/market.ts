@@ -107,11 +107,11 @@ export class Market {
     return txids;
   }
 
-  /** Opens a channel from the payer. The provider gets a part of it, so that its buyers can pay the payer too. */
+  /** Opens a channel from the payer, and resolves once it is usable. */
   async openTo(provider: Contact): Promise<void> {
     const { nodeId } = provider;
     await this.payer.connect(provider);
-    await this.payer.open({ nodeId, amountSat: 16_000_000n, pushMsat: 1_000_000_000n });
+    await this.payer.open({ nodeId, amountSat: 16_000_000n });
     await this.confirm();
     await waitUntil("the payer's channel is usable", PATIENCE_MS, async () => {
       const [channel] = (await this.payer.channels({ nodeId })).channels;
@@ -123,7 +123,11 @@ export class Market {
     const { name, dataDir } = this.#place(role);
     const [port = 0, lightningPort = 0] = await freePorts(2);
     const own = { name, dataDir, logPath: `${dataDir}.log`, port, lightningPort, apiPort: 0, flags };
-    const { id, client } = await NodeProcess.start(this.group, { chain: this.chain, chainPollMs: CHAIN_POLL_MS, ...own });
+    const { id, client } = await NodeProcess.start(this.group, {
+      chain: this.chain,
+      chainPollMs: CHAIN_POLL_MS,
+      ...own,
+    });
     this.follow(name, async () => (await client.getinfo()).blockHeight);
     return { contact: { nodeId: id, address: `127.0.0.1:${lightningPort}` }, client };
   }
