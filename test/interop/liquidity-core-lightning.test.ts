@@ -1,6 +1,6 @@
 /** Tries Core Lightning's experimental LSPS2 in both roles. */
 import { dirname, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import type { Contact } from '../../scripts/bench/liquidity/ldk-node.ts';
 import type { Market, RunnelNode } from '../../scripts/bench/liquidity/market.ts';
@@ -58,6 +58,8 @@ suite('Runnel cannot buy from Core Lightning', { timeout: TIMEOUT_MS }, () => {
   let contact: Contact;
   withMarket(async (started) => {
     market = started;
+    // The plugin gives its reasons only at this level.
+    vi.stubEnv('CLN_PLUGIN_LOG', 'cln_lsps=debug');
     provider = await start(market, 'provider', [
       '--experimental-lsps2-service',
       `--experimental-lsps2-promise-secret=${'42'.repeat(32)}`,
