@@ -75,7 +75,7 @@ async function runnelShop(provider: Contact): Promise<Shop> {
   return {
     invoice,
     async receipt() {
-      for await (const { status } of events) if (status === 'paid') return;
+      for await (const event of events) if (event.type === 'invoice' && event.status === 'paid') return;
       throw new Error('the shop ended before it was paid');
     },
   };
