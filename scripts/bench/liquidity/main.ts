@@ -12,8 +12,11 @@ import { Market, PATIENCE_MS } from './market.ts';
 
 const amountMsat = 100_000_000n;
 const ORDER_SAT = 1_000_000n;
-/** The nodes rest before each payment, so that the work of a start or of new blocks is not measured. */
-const REST_MS = 1_000;
+/**
+ * The nodes rest before each payment, so that a shop's start is not measured. LDK takes no HTLC during its first two
+ * seconds (`INIT_FWD_DELAY`).
+ */
+const REST_MS = 3_000;
 
 interface Shop {
   readonly invoice: string;
