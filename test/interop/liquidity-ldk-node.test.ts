@@ -129,9 +129,12 @@ suite.each([false, true])(
         .toMatchObject({ purchases: [{ state: 'leased', feePaidMsat: priceMsat }], limits: { trustedMsat: 0n } });
       await expectPaid(market.payer, { invoice: (await shop.invoice({ amountMsat: LATER_MSAT })).invoice });
       await expectPaid(shop, { invoice: await provider.call('invoice', { amountMsat: LATER_MSAT }) });
-      await expect
-        .poll(() => balancedBooks(shop))
-        .toEqual({ receipt: amountMsat + LATER_MSAT, liquidityFee: -priceMsat, payment: -LATER_MSAT });
+      await expect.poll(() => shop.channels()).toMatchObject({ channels: [{ numHtlcs: 0 }] });
+      expect(await balancedBooks(shop)).toEqual({
+        receipt: amountMsat + LATER_MSAT,
+        liquidityFee: -priceMsat,
+        payment: -LATER_MSAT,
+      });
     });
 
     it('and lists its terms, although it takes no orders', async () => {

@@ -68,6 +68,14 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)('an empty shop
 
   it("has books that agree with the provider's to the millisatoshi", async () => {
     await mesh.settle();
+    expect(await mesh.faults()).toEqual([]);
+    for (const name of ['shop', 'kiosk', 'provider']) await balancedBooks(mesh.node(name));
+    const { pricesMsat } = await mesh.node('provider').liquiditySales();
+    const [shop, kiosk] = [await mesh.node('shop').books(), await mesh.node('kiosk').books()];
+    expect(shop.closingMsat + kiosk.closingMsat + pricesMsat).toBe(FIRST_MSAT + SECOND_MSAT + SPLIT_MSAT);
+  });
+
+  it('books the price as a fee, which the provider books as income', async () => {
     const [shopMsat, kioskMsat] = [await priceOf('shop'), await priceOf('kiosk')];
     expect(await balancedBooks(mesh.node('shop'))).toEqual({
       receipt: FIRST_MSAT + SECOND_MSAT,
@@ -75,6 +83,5 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)('an empty shop
     });
     expect(await balancedBooks(mesh.node('kiosk'))).toEqual({ receipt: SPLIT_MSAT, liquidityFee: -kioskMsat });
     expect(await balancedBooks(mesh.node('provider'))).toMatchObject({ liquidityIncome: shopMsat + kioskMsat });
-    expect(await mesh.faults()).toEqual([]);
   });
 });
