@@ -1,18 +1,30 @@
 /** Checks whether every node has exactly what the payments should have left it. */
-import { toMsat, type Msat } from '../../../protocols/units.ts';
+import { toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
 import { isWithin, roundingMsat } from './foreign/rounding.ts';
 import type { PaymentOutcome } from './payments.ts';
 import { channelBalance, channelEnds, type NodeSnapshot } from './snapshot.ts';
+
+/** A payment to `buyer` has bought this channel. */
+export interface Sale {
+  readonly provider: string;
+  readonly buyer: string;
+  readonly capacitySat: Sat;
+  readonly priceMsat: Msat;
+  readonly fundingFeeSat: Sat;
+}
+
+const NO_SALE: Sale = { provider: '', buyer: '', capacitySat: 0n, priceMsat: 0n, fundingFeeSat: 0n };
 
 /** Returns one line for each difference, or nothing if all balances are right to the msat. */
 export function findProblems(
   before: readonly NodeSnapshot[],
   after: readonly NodeSnapshot[],
   outcomes: readonly PaymentOutcome[],
+  sale = NO_SALE,
 ): string[] {
   return [
-    ...outcomes.flatMap((outcome) => paymentProblems(outcome, tellsRoutes(after, outcome.from))),
-    ...balanceProblems(before, after, outcomes),
+    ...outcomes.flatMap((outcome) => paymentProblems(outcome, tellsRoutes(after, outcome.from), sale)),
+    ...balanceProblems(before, after, outcomes, sale),
     ...channelProblems(before, after),
   ];
 }
@@ -71,12 +83,13 @@ function gainsOf(
   return gains;
 }
 
-function paymentProblems(outcome: PaymentOutcome, hasRoutes: boolean): string[] {
+function paymentProblems(outcome: PaymentOutcome, hasRoutes: boolean, sale: Sale): string[] {
   const { from, to, status, amountMsat, receivedMsat, feeMsat, parts, failure } = outcome;
   const what = `the payment of ${amountMsat} msat from ${from} to ${to}`;
   if (status !== 'succeeded') return [`${what} is ${status}${failure === undefined ? '' : `: ${failure}`}`];
   const problems: string[] = [];
-  if (receivedMsat !== amountMsat) problems.push(`${what} succeeded, but ${to} received ${receivedMsat ?? 'nothing'}`);
+  if (receivedMsat !== amountMsat - (to === sale.buyer ? sale.priceMsat : 0n))
+    problems.push(`${what} succeeded, but ${to} received ${receivedMsat ?? 'nothing'}`);
   if (!hasRoutes) return problems;
   const delivered = parts.reduce((sum, hops) => sum + (hops.at(-1)?.amountMsat ?? 0n), 0n);
   if (delivered !== amountMsat) problems.push(`the routes of ${what} deliver ${delivered} msat`);
@@ -89,10 +102,15 @@ function balanceProblems(
   before: readonly NodeSnapshot[],
   after: readonly NodeSnapshot[],
   outcomes: readonly PaymentOutcome[],
+  { provider, buyer, capacitySat, priceMsat, fundingFeeSat }: Sale,
 ): string[] {
   const problems: string[] = [];
   const gains = gainsOf(before, after, outcomes);
-  let sum = 0n;
+  // Where routes are missing, the provider's own word for its earnings includes the price.
+  const deductedMsat = outcomes.every(({ from }) => tellsRoutes(after, from)) ? priceMsat : 0n;
+  gains.set(provider, (gains.get(provider) ?? 0n) + toMsat(capacitySat) + deductedMsat);
+  gains.set(buyer, (gains.get(buyer) ?? 0n) - priceMsat);
+  let sum = -toMsat(capacitySat);
   for (const [index, node] of after.entries()) {
     const earlier = before[index];
     if (earlier === undefined) continue;
@@ -101,7 +119,7 @@ function balanceProblems(
     sum += gained;
     if (!isWithin(gained - expected, roundingMsat(node, after)))
       problems.push(`${node.name}'s channels gained ${gained} msat, expected ${expected}`);
-    if (node.onchainSat !== earlier.onchainSat) {
+    if (node.onchainSat !== earlier.onchainSat - (node.name === provider ? capacitySat + fundingFeeSat : 0n)) {
       problems.push(
         `${node.name} had ${earlier.onchainSat} sat on chain and now has ${node.onchainSat} by paying in channels`,
       );

@@ -1,7 +1,7 @@
 /** Makes the planned payments, one after the other, and reports the result of each. */
 import type { Msat } from '../../../protocols/units.ts';
 import { ApiError } from '../../api/errors.ts';
-import type { Input, Output } from '../../sdk/client/client.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import type { Cluster } from './cluster.ts';
 import type { NodeProcess } from './node-process.ts';
 import type { PlannedPayment } from './payment-plan.ts';
@@ -52,7 +52,12 @@ export async function makePayments(
 export async function makePayment(
   from: Party,
   to: Party,
-  { kind, amountMsat, maxFeeMsat }: Pick<PlannedPayment, 'kind' | 'amountMsat' | 'maxFeeMsat'>,
+  {
+    kind,
+    amountMsat,
+    maxFeeMsat,
+    invoice,
+  }: Pick<PlannedPayment, 'kind' | 'amountMsat' | 'maxFeeMsat'> & { readonly invoice?: string },
   timeoutSeconds?: number,
 ): Promise<PaymentOutcome> {
   const about = { from: from.name, to: to.name, kind, amountMsat };
@@ -62,7 +67,11 @@ export async function makePayment(
     const payment =
       kind === 'keysend'
         ? await from.client.keysend({ nodeId: to.id, amountMsat, maxFeeMsat, timeoutSeconds })
-        : await payInvoice(from, to, amountMsat, { maxFeeMsat, timeoutSeconds });
+        : await from.client.pay({
+            invoice: invoice ?? (await invoiceFor(from, to, amountMsat)),
+            maxFeeMsat,
+            timeoutSeconds,
+          });
     const elapsedMs = elapsed();
     const { status, feeMsat, attempts, failure, paymentHash } = payment;
     const parts = attempts.filter((attempt) => attempt.status === 'succeeded').map(({ route }) => route.hops);
@@ -100,13 +109,8 @@ async function receivedBy({ client }: Party, paymentHash: string): Promise<bigin
   }
 }
 
-async function payInvoice(
-  from: Party,
-  to: Party,
-  amountMsat: Msat,
-  limits: Pick<Input<'pay'>, 'maxFeeMsat' | 'timeoutSeconds'>,
-): Promise<Payment> {
+async function invoiceFor(from: Party, to: Party, amountMsat: Msat): Promise<string> {
   const { invoice } = await to.client.invoice({ amountMsat, description: `from ${from.name}` });
   if (invoice === undefined) throw new TypeError(`${to.name} made an invoice without its text`);
-  return from.client.pay({ invoice, ...limits });
+  return invoice;
 }

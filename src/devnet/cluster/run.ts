@@ -15,6 +15,7 @@ import { findProblems } from './check.ts';
 import { startCluster, type Cluster } from './cluster.ts';
 import { registerCluster } from './control/registry.ts';
 import { hasDesktop, startDashboard, type Dashboard } from './dashboard.ts';
+import { withFirstSales } from './first-sales.ts';
 import { chainFor, implementationsOf } from './foreign/mixed.ts';
 import { roundingMsat } from './foreign/rounding.ts';
 import { edgesOf, layoutOf } from './layout.ts';
@@ -111,7 +112,11 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       if (options.json) process.stdout.write(`${JSON.stringify({ dashboard: dashboard?.link }, null, 2)}\n`);
       hasFailed = false;
     } else if (guest === undefined) {
-      const paid = await tryOut(cluster, edges, settings, options, progress);
+      const tried = await tryOut(cluster, edges, settings, options, progress);
+      // A cluster that stays up leaves the first sale to its user.
+      const paid = options.check
+        ? await withFirstSales(cluster, layoutOf(settings), tried, (text) => progress.say(text))
+        : tried;
       const report = options.check && options.tower ? await withCheat(cluster, paid, progress, signal) : paid;
       hasFailed = report.problems.length > 0;
       show(report, dashboard?.link, options, progress);

@@ -57,7 +57,8 @@ export async function closeChannels(site: Site, { closer, channels }: Closing): 
     }
     return undefined;
   };
-  for (const channel of ids) await closer.client.close({ channel });
+  const consent = closer.settings.implementation === undefined && { breakLease: true };
+  for (const channel of ids) await closer.client.close({ channel, ...consent });
   const hasEnded = ({ state }: ChannelSummary): boolean => state === 'closing' || state === 'closed';
   await site.until('both sides have signed the close', () => firstNot(hasEnded));
   for (let blocks = 0; blocks < MAX_BLOCKS; blocks++) {

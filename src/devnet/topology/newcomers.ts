@@ -21,7 +21,12 @@ export function assertJoinable(site: Site, { name, peers = [] }: TopologyNode): 
 
 /** Funds the providers among these running nodes, and connects each node to its peers. */
 export async function equip(site: Site, nodes: readonly TopologyNode[]): Promise<void> {
-  const providers = nodes.filter(isProvider);
+  const providers = nodes.filter((node) => capitalOf(node) > 0n);
+  // The fee reserve is a coin of its own, so that it stays confirmed when a sale spends the other.
+  await fund(
+    site,
+    providers.map(({ name }) => [memberOf(site, name), RESERVE_SAT]),
+  );
   await fund(
     site,
     providers.map((node) => [memberOf(site, node.name), capitalOf(node)]),

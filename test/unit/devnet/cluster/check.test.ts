@@ -160,3 +160,18 @@ describe('the report', () => {
     );
   });
 });
+
+it('checks a payment that buys a channel against its price and its funding', () => {
+  const unsold = snapshot([500_000n, 500_000n], [0n, 0n]).map((node) => ({
+    ...node,
+    onchainSat: node.name === 'bob' ? 1_012n : 7n,
+    channels: node.channels.filter(({ channelId }) => channelId === '103x1x0'),
+  }));
+  const sold = snapshot([498_990n, 501_010n], [999_300n, 700n]);
+  const sale = { provider: 'bob', buyer: 'carol', capacitySat: 1_000n, priceMsat: 300n, fundingFeeSat: 5n };
+  const problems = (other: object) =>
+    findProblems(unsold, sold, [{ ...paid, receivedMsat: 700n }], { ...sale, ...other });
+  expect(problems({})).toEqual([]);
+  expect(problems({ priceMsat: 299n })).toContain("carol's channels gained 700 msat, expected 701");
+  expect(problems({ fundingFeeSat: 4n })).toEqual([expect.stringContaining('bob had 1012 sat on chain')]);
+});
