@@ -6,6 +6,7 @@ export const views = [
   'lessons',
   'channels',
   'channel',
+  'liquidity',
   'payments',
   'payment',
   'sequence',

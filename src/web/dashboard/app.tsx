@@ -27,6 +27,7 @@ const loads: Readonly<Record<View, () => Promise<ComponentType>>> = {
   lessons: async () => (await import('./views/lessons/lessons.tsx')).LessonsPage,
   channels: async () => (await import('./views/channels.tsx')).Channels,
   channel: async () => (await import('./views/channel/channel.tsx')).ChannelPage,
+  liquidity: async () => (await import('./views/liquidity/liquidity.tsx')).LiquidityPage,
   payments: async () => (await import('./views/payments/payments.tsx')).Payments,
   payment: async () => (await import('./views/payments/payment.tsx')).PaymentPage,
   sequence: async () => (await import('./views/sequence/sequence.tsx')).SequencePage,
@@ -49,6 +50,7 @@ const notOfForeign = async () => (await import('./views/foreign.tsx')).NotOfFore
 /** A node of another implementation has these pages in the place of the usual ones. */
 const foreignLoads: Partial<typeof loads> = {
   channel: async () => (await import('./views/foreign.tsx')).ForeignChannel,
+  liquidity: notOfForeign,
   offers: notOfForeign,
   wallet: notOfForeign,
   backup: notOfForeign,

@@ -1,4 +1,5 @@
 /** Opens, connects and closes channels. */
+import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { isForeign } from '../api/server.ts';
@@ -171,6 +172,8 @@ function CloseForm(
   props: Closing & { readonly force?: true; readonly done: string; readonly children: ComponentChildren },
 ) {
   const { client, channelId: channel, force } = props;
+  const breaksLease = useSignal(false);
+  const submit = force ? 'Force close' : 'Close the channel';
   const loader = useLoader(
     `${client.name} ${channel}`,
     async (abort) => {
@@ -184,14 +187,18 @@ function CloseForm(
     () => false,
   );
   const act = async (): Promise<string> => {
-    warned(await client.call('close', { channel, force }));
+    warned(await client.call('close', { channel, force, ...(breaksLease.value && { breakLease: true }) }));
     return props.done;
   };
   return (
     <Loaded from={loader}>
-      {({ localMsat, feeSat, reserveWarning }) => (
+      {({ localMsat, feeSat, reserveWarning, leaseWarning }) => (
         <Step>
-          <Form submit={force ? 'Force close' : 'Close the channel'} isDangerous={force === true} act={act}>
+          <Form
+            submit={leaseWarning === undefined || breaksLease.value ? submit : undefined}
+            isDangerous={force === true}
+            act={act}
+          >
             {props.children}
             <div class="bill">
               <Facts
@@ -201,7 +208,12 @@ function CloseForm(
                 }}
               />
             </div>
-            <Warnings texts={[reserveWarning]} />
+            <Warnings texts={[reserveWarning, leaseWarning]} />
+            {leaseWarning !== undefined && (
+              <Check name="breakLease" state={breaksLease}>
+                Break the lease
+              </Check>
+            )}
           </Form>
         </Step>
       )}

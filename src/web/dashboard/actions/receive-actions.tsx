@@ -4,7 +4,7 @@ import { localTime } from '../../../common/local-time.ts';
 import { msatOf } from '../../../common/short-amounts.ts';
 import { isForeign } from '../api/server.ts';
 import type { NodeClient, Output } from '../api/types.ts';
-import { harmless } from '../lib/text.ts';
+import { harmless, nameOr, satText } from '../lib/text.ts';
 import { may } from '../state/rights.ts';
 import { Check, Field, FormAction } from '../ui/action.tsx';
 import { Sat } from '../ui/amount.tsx';
@@ -40,7 +40,7 @@ export function Receive({ client }: { readonly client: NodeClient }) {
             client={client}
             invoice={made}
             link={link}
-            warnings={[made.inboundWarning, made.reserveWarning, named]}
+            warnings={[made.jit && priceNotice(made.jit), made.inboundWarning, made.reserveWarning, named]}
           />
         );
       }}
@@ -50,6 +50,11 @@ export function Receive({ client }: { readonly client: NodeClient }) {
       {!isForeign(client) && <Ways />}
     </FormAction>
   );
+}
+
+function priceNotice({ provider, alias, priceMsat, feePpm }: NonNullable<Output<'invoice'>['jit']>): string {
+  const share = feePpm === undefined ? '' : `${feePpm / 10_000} % of it, and at least `;
+  return `This payment buys a channel from ${nameOr(alias, provider)}, which deducts ${share}${satText(msatOf(priceMsat))}.`;
 }
 
 /** `receive` makes no invoice with blinded paths, so each choice hides the other. */
@@ -97,7 +102,7 @@ export function LiveInvoice(props: {
     (event) => event.type === 'invoice' && event.paymentHash === paymentHash,
     REFRESH_MS,
   );
-  const { status: reported, hold, receivedMsat } = loader.data.value?.invoices[0] ?? props.invoice;
+  const { status: reported, hold, receivedMsat, liquidityFeeMsat } = loader.data.value?.invoices[0] ?? props.invoice;
   // An ordinary invoice is accepted from its first part on, and the payer may never send the rest.
   const status = reported === 'accepted' && hold !== true ? 'open' : reported;
   const shownMsat = status === 'paid' ? receivedMsat : amountMsat;
@@ -105,6 +110,9 @@ export function LiveInvoice(props: {
     <>
       <div class="asked">
         <p class="sum">{shownMsat === undefined ? 'Any amount' : <Sat msat={msatOf(shownMsat)} />}</p>
+        {liquidityFeeMsat !== undefined && (
+          <p class="muted">after {satText(msatOf(liquidityFeeMsat))} for the new channel</p>
+        )}
         {price !== undefined && (
           <p class="muted">
             {price.amount} {price.currency}, at {price.rate} {price.currency} a bitcoin

@@ -1,10 +1,10 @@
 /** Asks once before money leaves: a form, then the amounts with a button that names the most that can leave. */
 import { useSignal } from '@preact/signals';
-import { useLayoutEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { NodeClient } from '../api/types.ts';
 import { harmless } from '../lib/text.ts';
 import { Form } from '../ui/action.tsx';
-import { DialogButton, Step, type DialogProps } from '../ui/dialog.tsx';
+import { DialogButton, Step, useClose, type DialogProps } from '../ui/dialog.tsx';
 import { Facts } from '../ui/panel.tsx';
 import { Warnings } from '../ui/states.tsx';
 import type { Fields } from './fields.ts';
@@ -43,6 +43,26 @@ function Steps({ client, quote, children }: SpendProps) {
       )}
     </>
   );
+}
+
+interface ConfirmProps extends Omit<DialogProps, 'children'> {
+  readonly client: NodeClient;
+  /** Called each time the dialog opens. */
+  readonly quote: () => Quote;
+}
+
+/** Like `SpendAction` without the form, for a price that the page has already. */
+export function ConfirmAction(props: ConfirmProps) {
+  return (
+    <DialogButton {...props}>
+      <ConfirmOrClose {...props} />
+    </DialogButton>
+  );
+}
+
+function ConfirmOrClose({ client, quote }: ConfirmProps) {
+  const [shown] = useState(() => unanswered(client) ?? quote());
+  return <Confirm client={client} quote={shown} onBack={useClose()} />;
 }
 
 function Confirm(props: { readonly client: NodeClient; readonly quote: Quote; readonly onBack: () => void }) {

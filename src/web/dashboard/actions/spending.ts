@@ -8,7 +8,7 @@ import { satText } from '../lib/text.ts';
 import { rights } from '../state/rights.ts';
 import { toast } from '../ui/toasts.tsx';
 
-type Method = 'pay' | 'keysend' | 'withdraw' | 'open';
+type Method = 'pay' | 'keysend' | 'withdraw' | 'open' | 'liquidityBuy';
 type Call = { [Name in Method]: { readonly method: Name; readonly input: Input<Name> } }[Method];
 
 /** A call together with what the owner reads before confirming it. This is plain data, so that it survives a reload. */
@@ -81,6 +81,10 @@ async function call(client: NodeClient, { method, input, facts }: Quote): Promis
     case 'open':
       warned(await client.call(method, input));
       return `The channel with ${facts.Peer} is being opened: it waits for blocks`;
+    case 'liquidityBuy':
+      return (await client.call(method, input)).invoice === undefined
+        ? 'The channel is ordered'
+        : 'The channel is ordered. This node cannot pay for it, so pay its invoice from another wallet';
   }
 }
 

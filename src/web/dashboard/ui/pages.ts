@@ -15,7 +15,14 @@ type Page = readonly [view: View, title: string];
 /** The pages of one node. */
 export const sections: readonly Section[] = [
   { title: 'Overview', pages: [['overview', 'Overview']] },
-  { title: 'Channels', pages: [['channels', 'Channels']], detail: 'channel' },
+  {
+    title: 'Channels',
+    pages: [
+      ['channels', 'Channels'],
+      ['liquidity', 'Inbound liquidity'],
+    ],
+    detail: 'channel',
+  },
   {
     title: 'Payments',
     pages: [

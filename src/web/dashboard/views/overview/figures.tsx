@@ -82,7 +82,7 @@ export function Figure(props: {
   );
 }
 
-function Pair({ name, value }: { readonly name: string; readonly value: ComponentChildren }) {
+export function Pair({ name, value }: { readonly name: string; readonly value: ComponentChildren }) {
   return (
     <div>
       <dt>{name}</dt>

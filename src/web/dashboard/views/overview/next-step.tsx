@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { DownloadBackup, lastDownload } from '../../actions/backup-actions.tsx';
 import { OpenChannel } from '../../actions/channel-actions.tsx';
 import { Deposit } from '../../actions/wallet-actions.tsx';
+import { hrefOf } from '../../api/location.ts';
 import type { NodeClient, Output } from '../../api/types.ts';
 import { Id } from '../../ui/id.tsx';
 import { Panel } from '../../ui/panel.tsx';
@@ -18,6 +19,7 @@ interface Step {
 
 function stepOf(client: NodeClient, overview: Output<'overview'>): Step {
   const { onchain, liquidity, nodeId } = overview;
+  const buy = <a href={hrefOf({ view: 'liquidity' })}>buy a channel</a>;
   const open = liquidity.filter(({ state }) => state === 'normal');
   if (open.length === 0) {
     if (liquidity.some(({ state }) => state === 'confirming'))
@@ -42,7 +44,12 @@ function stepOf(client: NodeClient, overview: Output<'overview'>): Step {
     return {
       stage: 'Deposit',
       title: 'deposit bitcoin',
-      text: "The node needs coins to open a channel and to pay on-chain fees. Write down the seed's words first.",
+      text: (
+        <>
+          The node needs coins to open a channel and to pay on-chain fees. Write down the seed's words first. To be paid
+          without any coins, {buy}.
+        </>
+      ),
       action: <Deposit client={client} />,
     };
   }
@@ -67,7 +74,7 @@ function stepOf(client: NodeClient, overview: Output<'overview'>): Step {
     };
   const text = (
     <>
-      The node can send, but not yet receive. Spend from a channel, or ask a peer to open one to{' '}
+      The node can send, but not yet receive. Spend from a channel, {buy}, or ask a peer to open one to{' '}
       <Id of={nodeId} what="node id" />.
     </>
   );

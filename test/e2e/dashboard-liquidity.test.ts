@@ -1,0 +1,120 @@
+/** A shop without coins buys channels in the browser, from a provider that it knows only by gossip. */
+import { join } from 'node:path';
+import type { Browser } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { withFirstSales } from '../../src/devnet/cluster/first-sales.ts';
+import { layoutOf, PROVIDER, SHOP } from '../../src/devnet/cluster/layout.ts';
+import { takeSnapshot } from '../../src/devnet/cluster/snapshot.ts';
+import { ProcessHost } from '../../src/devnet/testing/processes/host.ts';
+import { processMesh } from '../../src/devnet/testing/processes/mesh.ts';
+import type { TestMesh } from '../../src/devnet/testing/test-mesh.ts';
+import { topologyOf } from '../../src/devnet/topology/topology.ts';
+import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
+import { compilePrograms } from '../harness/cluster/programs.ts';
+
+/** `./scripts/screenshots` names a folder. */
+const pictures = process.env.RUNNEL_SCREENSHOTS;
+const SLOW = { timeout: 120_000 };
+const layout = topologyOf({
+  nodes: ['alice', { ...PROVIDER, provider: { ...PROVIDER.provider, batchSeconds: 0 } }, { ...SHOP, peers: 'alice' }],
+  channels: [['alice', 'provider']],
+});
+
+describeInBrowser('inbound liquidity in the dashboard', () => {
+  let host: ProcessHost;
+  let mesh: TestMesh;
+  let browser: Browser;
+  let visitor: Visitor;
+  const seesRow = (name: RegExp): Promise<void> => visitor.find('row', name).waitFor();
+  const receive = async (amount: string): Promise<void> => {
+    await visitor.goTo('#/@shop/invoices');
+    await visitor.clicks('button', 'Receive');
+    await visitor.fills('Amount', amount);
+    await visitor.clicks('button', 'Make the invoice');
+  };
+  const expectFitsPhone = async (): Promise<void> => {
+    await visitor.page.setViewportSize({ width: 390, height: 844 });
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+    expect(await visitor.page.evaluate('document.documentElement.scrollWidth')).toBe(390);
+    await visitor.page.setViewportSize({ width: 1_280, height: 860 });
+  };
+
+  beforeAll(async () => {
+    compilePrograms();
+    host = await ProcessHost.start(layout, { seed: 'liquidity', chain: 'embedded' });
+    mesh = await processMesh(host);
+    browser = await startBrowser();
+    visitor = await Visitor.open(browser, host.dashboard.link, { calm: true });
+  }, 240_000);
+  afterEach(() => expect([...visitor.offences, ...host.crashes]).toEqual([]));
+  afterAll(async () => {
+    await browser?.close();
+    await host?.stop();
+  });
+
+  it('warns of an amount that is too small to buy a channel', SLOW, async () => {
+    await receive('100');
+    await visitor.sees(/smallest|at least/);
+    await visitor.clicks('button', 'Done');
+  });
+
+  it('shows the price, and is paid although provider and shop were killed after the invoice', SLOW, async () => {
+    await receive('50000');
+    await visitor.sees(/buys a channel from provider, which deducts [\d\s]+ sat/);
+    const invoice = await visitor.page.getByLabel('The invoice', { exact: true }).inputValue();
+    for (const name of ['provider', 'shop']) await mesh.kill(name);
+    for (const name of ['provider', 'shop']) await mesh.restart(name);
+    expect(await mesh.node('alice').pay({ invoice })).toMatchObject({ status: 'succeeded' });
+    await visitor.sees(/after [\d\s]+ sat for the new channel/);
+    await visitor.clicks('button', 'Done');
+    await visitor.goTo('#/@shop/liquidity');
+    await seesRow(/provider confirming just in time/);
+    await mesh.mine(6);
+    await seesRow(/provider leased just in time/);
+  });
+
+  it('orders a channel at the price that was confirmed, and follows the order', SLOW, async () => {
+    const purchases = async () => (await mesh.node('shop').liquidityPurchases()).purchases;
+    await visitor.clicks('button', 'Get quotes');
+    await visitor.clicks('button', 'Buy …');
+    const confirm = visitor.find('button', /^Buy for/);
+    const priceSat = BigInt((await confirm.innerText()).replace(/\D/g, ''));
+    expect(await purchases()).toHaveLength(1);
+    await confirm.click();
+    await seesRow(/provider confirming order/);
+    await mesh.settle();
+    await seesRow(/provider leased order/);
+    expect((await purchases())[0]).toMatchObject({ capacitySat: 1_000_000n, feePaidMsat: priceSat * 1_000n });
+    if (pictures !== undefined) {
+      await visitor.page.getByText('The channel is ordered').waitFor({ state: 'hidden' });
+      await visitor.page.setViewportSize({ width: 1_280, height: 1_600 });
+      await visitor.page.screenshot({ path: join(pictures, 'liquidity.png') });
+    }
+    await expectFitsPhone();
+    expect(await mesh.faults()).toEqual([]);
+  });
+
+  it('pays an empty node that joins later, as --check does', SLOW, async () => {
+    await mesh.addNode({ ...SHOP, name: 'kiosk', peers: 'alice' });
+    const before = { nodes: await takeSnapshot(host.cluster), outcomes: [], problems: [] };
+    const report = await withFirstSales(host.cluster, layoutOf(host.state.settings()), before, () => {});
+    expect(report).toMatchObject({ problems: [], outcomes: [{ from: 'alice', to: 'kiosk', status: 'succeeded' }] });
+  });
+
+  it('shows the provider its sales, and closes a leased channel only once that is confirmed', SLOW, async () => {
+    await visitor.goTo('#/@provider/liquidity');
+    await visitor.sees(/^2\s000\s000 sat$/);
+    await expectFitsPhone();
+    await visitor
+      .find('row', /shop leased order/)
+      .getByRole('link')
+      .click();
+    await visitor.clicks('button', /^Close …/);
+    const consent = visitor.page.getByLabel('Break the lease');
+    await consent.waitFor();
+    expect(await visitor.find('button', 'Close the channel').count()).toBe(0);
+    await consent.check();
+    await visitor.clicks('button', 'Close the channel');
+    await visitor.sees('Closing the channel with');
+  });
+});
