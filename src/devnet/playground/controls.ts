@@ -76,6 +76,7 @@ export function controlsOf(world: World, onError: (error: unknown) => void): Pla
     return {
       ...controlledRoom({ control, topology, traffic, signal: lessons.signal }),
       rpc,
+      usedNames: () => simulation.nodes.map(({ name }) => name),
       kill: (name) => world.node(name).kill(),
       async start(name) {
         if (world.node(name).state === 'up') return;

@@ -41,6 +41,10 @@ export async function startClassroom(layout: Topology): Promise<TestClassroom> {
       hushes++;
       return () => void hushes--;
     },
+    async addNode(node, channels) {
+      await mesh.addNode(node);
+      for (const channel of channels) await mesh.addChannel(channel);
+    },
     kill: mesh.kill,
     start: async (name) => (host.simulated(name).isUp ? undefined : mesh.restart(name)),
     async loseDatabase(name) {

@@ -4,10 +4,11 @@ import type { Lesson } from './classroom.ts';
 import { cheat } from './stories/cheat.ts';
 import { database } from './stories/database.ts';
 import { fees } from './stories/fees.ts';
+import { liquidity } from './stories/liquidity.ts';
 import { payment } from './stories/payment.ts';
 import { vanish } from './stories/vanish.ts';
 
-export const catalog: readonly Lesson[] = [payment, vanish, cheat, database, fees];
+export const catalog: readonly Lesson[] = [payment, vanish, cheat, database, fees, liquidity];
 
 /** Finds a lesson by its name or title in any case, or by its number. Throws `ApiError`. */
 export function lessonNamed(typed: string): Lesson {

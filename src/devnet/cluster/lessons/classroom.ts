@@ -4,7 +4,7 @@ import { ApiError } from '../../../api/errors.ts';
 import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import type { Client } from '../../../sdk/client/client.ts';
 import { memberOf, type ChannelSummary, type Site } from '../../topology/site.ts';
-import type { Topology } from '../../topology/topology.ts';
+import type { Topology, TopologyChannel, TopologyNode } from '../../topology/topology.ts';
 import type { ChainRules, ChainStatus } from '../chain/inputs.ts';
 import type { KeptCommitment } from '../cheat/commitment.ts';
 import type { LessonInfo, Step } from './contract.ts';
@@ -17,6 +17,10 @@ export interface Classroom extends Site {
   survey(): Promise<Topology>;
   /** Ends random payments and automatic blocks. The result lets them go on. */
   hush(): () => void;
+  /** Starts a node with its first channels. It stays after the lesson, so that the steps' links go on working. */
+  addNode(node: TopologyNode, channels: readonly TopologyChannel[]): Promise<void>;
+  /** Names removed nodes too, in a mesh where those would come back with their data. */
+  usedNames?(): string[];
   kill(name: string): Promise<void>;
   /** Starts a node unless it runs, and resolves once it has read the chain. After `loseDatabase`, it restores its backup. */
   start(name: string): Promise<void>;

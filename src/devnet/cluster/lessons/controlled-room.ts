@@ -18,10 +18,16 @@ export function controlledRoom({
   topology,
   traffic,
   signal,
-}: RoomControls): Site & Pick<Classroom, 'chain' | 'fees' | 'survey' | 'hush'> {
-  const site = topology.site();
+}: RoomControls): Site & Pick<Classroom, 'chain' | 'fees' | 'survey' | 'hush' | 'addNode'> {
+  let site = topology.site();
   return {
     ...site,
+    members: () => site.members(),
+    async addNode(node, channels) {
+      signal.throwIfAborted();
+      await topology.join(node, channels);
+      site = topology.site();
+    },
     until: (what, missing) =>
       site.until(what, () => {
         signal.throwIfAborted();

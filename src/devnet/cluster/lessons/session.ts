@@ -98,7 +98,10 @@ async function putInOrder(room: Classroom, before: Topology): Promise<string> {
     return busy && `${busy.name} has one with ${busy.peer}`;
   });
   await sweep(room, endingIn(await endsIn(room)));
-  const lost = missingIn(await room.survey(), before);
+  const now = await room.survey();
+  const lost = missingIn(now, before);
+  const added = now.nodes.slice(before.nodes.length).map(({ name }) => name);
+  if (lost.length === 0 && added.length > 0) return `All nodes run. The mesh keeps ${listed(added)} for you to try.`;
   if (lost.length === 0) return 'All nodes run, and have the channels that they had before.';
   await room.mine(defaultPolicy.irrevocableDepth);
   for (const channel of lost) {

@@ -1,5 +1,5 @@
 /** Plays the lessons on meshes in this process. Each step checks its own result, so a run that is done has passed them. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parseRoute } from '../../../../src/devnet/cluster/dashboard-route.ts';
 import { catalog, lessonNamed } from '../../../../src/devnet/cluster/lessons/catalog.ts';
 import { clientOf, endsIn, type Classroom, type Script } from '../../../../src/devnet/cluster/lessons/classroom.ts';
@@ -20,7 +20,8 @@ async function expectInOrder({ mesh, hushes }: TestClassroom, numChannels: numbe
   expect(hushes()).toBe(0);
   expect((await mesh.topology()).channels).toHaveLength(numChannels);
   expect(Object.values((await mesh.chain()).fees).filter(Boolean)).toEqual([]);
-  const paid = await mesh.nodes[0]!.keysend({ nodeId: mesh.nodes.at(-1)!.nodeId, amountMsat: 1_000_000n });
+  const { invoice } = await mesh.nodes.at(-1)!.invoice({ amountMsat: 1_000_000n, description: 'afterwards' });
+  const paid = await mesh.nodes[0]!.pay({ invoice });
   expect(paid.status).toBe('succeeded');
 }
 
@@ -44,7 +45,9 @@ describe('on the default cluster', () => {
     const [wholeMsat, ...partsMsat] = amountsIn(steps.at(-1)!.text);
     expect(wholeMsat).toBeGreaterThan(0n);
     expect(partsMsat.reduce((sum, part) => sum + part)).toBe(wholeMsat);
-    await expectInOrder(classroom, DEFAULT_LAYOUT.channels.length);
+    // Each node that a lesson adds brings one channel.
+    const numAdded = classroom.mesh.nodes.length - DEFAULT_LAYOUT.nodes.length;
+    await expectInOrder(classroom, DEFAULT_LAYOUT.channels.length + numAdded);
   });
 });
 
@@ -58,7 +61,7 @@ describe('on two nodes', () => {
   afterAll(() => classroom.mesh.stop());
 
   const everyStop = catalog
-    .slice(1)
+    .slice(1, -1)
     .flatMap(({ name, numSteps }) => Array.from({ length: numSteps - 1 }, (_, index) => [name, index + 1] as const));
   const someStops = [['vanish', 2] as const, ['fees', 2] as const, ['database', 2] as const];
   it.each(isThorough ? everyStop : someStops)('%s can be stopped after step %i', SLOW, async (name, last) => {
@@ -142,7 +145,24 @@ describe('on two nodes', () => {
   });
 });
 
+it('plays the lesson on liquidity again with a new shop, also after a stop, and other lessons then', SLOW, async () => {
+  const { mesh, room } = await startClassroom(topologyOf({ channels: [['alice', 'bob']] }));
+  onTestFinished(() => mesh.stop());
+  const lessons = new Lessons();
+  await lessons.play(room, lessonNamed('liquidity'), NEVER_MS);
+  for (const step of [1, 2, 3]) {
+    await runWhen(lessons, ({ steps }) => steps.length === step);
+    lessons.command(step === 3 ? 'stop' : 'next');
+  }
+  expect((await runWhen(lessons, (run) => run.state === 'stopped')).ending).toContain('keeps provider and shop');
+  for (const name of ['liquidity', 'database']) {
+    await lessons.play(room, lessonNamed(name), 0);
+    expect((await runWhen(lessons, (run) => run.state === 'done')).failure).toBeUndefined();
+  }
+  expect(mesh.nodes.map(({ name }) => name)).toEqual(['alice', 'bob', 'provider', 'shop', 'shop2']);
+});
+
 it('finds a lesson as people name it', () => {
   for (const typed of [' Fees ', '5', 'fees rise tenfold']) expect(lessonNamed(typed).name).toBe('fees');
-  expect(() => lessonNamed('6')).toThrow('there is no lesson named "6"');
+  expect(() => lessonNamed('7')).toThrow('there is no lesson named "7"');
 });

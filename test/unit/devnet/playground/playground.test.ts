@@ -74,6 +74,17 @@ const firstPayment = ({ get }: Visit) =>
   expect.poll(async () => (await get('/nodes/alice/v1/payments')).payments[0]?.status, PATIENT).toBe('succeeded');
 
 describe('the playground', { timeout: 180_000 }, () => {
+  it('plays the lesson on liquidity again after its shop was removed, and replays that', async () => {
+    const { ask, post, mesh, heard } = await visit();
+    for (const shop of ['shop', 'shop2']) {
+      await post('/cluster/lessons/liquidity/play', { stepSeconds: 0 });
+      await expect.poll(async () => (await mesh()).lesson?.state, PATIENT).toMatch(/done|failed/);
+      expect((await mesh()).lesson?.failure).toBeUndefined();
+      await ask('DELETE', `/cluster/nodes/${shop}`);
+    }
+    expect((await visit(heard.steps)).heard.warnings).toEqual([]);
+  });
+
   it('replays a visit on another day, without its delays and reads, up to a paused message in a lesson', async () => {
     const author = await visit();
     const { post, mesh, heard } = author;

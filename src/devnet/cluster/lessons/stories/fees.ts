@@ -74,7 +74,11 @@ async function* play(room: Classroom, end: End): Script {
 
     // A peer that hears of the close broadcasts its own commitment, and chance would decide which one confirms.
     await clientOf(room, name).disconnect({ nodeId: end.nodeId, stay: true });
-    const { closingTxid = '' } = await clientOf(room, name).close({ channel: channelId, force: true });
+    const { closingTxid = '' } = await clientOf(room, name).close({
+      channel: channelId,
+      force: true,
+      breakLease: true,
+    });
     const child = await foundInChannel(room, end, `${name} spends its anchor`, ({ closing }) => closing?.bump);
     await room.until('miners would take the commitment with its child', async () => {
       const { mempool } = await room.chain();
