@@ -5,8 +5,6 @@ import { topologyOf } from '../../../../src/devnet/topology/topology.ts';
 const SHOP = { name: 'shop', empty: true, peers: ['alice'], liquidity: { maxPriceSat: '10 000' } } as const;
 
 describe('a mesh with a provider and an empty node', { timeout: 120_000 }, () => {
-  let faults: readonly string[] = [];
-
   it('lets the empty node be paid, with balanced books', async () => {
     const mesh = await startMesh({
       seed: 'liquidity',
@@ -26,7 +24,7 @@ describe('a mesh with a provider and an empty node', { timeout: 120_000 }, () =>
     }
     await mesh.settle();
     for (const node of mesh.nodes) expect((await node.books()).isBalanced).toBe(true);
-    faults = await mesh.faults();
+    expect(await mesh.faults()).toEqual([]);
 
     await mesh.removeChannel('hub', 'kiosk');
     await mesh.removeNode('alice');
@@ -34,9 +32,6 @@ describe('a mesh with a provider and an empty node', { timeout: 120_000 }, () =>
     expect(nodes[1]).toMatchObject({ name: 'shop', empty: true, peers: [] });
     expect(channels).toMatchObject([{ from: 'hub', to: 'shop', private: true }]);
   });
-
-  // The invariant for payments does not know yet that a provider deducts its price.
-  it.fails('has no faults after those payments', () => expect(faults).toEqual([]));
 
   it('refuses peers that are not other nodes of the topology', () => {
     expect(() => topologyOf({ nodes: [SHOP] })).toThrow('alice is not among the nodes');

@@ -52,8 +52,8 @@ export function paymentFaults(mesh: Mesh, channels: Channels): string[] {
       faults.push(`${name} has a wrong preimage`);
     if (!canCompare) continue;
     const surplusMsat = (invoice?.receivedMsat ?? 0n) - payment.amountMsat;
-    // The hops of a blinded path round in the payee's favour.
-    if (payment.isBlinded ? surplusMsat < 0n : surplusMsat !== 0n)
+    // The hops of a blinded path round in the payee's favour. A provider deducts the price of a just-in-time channel.
+    if (payment.isBlinded ? surplusMsat < 0n : surplusMsat + (invoice?.liquidityFeeMsat ?? 0n) !== 0n)
       faults.push(`${name}: ${payment.amountMsat} msat sent, ${invoice?.receivedMsat} received`);
     const feesMsat = (forwardsByHash.get(hash) ?? []).map(({ feeMsat }) => feeMsat);
     if (isWhole) faults.push(...routeFaults(name, payment, feesMsat, surplusMsat));
