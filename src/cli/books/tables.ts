@@ -31,6 +31,8 @@ export const kinds: Readonly<Record<EntryKind, readonly [name: string, group: (t
   forwardFee: ['Fee earned by a forward', 'Fees earned'],
   forwardLoss: ['Loss by a forward', 'Other'],
   rebalanceFee: ['Fee of a rebalancing', 'Fees paid'],
+  liquidityFee: ['Price of a bought channel', 'Fees paid'],
+  liquidityIncome: ['Price of a sold channel', 'Fees earned'],
   deposit: ['Deposit', 'Received'],
   withdrawal: ['Withdrawal', 'Paid'],
   push: ['Push at an opening', 'Other'],

@@ -11,6 +11,8 @@ export const entryKinds = [
   'forwardFee',
   'forwardLoss',
   'rebalanceFee',
+  'liquidityFee',
+  'liquidityIncome',
   'deposit',
   'withdrawal',
   'push',

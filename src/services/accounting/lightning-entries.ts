@@ -40,6 +40,16 @@ const FORWARDED = "state = 'settled' AND finished_ms >= ? AND finished_ms < ?";
 const labelOf = (kind: string, table: string): string =>
   `(SELECT label FROM labels l WHERE l.kind = '${kind}' AND l.payment_hash = ${table}.payment_hash) AS label`;
 
+/** These columns tell the price of a channel from other payments. Their tables are those of `src/node/liquidity`. */
+const IS_ORDER = `EXISTS (SELECT 1 FROM liquidity_purchases b WHERE b.payment_hash = payments.payment_hash
+  AND b.kind = 'order') AS is_order`;
+const DEDUCTED = `(SELECT fee_paid_msat FROM liquidity_purchases b WHERE b.payment_hash = invoices.payment_hash
+  AND b.kind = 'jit') AS deducted_msat`;
+const BUYER_OF_ORDER = `(SELECT buyer FROM liquidity_sales s WHERE s.payment_hash = invoices.payment_hash
+  AND s.kind = 'order') AS buyer`;
+const BUYER_OF_JIT = `(SELECT buyer FROM liquidity_sales s WHERE s.payment_hash = circuits.payment_hash
+  AND s.kind = 'jit' AND s.channel_index = circuits.outgoing_channel) AS buyer`;
+
 interface Described {
   readonly time_ms: number;
   readonly payment_hash: Uint8Array;
@@ -52,6 +62,7 @@ interface PartRow extends Described {
   readonly channel_index: number;
   readonly total_msat: Msat;
   readonly fee_msat: Msat;
+  readonly is_order: number;
 }
 
 interface InvoiceRow extends Described {
@@ -60,6 +71,13 @@ interface InvoiceRow extends Described {
   readonly created_ms: number;
   readonly price: string | null;
   readonly taken_parts: string | null;
+  readonly deducted_msat: Msat | null;
+  readonly buyer: NodeId | null;
+}
+
+interface ForwardRow extends CircuitRow {
+  readonly finished_ms: number;
+  readonly buyer: NodeId | null;
 }
 
 export interface LightningSources {
@@ -102,7 +120,7 @@ export class LightningEntries {
   #payments(fromMs: number, endMs: number): BookEntry[] {
     const parts = this.#sources.database.all<PartRow>(
       `SELECT finished_ms AS time_ms, payment_hash, payee, description, ${labelOf('payment', 'payments')},
-         channel_index, ${PART_MSAT} AS total_msat, ${routeMsat('totalFeeMsat')} AS fee_msat
+         channel_index, ${PART_MSAT} AS total_msat, ${routeMsat('totalFeeMsat')} AS fee_msat, ${IS_ORDER}
        FROM ${PAYMENTS} CROSS JOIN payment_parts USING (created_ms, payment_hash) WHERE ${PAID} AND ${PAID_PART}`,
       fromMs,
       endMs,
@@ -111,8 +129,9 @@ export class LightningEntries {
       const isRebalance = row.payee === this.#sources.nodeId;
       const { account, counterparty: peer } = this.#channel(row.channel_index);
       const common = { account, counterparty: isRebalance ? peer : row.payee, ...described(row) };
+      const kind = row.is_order === 1 ? 'liquidityFee' : 'payment';
       return [
-        { kind: isRebalance ? 'rebalance' : 'payment', amountMsat: row.fee_msat - row.total_msat, ...common },
+        { kind: isRebalance ? 'rebalance' : kind, amountMsat: row.fee_msat - row.total_msat, ...common },
         { kind: isRebalance ? 'rebalanceFee' : 'paymentFee', amountMsat: -row.fee_msat, ...common },
       ];
     });
@@ -124,7 +143,7 @@ export class LightningEntries {
       `SELECT paid_ms AS time_ms, payment_hash, description, received_msat, ${labelOf('invoice', 'invoices')},
          EXISTS (SELECT 1 FROM payments p WHERE p.payment_hash = invoices.payment_hash AND p.payee = ?
            AND p.state <> 'failed') AS is_rebalance,
-         created_ms, taken_parts, price
+         created_ms, taken_parts, price, ${DEDUCTED}, ${BUYER_OF_ORDER}
        FROM ${INVOICES} WHERE ${RECEIVED}`,
       nodeId,
       fromMs,
@@ -133,8 +152,13 @@ export class LightningEntries {
     const entries: BookEntry[] = [];
     for (const row of invoices) {
       const kind = row.is_rebalance === 1 ? 'rebalance' : 'receipt';
-      for (const [part, { channelIndex, amountMsat }] of (await this.#partsOf(row)).entries())
-        entries.push({ kind, amountMsat, ...this.#channel(channelIndex), ...described(row), ...priced(row, part) });
+      for (const [part, { channelIndex, amountMsat }] of (await this.#partsOf(row)).entries()) {
+        const common = { ...this.#channel(channelIndex), ...described(row) };
+        // The payer has paid in full. What the provider kept for a just-in-time channel is a cost of this node.
+        const feeMsat = part === 0 ? (row.deducted_msat ?? 0n) : 0n;
+        entries.push(asSale({ kind, amountMsat: amountMsat + feeMsat, ...common, ...priced(row, part) }, row.buyer));
+        if (feeMsat > 0n) entries.push({ kind: 'liquidityFee', amountMsat: -feeMsat, ...common });
+      }
     }
     return entries;
   }
@@ -163,9 +187,9 @@ export class LightningEntries {
   }
 
   #forwards(fromMs: number, endMs: number): BookEntry[] {
-    const circuits = this.#sources.database.all<CircuitRow & { readonly finished_ms: number }>(
-      `SELECT ${CIRCUIT_COLUMNS} FROM ${FORWARDS} WHERE ${FORWARDED} UNION ALL
-       SELECT ${CIRCUIT_COLUMNS} FROM circuits INDEXED BY circuits_lost
+    const circuits = this.#sources.database.all<ForwardRow>(
+      `SELECT ${CIRCUIT_COLUMNS}, ${BUYER_OF_JIT} FROM ${FORWARDS} WHERE ${FORWARDED} UNION ALL
+       SELECT ${CIRCUIT_COLUMNS}, NULL FROM circuits INDEXED BY circuits_lost
          WHERE state = 'lost' AND finished_ms >= ? AND finished_ms < ?`,
       fromMs,
       endMs,
@@ -177,9 +201,10 @@ export class LightningEntries {
       const outgoing = { amountMsat: -row.outgoing_msat, ...this.#channel(row.outgoing_channel), ...common };
       if (row.state === 'lost') return [{ kind: 'forwardLoss', ...outgoing }];
       const incoming = this.#channel(row.incoming_channel);
+      const feeMsat = row.incoming_msat - row.outgoing_msat;
       return [
         { kind: 'forward', amountMsat: row.outgoing_msat, ...incoming, ...common },
-        { kind: 'forwardFee', amountMsat: row.incoming_msat - row.outgoing_msat, ...incoming, ...common },
+        asSale({ kind: 'forwardFee', amountMsat: feeMsat, ...incoming, ...common }, row.buyer),
         { kind: 'forward', ...outgoing },
       ];
     });
@@ -190,6 +215,10 @@ export class LightningEntries {
     return { account: channel?.account ?? UNASSIGNED, counterparty: channel?.peer };
   }
 }
+
+/** Books income as the price of a channel, if it has a buyer. */
+const asSale = (entry: BookEntry, buyer: NodeId | null): BookEntry =>
+  buyer === null ? entry : { ...entry, kind: 'liquidityIncome', counterparty: buyer };
 
 function priced({ price }: InvoiceRow, part: number): Pick<BookEntry, 'price' | 'exchangeRate'> | undefined {
   if (price === null) return undefined;

@@ -25,8 +25,8 @@ interface Series {
 /** Each series has a plot of its own, since fees would vanish beside the payments. */
 const SERIES: readonly Series[] = [
   { title: 'Payments received', kinds: ['receipt'], isCost: false },
-  { title: 'Fees earned', kinds: ['forwardFee'], isCost: false },
-  { title: 'Fees paid', kinds: ['paymentFee', 'rebalanceFee'], isCost: true },
+  { title: 'Fees earned', kinds: ['forwardFee', 'liquidityIncome'], isCost: false },
+  { title: 'Fees paid', kinds: ['paymentFee', 'rebalanceFee', 'liquidityFee'], isCost: true },
   { title: 'On-chain costs', kinds: ['openFee', 'closeFee', 'sweepFee', 'walletFee', 'dust'], isCost: true },
 ];
 
