@@ -1,6 +1,8 @@
 /** A peer may name any outpoint as its funding. The books count only what a block has paid into a channel. */
 import { expect, it } from 'vitest';
 import { PaymentsReader } from '../../../../src/lightning/payments/payments-reader.ts';
+import { buyingMigrations } from '../../../../src/node/liquidity/buying/schema.ts';
+import { saleMigrations } from '../../../../src/node/liquidity/selling/sale-store.ts';
 import { Books } from '../../../../src/services/accounting/books.ts';
 import { JournalReceipts } from '../../../../src/services/accounting/journal-receipts.ts';
 import { statementOf } from '../../../../src/services/accounting/statement.ts';
@@ -11,6 +13,8 @@ import { foreignTransaction } from '../../../harness/wallet/fixtures.ts';
 
 /** Returns the type, the sum of the entries and the closing balance of each account. */
 async function accountsOf({ nodeId, database, store, wallet, clock, blockHeight }: Bench) {
+  database.migrate('buying', buyingMigrations);
+  database.migrate('liquidity sales', saleMigrations);
   const books = await Books.read(
     {
       nodeId,
