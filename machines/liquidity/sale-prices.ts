@@ -2,6 +2,7 @@
 import { openingFeeMsat, type OpeningFeeParams } from '../../protocols/lsps/lsps2.ts';
 import { maxOf, sumOf, type Msat, type Sat } from '../../protocols/units.ts';
 import { FORMAT } from '../channel/balances.ts';
+import type { ChannelPolicy } from '../channel/policy.ts';
 import { htlcTransactionWeight, openerCost } from '../commitment/fees.ts';
 
 /** A funding has this weight with one coin and change, and a cooperative close with two outputs. */
@@ -18,11 +19,16 @@ const feeSat = (weight: number, feeratePerKw: number): Sat => BigInt(Math.ceil((
 export const chainCostSat = (feeratePerKw: number, fundingFeeSat: Sat = feeSat(FUNDING_WEIGHT, feeratePerKw)): Sat =>
   fundingFeeSat + feeSat(CLOSING_WEIGHT, feeratePerKw);
 
-/** Returns what a force close with this many expired HTLCs costs beyond a cooperative close. */
-export function forceCloseExtraSat(feeratePerKw: number, numHtlcs: number): Sat {
+/**
+ * Returns what a force close with this many expired HTLCs costs beyond a cooperative close. An HTLC below the buyer's
+ * dust limit costs its whole amount, which at low feerates is more than the fees (BOLT 3, "Trimmed Outputs").
+ */
+export function forceCloseExtraSat(feeratePerKw: number, numHtlcs: number, policy: ChannelPolicy): Sat {
   const htlcWeight = htlcTransactionWeight(FORMAT, 'offered') + COIN_AND_CHANGE_WEIGHT + SWEEP_WEIGHT;
-  const weight = CHILD_WEIGHT + SWEEP_WEIGHT + numHtlcs * htlcWeight - CLOSING_WEIGHT;
-  return openerCost(FORMAT, feeratePerKw, numHtlcs) + feeSat(weight, feeratePerKw);
+  const weight = CHILD_WEIGHT + SWEEP_WEIGHT - CLOSING_WEIGHT;
+  const feesSat = (untrimmed: number): Sat =>
+    openerCost(FORMAT, feeratePerKw, untrimmed) + feeSat(weight + untrimmed * htlcWeight, feeratePerKw);
+  return maxOf(feesSat(numHtlcs), feesSat(0) + BigInt(numHtlcs) * policy.maxDustLimitSatoshis);
 }
 
 export const priceSat = (
@@ -43,7 +49,7 @@ export function variableFeeMsat(params: OpeningFeeParams, paymentMsat: Msat): Ms
 
 /**
  * Returns each part's share of the fee, or undefined if the parts cannot all keep `minimumMsat` (bLIP 52, "5. Channel
- * Opening And Forwarding"). The shares are proportional, so a buyer gains nothing by taking only some parts.
+ * Opening And Forwarding"). The shares are proportional to what each part has above that minimum.
  */
 export function feeShares(amountsMsat: readonly Msat[], feeMsat: Msat, minimumMsat: Msat): Msat[] | undefined {
   const spare = amountsMsat.map((amountMsat) => amountMsat - maxOf(minimumMsat, 1n));

@@ -1,16 +1,20 @@
 /** Sets up a provider with clients whose every move a test decides. */
 import { onTestFinished } from 'vitest';
+import type { ChannelEvent } from '../../../machines/channel/events.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
+import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
 import type { LspsMethod, LspsParams, LspsResult } from '../../../protocols/lsps/methods.ts';
+import { encodePayload } from '../../../protocols/onion/payload.ts';
 import { encodeFeatures } from '../../../protocols/wire/features.ts';
 import type { Output } from '../../../src/api/contract.ts';
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
 import { defaultSelling, type SellingSettings } from '../../../src/node/liquidity/selling/settings.ts';
+import { channelOf, offerByHand } from '../mesh/blinded.ts';
 import { apiOf } from '../opening/trio.ts';
 
 export const HOUR_MS = 60 * 60_000;
@@ -56,6 +60,12 @@ export class Client {
 
   get balanceMsat(): bigint {
     return [...this.self.node.channels.all()].reduce((sum, { data }) => sum + data.toLocalMsat, 0n);
+  }
+
+  /** Gives an event to the client's first channel. */
+  tell(event: Extract<ChannelEvent, { type: 'forceClose' | 'removeHtlc' }>): void {
+    const channelIndex = channelOf(this.self, this.#market.provider).index;
+    this.self.act(({ dispatcher }) => dispatcher.submit({ to: 'channel', channelIndex, event }));
   }
 
   call<M extends LspsMethod>(method: M, params: LspsParams<M>): Promise<LspsResult<M>> {
@@ -168,6 +178,24 @@ export class Market {
     }
     await this.mesh.runFor(1_000);
     return payments.map((payment) => payment().status);
+  }
+
+  /** Offers parts of these amounts for a just-in-time invoice, and lets the provider act on them. */
+  async offerParts(invoice: string, amountsMsat: readonly bigint[]): Promise<void> {
+    const { mesh, payer, provider } = this;
+    const { paymentHash, payeeNodeId, routeHints } = decodeInvoice(invoice);
+    const { nodeId, shortChannelId, cltvExpiryDelta } = routeHints[0]![0]!;
+    const outgoingCltvValue = provider.node.feed.height + 20;
+    const cltvExpiry = outgoingCltvValue + cltvExpiryDelta;
+    for (const amountMsat of amountsMsat) {
+      const onward = { amtToForwardMsat: amountMsat, outgoingCltvValue };
+      const hops = [
+        { nodeId, payload: encodePayload({ shortChannelId, ...onward }) },
+        { nodeId: payeeNodeId, payload: encodePayload(onward) },
+      ];
+      offerByHand(mesh, payer, provider, { hops, paymentHash, amountMsat, cltvExpiry });
+    }
+    await mesh.runFor(10_000);
   }
 
   /** Mines blocks one by one, and lets the nodes act on each. */

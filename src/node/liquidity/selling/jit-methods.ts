@@ -10,14 +10,9 @@ import { maxOf, sumOf, toMsat, type Msat, type NodeId, type Sat } from '../../..
 import type { LspsHandlers } from '../../../lightning/lsps/lsps-link.ts';
 import { newAlias } from '../../channels/aliases.ts';
 import type { Selling } from './context.ts';
-import { CAPACITY_FACTOR, jitCapacitySat } from './jit-payments.ts';
+import { CAPACITY_FACTOR, jitCapacitySat, LEAST_RECEIPT_MSAT, PRICE_VALID_MS } from './jit-payments.ts';
 import { checkQuota, rejection } from './quotas.ts';
 import type { Reservations } from './reservations.ts';
-
-/** A buyer may keep a menu for a while, and still make an invoice that is valid for an hour. */
-const VALID_MS = 3 * 60 * 60_000;
-/** The smallest payment leaves the buyer this much, which is the largest `htlc_minimum_msat` in common use. */
-const LEAST_RECEIPT_MSAT = 1_000n;
 
 export function jitMethods(
   selling: Selling,
@@ -39,7 +34,7 @@ export function jitMethods(
       const params = {
         min_fee_msat: feeMsat,
         proportional: settings.feePpm * Number(CAPACITY_FACTOR),
-        valid_until: new Date(clock.now() + VALID_MS).toISOString(),
+        valid_until: new Date(clock.now() + PRICE_VALID_MS).toISOString(),
         min_lifetime: settings.leaseBlocks,
         max_client_to_self_delay: channelPolicy.maxToSelfDelay,
         min_payment_size_msat: feeMsat + LEAST_RECEIPT_MSAT,
@@ -71,8 +66,8 @@ export function jitMethods(
 }
 
 /** Returns the largest channel that a payment to the buyer could get: a new one, or its own that is not paid yet. */
-function largestChannelSat({ settings, capital, sales }: Selling, buyer: NodeId, feeratePerKw: number): Sat {
-  const riskSat = chainCostSat(feeratePerKw) + forceCloseExtraSat(feeratePerKw, 1);
+function largestChannelSat({ settings, capital, sales, options }: Selling, buyer: NodeId, feeratePerKw: number): Sat {
+  const riskSat = chainCostSat(feeratePerKw) + forceCloseExtraSat(feeratePerKw, 1, options.channelPolicy);
   const shortage = capital.shortage(settings.jitChannelSat, riskSat);
   if (shortage !== undefined) capital.refuse(shortage);
   const newSat = shortage === undefined ? capital.largestJitSat() : 0n;

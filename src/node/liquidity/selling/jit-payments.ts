@@ -5,7 +5,7 @@ import { MAX_HTLC_CLTV, MIN_OUTGOING_BLOCKS } from '../../../../machines/forward
 import { feeShares, variableFeeMsat } from '../../../../machines/liquidity/sale-prices.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { openingFeeMsat } from '../../../../protocols/lsps/lsps2.ts';
-import { maxOf, sumOf, toSatCeil, type Msat, type Sat } from '../../../../protocols/units.ts';
+import { maxOf, minOf, sumOf, toSatCeil, type Msat, type Sat } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { HeldPart } from '../../../lightning/payments/held-forwards.ts';
 import type { Selling } from './context.ts';
@@ -14,6 +14,10 @@ import type { SellingSettings } from './settings.ts';
 
 /** A channel is this many times its first payment, which leaves room for the reserve, fees and later payments. */
 export const CAPACITY_FACTOR = 2n;
+/** A buyer may keep a menu for a while, and still make an invoice that is valid for an hour. */
+export const PRICE_VALID_MS = 3 * 60 * 60_000;
+/** The smallest payment leaves the buyer this much, which is the largest `htlc_minimum_msat` in common use. */
+export const LEAST_RECEIPT_MSAT = 1_000n;
 /** Wallets split a payment into 16 parts at most by default. */
 const MAX_PARTS = 32;
 
@@ -41,7 +45,10 @@ export const roomMsat = ({ data, htlcs }: LiveChannel): Msat => affordableMsat(n
 export function sharesOver(channel: LiveChannel, { parts, amountMsat, feeMsat }: JitPayment): Msat[] | undefined {
   const { maxAcceptedHtlcs, htlcMinimumMsat } = negotiated(channel.data).remote;
   if (parts.length > maxAcceptedHtlcs || amountMsat - feeMsat > roomMsat(channel)) return undefined;
-  return feeShares(amountsOf(parts), feeMsat, htlcMinimumMsat);
+  const amounts = amountsOf(parts);
+  // If a high minimum freed parts from the fee, the buyer could claim those and fail the rest.
+  const shares = feeShares(amounts, feeMsat, minOf(htlcMinimumMsat, LEAST_RECEIPT_MSAT));
+  return shares?.every((share, place) => (amounts[place] ?? 0n) - share >= htlcMinimumMsat) ? shares : undefined;
 }
 
 /** Returns the payments that are complete, and fails the parts that can never be forwarded. */

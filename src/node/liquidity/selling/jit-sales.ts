@@ -4,7 +4,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { maxOf, type Msat } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Selling } from './context.ts';
-import { roomMsat, sharesOver, type JitPayment } from './jit-payments.ts';
+import { PRICE_VALID_MS, roomMsat, sharesOver, type JitPayment } from './jit-payments.ts';
 import type { SaleOpenings } from './sale-openings.ts';
 import type { Sale } from './sale-store.ts';
 
@@ -16,6 +16,7 @@ const PAYS_WITHIN_MS = 30_000;
 /** Must be called within a turn. A payment about which nothing can be decided yet stays held. */
 export function deliverPayments(selling: Selling, openings: SaleOpenings, payments: readonly JitPayment[]): void {
   const { channels, sales, peers, wake } = selling;
+  const nowMs = selling.options.clock.now();
   const served = new Set<LiveChannel>();
   for (const payment of payments) {
     const { buyer } = payment.reservation;
@@ -26,7 +27,7 @@ export function deliverPayments(selling: Selling, openings: SaleOpenings, paymen
     });
     const paid = sold.find(
       ({ sale, channel }) =>
-        sale.paidAtMs !== undefined && channel.lifecycle === 'normal' && roomMsat(channel) >= payment.amountMsat,
+        isJustPaid(sale, nowMs) && channel.lifecycle === 'normal' && roomMsat(channel) >= payment.amountMsat,
     )?.channel;
     if (paid !== undefined) {
       // A channel takes its HTLCs after this review, so only the next one knows the room that is left.
@@ -38,13 +39,18 @@ export function deliverPayments(selling: Selling, openings: SaleOpenings, paymen
       continue;
     }
     if (sold.some(({ sale }) => sale.state === 'opening' || sale.state === 'forwarding')) continue;
-    const unpaid = sold.filter(({ sale }) => sale.state === 'unpaid');
+    // A channel past its deadline takes no payment, or a buyer could keep it by stalling one after another.
+    const unpaid = sold.filter(({ sale }) => sale.state === 'unpaid' && nowMs < sale.deadlineMs);
     const suited = unpaid.find(({ sale, channel }) => suits(sale, channel, payment));
     if (suited !== undefined) charge(selling, payment, suited.sale, suited.channel);
     else if (unpaid.length >= MAX_UNPAID_OF_BUYER) fail(selling, payment);
     else open(selling, openings, payment);
   }
 }
+
+/** A paid channel carries payments for free until all invoices that were made before its sale have expired. */
+const isJustPaid = ({ paidAtMs }: Sale, nowMs: number): boolean =>
+  paidAtMs !== undefined && nowMs < paidAtMs + PRICE_VALID_MS;
 
 /** The fee of a small payment does not buy the channel that a large probe has opened. */
 const suits = (sale: Sale, channel: LiveChannel, payment: JitPayment): boolean =>
@@ -55,7 +61,7 @@ const suits = (sale: Sale, channel: LiveChannel, payment: JitPayment): boolean =
 function charge(selling: Selling, payment: JitPayment, sale: Sale, channel: LiveChannel): void {
   if (!channel.isUsable) return;
   const { paymentHash, feeMsat, parts } = payment;
-  const extraSat = forceCloseExtraSat(channel.data.openingFeeratePerKw, parts.length);
+  const extraSat = forceCloseExtraSat(channel.data.openingFeeratePerKw, parts.length, selling.options.channelPolicy);
   const riskSat = maxOf(sale.riskSat, sale.costSat + extraSat);
   if (!selling.capital.mayRisk(riskSat - sale.riskSat)) return fail(selling, payment);
   selling.sales.send(sale.id, { type: 'forward', paymentHash, feeMsat, numParts: parts.length, riskSat });
@@ -69,7 +75,7 @@ function open(selling: Selling, openings: SaleOpenings, payment: JitPayment): vo
   if (feerates === undefined) return;
   const nowMs = options.clock.now();
   const costSat = chainCostSat(feerates.fundingFeeratePerKw);
-  const riskSat = costSat + forceCloseExtraSat(feerates.fundingFeeratePerKw, parts.length);
+  const riskSat = costSat + forceCloseExtraSat(feerates.fundingFeeratePerKw, parts.length, options.channelPolicy);
   const shortage = capital.shortage(capacitySat, riskSat);
   if (shortage !== undefined) {
     const pending = sales.inState('opening', 'unpaid', 'forwarding');

@@ -1,10 +1,10 @@
+/** Answers the methods of bLIP 51. */
 import { priceSat } from '../../../../machines/liquidity/sale-prices.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { LSPS_CODES, LspsRefusal } from '../../../../protocols/lsps/errors.ts';
 import type { LspsParams, LspsResult } from '../../../../protocols/lsps/methods.ts';
 import { toMsat, toSatFloor, type NodeId } from '../../../../protocols/units.ts';
 import type { LspsHandlers } from '../../../lightning/lsps/lsps-link.ts';
-/** Answers the methods of bLIP 51. */
 import { SHORTAGES } from './capital.ts';
 import type { Selling } from './context.ts';
 import { BLOCK_MS } from './lease.ts';

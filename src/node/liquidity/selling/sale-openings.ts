@@ -135,7 +135,7 @@ export class SaleOpenings {
    * can be refused for free. If the coins do not suffice, the newest sale gives way.
    */
   #refusal({ channels, feeratePerKw, payment }: Opening, feeSat: Sat | undefined): Refusal | undefined {
-    const { sales, capital, payments } = this.#selling;
+    const { sales, capital, payments, options } = this.#selling;
     for (const [place, channel] of channels.toReversed().entries()) {
       const because = (reason: string): Refusal => ({ channelIndex: channel.index, reason });
       const sale = sales.ofChannel(channel.index);
@@ -146,7 +146,7 @@ export class SaleOpenings {
         return because("the buyer's limits for HTLCs, or its reserve, do not admit the payment");
       // With the place added, the rounded shares sum to the fee.
       const costSat = chainCostSat(feeratePerKw, (feeSat + BigInt(place)) / BigInt(channels.length));
-      const riskSat = costSat + forceCloseExtraSat(feeratePerKw, payment?.parts.length ?? 0);
+      const riskSat = costSat + forceCloseExtraSat(feeratePerKw, payment?.parts.length ?? 0, options.channelPolicy);
       if (!capital.mayRisk(exposureSat({ ...sale, costSat, riskSat }) - exposureSat(sale)))
         return because(capital.refuse('budget'));
       sales.send(sale.id, { type: 'accepted', costSat, riskSat });

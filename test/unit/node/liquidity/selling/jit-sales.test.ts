@@ -156,6 +156,54 @@ describe('a dishonest client', () => {
     expect((await market.report()).sales).toMatchObject([{ capacitySat: 500_000n, paid: true }, { paid: false }]);
   });
 
+  it('cannot free parts from the price with a high minimum for HTLCs', async () => {
+    const htlcMinimumMsat = AMOUNT / 10n;
+    const market = await Market.open({ policyOf: (name) => (name === 'client1' ? { htlcMinimumMsat } : {}) });
+    const client = await market.client();
+    client.answer = ({ amountMsat }) => (amountMsat === htlcMinimumMsat ? 'claim' : 'fail');
+    await market.offerParts(await client.jitInvoice(AMOUNT), [...Array(8).fill(htlcMinimumMsat), 2n * htlcMinimumMsat]);
+    expect([client.balanceMsat, market.states]).toEqual([0n, ['failed']]);
+    client.answer = () => 'claim';
+    expect(await market.pay(await client.jitInvoice(AMOUNT))).toEqual(['succeeded']);
+  });
+
+  it('burns no more than was counted by force closing with parts below its dust limit', async () => {
+    const market = await Market.open({ policyOf: (name) => (name === 'client1' ? { dustLimitSatoshis: 1_000n } : {}) });
+    await market.mesh.chain.setFees({ estimate: 253 });
+    const beforeSat = market.walletSat;
+    const client = await market.client();
+    client.answer = () => 'stall';
+    await market.offerParts(await client.jitInvoice(32_000_000n), Array(32).fill(1_000_000n));
+    expect(client.offered).toHaveLength(32);
+    client.tell({ type: 'forceClose' });
+    await market.mine(10);
+    expect(market.states).toEqual(['closed']);
+    expect(beforeSat - market.walletSat).toBeLessThanOrEqual((await market.report()).unpaidBudgetUsedSat);
+  });
+
+  it('cannot keep an unpaid channel by stalling one payment until the next has come', async () => {
+    const market = await Market.open();
+    const client = await market.client();
+    client.answer = () => 'stall';
+    await market.offerParts(await client.jitInvoice(AMOUNT), [AMOUNT]);
+    await market.skip(3 * HOUR_MS);
+    await market.offerParts(await client.jitInvoice(AMOUNT), [AMOUNT]);
+    client.tell({ type: 'removeHtlc', id: 0n, removal: { kind: 'failed', reason: new Uint8Array(292) } });
+    await market.mesh.runFor(10_000);
+    await market.mine(1);
+    expect(market.states).toEqual(['reclaiming', 'forwarding']);
+  });
+
+  it('avoids routing fees with just-in-time invoices for three hours at most', async () => {
+    const market = await Market.open();
+    const client = await market.client();
+    for (const hours of [0, 2, 1]) {
+      await market.skip(hours * HOUR_MS);
+      await market.pay(await client.jitInvoice(AMOUNT));
+    }
+    expect([client.balanceMsat, market.states]).toEqual([3n * AMOUNT - 2n * FEE, ['leased', 'leased']]);
+  });
+
   it('binds half of the capital with many node ids, and loses it when the sales expire', async () => {
     const market = await Market.open({ selling: { capitalSat: 2_000_000n } });
     const beforeSat = market.walletSat;
