@@ -20,6 +20,7 @@ export function renderLiquiditySales(answer: Output<'liquiditySales'>): string {
   const rows = sales.map((sale) => [
     time(sale.createdAt),
     cut(sale.alias ?? sale.nodeId, NODE_WIDTH),
+    sale.channelId?.slice(0, 16),
     sale.kind,
     sale.capacitySat,
     formatMsat(sale.priceMsat),
@@ -27,5 +28,5 @@ export function renderLiquiditySales(answer: Output<'liquiditySales'>): string {
     sale.problem ?? (sale.leaseBlocksLeft > 0 ? `${sale.leaseBlocksLeft} blocks left` : ''),
   ]);
   const none = total === 0 ? 'No channel has been sold yet.' : `There are only ${total} sales.`;
-  return `${summary}\n\n${table(['TIME', 'BUYER', 'KIND', 'CAPACITY', 'PRICE', 'STATE', 'NOTE'], rows, none)}`;
+  return `${summary}\n\n${table(['TIME', 'BUYER', 'CHANNEL', 'KIND', 'CAPACITY', 'PRICE', 'STATE', 'NOTE'], rows, none)}`;
 }

@@ -33,7 +33,7 @@ export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
   ]);
   const none =
     'No provider is known. Connect to a peer with `runnel connect` and wait for its gossip, or name one with --provider.';
-  const titles = ['PROVIDER', 'PRICE SAT', 'LEASE', 'JUST IN TIME', 'CHANNELS', 'CAPACITY', 'AGE', 'DELIVERED'];
+  const titles = ['PROVIDER', 'PRICE SAT', 'LEASE', 'JUST IN TIME', 'ITS CHANNELS', 'ITS CAPACITY', 'AGE', 'DELIVERED'];
   return [table(titles, rows, none), ...notes.map((note) => harmless(note))].join('\n');
 }
 
@@ -62,7 +62,7 @@ export function renderLiquidityPurchases({ purchases, limits }: Output<'liquidit
     purchase.leaseEndHeight,
     purchase.text,
   ]);
-  const titles = ['PURCHASE', 'KIND', 'PROVIDER', 'CAPACITY', 'PRICE SAT', 'LEASE ENDS', 'STATE'];
+  const titles = ['PURCHASE', 'KIND', 'PROVIDER', 'CAPACITY', 'PRICE SAT', 'LEASED TO BLOCK', 'STATE'];
   const parts = [
     table(titles, rows, 'This node has bought no channel. `runnel liquidity quotes 1000000` shows what one costs.'),
   ];

@@ -21,7 +21,7 @@ const STATE_TEXTS: Readonly<Record<Purchase['state'], string>> = {
   ordered: 'the order waits for its payment',
   paying: 'the payment waits for the provider to open the channel',
   paid: 'the provider is paid, and has yet to open the channel',
-  offered: 'the channel opens when the invoice is paid',
+  offered: 'the payment of the invoice buys a channel, if the provider opens one for it',
   receiving: 'the payment is arriving',
   confirming: 'the channel waits for its confirmations',
   overdue: 'the provider is overdue',
