@@ -29,6 +29,7 @@ const mostCrossings: Partial<Record<ChartName, number>> = {
   forwarding: 2,
   invoice: 1,
   'client-session': 1,
+  'liquidity-purchase': 4,
 };
 
 let all: Documented[];
