@@ -1,8 +1,8 @@
+/** Tells a purchase what has become of its payment and its channel. Nothing here rests on the provider's word. */
 import { DELIVERY_BLOCKS } from '../../../../machines/liquidity/purchase.machine.ts';
 import { isFinished, isPending, type Purchase, type PurchaseEvent } from '../../../../machines/liquidity/purchase.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-/** Tells a purchase what has become of its payment and its channel. Nothing here rests on the provider's word. */
 import type { BuyerParts } from './parts.ts';
 import type { Purchases } from './purchases.ts';
 import { isAlive, isDeep, type Trust } from './trust.ts';
