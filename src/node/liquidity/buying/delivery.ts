@@ -63,6 +63,9 @@ function channelEvent(
     const { remoteShutdownScript, failure, ending } = channel.data;
     const isByProvider = remoteShutdownScript !== undefined || failure?.by === 'remote' || ending?.owner === 'remote';
     if (state === 'overdue') return { type: 'broken', problem: 'the channel was closed while its funding was overdue' };
+    // However short its lease was, a channel that never confirmed was not delivered.
+    if (isByProvider && leftBlocks <= 0 && !channel.isConfirmed)
+      return { type: 'broken', problem: 'it closed the channel before its funding confirmed' };
     if (!isByProvider || leftBlocks <= 0) return { type: 'released' };
     return { type: 'broken', problem: `it closed the channel ${leftBlocks} blocks before the end of the lease` };
   }

@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';
 import { hasFeature } from '../../../../../protocols/wire/features.ts';
 import { journalFaults } from '../../../../../src/devnet/testing/simulated/invariants.ts';
+import { nodeApi } from '../../../../../src/node/api/node-api.ts';
 import { Street } from '../../../../harness/liquidity/shop.ts';
 
 describe('an invoice that the node could not receive', () => {
@@ -118,4 +119,18 @@ describe('an invoice that the node could not receive', () => {
       [[], false],
     );
   });
+});
+
+it('blames a provider that promises no lease and closes before its funding confirms', async () => {
+  const street = await Street.create();
+  const { mesh, provider, shop } = street;
+  provider.options = { selling: { ...provider.options.selling!, leaseBlocks: 0 } };
+  await street.restart(provider);
+  await mesh.runFor(10_000);
+  expect(await street.pay(await street.invoice(50_000n))).toEqual(['succeeded']);
+  await mesh.outcome(nodeApi(provider.node).close({ channel: shop.nodeId, force: true, breakLease: true }));
+  await mesh.runFor(2_000);
+  expect(shop.node.buyer.purchases.all()).toMatchObject([
+    { state: 'cheated', problem: 'it closed the channel before its funding confirmed' },
+  ]);
 });
