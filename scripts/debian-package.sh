@@ -11,6 +11,7 @@
 #   release       trixie or trixie-backports
 #   binaries      a pattern for the programs among the package's files
 #   otherwise     what to do on a machine where this does not work
+#   shared        if the programs need a folder of usr/share, its name
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -123,17 +124,21 @@ loader=$(cd "$tree" && find . \( -name 'ld-linux-x86-64.so.2' -o -name 'ld-linux
 [ -n "$loader" ] || fail 'libc6 brought no dynamic loader.'
 libraries=$(cd "$tree" && find . -name 'libc.so.6' -printf '%h' -quit)
 mkdir "$work/bin"
+# A wrapper also takes the place of its program, since some programs start their neighbours, and find their data from there.
 for binary in "$tree"/$binaries; do
-  name=$(basename "$binary")
-  cat >"$work/bin/$name" <<WRAPPER
+  name=$(basename "$binary") place=tree${binary#"$tree"}
+  mv "$binary" "$binary.real"
+  cat >"$binary" <<WRAPPER
 #!/bin/sh
-here=\$(cd "\$(dirname "\$0")/.." && pwd) || exit 1
-exec "\$here/tree/${loader#./}" --library-path "\$here/tree/${libraries#./}" "\$here/tree${binary#"$tree"}" "\$@"
+here=\$(readlink -f "\$0") && here=\${here%/$place} || exit 1
+exec "\$here/tree/${loader#./}" --library-path "\$here/tree/${libraries#./}" --argv0 "\$here/$place" "\$here/$place.real" "\$@"
 WRAPPER
-  chmod 755 "$work/bin/$name"
+  chmod 755 "$binary"
+  ln -s "../$place" "$work/bin/$name"
 done
 
-rm -rf "$root" "$work/log" "$tree/usr/share" "$tree/etc"
+rm -rf "$root" "$work/log" "$tree/etc"
+find "$tree/usr/share" -mindepth 1 -maxdepth 1 ! -name "${shared:-}" -exec rm -rf {} +
 version=$(version_in "$work") || fail "the installed $program does not start: $version"
 rm -rf "$target"
 mv "$work" "$target"
