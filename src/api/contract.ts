@@ -10,6 +10,7 @@ import { booksMethods } from './contract/books.ts';
 import { channelsMethods } from './contract/channels.ts';
 import { decodeMethods } from './contract/decode.ts';
 import { doctorMethods } from './contract/doctor.ts';
+import { failoverMethods } from './contract/failover.ts';
 import { feeEstimatesMethods } from './contract/fee-estimates.ts';
 import { feedMethods } from './contract/feed.ts';
 import { forwardsMethods } from './contract/forwards.ts';
@@ -61,6 +62,7 @@ export const contract = {
   ...nodeMethods,
   ...overviewMethods,
   ...doctorMethods,
+  ...failoverMethods,
   ...walletMethods,
   ...peersMethods,
   ...channelsMethods,

@@ -12,7 +12,7 @@ export type Place = Pick<Output<'getinfo'>, 'apiPort' | 'remote'>;
 
 /** Returns the node's methods, together with those that the daemon itself answers. */
 export function apiOf(
-  node: Pick<RunningNode, 'api' | 'startup' | 'sync' | 'premises'>,
+  node: Pick<RunningNode, 'api' | 'startup' | 'sync' | 'failover' | 'premises'>,
   daemon: {
     readonly version: string;
     readonly logger: Logger;
@@ -37,7 +37,7 @@ export function apiOf(
   > = {
     getinfo: async (input) => {
       const [info, startup] = await Promise.all([withSync(node.api.getinfo(input)), node.startup()]);
-      return { ...info, version: daemon.version, ...daemon.place(), startup };
+      return { ...info, version: daemon.version, ...daemon.place(), startup, failover: node.failover?.() };
     },
     overview: (input, caller) => withSync(node.api.overview(input, caller)),
     towerguests: (input, caller) => withSync(node.api.towerguests(input, caller)),

@@ -1,5 +1,6 @@
 /** Describes what the daemon uses of a node: the daemon starts one and serves its API, events and metrics. */
 import type { NodeApi, TowerApi } from '../api/contract.ts';
+import type { FailoverInfo } from '../api/contract/failover.ts';
 import type { Sync } from '../api/contract/sync.ts';
 import type { NodeEvents } from '../api/events.ts';
 import type { LightBackend } from '../bitcoin/chain/chain.ts';
@@ -29,6 +30,8 @@ export interface RunningNode {
   startup(): Promise<string | undefined>;
   /** Says how far the node has come while it lacks blocks, also after it is up. */
   sync?(): Promise<Sync | undefined>;
+  /** Returns role and lag, if the node keeps its log in PostgreSQL. */
+  failover?(): FailoverInfo;
   /** What `doctor` needs beside the API. A node in a simulation has none of it. */
   readonly premises?: { readonly config: Config; readonly light: LightBackend | undefined };
   /**

@@ -4,6 +4,7 @@ import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { blockHeight, count, hash32, nodeId, u16 } from '../fields.ts';
 import { method } from '../method.ts';
 import { ALICE, BLOCK_HASH } from './examples.ts';
+import { failoverInfo } from './failover.ts';
 import { alarm } from './pending-types.ts';
 import { sync } from './sync.ts';
 
@@ -49,6 +50,7 @@ const nodeInfo = z
     version: z.string(),
     startup,
     sync: sync.optional(),
+    failover: failoverInfo.optional(),
     network: z.string().meta({ description: 'Bitcoin network: regtest, signet, testnet4, test or main' }),
     blockHeight,
     blockHash: hash32,

@@ -15,6 +15,7 @@ import {
   renderQuiescent,
 } from './channels.ts';
 import { renderCode } from './codes.ts';
+import { renderConfirmation, renderHandover } from './failover.ts';
 import { renderFeed, renderNewWebhook, renderReplay, renderWebhooks } from './feed.ts';
 import { renderLiquiditySales } from './liquidity-sales.ts';
 import { renderLiquidityPurchase, renderLiquidityPurchases, renderQuotes } from './liquidity.ts';
@@ -225,6 +226,8 @@ const renderers: Renderers = {
   labeltx: renderLabel,
   route: renderRoutes,
   forwards: renderForwards,
+  handover: renderHandover,
+  confirmstate: renderConfirmation,
   signmessage: renderSignature,
   verifymessage: renderSigner,
   liquidityQuotes: renderQuotes,

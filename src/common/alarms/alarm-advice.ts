@@ -23,6 +23,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'keep the node running until `runnel pending` shows that we have taken everything, and open no other channel with this peer',
   state_lost:
     'keep the node running and connected to the peer, which must close the channel; never start the node on an old copy of its data folder',
+  state_unconfirmed:
+    'the alarm ends when the peer connects; if it stays away and you know that PostgreSQL has kept every commit, run `runnel confirmstate`',
   funding_lost:
     'see `runnel channel` for the transaction that spent the funding, and open no other channel with this peer',
   funding_missing:

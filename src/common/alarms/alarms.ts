@@ -13,6 +13,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `deadline_missed`: a peer can already take an output that we have not taken yet;
  * - `peer_cheated`: a peer broadcast a commitment that it had revoked;
  * - `state_lost`: this node has lost the latest state of a channel, and the peer must close it;
+ * - `state_unconfirmed`: the log in PostgreSQL may lack a channel's latest state, so the node does not force close it;
  * - `backup_outdated`: the channel backup could not be written, and lacks the latest channels;
  * - `restore_failed`: a peer returned a backup with lost channels, and they could not be restored;
  * - `funding_lost`: a transaction that this node cannot explain spent a channel's funding, or a reorg removed the
@@ -49,6 +50,7 @@ export type AlarmCode =
   | 'deadline_missed'
   | 'peer_cheated'
   | 'state_lost'
+  | 'state_unconfirmed'
   | 'funding_lost'
   | 'funding_missing'
   | 'backup_outdated'

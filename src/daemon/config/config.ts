@@ -262,6 +262,11 @@ function contradictions(config: z.output<typeof configSchema>): string[] {
   if ((remote.certificateFile === undefined) !== (remote.keyFile === undefined)) {
     problems.push('remote.certificate_file and remote.key_file: expected both or neither, got one');
   }
+  if (config.postgres.url !== undefined && (config.tower.enabled || config.tower.only)) {
+    problems.push(
+      "postgres.url and tower: a tower's data is not in the log, so run the tower as a daemon of its own, with --tower-only",
+    );
+  }
   if (lightning.unlisted && lightning.announce.length > 0) {
     problems.push('lightning.announce and lightning.unlisted: expected at most one of them, got both');
   }
@@ -289,6 +294,7 @@ function unknownVariables(environment: Environment): string[] {
     'RUNNEL_DIR',
     'RUNNEL_PASSPHRASE',
     'RUNNEL_BITCOIND',
+    'RUNNEL_POSTGRES_BIN',
     'RUNNEL_CLUSTER',
     'RUNNEL_HOST',
     'RUNNEL_TOKEN',

@@ -14,6 +14,7 @@ import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
 import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
 import { liquiditySettings } from './liquidity-settings.ts';
 import { nwcSettings } from './nwc-settings.ts';
+import { postgresSettings } from './postgres-settings.ts';
 import { providerSettings } from './provider-settings.ts';
 import { publicSettings } from './public-settings.ts';
 import { rateSettings } from './rate-settings.ts';
@@ -283,6 +284,7 @@ export const configSchema = z.strictObject({
   liquidity: liquiditySettings,
   provider: providerSettings,
   nwc: nwcSettings,
+  postgres: postgresSettings,
   addresses: z
     .strictObject({
       resolver: resolver

@@ -9,6 +9,7 @@ import { momentsApi } from './channels/moments-api.ts';
 import { openApi } from './channels/open-api.ts';
 import { quiescenceApi } from './channels/quiescence-api.ts';
 import { pendingApi } from './closing/pending-api.ts';
+import { failoverApi } from './failover-api.ts';
 import { feeEstimatesApi } from './fee-estimates-api.ts';
 import { feedApi } from './feed-api.ts';
 import { graphApi } from './graph-api.ts';
@@ -70,6 +71,7 @@ export function nodeApi(node: Node): NodeApi {
     ...pendingApi(node),
     ...booksApi(node),
     ...backupApi(node),
+    ...failoverApi(node),
     ...peerBackupsApi(node),
     ...towersApi(node),
     ...graphApi(node),

@@ -125,6 +125,11 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     meaning: "Forwards from one peer stay unresolved in a channel, and take up that peer's share of it.",
     see: '[held HTLCs and jamming](../operating/jamming.md)',
   },
+  state_unconfirmed: {
+    topic: 'Backups',
+    meaning: 'The log in PostgreSQL may lack the latest state of a channel, so the node does not force close it.',
+    see: 'operating/failover.md#when-the-log-may-be-old',
+  },
   state_lost: {
     topic: 'Backups',
     meaning:

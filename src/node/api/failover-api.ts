@@ -1,0 +1,13 @@
+import type { NodeApi } from '../../api/contract.ts';
+import { ApiError } from '../../api/errors.ts';
+
+export function failoverApi(_node: object): Pick<NodeApi, 'handover' | 'confirmstate'> {
+  return {
+    // The daemon of a node with a log answers this itself.
+    handover: async () => {
+      const hint = '`runnel move-to-postgres` moves it to PostgreSQL, where a standby can follow it';
+      throw new ApiError('refused', 'no_standby', 'this node runs on SQLite alone, so it has no standby', { hint });
+    },
+    confirmstate: async () => ({ channelIds: [] }),
+  };
+}
