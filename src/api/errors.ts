@@ -63,6 +63,12 @@ const known: readonly {
   readonly hint?: string;
 }[] = [
   { code: /^storage_full$/, kind: 'unavailable', hint: 'free some space on the disk of the data folder' },
+  {
+    code: /^leadership_lost$/,
+    kind: 'unavailable',
+    hint: 'ask the leader what became of it, or repeat the call there with the same invoice or idempotency key',
+  },
+  { code: /^postgres_/, kind: 'unavailable' },
   { code: /^storage_/, kind: 'unavailable' },
   {
     code: /^(chain_unavailable|chain_answer)$/,

@@ -36,6 +36,8 @@ export class PaymentWaiters {
   constructor(events: NodeEvents, clock: Clock) {
     this.#clock = clock;
     this.#unsubscribe = events.subscribe((event) => {
+      // The payments go on with another leader, which this daemon will not hear from.
+      if (event.type === 'alarm' && event.code === 'not_leader' && event.raised) this.#wakeAll();
       if ((event.type !== 'payment' && event.type !== 'probe') || event.status === 'inFlight') return;
       if (this.#recentEnds.size >= MAX_RECENT_ENDS) this.#recentEnds = new Set();
       this.#recentEnds.add(event.paymentHash);
@@ -81,6 +83,10 @@ export class PaymentWaiters {
   close(): void {
     this.#closed = true;
     this.#unsubscribe();
+    this.#wakeAll();
+  }
+
+  #wakeAll(): void {
     for (const paymentHash of this.#waiting.keys()) this.#wake(paymentHash);
   }
 

@@ -40,7 +40,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ['Routes and fees', ['route', 'probe', 'probes', 'graph', 'forwards']],
   ['Private messages', ['message', 'inbox', 'reply', 'clearinbox', 'mailaddress']],
   ['Signed messages', ['signmessage', 'verifymessage', 'payerproof']],
-  ['Failover', ['handover', 'confirmstate']],
+  ['Failover', ['move-to-postgres', 'handover', 'confirmstate', 'move-to-sqlite']],
   ['Backups', ['backup export', 'backup verify', 'backup peers']],
   [
     'Watchtowers',

@@ -1,5 +1,5 @@
 import { encodeJson } from '../../protocols/json.ts';
-import type { NodeEvent } from '../api/events.ts';
+import { EventHub, type NodeEvent } from '../api/events.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import { RateLimiter } from '../common/runtime/rate-limiter.ts';
@@ -48,4 +48,11 @@ export function eventLog(logger: Logger): (event: NodeEvent) => void {
     const { timeMs: _timeMs, type, ...fields } = event;
     logger[level](fields, type);
   };
+}
+
+/** Returns the hub for a daemon's events, which writes them to the log. */
+export function loggedEvents(logger: Logger): EventHub {
+  const events = new EventHub((error) => logger.error({ err: error }, 'an event listener failed'));
+  events.subscribe(eventLog(logger));
+  return events;
 }

@@ -18,23 +18,26 @@ import { joinNetworks } from '../adapters/tcp/joined-network.ts';
 import { TcpTowerTransport } from '../adapters/tcp/tower-transport.ts';
 import { SignaturePool } from '../adapters/threads/signature-pool.ts';
 import { httpSender } from '../adapters/webhooks/http-sender.ts';
-import { EventHub } from '../api/events.ts';
+import type { EventHub } from '../api/events.ts';
 import { CHAIN_HASHES } from '../bitcoin/chain/chain-hashes.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
+import type { Gate } from '../common/runtime/gate.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
+import type { Database } from '../common/storage/database.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
 import { FIXED } from '../lightning/rates/rate.ts';
 import { nodeApi } from '../node/api/node-api.ts';
 import { createNode, type Node } from '../node/node.ts';
+import { WorkingCopy } from '../services/failover/working-copy.ts';
 import { nodeCashier } from '../services/watchtower/server/guests/node-cashier.ts';
 import { behaviourOf } from './behaviour.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, PAGE_BYTES, towerFlagOf } from './data-files.ts';
-import { eventLog } from './event-log.ts';
-import type { StartNode } from './facade.ts';
+import { loggedEvents } from './event-log.ts';
+import type { RunningNode, StartNode } from './facade.ts';
 import { connectLightChain } from './light-connection.ts';
 import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
@@ -46,8 +49,28 @@ import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
 import { noTowerApi } from './tower-api.ts';
 
+/** A daemon with a log holds these across the times in which it leads, and lends them to each node that it starts. */
+export interface Lent {
+  readonly database: Database;
+  readonly gate: Gate;
+  readonly loaded: Awaited<ReturnType<typeof loadSigner>>;
+  readonly events: EventHub;
+}
+
 /** Starts a node on a data folder, with a real chain and real networks: see `StartNode`. */
-export const startNode: StartNode = async (config, logger, signal, files = {}, appRates = []) => {
+export const startNode: StartNode = async (...start) => {
+  const [config, logger, , files, appRates] = start;
+  if (config.postgres.url === undefined) return startWith(undefined, ...start);
+  const { startFailover } = await import('./failover/start-failover.ts');
+  return startFailover(start, (lent, signal, first) =>
+    startWith(lent, config, logger, signal, first ? files : {}, appRates),
+  );
+};
+
+async function startWith(
+  lent: Lent | undefined,
+  ...[config, logger, signal, files = {}, appRates = []]: Parameters<StartNode>
+): Promise<RunningNode> {
   let node: Node | undefined;
   if (!config.tower.enabled) mindTower(config, logger);
   const dialer = dialerOf(config);
@@ -63,18 +86,15 @@ export const startNode: StartNode = async (config, logger, signal, files = {}, a
     for (const undo of release.splice(0).reverse()) undo();
   };
   try {
-    const lock = lockDataFolder(config.dataDir);
-    release.push(() => lock.release());
-    const database = openDatabase({ path: join(config.dataDir, DATABASE_FILE), pageBytes: PAGE_BYTES });
-    release.push(() => database.close());
+    const database = lent?.database ?? openOwnDatabase(config, release);
     const connection = bitcoind ?? connectLightChain(config, logger, () => node?.chainAlarms, dialer);
     release.push(() => connection.close());
     const backup = files.backup === undefined ? undefined : readBackupFile(files.backup);
-    const loaded = await loadSigner(config, files, logger, () => connection.checkBeforeSeed());
+    const loaded = lent?.loaded ?? (await loadSigner(config, files, logger, () => connection.checkBeforeSeed()));
     const { signer } = loaded;
     const origin = originOfSeed(database, signer.node.nodeId, loaded.origin);
-    logCrypto(logger);
-    const metrics = new NodeMetrics();
+    if (lent === undefined) logCrypto(logger);
+    const metrics = new NodeMetrics({ hasOwnProcess: lent === undefined });
     const chainHash = bytesOf(CHAIN_HASHES[config.network]);
     const tor = watchTor(config, logger);
     release.push(() => tor?.stop());
@@ -103,8 +123,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}, a
         limits: { gossipFlushMs: lightning.gossipFlushMs },
       }),
     );
-    const events = new EventHub((error) => logger.error({ err: error }, 'an event listener failed'));
-    events.subscribe(eventLog(logger));
+    const events = lent?.events ?? loggedEvents(logger);
     const { promise: failed, reject: fail } = withResolvers<never>();
     // A caller need not wait for `failed`. Without this handler its rejection would end the process.
     failed.catch(() => {});
@@ -115,6 +134,7 @@ export const startNode: StartNode = async (config, logger, signal, files = {}, a
       loadScriptVerifier,
       dialable,
       database,
+      ...(lent && { gate: lent.gate }),
       signer,
       chain: connection.chain,
       gossipChain: connection.gossipChain,
@@ -199,7 +219,21 @@ export const startNode: StartNode = async (config, logger, signal, files = {}, a
     releaseAll();
     throw error;
   }
-};
+}
+
+/** Locks the data folder and opens its database. Adds to `release` what undoes that. */
+function openOwnDatabase({ dataDir }: Config, release: (() => void)[]): Database {
+  const lock = lockDataFolder(dataDir);
+  release.push(() => lock.release());
+  const database = openDatabase({ path: join(dataDir, DATABASE_FILE), pageBytes: PAGE_BYTES });
+  release.push(() => database.close());
+  if (WorkingCopy.of(database) === undefined) return database;
+  // Another machine may have gone on with the channels, and an old commitment would lose them.
+  throw new ConfigError([
+    `postgres.url is not set, but ${dataDir} holds only a working copy of a log in PostgreSQL: set it, or run ` +
+      '`runnel move-to-sqlite` with it',
+  ]);
+}
 
 /** A forgotten flag must not make a node in a tower's folder, nor leave a tower off without a word. */
 function mindTower({ dataDir }: Config, logger: Logger): void {

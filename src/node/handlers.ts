@@ -72,6 +72,7 @@ function channelChanged(
   opener.changed(channel);
   accepter.changed(channel);
   if (channel.data.failure?.code === 'feerate_out_of_bounds' && channel.isEnded) parts.feeEstimate.refresh();
+  parts.doubts.changed(channel, before);
   endings.changed(channel);
   parts.trustedFundings.changed(channel);
   backups.changed(channel);

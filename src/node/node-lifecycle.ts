@@ -50,6 +50,7 @@ export class NodeLifecycle {
     const { options, backups, feed, follower, channels, dispatcher, peers, peerStreams, balanceFees } = this.#parts;
     const { network, clock, recovery } = options;
     const { signal } = this.#stopping;
+    await this.#parts.doubts.start();
     await backups.start(recovery ?? {});
     signal.throwIfAborted();
     // A tower may show that the disk is an old copy. No block and no peer must make a channel broadcast before that.

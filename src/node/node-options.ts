@@ -10,6 +10,7 @@ import type { Signer } from '../bitcoin/keys/signer-api.ts';
 import type { ScriptVerifier } from '../bitcoin/script/verifier.ts';
 import type { Logger } from '../common/logging.ts';
 import type { Clock, RandomBytes } from '../common/runtime/clock.ts';
+import type { Gate } from '../common/runtime/gate.ts';
 import type { Database } from '../common/storage/database.ts';
 import type { BackupFile } from '../lightning/backup/backup-writer.ts';
 import type { JournalLimits } from '../lightning/channels/journal.ts';
@@ -31,6 +32,8 @@ import type { ChosenPolicy } from './policies/forwarding-policies.ts';
 /** A node needs these things from outside. A simulation passes another clock, network and chain than a daemon. */
 export interface NodeOptions {
   readonly database: Database;
+  /** Hears when the commits of `database` are acknowledged. By default, each one is when it returns. */
+  readonly gate?: Gate;
   readonly signer: Signer;
   readonly chain: Chain;
   /**

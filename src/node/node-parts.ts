@@ -1,6 +1,7 @@
 import type { NodeId } from '../../protocols/units.ts';
 import type { TokenStore } from '../api/tokens/token-store.ts';
 import type { Dispatcher } from '../common/runtime/dispatcher.ts';
+import type { Gate } from '../common/runtime/gate.ts';
 import type { LspsLink } from '../lightning/lsps/lsps-link.ts';
 import type { OfferHub } from '../lightning/offers/offer-hub.ts';
 import type { Messenger } from '../lightning/onion-messages/messenger.ts';
@@ -15,6 +16,7 @@ import type { Towers } from '../services/watchtower/client/towers.ts';
 import type { PeerStorage } from './backup/peer-storage.ts';
 import type { ChainParts } from './chain/create-chain.ts';
 import type { ChannelParts } from './channels/create-channels.ts';
+import type { Doubts } from './channels/doubts.ts';
 import type { Buyer } from './liquidity/buying/buyer.ts';
 import type { Provider } from './liquidity/selling/provider.ts';
 import type { NetworkParts } from './network/create-network.ts';
@@ -27,6 +29,8 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly options: NodeOptions;
   readonly nodeId: NodeId;
   readonly dispatcher: Dispatcher;
+  readonly gate: Gate;
+  readonly doubts: Doubts;
   readonly messenger: Messenger;
   readonly lsps: LspsLink;
   readonly buyer: Buyer;

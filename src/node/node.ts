@@ -1,6 +1,7 @@
 import { hexOf } from '../../protocols/hex.ts';
 import { TokenStore } from '../api/tokens/token-store.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
+import { Gate } from '../common/runtime/gate.ts';
 import { LspsLink } from '../lightning/lsps/lsps-link.ts';
 import { Sales } from '../lightning/payments/http-records/sales.ts';
 import { Orders } from '../lightning/payments/orders.ts';
@@ -10,7 +11,9 @@ import { PeerStorage } from './backup/peer-storage.ts';
 import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
+import { Doubts } from './channels/doubts.ts';
 import { createWebhooks } from './feed/create-webhooks.ts';
+import { gatedOptions } from './gate/gated-options.ts';
 import { channelWorld, peerHandlers, releasePeer, streamListener, turnHandlers } from './handlers.ts';
 import { Buyer } from './liquidity/buying/buyer.ts';
 import { defaultBuying } from './liquidity/buying/settings.ts';
@@ -37,7 +40,9 @@ export type Node = NodeParts & NodeLifecycle;
  * Each function takes the parts that were made before it, so the types hold the order. A part that must reach later
  * ones, such as a channel that sends a message, calls handlers. The last lines set all of them.
  */
-export function createNode(options: NodeOptions): Node {
+export function createNode(given: NodeOptions): Node {
+  const { gate = new Gate() } = given;
+  const options = gatedOptions(given, gate, (transaction) => parts.doubts.withholds(transaction));
   const stopping = new AbortController();
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
@@ -69,6 +74,8 @@ export function createNode(options: NodeOptions): Node {
     options,
     nodeId,
     dispatcher,
+    gate,
+    doubts: new Doubts(options, { dispatcher, ...channels, ...chain }),
     ...channels,
     ...chain,
     ...network,

@@ -90,10 +90,13 @@ export class ConnectedDatabase implements RewindableDatabase {
   }
 
   migrate(component: string, migrations: readonly Migration[]): void {
-    applyMigrations(this, component, migrations, (sql) => {
-      this.#guarded('migrating', () => this.#native.exec(sql));
-      this.#forgetStatements(); // prepared for the schema before the migration
-    });
+    applyMigrations(this, component, migrations);
+  }
+
+  execute(script: string): void {
+    this.#endReading();
+    this.#guarded('migrating', () => this.#native.exec(script));
+    this.#forgetStatements(); // prepared for the schema before the script
   }
 
   mark(): void {

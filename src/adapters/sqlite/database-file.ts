@@ -50,6 +50,32 @@ export function openFile(path: string, readonly: boolean, pageBytes: number | un
   return native;
 }
 
+/** Opens a file that this process has open and checked already, as it is now. Later writes do not show in it. */
+export function openFrozen(path: string): Libsql.Database {
+  const native = connect(path, readonlyName(path));
+  try {
+    configure(native, true);
+    native.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
+  } catch (error) {
+    native.close();
+    throw toStorageError(error, path, 'opening');
+  }
+  return native;
+}
+
+/** Makes a new database that is quick to fill, since nothing in it is durable before its file is synced. */
+export function openScratch(path: string, pageBytes: number): Libsql.Database {
+  try {
+    closeSync(openSync(path, 'wx', 0o600));
+    const native = connect(path, path);
+    native.exec(`PRAGMA page_size = ${pageBytes}; PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF`);
+    native.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA trusted_schema = OFF`);
+    return native;
+  } catch (error) {
+    throw toStorageError(error, path, 'creating');
+  }
+}
+
 /** Opens a database in memory, which ends with its connection. */
 export function openMemory(): Libsql.Database {
   const native = connect(':memory:', ':memory:');

@@ -8,6 +8,8 @@ export interface Signer {
   readonly node: NodeSigner;
   readonly onchain: OnchainSigner;
   readonly backup: BackupCipher;
+  /** Encrypts the node's log in PostgreSQL, with another key than backups. */
+  readonly log: BackupCipher;
   readonly streams: StreamSigner;
   readonly offers: OfferSigner;
   /**

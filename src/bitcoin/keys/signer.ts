@@ -33,6 +33,7 @@ export function createSigner(seed: Uint8Array, network: string): Signer {
     node: nodeSigner(tree),
     onchain: onchainSigner(tree.account),
     backup: backupCipher(tree.backupKey),
+    log: backupCipher(hmacSha256(fromString('runnel log'), tree.backupKey)),
     streams: streamSigner(tree),
     offers: offerSigner(tree),
     channel: (channelIndex) => new SeedChannelSigner(channelIndex, tree.channelSecrets(channelIndex)),

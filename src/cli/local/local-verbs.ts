@@ -1,4 +1,3 @@
-/** The CLI's verbs that are not methods of the API: they run in the CLI itself. */
 import { Argument, Command, Option } from 'commander';
 import type { ClientOptions } from '../../sdk/client/client.ts';
 import { completionVerb } from '../completion/completion.ts';
@@ -11,6 +10,8 @@ import { dashboardVerb } from './dashboard.ts';
 import { doctorVerb } from './doctor.ts';
 import { fetchVerb } from './fetch.ts';
 import { initVerb } from './init.ts';
+/** The CLI's verbs that are not methods of the API: they run in the CLI itself. */
+import { moveToPostgresVerb, moveToSqliteVerb } from './move.ts';
 import { passphraseVerb } from './passphrase.ts';
 import { playgroundVerb } from './playground.ts';
 import { proxyVerb } from './proxy.ts';
@@ -67,6 +68,8 @@ const localVerbs: readonly LocalVerb[] = [
   qrVerb,
   passphraseVerb,
   serviceVerb,
+  moveToPostgresVerb,
+  moveToSqliteVerb,
   streamOpenVerb,
   streamCloseVerb,
   auditVerifyVerb,

@@ -1,15 +1,14 @@
 /** `runnel passphrase` encrypts the seed of a stopped node, or changes or removes its passphrase. */
 import { randomBytes } from 'node:crypto';
-import { statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { Option } from 'commander';
-import { shellWord } from '../../adapters/process/shell.ts';
 import { json } from '../../common/text.ts';
 import type { Passphrase } from '../../daemon/config/passphrase.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalCall, LocalVerb } from './local-verbs.ts';
+import { requireOwner } from './require-owner.ts';
 
 const example = 'runnel passphrase';
 
@@ -41,7 +40,7 @@ export const passphraseVerb: LocalVerb = {
         '`runnel init` makes one, and so does the first start of `runneld`, encrypted if RUNNEL_PASSPHRASE or --passphrase-file is set';
       throw new NotDoneError(exitStatus.failed, 'seed_missing', `there is no seed in ${dataDir}`, hint);
     }
-    requireOwner(join(dataDir, 'seed'));
+    requireOwner(join(dataDir, 'seed'), 'passphrase');
     const lock = lockDataFolder(dataDir);
     try {
       const given = await readGiven(dataDir, options, surroundings);
@@ -72,14 +71,6 @@ export const passphraseVerb: LocalVerb = {
     }
   },
 };
-
-/** A file that root replaces belongs to root, and the node could no longer read it. */
-function requireOwner(path: string): void {
-  const { uid } = statSync(path);
-  if (process.getuid === undefined || process.getuid() === uid) return;
-  const hint = `run this as that user: sudo -u '#${uid}' runnel --datadir ${shellWord(dirname(path))} passphrase`;
-  throw new NotDoneError(exitStatus.failed, 'not_owner', `${path} belongs to another user (uid ${uid})`, hint);
-}
 
 /** Returns the passphrases in files and variables. The present one comes from where the daemon takes it. */
 async function readGiven(

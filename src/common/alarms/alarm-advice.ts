@@ -21,6 +21,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'keep the node running and connected to its chain backend: the node keeps trying; `runnel pending` shows whether the peer has taken the output',
   peer_cheated:
     'keep the node running until `runnel pending` shows that we have taken everything, and open no other channel with this peer',
+  log_unusable:
+    'act on the message, or wait for PostgreSQL: the node goes on by itself; deadlines on the chain do not wait, and docs/operating/failover.md says what to do after each kind of failure',
   state_lost:
     'keep the node running and connected to the peer, which must close the channel; never start the node on an old copy of its data folder',
   state_unconfirmed:

@@ -12,6 +12,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `close_stuck`: a peer has signed only mutual closes that no block can hold;
  * - `deadline_missed`: a peer can already take an output that we have not taken yet;
  * - `peer_cheated`: a peer broadcast a commitment that it had revoked;
+ * - `log_unusable`: PostgreSQL is away or unsafe, or its log lacks records, so this daemon cannot run the node;
  * - `state_lost`: this node has lost the latest state of a channel, and the peer must close it;
  * - `state_unconfirmed`: the log in PostgreSQL may lack a channel's latest state, so the node does not force close it;
  * - `backup_outdated`: the channel backup could not be written, and lacks the latest channels;
@@ -49,6 +50,7 @@ export type AlarmCode =
   | 'close_stuck'
   | 'deadline_missed'
   | 'peer_cheated'
+  | 'log_unusable'
   | 'state_lost'
   | 'state_unconfirmed'
   | 'funding_lost'

@@ -24,6 +24,8 @@ export interface Database {
   all<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row[];
   /** Runs a statement that returns no rows. `changes` is the number of rows that it inserted, updated or deleted. */
   run(sql: string, ...parameters: readonly SqlParameter[]): { readonly changes: number };
+  /** Runs several statements without parameters, such as those of a migration. */
+  execute(script: string): void;
   /**
    * Runs `work` (synchronous) between BEGIN IMMEDIATE and COMMIT. Once this returns, everything that `work` wrote is on
    * the disk. If `work` throws or the write fails, everything is rolled back and the error is passed on. Transactions

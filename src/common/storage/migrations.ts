@@ -14,15 +14,10 @@ export interface Migration {
  * Runs those of a component's migrations that the database has not seen, all in one transaction. Throws `StorageError`
  * `storage_newer` if the database has seen a migration that the list does not have at the same place.
  */
-export function applyMigrations(
-  database: Database,
-  component: string,
-  migrations: readonly Migration[],
-  execute: (sql: string) => void,
-): void {
+export function applyMigrations(database: Database, component: string, migrations: readonly Migration[]): void {
   if (isUpToDate(database, component, migrations)) return;
   database.transaction(() => {
-    execute(
+    database.execute(
       `CREATE TABLE IF NOT EXISTS migrations (
          component TEXT NOT NULL, sequence INTEGER NOT NULL, name TEXT NOT NULL, PRIMARY KEY (component, sequence)
        ) STRICT`,
@@ -31,7 +26,7 @@ export function applyMigrations(
     const applied = appliedNames(database, component).length;
     for (const [sequence, migration] of migrations.entries()) {
       if (sequence < applied) continue;
-      execute(migration.sql);
+      database.execute(migration.sql);
       database.run(
         'INSERT INTO migrations (component, sequence, name) VALUES (?, ?, ?)',
         component,

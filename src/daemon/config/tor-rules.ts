@@ -52,6 +52,7 @@ export function torContradictions(config: Settings, isSet: IsSet): string[] {
     'remote.listen': remote.listen,
     'public.listen': [config.public.listen],
     'chain.rpc_url': [rpcHost],
+    'postgres.url': [postgresHost(config.postgres.url)],
   };
   for (const [name, values] of Object.entries(local)) {
     if (isStrict) expect(name, values, isLoopback, 'the host 127.0.0.1 or ::1, since tor.mode is strict');
@@ -69,6 +70,13 @@ export function torContradictions(config: Settings, isSet: IsSet): string[] {
     expect(name, values, fits, `only ${name === 'announce' ? '/onion3' : 'onion'} addresses, since tor.mode is strict`);
   }
   return problems;
+}
+
+/** Returns the host of a PostgreSQL URL without its login, or undefined for a socket of this machine. */
+function postgresHost(text: string | undefined): string | undefined {
+  const url = text === undefined ? undefined : URL.parse(text);
+  const host = url?.searchParams.get('host') ?? url?.hostname;
+  return host === '' || /^(\/|%2f)/i.test(host ?? '') ? undefined : host;
 }
 
 /** Returns the host of a multiaddr, of `host:port`, or of a URL's host name. */

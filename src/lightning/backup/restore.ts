@@ -16,6 +16,10 @@ const PASSED_OVER_INDEXES = 100_000;
 /** BIP 32: a hardened step has 31 bits. */
 const MAX_NEXT_INDEX = 0x7fff_ffff;
 
+/** Returns the next index of a node that may have forgotten channels from `nextIndex` on. */
+export const pastUnknownIndexes = (nextIndex: number): number =>
+  Math.min(nextIndex + PASSED_OVER_INDEXES, MAX_NEXT_INDEX);
+
 /** Says what a restore would do on this node. */
 export interface RestorePlan {
   readonly restored: readonly BackupChannel[];
@@ -43,7 +47,7 @@ export function planRestore(content: BackupContent, known: KnownChannels, signer
     refused: content.channels.filter((channel) => !isNew(channel)),
     streams: (content.streams ?? []).filter(isNew),
     scanFromHeight: content.scanFromHeight,
-    nextChannelIndex: Math.min(content.nextChannelIndex + PASSED_OVER_INDEXES, MAX_NEXT_INDEX),
+    nextChannelIndex: pastUnknownIndexes(content.nextChannelIndex),
   };
 }
 

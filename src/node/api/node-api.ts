@@ -1,4 +1,5 @@
 import type { NodeApi } from '../../api/contract.ts';
+import { gatedApi } from '../gate/gated-options.ts';
 import type { Node } from '../node.ts';
 import { backupApi } from './backup-api.ts';
 import { booksApi } from './books-api.ts';
@@ -103,5 +104,5 @@ export function nodeApi(node: Node): NodeApi {
     ...keepHtlcsApi(node),
     ...tokensApi(node),
   });
-  return api;
+  return gatedApi(api, node.gate);
 }

@@ -23,10 +23,15 @@ export class Daemons {
   readonly #folder = mkdtempSync(join(tmpdir(), 'runnel-daemons-'));
   readonly #group = new ProcessGroup(() => {});
 
+  /** Returns the data folder of that name, which is made if it is missing. */
+  dataDirOf(name: string): string {
+    mkdirSync(join(this.#folder, name), { recursive: true });
+    return join(this.#folder, name);
+  }
+
   /** Starts the daemon of that name, again with what it had where it was started before. */
   start(name: string, chain: Backend, ...flags: readonly string[]): Daemon {
-    const dataDir = join(this.#folder, name);
-    mkdirSync(dataDir, { recursive: true });
+    const dataDir = this.dataDirOf(name);
     // One that was killed leaves its own.
     rmSync(join(dataDir, 'api.json'), { force: true });
     const logPath = join(this.#folder, `${name}.log`);

@@ -125,10 +125,16 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     meaning: "Forwards from one peer stay unresolved in a channel, and take up that peer's share of it.",
     see: '[held HTLCs and jamming](../operating/jamming.md)',
   },
+  log_unusable: {
+    topic: 'Backups',
+    meaning:
+      'PostgreSQL is away or unsafe, or its log lacks records. This daemon does not run the node meanwhile, and meets no deadline on the chain.',
+    see: '[after a failure](../operating/failover.md#after-a-failure)',
+  },
   state_unconfirmed: {
     topic: 'Backups',
     meaning: 'The log in PostgreSQL may lack the latest state of a channel, so the node does not force close it.',
-    see: 'operating/failover.md#when-the-log-may-be-old',
+    see: '[when the log may be old](../operating/failover.md#when-the-log-may-be-old)',
   },
   state_lost: {
     topic: 'Backups',

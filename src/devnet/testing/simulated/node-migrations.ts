@@ -3,6 +3,7 @@ import { sweepMigrations } from '../../../bitcoin/sweep/sweep-store.ts';
 import { walletMigrations } from '../../../bitcoin/wallet/schema.ts';
 import type { Migration } from '../../../common/storage/database.ts';
 import { copyMigrations } from '../../../lightning/backup/copy-store.ts';
+import { doubtMigrations } from '../../../lightning/channels/doubt-store.ts';
 import { channelMigrations } from '../../../lightning/channels/schema.ts';
 import { gossipMigrations } from '../../../lightning/gossip/schema.ts';
 import { offersMigrations } from '../../../lightning/offers/schema.ts';
@@ -53,6 +54,7 @@ export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   'payment keys': paymentKeyMigrations,
   books: booksMigrations,
   rates: rateMigrations,
+  doubts: doubtMigrations,
   mail: mailMigrations,
   nwc: nwcMigrations,
   offers: offersMigrations,

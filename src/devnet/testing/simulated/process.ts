@@ -112,6 +112,7 @@ export class MeshProcess {
           throw new StorageError(this.#failure, 'this commit was chosen to fail');
         });
       },
+      execute: (script) => database.execute(script),
       migrate: (component, migrations) => database.migrate(component, migrations),
       // The file outlives the process.
       close: () => {},

@@ -1,0 +1,91 @@
+import pg from 'pg';
+import { LogError } from '../../services/failover/log-store.ts';
+
+const CONNECT_TIMEOUT_MS = 3_000;
+/** Appends, looks and snapshots each have a connection, so that none waits for another. */
+const MAX_CONNECTIONS = 3;
+
+/** These codes stay until the operator acts (https://www.postgresql.org/docs/current/errcodes-appendix.html). */
+const REFUSALS: Readonly<Record<string, string>> = {
+  '28000': 'check the user in postgres.url, sslmode, and pg_hba.conf',
+  '28P01': 'check the user and the password in postgres.url',
+  '3D000': 'create the database, or correct postgres.url',
+  '3F000': 'give the user a schema in which it may create tables',
+  '42501': 'let the user own the database, or create tables in its schema',
+};
+
+export const codeOf = (error: unknown): string | undefined => (error as { code?: string } | undefined)?.code;
+
+/** Runs single statements on a server. It keeps no state in a session, so PgBouncer may give each one another. */
+export class PostgresConnection {
+  /** Names the server for people, without the login. */
+  readonly place: string;
+  readonly #pool: pg.Pool;
+
+  constructor(url: string) {
+    this.place = placeOf(url);
+    this.#pool = new pg.Pool({
+      connectionString: url,
+      max: MAX_CONNECTIONS,
+      connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
+      fallback_application_name: 'runnel',
+      keepAlive: true,
+    });
+    // A connection that breaks is dropped, and a statement on it fails by itself.
+    this.#pool.on('error', () => {}).on('connect', (client) => client.on('error', () => {}));
+  }
+
+  /**
+   * Resolves with the rows once the statement has committed. Rejects with `LogError` otherwise, and also after a
+   * warning: a commit whose wait for the replica is cancelled reports success with one.
+   */
+  async query<Row extends object>(text: string, values: readonly unknown[], timeoutMs: number): Promise<Row[]> {
+    const client = await this.#pool.connect().catch((error: unknown) => Promise.reject(this.#failure(error)));
+    let warning: string | undefined;
+    // The severity is translated. Class 00 is that of mere notices.
+    const onNotice = ({ code, message }: { code?: string | undefined; message?: string | undefined }): void => {
+      if (code?.startsWith('01') === true || code?.startsWith('57') === true) warning = message ?? code;
+    };
+    client.on('notice', onNotice);
+    try {
+      const config = { text, values: [...values], query_timeout: timeoutMs };
+      const { rows } = await client.query<Row>(config);
+      if (warning !== undefined) throw new Error(warning);
+      client.release();
+      return rows;
+    } catch (error) {
+      client.release(true);
+      throw this.#failure(error);
+    } finally {
+      client.off('notice', onNotice);
+    }
+  }
+
+  /** Closes each connection as soon as it is idle. */
+  close(): void {
+    this.#pool.end().catch(() => {});
+  }
+
+  #failure(cause: unknown): LogError {
+    const code = codeOf(cause) ?? '';
+    const reason = (cause instanceof Error && cause.message) || code;
+    const advice = REFUSALS[code];
+    return advice === undefined
+      ? new LogError('postgres_unreachable', `PostgreSQL at ${this.place} cannot be used: ${reason}`, { cause })
+      : new LogError('postgres_refused', `PostgreSQL at ${this.place} refuses: ${reason} (${advice})`, { cause });
+  }
+}
+
+function placeOf(connectionString: string): string {
+  try {
+    const { host, port, database } = new pg.Client({ connectionString });
+    return `${host}:${port}/${database}`;
+  } catch (error) {
+    // The error of a file that the URL names is safe to show. That of the URL itself may hold the password.
+    const reason =
+      error instanceof Error && 'path' in error
+        ? error.message
+        : 'expected postgres://user:password@host:5432/database with one host; write # / ? in a password as %23 %2F %3F';
+    throw new LogError('postgres_refused', `postgres.url cannot be used: ${reason}`);
+  }
+}

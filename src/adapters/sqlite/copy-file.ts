@@ -1,0 +1,82 @@
+import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { Database } from '../../common/storage/database.ts';
+import { toStorageError } from '../../common/storage/errors.ts';
+import type { CopyFolder, Scratch } from '../../services/failover/host.ts';
+import { syncFolder } from '../files/files.ts';
+import { ConnectedDatabase } from './connected-database.ts';
+import { openFrozen, openScratch } from './database-file.ts';
+import { openDatabase } from './sqlite-database.ts';
+
+/** Holds the working copy of a log in a file, and replaces that file when a snapshot has been restored. */
+export class CopyFile implements CopyFolder {
+  readonly #path: string;
+  readonly #pageBytes: number;
+  #database: Database | undefined;
+
+  /** `path` is absolute. The caller holds the lock of its folder. */
+  constructor(path: string, pageBytes: number) {
+    this.#path = path;
+    this.#pageBytes = pageBytes;
+    if (existsSync(path)) this.open();
+  }
+
+  get database(): Database | undefined {
+    return this.#database;
+  }
+
+  /** Returns the database, which is made if it is missing. */
+  open(): Database {
+    return (this.#database ??= openDatabase({ path: this.#path, pageBytes: this.#pageBytes }));
+  }
+
+  freeze(): Database {
+    return new ConnectedDatabase(openFrozen(this.#path), this.#path, true);
+  }
+
+  scratch(): Scratch {
+    const path = `${this.#path}.restoring`;
+    rmSync(path, { force: true });
+    const database = new ConnectedDatabase(openScratch(path, this.#pageBytes), path, false);
+    return {
+      database,
+      adopt: () => {
+        database.close();
+        this.#replaceBy(path);
+        this.open();
+      },
+      discard() {
+        database.close();
+        rmSync(path, { force: true });
+      },
+    };
+  }
+
+  close(): void {
+    this.#database?.close();
+    this.#database = undefined;
+  }
+
+  /** The folder has a whole database at each moment. Of the former ones, only the last is kept. */
+  #replaceBy(scratch: string): void {
+    const path = this.#path;
+    const aside = `${path}.replaced`;
+    this.close();
+    try {
+      const file = openSync(scratch, 'r+');
+      fsyncSync(file);
+      closeSync(file);
+      if (existsSync(path)) {
+        for (const suffix of ['', '-wal']) rmSync(aside + suffix, { force: true });
+        linkSync(path, aside);
+      }
+      if (existsSync(`${path}-wal`)) renameSync(`${path}-wal`, `${aside}-wal`);
+      rmSync(`${path}-shm`, { force: true });
+      syncFolder(dirname(path));
+      renameSync(scratch, path);
+      syncFolder(dirname(path));
+    } catch (error) {
+      throw toStorageError(error, path, 'replacing');
+    }
+  }
+}

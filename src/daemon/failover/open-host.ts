@@ -1,0 +1,42 @@
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
+import { hexOf } from '../../../protocols/hex.ts';
+import { PostgresLog } from '../../adapters/postgres/postgres-log.ts';
+import { pooledRandomBytes } from '../../adapters/process/random.ts';
+import { CopyFile } from '../../adapters/sqlite/copy-file.ts';
+import type { Signer } from '../../bitcoin/keys/signer-api.ts';
+import { systemClock } from '../../common/runtime/clock.ts';
+import type { Host } from '../../services/failover/host.ts';
+import type { Config } from '../config/config.ts';
+import { DATABASE_FILE, PAGE_BYTES } from '../data-files.ts';
+
+export interface OpenHost extends Host {
+  readonly store: PostgresLog;
+  readonly folder: CopyFile;
+  close(): void;
+}
+
+export const openLog = ({ postgres }: Config, node: string): PostgresLog =>
+  new PostgresLog({ ...postgres, url: postgres.url ?? '', leaseMs: postgres.leaseSeconds * 1_000, node });
+
+/** Opens the working copy of a data folder that is locked, and prepares the connection to its log. */
+export function openHost(config: Config, signer: Signer, logger: Host['logger']): OpenHost {
+  const { name = hostname(), leaseSeconds } = config.postgres;
+  // The name does not tell PostgreSQL which node this is. Test networks share their keys, but not their logs.
+  const store = openLog(config, `${config.network}-${hexOf(signer.log.fingerprint)}`);
+  const folder = new CopyFile(resolve(config.dataDir, DATABASE_FILE), PAGE_BYTES);
+  return {
+    name,
+    store,
+    folder,
+    logger,
+    cipher: signer.log,
+    randomBytes: pooledRandomBytes(),
+    clock: systemClock,
+    leaseMs: leaseSeconds * 1_000,
+    close() {
+      store.close();
+      folder.close();
+    },
+  };
+}

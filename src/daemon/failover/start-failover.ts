@@ -1,0 +1,157 @@
+/** Starts a daemon that follows a node's log in PostgreSQL, and runs the node whenever it leads. */
+import { lockDataFolder } from '../../adapters/files/lock.ts';
+import { systemClock } from '../../common/runtime/clock.ts';
+import { answerWithin } from '../../common/runtime/patience.ts';
+import { withResolvers } from '../../common/runtime/with-resolvers.ts';
+import { Failover } from '../../services/failover/failover.ts';
+import { LogError } from '../../services/failover/log-store.ts';
+import { lookIfSafe, moveToLog } from '../../services/failover/move.ts';
+import type { Lead } from '../../services/failover/term.ts';
+import { WorkingCopy } from '../../services/failover/working-copy.ts';
+import { connectChain } from '../chain-connection.ts';
+import { ConfigError, type Config } from '../config/config.ts';
+import { logCrypto } from '../crypto-notice.ts';
+import { loggedEvents } from '../event-log.ts';
+import type { RunningNode, StartNode } from '../facade.ts';
+import { failoverMetrics } from '../failover-metrics.ts';
+import { loadSigner } from '../load-signer.ts';
+import { originOfSeed } from '../made-seed.ts';
+import { Metrics } from '../metrics.ts';
+import type { Lent } from '../start-node.ts';
+import { Front } from './front.ts';
+import { openHost, openLog, type OpenHost } from './open-host.ts';
+
+/** The API answers after this time at the latest. A daemon that will lead at once has its node by then. */
+const FIRST_ROLE_MS = 1_500;
+/** A node that takes longer to stop would keep its daemon from following the log, so the process ends then. */
+const STOP_DEADLINE_MS = 20_000;
+
+/** Starts a node on what is lent. Only the first node of a process restores what the flags ask for. */
+type StartLent = (lent: Lent, signal: AbortSignal, isFirst: boolean) => Promise<RunningNode>;
+
+export async function startFailover(
+  [config, logger, signal, files = {}]: Parameters<StartNode>,
+  startLent: StartLent,
+): Promise<RunningNode> {
+  // A standby must learn of a missing login now, and not when it has to take over.
+  const bitcoind = config.chain.backend === 'p2p' ? undefined : connectChain(config, logger, () => undefined);
+  const lock = lockDataFolder(config.dataDir);
+  let opened: OpenHost | undefined;
+  const release = (): void => {
+    opened?.close();
+    lock.release();
+  };
+  let loaded: Lent['loaded'];
+  try {
+    loaded = await loadSigner(config, files, logger, async () => {
+      if (files.seedWords === undefined) await requireNoLogs(config);
+      await bitcoind?.checkBeforeSeed();
+    });
+    opened = openHost(config, loaded.signer, logger.child({ component: 'failover' }));
+    await beginIfNew(opened, loaded);
+    signal?.throwIfAborted();
+  } catch (error) {
+    release();
+    throw error;
+  } finally {
+    bitcoind?.close();
+  }
+  logCrypto(logger);
+  const host = opened;
+  const events = loggedEvents(logger);
+  const stopping = new AbortController();
+  const first = withResolvers<RunningNode>();
+  let starts = 0;
+
+  async function runNode({ database, gate, signal: over }: Lead): Promise<void> {
+    // The log holds the past of the seed, so its words ask for no search of the chain.
+    const lent = { database, gate, events, loaded: { ...loaded, origin: 'found' as const } };
+    const isOver = new Promise<void>((resolve) => over.addEventListener('abort', () => resolve()));
+    let node: RunningNode | undefined;
+    try {
+      node = await startLent(lent, over, starts++ === 0);
+      over.throwIfAborted();
+      front.node = node;
+      first.resolve(node);
+      await Promise.race([node.failed, isOver]);
+    } catch (error) {
+      if (!over.aborted) throw error;
+    } finally {
+      front.node = undefined;
+      if (node !== undefined) await stopInTime(node);
+    }
+  }
+
+  const failover = new Failover(host, runNode);
+  const front = new Front({ config, failover, host, events, signer: loaded.signer, stopping: stopping.signal });
+  const running = failover.run(stopping.signal, () => front.roleChanged()).finally(release);
+  const failed = running.then(() => new Promise<never>(() => {}));
+  // A caller need not wait for `failed`. Without this handler its rejection would end the process.
+  failed.catch(() => {});
+  const metrics = new Metrics(failoverMetrics);
+  const node = await answerWithin(systemClock, FIRST_ROLE_MS, Promise.race([first.promise, failed]));
+  return {
+    api: front.api,
+    events,
+    tokens: front.tokens,
+    async metrics() {
+      const [own, ofNode] = await Promise.all([metrics.scrape(failover.status), front.node?.metrics()]);
+      return { ...own, text: own.text + (ofNode?.text ?? '') };
+    },
+    // A node whose term ends while it starts is no reason for the daemon to end.
+    up: node?.up.catch(() => {}) ?? Promise.resolve(),
+    startup: () => front.startup(),
+    sync: async () => front.node?.sync?.(),
+    failover: () => failover.status,
+    get premises() {
+      return front.node?.premises ?? { config, light: undefined };
+    },
+    failed,
+    stop() {
+      stopping.abort();
+      return running.catch(() => {});
+    },
+  };
+}
+
+async function stopInTime(node: RunningNode): Promise<void> {
+  const stopped = node.stop().then(() => true);
+  if ((await answerWithin(systemClock, STOP_DEADLINE_MS, stopped)) === undefined)
+    throw new Error(`the node did not stop within ${STOP_DEADLINE_MS / 1_000} s, so the daemon ends; the log is safe`);
+}
+
+/** A standby whose seed was forgotten must not become a node of its own. */
+async function requireNoLogs(config: Config): Promise<void> {
+  const store = openLog(config, '');
+  try {
+    await lookIfSafe({ store });
+    if (!(await store.hasLogs())) return;
+  } finally {
+    store.close();
+  }
+  throw new ConfigError([
+    `${config.dataDir} has no seed, and PostgreSQL at ${store.place} holds a node: for a standby, copy that node's ` +
+      'file `seed` here, or add --restore-seed with its words; for another node, run `runnel init` first',
+  ]);
+}
+
+/**
+ * Refuses a server that cannot be used as it is set up, and begins the log of a node that has never run. A server that
+ * does not answer is waited for, unless the folder is not a working copy yet.
+ */
+async function beginIfNew(host: OpenHost, { signer, origin }: Lent['loaded']): Promise<void> {
+  if (origin === 'new') originOfSeed(host.folder.open(), signer.node.nodeId, origin);
+  const { database } = host.folder;
+  const isAlone = database !== undefined && WorkingCopy.of(database) === undefined;
+  const view = await lookIfSafe(host).catch((error: unknown) => {
+    if (isAlone || !(error instanceof LogError) || error.code !== 'postgres_unreachable') throw error;
+  });
+  if (!isAlone || (view?.head !== undefined && view.head.lease !== 'left')) return;
+  // Only the owner knows that a folder with a past is the node's latest, and that the URL names the right database.
+  if (view?.head === undefined && database.get("SELECT 1 FROM sqlite_schema WHERE name = 'channels'") === undefined)
+    return void (await moveToLog(host, database));
+  throw new ConfigError([
+    `postgres.url is set, but this node runs on SQLite alone, and PostgreSQL at ${host.store.place} holds no current ` +
+      'log of it: run `runnel move-to-postgres`, or remove the setting',
+  ]);
+}

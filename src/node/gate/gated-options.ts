@@ -1,0 +1,105 @@
+/** Puts the gate before each way on which something leaves a node. The API's answers pass it in `gatedApi`. */
+import type { Transaction } from 'bitcoinjs-lib';
+import type { NodeApi } from '../../api/contract.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
+import { GateClosedError, type Gate } from '../../common/runtime/gate.ts';
+import type { ConnectionTaker, TowerTransport } from '../../lightning/network/tower-transport.ts';
+import type { WebhookSender } from '../../services/feed/webhook-sender.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { NostrTransport } from '../nwc/transport.ts';
+import { gatedNetwork } from './gated-network.ts';
+import { overriding } from './overriding.ts';
+
+/** Tells whether a transaction must not be broadcast now. */
+type Withheld = (transaction: Transaction) => boolean;
+
+export function gatedOptions(options: NodeOptions, gate: Gate, isWithheld: Withheld): NodeOptions {
+  const { network, chain, towerTransport, events, nostr, sendWebhook } = options;
+  return {
+    ...options,
+    network: gatedNetwork(network, gate),
+    chain: gatedChain(chain, gate, isWithheld),
+    towerTransport: gatedTowers(towerTransport, gate),
+    events: overriding(events, { publish: (event) => gate.after(() => events.publish(event)) }),
+    ...(nostr && { nostr: gatedNostr(nostr, gate) }),
+    ...(sendWebhook && { sendWebhook: gatedWebhooks(sendWebhook, gate) }),
+  };
+}
+
+/** Returns the API with each answer held at the gate. A refusal waits too, since it may tell of a commit. */
+export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
+  const methods = Object.entries(api) as [string, (...input: unknown[]) => Promise<unknown>][];
+  const gated = methods.map(([name, method]) => [
+    name,
+    async (...input: unknown[]): Promise<unknown> => {
+      try {
+        return await method(...input);
+      } finally {
+        if (!gate.isOpen) await gate.passed();
+      }
+    },
+  ]);
+  // The operator must be able to see why the gate holds.
+  return { ...(Object.fromEntries(gated) as NodeApi), getinfo: api.getinfo };
+}
+
+/** To its callers, a transaction that may not leave is one that did not reach the chain: they offer it again later. */
+function gatedChain(chain: Chain, gate: Gate, isWithheld: Withheld): Chain {
+  const offer = (transactions: readonly Transaction[], send: () => Promise<void>): Promise<void> => {
+    if (transactions.some(isWithheld))
+      return Promise.reject(new ChainUnavailableError('this commitment may be old: see the alarm state_unconfirmed'));
+    if (gate.isOpen) return send();
+    return gate.through(send).catch((error: unknown) => {
+      throw error instanceof GateClosedError ? new ChainUnavailableError(error.message) : error;
+    });
+  };
+  return overriding(chain, {
+    broadcast: (transaction) => offer([transaction], () => chain.broadcast(transaction)),
+    submitPackage: (transactions) => offer(transactions, () => chain.submitPackage(transactions)),
+  });
+}
+
+function gatedTowers(transport: TowerTransport, gate: Gate): TowerTransport {
+  const gated =
+    (take: ConnectionTaker): ConnectionTaker =>
+    (connection) => {
+      // The caller hears nothing more after its `close`, although that may still wait behind messages.
+      let isClosed = false;
+      const handlers = take({
+        send: (messages) => gate.after(() => connection.send(messages)),
+        close() {
+          isClosed = true;
+          return gate.through(() => connection.close()).catch(() => connection.close());
+        },
+      });
+      return {
+        onMessage: (message) => (isClosed ? undefined : handlers.onMessage(message)),
+        onEnd: (reason) => (isClosed ? undefined : handlers.onEnd(reason)),
+      };
+    };
+  return overriding(transport, {
+    dial: (address, key, signal, take) => gate.through(() => transport.dial(address, key, signal, gated(take))),
+  });
+}
+
+function gatedNostr(nostr: NostrTransport, gate: Gate): NostrTransport {
+  return overriding(nostr, {
+    open(url, handlers) {
+      const socket = nostr.open(url, handlers);
+      let isClosed = false;
+      return {
+        send: (text) => gate.after(() => (isClosed ? undefined : socket.send(text))),
+        close() {
+          isClosed = true;
+          socket.close();
+        },
+      };
+    },
+  });
+}
+
+const gatedWebhooks =
+  (send: WebhookSender, gate: Gate): WebhookSender =>
+  (target, message, signal) =>
+    gate.through(() => send(target, message, signal)).catch((error: Error) => ({ error: error.message }));

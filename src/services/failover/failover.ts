@@ -1,0 +1,205 @@
+import { createActor, type ActorRefFrom } from 'xstate';
+import { roleMachine, type RoleEvent } from '../../../machines/failover/role.machine.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { Follower, type Standing } from './follower.ts';
+import { pause, type Host } from './host.ts';
+import { LogError, type Head, type LogView } from './log-store.ts';
+import { Term, type RunNode } from './term.ts';
+import type { WorkingCopy } from './working-copy.ts';
+
+const LOOK_INTERVAL_MS = 100;
+/** A machine that cannot use the log looks this often. */
+const RETRY_INTERVAL_MS = 500;
+const REPORT_INTERVAL_MS = 1_000;
+
+export type Role = 'leader' | 'standby' | 'paused' | 'refusing';
+
+/** The API describes these fields: see `failoverInfo`. */
+export interface FailoverStatus {
+  readonly role: Role;
+  readonly name: string;
+  readonly problem?: string | undefined;
+  readonly leader?: string | undefined;
+  readonly epoch: number;
+  readonly position: number;
+  readonly lagRecords: number;
+  readonly lagMs: number;
+  readonly standbys: { readonly name: string; readonly lagRecords: number }[];
+}
+
+const MISSING =
+  'the database holds no log of this node: check postgres.url and the seed; if the log is lost, stop all daemons, and ' +
+  'run `runnel move-to-postgres --replace` on the machine with the highest position';
+export const LEFT =
+  'the node has moved back to SQLite on one machine, and runs there without postgres.url; this folder must not run it';
+
+/** Follows a node's log, and runs the node whenever this machine's chart lets it lead. */
+export class Failover {
+  readonly #host: Host;
+  readonly #runNode: RunNode;
+  readonly #follower: Follower;
+  readonly #chart: ActorRefFrom<typeof roleMachine>;
+  readonly #id: string;
+  #view: LogView | undefined;
+  #term: Term | undefined;
+  #problem: string | undefined = 'PostgreSQL has not answered yet';
+  #levelAtMs: number;
+  #reportedAtMs = -Infinity;
+  #onRole = (): void => {};
+
+  constructor(host: Host, runNode: RunNode) {
+    this.#host = host;
+    this.#runNode = runNode;
+    this.#follower = new Follower(host, (_, bytes) => {
+      this.#problem = `this machine restores the log's snapshot: ${Math.round(bytes / 1e6)} MB are done`;
+      this.#onRole();
+    });
+    this.#chart = createActor(roleMachine, { input: { leaseMs: host.leaseMs } }).start();
+    this.#id = hexOf(host.randomBytes(8));
+    this.#levelAtMs = host.clock.now();
+  }
+
+  get role(): Role {
+    const { value } = this.#chart.getSnapshot();
+    return value === 'leading' ? 'leader' : value === 'paused' || value === 'refusing' ? value : 'standby';
+  }
+
+  get status(): FailoverStatus {
+    const { name, clock } = this.#host;
+    const { role } = this;
+    const { head, standbys = [] } = this.#view ?? {};
+    const behind = (position: number): number => Math.max(0, (head?.tip.position ?? 0) - position);
+    const position = this.#follower.copy?.tip.position ?? 0;
+    const lagMs = role === 'standby' && behind(position) === 0 ? 0 : Math.max(0, clock.now() - this.#levelAtMs);
+    const isOther = role === 'standby' && head?.lease === 'held' && this.#follower.copy?.isWriter(head.writer) !== true;
+    return {
+      role,
+      name,
+      problem: this.#problem,
+      leader: role === 'leader' ? name : isOther ? head.leader : undefined,
+      epoch: head?.epoch ?? 0,
+      ...(this.#term?.lag ?? { position, lagRecords: behind(position), lagMs }),
+      standbys: this.#others(standbys).map((standby) => ({ name: standby.name, lagRecords: behind(standby.position) })),
+    };
+  }
+
+  /** Resolves after `signal` is aborted, when the node has stopped. Rejects if the node or this machine's disk fails. */
+  async run(signal: AbortSignal, onRole: () => void = () => {}): Promise<void> {
+    this.#onRole = onRole;
+    signal.addEventListener('abort', () => this.#term?.resign());
+    try {
+      while (!signal.aborted) {
+        const delayMs = await this.#step(signal).catch((error: unknown) => {
+          if (signal.aborted && error === signal.reason) return 0;
+          if (!(error instanceof LogError)) throw error;
+          return this.#wait('unusable', error.message);
+        });
+        if (delayMs > 0) await pause(this.#host.clock, delayMs, signal);
+      }
+    } finally {
+      this.#follower.stop();
+    }
+    if (this.role === 'standby') await this.#report(undefined).catch(() => {});
+  }
+
+  /** Stops the node here, and resolves with the name of the standby that has taken over. */
+  async handOver(signal: AbortSignal): Promise<string> {
+    const { store, clock, leaseMs } = this.#host;
+    const { standbys, head: before } = await store.look();
+    if (this.#others(standbys).length === 0 || this.#term === undefined)
+      throw new RunnelError('no_standby', 'no standby follows the log, so this daemon goes on leading');
+    this.#term.resign();
+    for (let waitedMs = 0; waitedMs < 4 * leaseMs && !signal.aborted; waitedMs += LOOK_INTERVAL_MS) {
+      await pause(clock, LOOK_INTERVAL_MS, signal);
+      const head = this.#view?.head;
+      if (head === undefined || head.epoch === before?.epoch) continue;
+      if (this.#follower.copy?.isWriter(head.writer) !== true) return head.leader;
+      break;
+    }
+    throw new RunnelError('no_standby', 'no standby took over in time: `runnel getinfo` shows who leads now');
+  }
+
+  /** Looks at the log once and acts on it. Returns how long to wait then. */
+  async #step(signal: AbortSignal): Promise<number> {
+    const { store, clock } = this.#host;
+    const view = (this.#view = await store.look());
+    const nowMs = clock.now();
+    const { head, unsafe } = view;
+    signal.throwIfAborted();
+    if (unsafe !== undefined) return this.#wait('unusable', unsafe);
+    if (head === undefined || head.lease === 'left') return this.#wait('distrusted', head ? LEFT : MISSING);
+    const standing: Standing = await this.#follower.step(head, signal);
+    if (typeof standing === 'object') return this.#wait('distrusted', standing.refusal);
+    const { copy } = this.#follower;
+    const isLevel = standing === 'level' && copy !== undefined;
+    const own = copy?.isWriter(head.writer) === true ? (copy.history === view.history ? 'here' : 'moved') : undefined;
+    if (isLevel) this.#levelAtMs = nowMs;
+    const beat = `${head.epoch} ${head.beat}`;
+    this.#send({ type: 'looked', nowMs, beat, serverRun: view.run, isLevel, isFree: head.lease === 'free', own });
+    if (copy !== undefined && this.#chart.getSnapshot().matches('claiming'))
+      return this.#claim(copy, view, head, signal);
+    if (own === undefined && Math.abs(nowMs - this.#reportedAtMs) >= REPORT_INTERVAL_MS) {
+      this.#reportedAtMs = nowMs;
+      await this.#report(copy?.tip.position ?? 0);
+    }
+    return isLevel ? LOOK_INTERVAL_MS : 0;
+  }
+
+  async #claim(copy: WorkingCopy, view: LogView, seen: Head, signal: AbortSignal): Promise<number> {
+    const { store, name, randomBytes, logger, clock } = this.#host;
+    const { history } = view;
+    const isDoubted = seen.isDoubted || this.#chart.getSnapshot().matches({ claiming: 'doubtful' });
+    const writer = hexOf(randomBytes(16));
+    copy.claiming(writer, seen.writer);
+    if (!(await store.claim({ seen, history, writer, leader: name, lease: 'held', isDoubted }))) {
+      this.#send({ type: 'outrun' });
+      return LOOK_INTERVAL_MS;
+    }
+    copy.claimed(writer, history);
+    this.#follower.stop();
+    const epoch = seen.epoch + 1;
+    const term = new Term(this.#host, copy, { epoch, writer, history, tip: seen.tip }, isDoubted);
+    this.#term = term;
+    this.#view = { ...view, head: { ...seen, epoch, writer, leader: name }, standbys: [] };
+    this.#send({ type: 'claimed' });
+    if (isDoubted) logger.warn('the log may be old: no channel is force closed before its peer or you confirm it');
+    if (signal.aborted) term.resign();
+    const problem = await term
+      .run(this.#runNode, (next) => (this.#view = next))
+      .finally(() => (this.#term = undefined));
+    this.#levelAtMs = clock.now();
+    if (problem !== undefined) this.#wait('unusable', problem);
+    else if (!signal.aborted) this.#send({ type: 'handedOver' });
+    return 0;
+  }
+
+  /** A leader's last report as a standby may still show. */
+  #others(standbys: LogView['standbys']): LogView['standbys'] {
+    return standbys.filter(({ id }) => id !== this.#id || this.role !== 'leader');
+  }
+
+  #report(position: number | undefined): Promise<void> {
+    return this.#host.store.report({ id: this.#id, name: this.#host.name, position });
+  }
+
+  #wait(type: 'unusable' | 'distrusted', problem: string): number {
+    if (problem !== this.#problem) this.#host.logger[type === 'unusable' ? 'warn' : 'error'](problem);
+    this.#problem = problem;
+    this.#chart.send({ type });
+    this.#onRole();
+    return RETRY_INTERVAL_MS;
+  }
+
+  #send(event: RoleEvent): void {
+    const before = this.role;
+    this.#chart.send(event);
+    this.#problem = undefined;
+    if (this.role === before) return;
+    this.#host.logger.info(
+      { epoch: this.#view?.head?.epoch },
+      `this daemon is ${this.role === 'leader' ? 'the' : 'a'} ${this.role} now`,
+    );
+    this.#onRole();
+  }
+}

@@ -1,0 +1,51 @@
+import type { Logger } from '../../common/logging.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Database } from '../../common/storage/database.ts';
+import type { LogStore } from './log-store.ts';
+import type { Secrets } from './record.ts';
+
+/** An empty database beside the working copy. */
+export interface Scratch {
+  readonly database: Database;
+  /** Makes it the folder's database. The former one is closed and set aside. */
+  adopt(): void;
+  discard(): void;
+}
+
+/** The databases of a data folder. */
+export interface CopyFolder {
+  /** Undefined while the folder has none. */
+  readonly database: Database | undefined;
+  /** Returns the database as it is now, which later writes do not change. The caller closes it. */
+  freeze(): Database;
+  scratch(): Scratch;
+}
+
+/** A machine needs these things to take part in a node's log. */
+export interface Host extends Secrets {
+  readonly name: string;
+  readonly store: LogStore;
+  readonly folder: CopyFolder;
+  readonly clock: Clock;
+  readonly logger: Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>;
+  /** A standby takes over after so long without a beat. No value is unsafe, but a short one takes over needlessly. */
+  readonly leaseMs: number;
+  /** No snapshot is made before the log has grown by this much (default 64 MB). */
+  readonly snapshotAfterBytes?: number;
+}
+
+/** Resolves after the delay, or when the signal is aborted. */
+export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) return resolve();
+    const end = (): void => {
+      cancel();
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const cancel = clock.setTimer(delayMs, end);
+    signal.addEventListener('abort', end);
+  });
+}
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

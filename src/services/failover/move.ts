@@ -1,0 +1,91 @@
+/** Moves a stopped node from SQLite alone to a log, and back. */
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Database } from '../../common/storage/database.ts';
+import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
+import { LEFT } from './failover.ts';
+import { Follower, type Standing } from './follower.ts';
+import { pause, type Host } from './host.ts';
+import { LogError, type LogView } from './log-store.ts';
+import { HASH_BYTES } from './record.ts';
+import { makeSnapshot, type Progress } from './snapshots.ts';
+import { WorkingCopy } from './working-copy.ts';
+
+const never = new AbortController().signal;
+const conflict = (message: string): LogError => new LogError('log_conflict', message);
+
+/** Looks at the log. Throws `LogError` `postgres_unsafe` if the server could lose commits. */
+export async function lookIfSafe({ store }: Pick<Host, 'store'>): Promise<LogView> {
+  const view = await store.look();
+  if (view.unsafe !== undefined) throw new LogError('postgres_unsafe', view.unsafe);
+  return view;
+}
+
+/**
+ * Begins the log with the folder's database, and returns the size of its snapshot. A log that is in use is replaced
+ * only with `replace`, and only if it lacks records that this machine has. Returns undefined if nothing had to be done.
+ */
+export async function moveToLog(
+  host: Host,
+  database: Database,
+  { replace = false, onProgress }: { readonly replace?: boolean; readonly onProgress?: Progress } = {},
+): Promise<number | undefined> {
+  const { store, randomBytes, name } = host;
+  const { head } = await lookIfSafe(host);
+  const copy = WorkingCopy.of(database);
+  if (head?.lease === 'left' && copy !== undefined) throw conflict(LEFT);
+  if (head !== undefined && head.lease !== 'left') {
+    if (copy === undefined)
+      throw conflict('the database holds a log of this node already: start the daemon with postgres.url to follow it');
+    if (!(await new Follower(host).isRolledBack(copy, head))) return undefined;
+  }
+  if (copy !== undefined && !replace) {
+    throw conflict(
+      `the database lacks records that this folder has, up to position ${copy.tip.position}: if no other machine ` +
+        'has a higher position, stop all daemons, and repeat the command with --replace',
+    );
+  }
+  // The position lies beyond the old log, so that each working copy of that is restored from the snapshot.
+  const position = Math.max(copy?.tip.position ?? 0, head?.tip.position ?? 0) + 1;
+  const mark = { position, hash: hexOf(randomBytes(HASH_BYTES)) };
+  const snapshot = await makeSnapshot(host, database, mark, never, onProgress);
+  const writer = hexOf(randomBytes(16));
+  // Another machine may have had more records than this one.
+  if (!(await store.begin({ snapshot, writer, leader: name, isDoubted: copy !== undefined }, head)))
+    throw conflict('another machine has written to the log meanwhile: stop its daemon, and repeat the command');
+  WorkingCopy.begin(database, mark).claimed(writer, (await store.look()).history);
+  return snapshot.bytes;
+}
+
+/** Brings the folder up to the log, and ends the log, so that no standby takes over. Returns whether it may be old. */
+export async function moveFromLog(host: Host, onProgress?: Progress): Promise<boolean> {
+  const { store, clock, leaseMs, randomBytes, name } = host;
+  const follower = new Follower(host, onProgress);
+  const { head: seen, history } = await lookIfSafe(host);
+  if (seen === undefined) throw conflict('the database holds no log of this node: check postgres.url, or use --force');
+  const isOwn = follower.copy?.isWriter(seen.writer) === true;
+  if (seen.lease === 'left' && !isOwn) throw conflict(LEFT);
+  const leads = conflict(`${seen.leader} leads: stop the standbys and then the leader, and repeat the command`);
+  // The claim below fails if a leader has written meanwhile.
+  if (seen.lease === 'held' && !isOwn) await pause(clock, leaseMs, never);
+  if ((await store.look()).head?.beat !== seen.beat) throw leads;
+  let standing: Standing = 'behind';
+  while (standing === 'behind') standing = await follower.step(seen, never);
+  follower.stop();
+  const { copy } = follower;
+  if (standing !== 'level' || copy === undefined) throw conflict(standing === 'level' ? LEFT : standing.refusal);
+  const isDoubted = seen.isDoubted || !copy.isWriter(seen.writer) || copy.history !== history;
+  const writer = hexOf(randomBytes(16));
+  copy.claiming(writer, seen.writer);
+  if (!(await store.claim({ seen, history, writer, leader: name, lease: 'left', isDoubted }))) throw leads;
+  detach(copy, isDoubted);
+  return isDoubted;
+}
+
+/** Makes a working copy the database of a node on SQLite alone. */
+export function detach(copy: WorkingCopy, isDoubted: boolean): void {
+  const doubts = isDoubted ? new DoubtStore(copy.database) : undefined;
+  copy.database.transaction(() => {
+    doubts?.doubtAll();
+    copy.end();
+  });
+}

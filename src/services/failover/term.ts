@@ -1,0 +1,109 @@
+import type { Gate } from '../../common/runtime/gate.ts';
+import type { Database } from '../../common/storage/database.ts';
+import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
+import { Appender, RELEASED, type Tenure } from './appender.ts';
+import { messageOf, pause, type Host } from './host.ts';
+import type { Head, LogView } from './log-store.ts';
+import { LoggedDatabase } from './logged-database.ts';
+import { makeSnapshot } from './snapshots.ts';
+import type { WorkingCopy } from './working-copy.ts';
+
+const SNAPSHOT_AFTER_BYTES = 64 * 1_024 * 1_024;
+/** The log also grows to this many times the last snapshot, so that snapshots cost a fixed share of each payment. */
+const SNAPSHOT_GROWTH = 2;
+const SNAPSHOT_RETRY_MS = 60_000;
+const LOOK_INTERVAL_MS = 1_000;
+
+/** A node runs on these for as long as its machine leads. */
+export interface Lead {
+  readonly database: Database;
+  readonly gate: Gate;
+  /** Aborted when the node has to stop. */
+  readonly signal: AbortSignal;
+}
+
+/** Starts a node, stops it when the signal is aborted, and resolves then. Rejects if the node fails. */
+export type RunNode = (lead: Lead) => Promise<void>;
+
+/** The time from a machine's claim until it no longer leads. */
+export class Term {
+  readonly #host: Host;
+  readonly #copy: WorkingCopy;
+  readonly #epoch: number;
+  readonly #appender: Appender;
+  readonly #database: LoggedDatabase;
+  readonly #over = new AbortController();
+  #snapshotting: Promise<void> | undefined;
+
+  constructor(host: Host, copy: WorkingCopy, tenure: Tenure, isDoubted: boolean) {
+    this.#host = host;
+    this.#copy = copy;
+    this.#epoch = tenure.epoch;
+    this.#appender = new Appender(host, copy, tenure);
+    this.#database = new LoggedDatabase(copy, host, this.#appender);
+    if (!isDoubted) return;
+    new DoubtStore(this.#database).doubtAll();
+    this.#appender.doubtedUntil = this.#database.tip.position;
+  }
+
+  get lag(): { readonly position: number; readonly lagRecords: number; readonly lagMs: number } {
+    const { position } = this.#database.tip;
+    return { position, lagRecords: position - this.#appender.acknowledged.position, lagMs: this.#appender.lagMs };
+  }
+
+  /** Has the node stop in order, and then frees the lease. */
+  resign(): void {
+    this.#over.abort();
+  }
+
+  /** Runs the node, and resolves with the problem that ended the term, if any. Rejects if the node fails. */
+  async run(runNode: RunNode, onLook: (view: LogView) => void): Promise<string | undefined> {
+    const appender = this.#appender;
+    appender.ended.addEventListener('abort', () => this.#over.abort());
+    const appending = appender.run();
+    const lead = { database: this.#database, gate: appender.gate, signal: this.#over.signal };
+    const running = runNode(lead).finally(() => {
+      this.#over.abort();
+      this.#database.close();
+      appender.release();
+    });
+    void this.#watch(onLook);
+    await Promise.allSettled([running, appending]);
+    await this.#snapshotting;
+    await Promise.all([running, appending]);
+    this.#copy.moveTo(this.#database.tip, appender.acknowledged);
+    return appender.ended.reason === RELEASED ? undefined : String(appender.ended.reason);
+  }
+
+  async #watch(onLook: (view: LogView) => void): Promise<void> {
+    const { store, clock, snapshotAfterBytes = SNAPSHOT_AFTER_BYTES } = this.#host;
+    const { signal } = this.#over;
+    const isDue = ({ epoch, bytesSinceSnapshot, snapshot }: Head): boolean =>
+      epoch === this.#epoch && bytesSinceSnapshot >= Math.max(snapshotAfterBytes, SNAPSHOT_GROWTH * snapshot.bytes);
+    while (!signal.aborted) {
+      const isIdle = this.#snapshotting === undefined;
+      // The appender notices a server that fails.
+      const view = await store.look().catch(() => undefined);
+      if (signal.aborted) return;
+      if (view !== undefined) onLook(view);
+      if (isIdle && view?.head !== undefined && isDue(view.head))
+        this.#snapshotting = this.#snapshot().finally(() => (this.#snapshotting = undefined));
+      await pause(clock, LOOK_INTERVAL_MS, signal);
+    }
+  }
+
+  async #snapshot(): Promise<void> {
+    const { store, folder, logger, clock } = this.#host;
+    const { signal } = this.#over;
+    try {
+      const mark = this.#database.markSnapshot();
+      const frozen = folder.freeze();
+      const snapshot = await makeSnapshot(this.#host, frozen, mark, signal).finally(() => frozen.close());
+      if (await this.#appender.gate.through(() => store.publish(snapshot, this.#epoch)))
+        logger.info({ position: mark.position, bytes: snapshot.bytes }, 'made a snapshot, and pruned the log');
+    } catch (error) {
+      if (!signal.aborted) logger.warn(`no snapshot could be made, so the log grows: ${messageOf(error)}`);
+      await pause(clock, SNAPSHOT_RETRY_MS, signal);
+    }
+  }
+}
