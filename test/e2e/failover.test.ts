@@ -280,6 +280,10 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     const five = await site.start('five');
     await site.leader();
     expect(await alarmsOf(five)).toContain('state_unconfirmed');
+    const { channelId } = await site.channelOf(clientOf(five));
+    await expect(clientOf(five).close({ channel: channelId, force: true })).rejects.toMatchObject({
+      code: 'state_unconfirmed',
+    });
     await site.mine(200, five);
     await until('the channel has failed', async () => (await site.channelOf(clientOf(five))).state === 'failed');
     await site.mine(2, five);

@@ -1,14 +1,14 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
-import { displayTxid } from '../../../protocols/hex.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { pastUnknownIndexes } from '../../lightning/backup/restore.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { nameOf } from '../chain/endings.ts';
+import { nameOf, type Endings } from '../chain/endings.ts';
+import type { Funding } from '../chain/funding.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /** The upper byte of a commitment's locktime (BOLT 3, "Commitment Transaction"). No cooperative close has it. */
@@ -18,6 +18,8 @@ interface Parts {
   readonly channels: ChannelManager;
   readonly dispatcher: Dispatcher;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly funding: Pick<Funding, 'broadcastEnding'>;
+  readonly endings: Pick<Endings, 'update'>;
 }
 
 /**
@@ -30,6 +32,7 @@ export class Doubts {
   readonly #parts: Parts;
   readonly #store: DoubtStore;
   readonly #indexes = new Set<number>();
+  readonly #withheld = new Map<number, Transaction>();
 
   constructor(options: Pick<NodeOptions, 'database' | 'chainHash'>, parts: Parts) {
     this.#options = options;
@@ -64,12 +67,16 @@ export class Doubts {
   withholds(transaction: Transaction): boolean {
     const [input] = transaction.ins;
     if (input === undefined || transaction.locktime >>> 24 !== COMMITMENT_LOCKTIME) return false;
-    return this.#channels().some(
-      ({ data: { funding }, rivalTxids }) =>
-        funding?.outputIndex === input.index &&
-        equals(funding.txid, input.hash) &&
-        !rivalTxids.includes(displayTxid(transaction.getHash())),
+    const channel = this.#channels().find(
+      ({ data: { funding } }) => funding?.outputIndex === input.index && equals(funding.txid, input.hash),
     );
+    if (channel === undefined || channel.rivalTxids.includes(transaction.getId())) return false;
+    this.#withheld.set(channel.index, transaction);
+    return true;
+  }
+
+  has({ index }: LiveChannel): boolean {
+    return this.#indexes.has(index);
   }
 
   /** Must be called when a turn that changed the channel is on disk. */
@@ -82,12 +89,12 @@ export class Doubts {
   /** Ends all doubts on the owner's word, and returns their channels. */
   confirm(): LiveChannel[] {
     const channels = this.#channels();
-    for (const { index, lifecycle } of channels) {
+    for (const { index } of channels) {
+      const commitment = this.#withheld.get(index);
       this.#end(index);
-      // A failed channel answers this event with its commitment.
-      if (lifecycle === 'failed')
-        this.#parts.dispatcher.submit({ to: 'channel', channelIndex: index, event: { type: 'restored' } });
+      if (commitment !== undefined) this.#parts.funding.broadcastEnding(commitment);
     }
+    this.#parts.endings.update();
     return channels;
   }
 
@@ -98,6 +105,7 @@ export class Doubts {
   #end(index: number): void {
     this.#store.remove(index);
     this.#indexes.delete(index);
+    this.#withheld.delete(index);
     this.#parts.alarms.clear('state_unconfirmed', String(index));
   }
 }

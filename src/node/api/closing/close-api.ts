@@ -9,8 +9,10 @@ import { ApiError } from '../../../api/errors.ts';
 import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
+import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Towers } from '../../../services/watchtower/client/towers.ts';
+import type { Doubts } from '../../channels/doubts.ts';
 import { closingFeerate } from '../../fees/feerates.ts';
 import type { Provider } from '../../liquidity/selling/provider.ts';
 import type { NodeOptions } from '../../node-options.ts';
@@ -28,6 +30,7 @@ export interface CloseParts extends RaiseFeeParts {
   readonly wallet: RaiseFeeParts['wallet'] & ReserveParts['wallet'];
   readonly reserve: ReserveParts['reserve'];
   readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'chainName'>;
+  readonly doubts: Pick<Doubts, 'has'>;
   readonly towers: Pick<Towers, 'compare'>;
   readonly provider: Pick<Provider, 'leaseWarning'>;
 }
@@ -44,6 +47,10 @@ export function closeChannel(node: CloseParts, channel: LiveChannel, options: Cl
     throw new ApiError('refused', 'channel_leased', lease, {
       hint: 'wait for the end of the lease, or break your promise with `--break-lease`',
     });
+  }
+  if (options.force === true && node.doubts.has(channel)) {
+    const message = 'the log may lack the latest state of this channel, and an old commitment would lose all of it';
+    throw new ApiError('refused', 'state_unconfirmed', message, { hint: alarmAdvice.state_unconfirmed });
   }
   if (options.force === true) return forceClose(node, channel);
   const { address, feeratePerKw } = options;
