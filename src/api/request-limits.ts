@@ -44,3 +44,6 @@ export const MAX_FRAME_BYTES = 1_048_576;
 
 /** One stream may wait for this many answers, which is enough to fill eight channels with HTLCs. */
 export const MAX_CALLS_UNDERWAY = 4_096;
+
+/** Load balancers and clients ask here whether a daemon is up and leads. */
+export const READY_PATH = '/ready';

@@ -84,6 +84,8 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** If true, the route is answered without a token. */
     public?: boolean;
+    /** If true, the route is answered without a token and under any host name, so it must reveal nothing. */
+    unguarded?: boolean;
     /** The rights that a token with limits needs for the route. */
     needs?: Needs;
     /** The name of the API's method, for errors. */
@@ -126,6 +128,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   addAllowedPages(app, origins);
   app.addHook('onRequest', async (request) => {
     const { config, url } = request.routeOptions;
+    if (config.unguarded === true) return;
     request.caller = check(request.raw, config.public === true);
     if (!request.is404)
       requireRight(request.caller, config.needs ?? 'all', config.operation ?? `${request.method} ${url}`);

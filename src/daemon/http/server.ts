@@ -2,11 +2,12 @@ import { Answerer } from '../../api/answerer.ts';
 import { methodNames, type Api, type Output } from '../../api/contract.ts';
 import type { NodeEvents } from '../../api/events.ts';
 import { describeApi } from '../../api/openapi.ts';
-import { CALLS_PATH } from '../../api/request-limits.ts';
+import { CALLS_PATH, READY_PATH } from '../../api/request-limits.ts';
 import { rights } from '../../api/rights.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
 import type { RunningNode } from '../facade.ts';
+import { READY_METHODS, readinessOf, startupByApi } from '../readiness.ts';
 import { CallStream } from './call-stream.ts';
 /**
  * Serves the daemon's HTTP API on 127.0.0.1: the contract's methods as routes, the streams, and the dashboard.
@@ -37,6 +38,8 @@ export interface ApiServerOptions {
   readonly api: Api;
   readonly events: NodeEvents;
   readonly metrics: RunningNode['metrics'];
+  /** Decides the answer of `/ready`. By default `getinfo` is asked, which asks the chain's backend too. */
+  readonly startup?: RunningNode['startup'];
   /** The token that may do all. */
   readonly token: string;
   /** The tokens with limits. By default there are none. */
@@ -79,6 +82,17 @@ export async function createApiServer(
   app.get('/metrics', { config: { needs: ['read'] } }, async (_, reply) => {
     const { contentType, text } = await options.metrics();
     return reply.header('Content-Type', contentType).send(text);
+  });
+  const { startup = startupByApi(answerer) } = options;
+  app.route({
+    method: [...READY_METHODS],
+    url: READY_PATH,
+    // A health check names the machine as its load balancer knows it, or not at all.
+    config: { unguarded: true },
+    async handler(_, reply) {
+      const { status, headers, body } = await readinessOf(startup);
+      return reply.code(status).headers(headers).send(body);
+    },
   });
   await addDashboard(app, { kind: options.isTowerOnly === true ? 'tower' : 'node', version: options.version });
   server.addStream(EVENTS_PATH, new EventStream(events, limited, logger), rights);

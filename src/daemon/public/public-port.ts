@@ -11,6 +11,8 @@ import { orderRouter } from '../../sdk/checkout/order-routes.ts';
 import type { Router } from '../../sdk/checkout/public-routes.ts';
 import { typedMethods, type Methods } from '../../sdk/client/client-methods.ts';
 import type { Config } from '../config/config.ts';
+import type { RunningNode } from '../facade.ts';
+import { startupByApi } from '../readiness.ts';
 import { startPublicServer, type PublicServer } from './public-server.ts';
 
 function routersOf(node: Methods, { url, names }: Config['public'], logger: Logger): Router[] {
@@ -26,6 +28,7 @@ export async function openPublicPort(
   events: NodeEvents,
   settings: Config['public'] & { readonly listen: string },
   logger: Logger,
+  startup?: RunningNode['startup'],
 ): Promise<Pick<PublicServer, 'close'>> {
   // The routers call the node as an app does, so the contract checks whatever they pass on from strangers.
   const answerer = new Answerer(api, events, systemClock);
@@ -33,7 +36,13 @@ export async function openPublicPort(
     answerer.answer({ name, json, caller: undefined, hangup: new Hangup() }),
   );
   const routers = routersOf(node, settings, logger);
-  const server = await startPublicServer({ routers, logger, clock: systemClock, ...settings });
+  const server = await startPublicServer({
+    routers,
+    startup: startup ?? startupByApi(answerer),
+    logger,
+    clock: systemClock,
+    ...settings,
+  });
   logger.info({ port: server.port, url: settings.url, names: settings.names }, 'the public port is open');
   return { close: () => server.close().finally(() => answerer.close()) };
 }

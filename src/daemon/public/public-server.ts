@@ -4,11 +4,14 @@ import { createServer, STATUS_CODES, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { ApiError } from '../../api/errors.ts';
+import { READY_PATH } from '../../api/request-limits.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { hostOf, isThisMachine } from '../../common/runtime/ip-address.ts';
 import { publicRoutes, type Router } from '../../sdk/checkout/public-routes.ts';
 import { Proxies } from '../../sdk/paywall/http/paid-request.ts';
+import type { RunningNode } from '../facade.ts';
+import { READY_METHODS, readinessOf } from '../readiness.ts';
 
 /** A process may be allowed only 1,024 open files, and peers need theirs. */
 export const MAX_CONNECTIONS = 512;
@@ -25,6 +28,8 @@ export interface PublicServerOptions {
   readonly behindProxy: boolean;
   /** The first router that knows a path answers it. */
   readonly routers: readonly Router[];
+  /** Decides the answer of `/ready`. */
+  readonly startup: RunningNode['startup'];
   readonly logger: Pick<Logger, 'error'>;
   readonly clock: Pick<Clock, 'setTimer'>;
 }
@@ -36,7 +41,7 @@ export interface PublicServer {
 
 /** Throws `ApiError` if the server cannot listen. */
 export async function startPublicServer(options: PublicServerOptions): Promise<PublicServer> {
-  const { listen, behindProxy, routers, logger, clock } = options;
+  const { listen, behindProxy, routers, startup, logger, clock } = options;
   const { middleware } = publicRoutes(firstOf(routers), new Proxies(Number(behindProxy)));
   /** These connections have sent no request yet. The function cancels the deadline for it. */
   const waiting = new WeakMap<Socket, () => void>();
@@ -53,6 +58,10 @@ export async function startPublicServer(options: PublicServerOptions): Promise<P
     if (!waiting.delete(socket)) return void socket.destroy();
     response.setHeader('connection', 'close');
     endAfter(socket, ANSWER_MS);
+    if (request.url?.split('?', 1)[0] === READY_PATH && READY_METHODS.includes(method ?? ''))
+      return void readinessOf(startup).then((answer) =>
+        response.writeHead(answer.status, answer.headers).end(answer.body),
+      );
     if (method === 'OPTIONS') return plain(response, 204, { 'access-control-allow-headers': '*' });
     if (method !== 'GET' && method !== 'HEAD') return plain(response, 405, { allow: 'GET, HEAD, OPTIONS' });
     if (Number(headers['content-length']) > 0 || 'transfer-encoding' in headers) return plain(response, 413);

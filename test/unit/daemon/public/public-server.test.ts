@@ -31,6 +31,7 @@ async function start(listen = '127.0.0.1:0') {
     listen,
     behindProxy: false,
     routers: [faulty, hello],
+    startup: async () => undefined,
     logger: { error() {} },
     clock: { setTimer },
   });
