@@ -253,3 +253,7 @@ export class EventHub implements NodeEvents {
     return () => this.#listeners.delete(own);
   }
 }
+
+/** Tells whether an event says that this daemon has stopped leading. No event of the node follows until it leads again. */
+export const endsLeadership = (event: NodeEvent): boolean =>
+  event.type === 'alarm' && event.code === 'not_leader' && event.raised;

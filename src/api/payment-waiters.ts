@@ -1,6 +1,7 @@
 import type { Hangup } from '../common/hangup.ts';
 import type { Clock } from '../common/runtime/clock.ts';
-import type { NodeEvents } from './events.ts';
+import { ApiError } from './api-error.ts';
+import { endsLeadership, type NodeEvents } from './events.ts';
 
 /** The hashes of this many ended payments are kept, which is far more than end while one begins. */
 const MAX_RECENT_ENDS = 4_096;
@@ -31,11 +32,17 @@ export class PaymentWaiters {
   readonly #clock: Clock;
   /** These payments and probes have ended lately. A full set is replaced, by which a call sees that it missed some. */
   #recentEnds = new Set<string>();
+  /** Counts how often this daemon has stopped leading. It then hears of no payment's end. */
+  #leadershipsLost = 0;
   #closed = false;
 
   constructor(events: NodeEvents, clock: Clock) {
     this.#clock = clock;
     this.#unsubscribe = events.subscribe((event) => {
+      if (endsLeadership(event)) {
+        this.#leadershipsLost++;
+        this.#wakeAll();
+      }
       if ((event.type !== 'payment' && event.type !== 'probe') || event.status === 'inFlight') return;
       if (this.#recentEnds.size >= MAX_RECENT_ENDS) this.#recentEnds = new Set();
       this.#recentEnds.add(event.paymentHash);
@@ -46,6 +53,7 @@ export class PaymentWaiters {
   /** Returns the payment or probe after its end, or in its present state when the time is up or the caller is gone. */
   async settled({ begin, look, timeoutMs, hangup }: Wait): Promise<Underway> {
     const ends = this.#recentEnds;
+    const leadershipsLost = this.#leadershipsLost;
     // The time counts from the call, since the invoice of an offer may take long to come.
     const deadlineMs = this.#clock.now() + timeoutMs;
     const begun = await begin();
@@ -67,7 +75,8 @@ export class PaymentWaiters {
         const now = await present();
         if (now.status !== 'inFlight') return now;
       }
-      await woken;
+      if (leadershipsLost === this.#leadershipsLost) await woken;
+      if (leadershipsLost !== this.#leadershipsLost) throw lostWhileInFlight(paymentHash);
       return hangup.hasHappened ? begun : await present();
     } finally {
       cancelTimer();
@@ -81,6 +90,10 @@ export class PaymentWaiters {
   close(): void {
     this.#closed = true;
     this.#unsubscribe();
+    this.#wakeAll();
+  }
+
+  #wakeAll(): void {
     for (const paymentHash of this.#waiting.keys()) this.#wake(paymentHash);
   }
 
@@ -88,3 +101,9 @@ export class PaymentWaiters {
     for (const stop of this.#waiting.get(paymentHash) ?? []) stop();
   }
 }
+
+const lostWhileInFlight = (paymentHash: string): ApiError =>
+  new ApiError('unavailable', 'leadership_lost', 'this daemon stopped leading while the payment was in flight', {
+    details: { paymentHash },
+    hint: `the next leader goes on with it; \`runnel payment ${paymentHash}\` there shows how it ends`,
+  });

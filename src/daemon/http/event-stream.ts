@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { eventSchemas, type EventType, type NodeEvent, type NodeEvents } from '../../api/events.ts';
+import { endsLeadership, eventSchemas, type EventType, type NodeEvent, type NodeEvents } from '../../api/events.ts';
 import { outputJson } from '../../api/output-json.ts';
 import { isAllowed, mayUseTopic } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
@@ -9,6 +9,9 @@ import { parseTypes } from './event-types.ts';
 import type { LimitedTokens } from './guard.ts';
 import type { Stream } from './http-server.ts';
 import { SocketClients } from './socket-clients.ts';
+
+/** This close code of WebSockets invites a client to connect again. */
+const SERVICE_RESTART = 1012;
 
 /** A client asked for these types of events, with this token. */
 interface Interest {
@@ -33,6 +36,8 @@ export class EventStream implements Stream {
         () => this.#encode(event),
         (interest) => isHeard(event, interest),
       );
+      // A stream that only fell silent would leave its client waiting while another daemon has the events.
+      if (endsLeadership(event)) this.#clients.disconnect(SERVICE_RESTART, 'this daemon no longer leads');
     });
   }
 

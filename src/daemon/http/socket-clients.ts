@@ -92,13 +92,18 @@ export class SocketClients<Interest> {
 
   close(reason: string): void {
     clearInterval(this.#pings);
+    this.disconnect(1001, reason);
+    this.#server.close();
+  }
+
+  /** Closes the streams of all present clients. New ones are still accepted. */
+  disconnect(code: number, reason: string): void {
     for (const webSocket of this.#clients.keys()) {
-      webSocket.close(1001, reason);
+      webSocket.close(code, reason);
       // A client that does not answer the close must not keep the process alive.
       setTimeout(() => webSocket.terminate(), 1_000).unref();
     }
     this.#clients.clear();
-    this.#server.close();
   }
 
   /** Returns the clients that may stay, and disconnects the others. */
