@@ -5,7 +5,7 @@ import type { MethodName } from '../api/contract.ts';
 import { ApiError, ConnectionError } from '../api/errors.ts';
 import { kindOf } from '../common/input/payment-code.ts';
 import type { Client, Input } from '../sdk/client/client.ts';
-import { isWithoutTls } from '../sdk/client/transport.ts';
+import { wasNeverSent } from '../sdk/client/transport.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 
 /** An invoice has a payment hash, by which the node pays it once. Any other code gives a new invoice each time. */
@@ -79,10 +79,8 @@ async function unlessInDoubt(call: Call, input: unknown, { what, hint }: Doubt):
 
 /** Tells whether the node may have acted on a call that ended with this error. */
 function mayBeDone(error: ApiError): boolean {
-  if (!(error instanceof ConnectionError)) return error.kind === 'internal';
-  const { code, syscall } = (error.cause ?? {}) as Partial<NodeJS.ErrnoException>;
-  const hasNotConnected = code === 'ECONNREFUSED' || syscall === 'connect' || syscall === 'getaddrinfo';
-  return !(hasNotConnected || error.code === 'untrusted' || isWithoutTls(error.cause));
+  if (error instanceof ConnectionError) return !wasNeverSent(error);
+  return error.kind === 'internal' || error.code === 'leadership_lost';
 }
 
 /** Waits for channels that are funded. If the node is lost meanwhile, the error says that they exist. */

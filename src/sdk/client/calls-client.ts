@@ -2,7 +2,7 @@ import type { WebSocket } from 'ws';
 import type { MethodName } from '../../api/contract.ts';
 import { ApiError, ConnectionError, errorOfAnswer } from '../../api/errors.ts';
 import { CALLS_PATH, MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from '../../api/request-limits.ts';
-import { typedMethods, type Methods } from './client-methods.ts';
+import { typedMethods, type Carry, type Methods } from './client-methods.ts';
 import { fitsInFrame, FrameWriter, readFrame } from './frames.ts';
 import { openSocket } from './open-socket.ts';
 import type { ClientOptions } from './transport.ts';
@@ -11,7 +11,8 @@ const LOST_HINT = 'the node may have carried out calls that got no answer: look 
 
 /**
  * Calls the API's methods over one WebSocket. When the stream ends, calls without an answer and all later ones reject
- * with the `ConnectionError` `stream_closed`. Payments that have begun go on.
+ * with the `ConnectionError` `stream_closed`. Payments that have begun go on. A client with several addresses opens
+ * the stream again at the next leader.
  */
 export interface Calls extends Omit<Methods, 'close'> {
   /** Ends the stream if it has no argument. With an input, it is the API's method that closes a channel. */
@@ -20,11 +21,21 @@ export interface Calls extends Omit<Methods, 'close'> {
 
 /** Rejects with `ApiError` if the node refuses the stream, and with `ConnectionError` if no node answers. */
 export async function openCalls(options: ClientOptions): Promise<Calls> {
-  const { url } = options;
-  const open = await openSocket(options, CALLS_PATH, (socket) => new OpenCalls(socket, url));
-  const methods = typedMethods(url, (name, input, signal) => open.call(name, input, signal));
-  const close = (...args: [] | Parameters<Methods['close']>) =>
-    args.length === 0 ? open.close() : methods.close(...args);
+  const open = await openCallSocket(options);
+  return callsOf(
+    options.url,
+    () => open.close('the stream of calls was closed'),
+    (name, input, signal) => open.call(name, input, signal),
+  );
+}
+
+/** Opens one socket. The signal ends only the opening, and `onEnd` hears when an open stream ends. */
+export const openCallSocket = (options: ClientOptions, signal?: AbortSignal, onEnd?: () => void): Promise<OpenCalls> =>
+  openSocket(options, CALLS_PATH, (socket) => new OpenCalls(socket, options.url, onEnd), signal);
+
+export function callsOf(url: string, end: () => void, carry: Carry): Calls {
+  const methods = typedMethods(url, carry);
+  const close = (...args: [] | Parameters<Methods['close']>) => (args.length === 0 ? end() : methods.close(...args));
   return { ...methods, close: close as Calls['close'] };
 }
 
@@ -34,18 +45,20 @@ interface Pending {
 }
 
 /** Matches answers with their calls. */
-class OpenCalls {
+export class OpenCalls {
   readonly #socket: WebSocket;
   readonly #url: string;
   readonly #writer: FrameWriter;
   readonly #pending = new Map<number, Pending>();
   /** These pending calls are not sent yet, since the node would refuse so many. */
   readonly #held = new Map<number, string>();
+  readonly #onEnd: (() => void) | undefined;
   #nextId = 0;
   #ended: ConnectionError | undefined;
 
-  constructor(socket: WebSocket, url: string) {
+  constructor(socket: WebSocket, url: string, onEnd: (() => void) | undefined) {
     this.#socket = socket;
+    this.#onEnd = onEnd;
     this.#url = url;
     this.#writer = new FrameWriter((frame) => socket.send(frame));
     socket.on('message', (data) => this.#receive(String(data)));
@@ -76,8 +89,8 @@ class OpenCalls {
     return answer.finally(() => signal.removeEventListener('abort', abort));
   }
 
-  close(): void {
-    this.#end('stream_closed', 'the stream of calls was closed');
+  close(why: string): void {
+    this.#end('stream_closed', why);
   }
 
   #hasRoom(): boolean {
@@ -109,5 +122,6 @@ class OpenCalls {
     this.#pending.clear();
     this.#held.clear();
     this.#socket.terminate();
+    this.#onEnd?.();
   }
 }

@@ -15,7 +15,11 @@ export type Methods = {
 };
 
 /** Carries the input of a call to the node and its output back, both as JSON. */
-type Carry = (name: MethodName, input: Record<string, unknown>, signal: AbortSignal | undefined) => Promise<unknown>;
+export type Carry = (
+  name: MethodName,
+  input: Record<string, unknown>,
+  signal: AbortSignal | undefined,
+) => Promise<unknown>;
 
 /** Makes the typed methods of a client. An input that the node would refuse is not sent. */
 export function typedMethods(url: string, carry: Carry): Methods {

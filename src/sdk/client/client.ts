@@ -1,20 +1,21 @@
 /** The typed client of a Runnel node's API: `import { createClient } from 'runnel/client'`. */
-import { parseJson } from '../../../protocols/json.ts';
-import { contract } from '../../api/contract.ts';
-import { errorOfAnswer } from '../../api/errors.ts';
 import type { EventType } from '../../api/events.ts';
 import { openCalls, type Calls } from './calls-client.ts';
 import { typedMethods, type Methods } from './client-methods.ts';
 import { subscribe, type EventSubscription } from './event-subscription.ts';
+import { checkFailover, type FailoverOptions } from './failover-options.ts';
 import { withFollow, type Follow } from './follow-feed.ts';
-import { requestOf } from './request.ts';
-import { send, type ClientOptions } from './transport.ts';
+import { LeaderCalls } from './leader-calls.ts';
+import { openCallsAtLeader, subscribeAtLeader } from './leader-streams.ts';
+import { kindOfCall, withKey } from './repeating.ts';
+import { callOver, type ClientOptions } from './transport.ts';
 
 export { findApi } from '../../adapters/files/access.ts';
 export type { Calls } from './calls-client.ts';
 export type { Input, MethodName, Output } from '../../api/contract.ts';
 export type { Decoded } from '../../api/contract/decode.ts';
 export type { FeedEvent, FeedType, WebhookPayload } from '../../api/contract/feed.ts';
+export type { DaemonAddress, FailoverOptions } from './failover-options.ts';
 export type { FollowOptions } from './follow-feed.ts';
 export { ApiError, ConnectionError, type ErrorKind } from '../../api/errors.ts';
 export type { EventSubscription } from './event-subscription.ts';
@@ -26,23 +27,34 @@ export type { ClientOptions } from './transport.ts';
 export interface Client extends Methods {
   /**
    * Subscribes to events of the given types, or to all events. Resolves once the stream is open; no later event is
-   * missed.
+   * missed while it stays open. A client with several addresses opens a lost stream again at the leader, and then calls
+   * `onResumed`, since the events in between are lost.
    */
-  events(types?: readonly EventType[]): Promise<EventSubscription>;
+  events(types?: readonly EventType[], onResumed?: () => void): Promise<EventSubscription>;
   /** Yields each event about money after an id, and then each new one. It goes on after a restart of the node. */
   follow: Follow;
   /** Opens a stream with the same methods, for many calls. It keeps the process alive until it is closed. */
   calls(): Promise<Calls>;
 }
 
-/** Makes a client. It connects only when a method is called. */
-export function createClient(options: ClientOptions): Client {
-  const methods = typedMethods(options.url, async (name, input, signal) => {
-    const { method, path } = contract[name].http;
-    const { status, text } = await send(options, requestOf(`${method} ${path}`, input), signal);
-    const json = parseJson(text);
-    if (status !== 200) throw errorOfAnswer(options.url, status, json);
-    return json;
-  });
+/** Makes a client. It connects only when a method is called. With `urls`, it calls whichever daemon leads. */
+export function createClient(options: ClientOptions | FailoverOptions): Client {
+  if ('urls' in options) return clientOfLeader(options);
+  const methods = typedMethods(options.url, (name, input, signal) => callOver(options, name, input, signal));
   return { ...withFollow(methods), events: (types) => subscribe(options, types), calls: () => openCalls(options) };
+}
+
+function clientOfLeader(options: FailoverOptions): Client {
+  const { addresses, takeoverMs } = checkFailover(options);
+  const leaders = new LeaderCalls(addresses, takeoverMs);
+  const url = addresses.map((address) => address.url).join(' or ');
+  const methods = typedMethods(url, (name, given, signal) => {
+    const input = withKey(name, given);
+    return leaders.run(kindOfCall(name), ({ address }, own) => callOver(address, name, input, own), signal);
+  });
+  return {
+    ...withFollow(methods),
+    events: (types, onResumed) => subscribeAtLeader(leaders, url, types, onResumed),
+    calls: () => openCallsAtLeader(leaders, url),
+  };
 }

@@ -9,7 +9,8 @@ import type { ClientOptions } from './transport.ts';
 
 /**
  * Yields the node's events from the subscription on, for `for await`. It ends when `close` is called or the loop is
- * left. It throws `ConnectionError` when the connection is lost, after the events that came before.
+ * left. It throws `ConnectionError` when the connection is lost, after the events that came before. A client with
+ * several addresses goes on at the next leader instead.
  */
 export interface EventSubscription extends AsyncIterableIterator<NodeEvent, undefined> {
   close(): void;
@@ -23,23 +24,29 @@ export async function subscribe(
   options: ClientOptions,
   types: readonly EventType[] | undefined,
 ): Promise<EventSubscription> {
-  const { url } = options;
-  const query = types === undefined ? '' : `?${typesQuery(types)}`;
-  return openSocket(options, `/v1/events${query}`, (socket) => queueEvents(socket, url));
+  let socket: WebSocket | undefined;
+  const queue = new EventQueue(options.url, () => socket?.terminate());
+  socket = await listenToEvents(options, types, queue);
+  return queue;
 }
 
-function queueEvents(socket: WebSocket, url: string): EventQueue {
-  const queue = new EventQueue(url, () => socket.terminate());
-
-  socket.on('message', (data) => {
-    // A newer node may send events of a type that this client does not know. They are ignored.
-    const event = eventSchema.safeDecode(parseJson(String(data)) as z.input<typeof eventSchema>);
-    if (event.success) queue.push(event.data);
-  });
-  socket.on('close', (code, reason) => {
-    queue.end(
-      new ConnectionError('stream_closed', url, `the stream of events ended: ${reason.toString() || `code ${code}`}`),
-    );
-  });
-  return queue;
+/** Opens one socket, and gives its events and its end to `sink`. Rejects as `subscribe` does. */
+export function listenToEvents(
+  options: ClientOptions,
+  types: readonly EventType[] | undefined,
+  sink: Pick<EventQueue, 'push' | 'end'>,
+  signal?: AbortSignal,
+): Promise<WebSocket> {
+  const listen = (socket: WebSocket): WebSocket =>
+    socket
+      .on('message', (data) => {
+        // A newer node may send events of a type that this client does not know. They are ignored.
+        const event = eventSchema.safeDecode(parseJson(String(data)) as z.input<typeof eventSchema>);
+        if (event.success) sink.push(event.data);
+      })
+      .on('close', (code, reason) => {
+        const message = `the stream of events ended: ${reason.toString() || `code ${code}`}`;
+        sink.end(new ConnectionError('stream_closed', options.url, message));
+      });
+  return openSocket(options, `/v1/events${types === undefined ? '' : `?${typesQuery(types)}`}`, listen, signal);
 }

@@ -1,9 +1,11 @@
 /** Sends the client's requests to a node: on this machine, or on another one over TLS. */
 import type { ClientRequest as HttpRequest } from 'node:http';
-import { ConnectionError } from '../../api/errors.ts';
+import { parseJson } from '../../../protocols/json.ts';
+import { contract, type MethodName } from '../../api/contract.ts';
+import { ConnectionError, errorOfAnswer } from '../../api/errors.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import { WrongKeyError } from './pinned-connection.ts';
-import { headersOf, type Answer, type ClientRequest } from './request.ts';
+import { headersOf, requestOf, type Answer, type ClientRequest } from './request.ts';
 
 const CLOSED = new Set(['ECONNRESET', 'EPIPE']);
 /** No redirect is followed, since it would carry the token elsewhere. */
@@ -20,6 +22,20 @@ export interface ClientOptions {
    * machine trusts must vouch for the certificate.
    */
   readonly fingerprint?: string;
+}
+
+/** Calls a method at one address, with input and output as JSON. Rejects as `send` does, or with the node's error. */
+export async function callOver(
+  options: ClientOptions,
+  name: MethodName,
+  input: object,
+  signal: AbortSignal | undefined,
+): Promise<unknown> {
+  const { method, path } = contract[name].http;
+  const { status, text } = await send(options, requestOf(`${method} ${path}`, input), signal);
+  const json = parseJson(text);
+  if (status !== 200) throw errorOfAnswer(options.url, status, json);
+  return json;
 }
 
 /** Rejects with `ConnectionError` if no node answers, and with the signal's reason if that is aborted. */
@@ -75,6 +91,13 @@ export function isWithoutTls(error: unknown): boolean {
   const { code, message = '' } = (error ?? {}) as Partial<NodeJS.ErrnoException>;
   // A request that was written before the handshake failed has OpenSSL's reason only in its message.
   return code === 'ERR_SSL_WRONG_VERSION_NUMBER' || (code === 'EPROTO' && message.includes('wrong version number'));
+}
+
+/** Tells whether a connection failed before any request could reach a node. */
+export function wasNeverSent(error: ConnectionError): boolean {
+  const { code, syscall } = (error.cause ?? {}) as Partial<NodeJS.ErrnoException>;
+  const hasNotConnected = code === 'ECONNREFUSED' || syscall === 'connect' || syscall === 'getaddrinfo';
+  return hasNotConnected || error.code === 'untrusted' || isWithoutTls(error.cause);
 }
 
 /** Says why no node answered. */
