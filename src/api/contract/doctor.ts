@@ -5,6 +5,7 @@ import { methodForPrograms } from '../method.ts';
 /** The checks, in the order in which they are shown. */
 export const checkNames = [
   'node',
+  'failover',
   'chain',
   'clock',
   'reachability',

@@ -15,7 +15,7 @@ import {
   renderQuiescent,
 } from './channels.ts';
 import { renderCode } from './codes.ts';
-import { renderConfirmation, renderHandover } from './failover.ts';
+import { failoverFacts, renderConfirmation, renderHandover } from './failover.ts';
 import { renderFeed, renderNewWebhook, renderReplay, renderWebhooks } from './feed.ts';
 import { renderLiquiditySales } from './liquidity-sales.ts';
 import { renderLiquidityPurchase, renderLiquidityPurchases, renderQuotes } from './liquidity.ts';
@@ -72,31 +72,38 @@ function renderReachability({ reachability }: Output<'getinfo'>): string[] | und
   return [...(status === 'direct' ? ['directly'] : []), ...relays.map((relay) => `through the relay ${relay}`)];
 }
 
+const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
+  'not up yet': info.startup,
+  syncing: info.startup === undefined ? info.sync?.text : undefined,
+  network: info.network,
+  'block height': `${info.blockHeight}${info.syncedToChain ? '' : ' (catching up)'}`,
+  'chain backend': info.chainBackend,
+  'Bitcoin peers': info.bitcoinPeers && renderBitcoinPeers(info.bitcoinPeers),
+  'for the mesh': info.addresses.filter(isMultiaddr).map((address) => `${info.nodeId}@${address}`),
+  'for Lightning': info.addresses
+    .filter((address) => !isMultiaddr(address))
+    .map((address) => `${info.nodeId}@${address}`),
+  Tor:
+    info.tor &&
+    `${info.tor.state}, in the ${info.tor.mode} mode${info.tor.problem === undefined ? '' : `: ${info.tor.problem}`}`,
+  reachable: renderReachability(info),
+  peers: info.numPeers,
+  'active channels': info.numActiveChannels,
+  'inactive channels': info.numInactiveChannels,
+  'pending channels': renderNumPending(info),
+  graph: `${info.numGraphNodes} nodes, ${info.numGraphChannels} channels`,
+});
+
 const renderers: Renderers = {
   getinfo: (info) => {
+    const { failover } = info;
     const facts = list({
       'node id': info.nodeId,
       alias: info.alias,
       version: info.version,
-      'not up yet': info.startup,
-      syncing: info.startup === undefined ? info.sync?.text : undefined,
-      network: info.network,
-      'block height': `${info.blockHeight}${info.syncedToChain ? '' : ' (catching up)'}`,
-      'chain backend': info.chainBackend,
-      'Bitcoin peers': info.bitcoinPeers && renderBitcoinPeers(info.bitcoinPeers),
-      'for the mesh': info.addresses.filter(isMultiaddr).map((address) => `${info.nodeId}@${address}`),
-      'for Lightning': info.addresses
-        .filter((address) => !isMultiaddr(address))
-        .map((address) => `${info.nodeId}@${address}`),
-      Tor:
-        info.tor &&
-        `${info.tor.state}, in the ${info.tor.mode} mode${info.tor.problem === undefined ? '' : `: ${info.tor.problem}`}`,
-      reachable: renderReachability(info),
-      peers: info.numPeers,
-      'active channels': info.numActiveChannels,
-      'inactive channels': info.numInactiveChannels,
-      'pending channels': renderNumPending(info),
-      graph: `${info.numGraphNodes} nodes, ${info.numGraphChannels} channels`,
+      ...(failover && failoverFacts(failover)),
+      // A daemon that does not lead runs no node, and its counts are all zero.
+      ...(failover === undefined || failover.role === 'leader' ? runningFacts(info) : { network: info.network }),
       'API port': info.apiPort,
       'API for others': info.remote?.addresses.map((address) => `https://${address}`),
       'its fingerprint': info.remote?.fingerprint,

@@ -24,7 +24,8 @@ const NOT_RUNNING = 'the node does not run';
 export async function examineStopped(dataDir: string, environment: Environment): Promise<Check[]> {
   const towerFlag = towerFlagOf(dataDir);
   const has = (file: string): boolean => existsSync(join(dataDir, file));
-  if (towerFlag === undefined && !['seed', CONFIG_FILE, DATABASE_FILE].some(has)) {
+  const isStandbyFolder = (environment.RUNNEL_POSTGRES_URL ?? '') !== '';
+  if (towerFlag === undefined && !isStandbyFolder && !['seed', CONFIG_FILE, DATABASE_FILE].some(has)) {
     const advice = 'make one with `runnel init`, or name another data folder with --datadir or RUNNEL_DIR';
     return checksOf({ node: failed(`there is no node in ${dataDir}`, advice) }, 'there is no node');
   }
@@ -44,7 +45,11 @@ export async function examineStopped(dataDir: string, environment: Environment):
     obstacle === undefined && !isTowerOnly && config.passphrase === undefined && seedFileState(dataDir) === 'encrypted';
   const notRunning = isTowerOnly ? 'the tower does not run' : NOT_RUNNING;
   const node = obstacle ?? failed(notRunning, isLocked ? `${start}, which needs the passphrase of the seed` : start);
-  return checksOf({ node, ...(await checkBackendOf(config)), disk }, notRunning);
+  const failover =
+    config.postgres.url === undefined
+      ? undefined
+      : skipped('the log is in PostgreSQL, so another machine may lead; this folder holds at most a working copy');
+  return checksOf({ node, failover, ...(await checkBackendOf(config)), disk }, notRunning);
 }
 
 function seedObstacle(config: Config): Finding | undefined {
@@ -54,6 +59,11 @@ function seedObstacle(config: Config): Finding | undefined {
       return failed(
         `the file \`seed\` is missing in ${config.dataDir}`,
         'put a copy of it back, or start with --restore-seed and its 24 words',
+      );
+    if (state === 'absent' && config.postgres.url !== undefined)
+      return failed(
+        `the node does not run, and ${config.dataDir} has no \`seed\` yet`,
+        "for a standby, copy the leader's file `seed` there before you start it; only a new node makes its own",
       );
     if (state === 'plain' || (state === 'encrypted' && config.passphrase !== undefined)) readSeed(config);
     return undefined;
@@ -99,7 +109,7 @@ async function isInUse(address: string): Promise<boolean> {
 }
 
 /** Asks the owner's bitcoind. Bitcoin peers are strangers, and only the daemon dials those. */
-async function checkBackendOf(config: Config): Promise<Findings> {
+export async function checkBackendOf(config: Config): Promise<Findings> {
   if (config.chain.backend === 'p2p') return { chain: skipped('a light node has Bitcoin peers only while it runs') };
   try {
     return await askBitcoind(config, async (rpc) => {

@@ -5,11 +5,14 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { BACKUP_FILE, readBackupFile } from '../../adapters/files/backup-file.ts';
 import type { Check } from '../../api/contract/doctor.ts';
+import type { FailoverInfo } from '../../api/contract/failover.ts';
 import type { Sync } from '../../api/contract/sync.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import type { RunningNode } from '../facade.ts';
 import { askBitcoind, clockByBitcoind, clockByPeers } from './clock-check.ts';
 import { checkDisk } from './disk-check.ts';
+import { checkBackendOf } from './examine-stopped.ts';
+import { checkFailover } from './failover-check.ts';
 import {
   alarmFindings,
   checksOf,
@@ -32,9 +35,11 @@ import {
   LIGHT_ADVICE,
 } from './node-checks.ts';
 
-export type Examined = Pick<RunningNode, 'api' | 'startup' | 'sync' | 'premises'>;
+export type Examined = Pick<RunningNode, 'api' | 'startup' | 'sync' | 'failover' | 'premises'>;
 
 export async function examine(daemon: Examined): Promise<Check[]> {
+  const failover = daemon.failover?.();
+  if (failover !== undefined && failover.role !== 'leader') return examineNotLeading(daemon, failover);
   const [startup, sync, machine] = await Promise.all([daemon.startup(), daemon.sync?.(), checkMachine(daemon)]);
   const isUp = startup === undefined;
   const isTowerOnly = daemon.premises?.config.tower.only === true;
@@ -43,13 +48,34 @@ export async function examine(daemon: Examined): Promise<Check[]> {
   const node = isUp
     ? ok(`${subject} is up`)
     : warning(`${subject} is not up yet`, 'it goes on by itself once it has its chain');
-  const all = { node, ...machine, ...findings, ...alarmFindings(alarms) };
+  const all = {
+    node,
+    failover: failover && checkFailover(failover),
+    ...machine,
+    ...findings,
+    ...alarmFindings(alarms),
+  };
   const found = sync === undefined ? all.chain : checkSync(subject, sync, all.chain);
   // The advice of an alarm begins with bitcoind, which a light node does not have.
   const isLight = daemon.premises?.light !== undefined;
   const chain = isLight && found?.status === 'failed' ? failed(found.message, LIGHT_ADVICE) : found;
   const otherwise = isTowerOnly && isUp ? 'a tower has no wallet and no channels' : `${subject} is not up yet`;
   return checksOf({ ...all, chain }, otherwise);
+}
+
+/** Only the leader runs the node, so this daemon can judge no more than its role and its machine. */
+async function examineNotLeading(daemon: Examined, failover: FailoverInfo): Promise<Check[]> {
+  const [{ alarms }, machine] = await Promise.all([daemon.api.getinfo({}), checkStandbyMachine(daemon)]);
+  // The check of the role says whether it is a fault that this daemon does not lead.
+  const others = alarmFindings(alarms.filter(({ code }) => code !== 'not_leader'));
+  return checksOf({ failover: checkFailover(failover), ...machine, ...others }, 'this daemon does not lead');
+}
+
+/** A standby needs its chain's backend as soon as it takes over. */
+async function checkStandbyMachine({ premises }: Examined): Promise<Findings> {
+  if (premises === undefined) return {};
+  const [backend, disk] = await Promise.all([checkBackendOf(premises.config), checkDisk(premises.config.dataDir)]);
+  return { ...backend, disk };
 }
 
 /** A daemon that counts blocks raises an alarm as one that waits in vain does, but it only needs time. */

@@ -13,9 +13,14 @@ export const failed = (message: string, advice: string): Finding => ({ status: '
 
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
-/** Returns all checks in their order. One without a finding is skipped, for the reason `otherwise`. */
+/**
+ * Returns all checks in their order. One without a finding is skipped, for the reason `otherwise`. A node on SQLite alone
+ * has no check `failover`.
+ */
 export const checksOf = (findings: Findings, otherwise: string): Check[] =>
-  checkNames.map((name) => ({ name, ...(findings[name] ?? skipped(otherwise)) }));
+  checkNames
+    .filter((name) => name !== 'failover' || findings.failover !== undefined)
+    .map((name) => ({ name, ...(findings[name] ?? skipped(otherwise)) }));
 
 /** Each of these alarms fails its check. Any other alarm fails the check `node`. */
 const CHECK_OF_ALARM: Readonly<Record<string, Check['name']>> = {
