@@ -12,6 +12,7 @@ import {
   viewedNode,
 } from './api/server.ts';
 import { token } from './api/session.ts';
+import { nodeInfo, notLeading } from './state/node-info.ts';
 import { rights } from './state/rights.ts';
 import { Lazy } from './ui/lazy.tsx';
 import { isOffered, sectionOf } from './ui/pages.ts';
@@ -19,6 +20,7 @@ import { Header, LimitsNotice, LostNotice, Tabs, homeHref } from './ui/shell.tsx
 import { Waiting } from './ui/states.tsx';
 import { Toasts } from './ui/toasts.tsx';
 import { TokenForm } from './ui/token-form.tsx';
+import { NotLeading } from './views/failover.tsx';
 import { LessonBar } from './views/lessons/lesson-bar.tsx';
 
 const loads: Readonly<Record<View, () => Promise<ComponentType>>> = {
@@ -89,9 +91,15 @@ export function App({ children }: { readonly children?: ComponentChildren }) {
       <LessonBar />
       <main id="main" tabIndex={-1}>
         <LostNotice />
-        <LimitsNotice />
-        <Tabs />
-        <CurrentView />
+        {notLeading.value === undefined ? (
+          <>
+            <LimitsNotice />
+            <Tabs />
+            <CurrentView />
+          </>
+        ) : (
+          <NotLeading failover={notLeading.value} alarms={nodeInfo.value?.alarms ?? []} />
+        )}
       </main>
       <Toasts />
     </>

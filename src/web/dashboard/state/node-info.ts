@@ -1,11 +1,20 @@
 /** Keeps the facts about the shown node that the frame around the views needs. */
-import { effect, signal } from '@preact/signals';
+import { computed, effect, signal } from '@preact/signals';
 import { generation, onEvent } from '../api/events.ts';
 import { Loader } from '../api/loader.ts';
 import { nodeClient, served } from '../api/server.ts';
 import type { Output } from '../api/types.ts';
 
 export const nodeInfo = signal<Output<'getinfo'> | undefined>(undefined);
+
+/** Role and lag of the daemon, while it does not lead. */
+export const notLeading = computed(() => {
+  const failover = nodeInfo.value?.failover;
+  return failover?.role === 'leader' ? undefined : failover;
+});
+
+/** No event tells of a change of the lag or of the standbys. */
+const FAILOVER_REFRESH_MS = 2_000;
 
 /** Updates the facts about a single node. In a cluster the views do this themselves. Call this only once. */
 export function followNodeInfo(): void {
@@ -19,6 +28,9 @@ export function followNodeInfo(): void {
     void generation.value;
     if (loader !== undefined) nodeInfo.value = loader.data.value;
   });
+  setInterval(() => {
+    if (nodeInfo.value?.failover !== undefined && !document.hidden) loader?.invalidate();
+  }, FAILOVER_REFRESH_MS);
   onEvent(({ type }) => {
     if (type === 'block' || type === 'alarm' || type === 'peer') loader?.invalidate();
   });

@@ -7,7 +7,7 @@ import { go, hrefOf, route } from '../api/location.ts';
 import { clusterMesh, isCluster, isPlayground, isTowerOnly, viewedNode } from '../api/server.ts';
 import { signOut } from '../api/session.ts';
 import { harmless } from '../lib/text.ts';
-import { nodeInfo } from '../state/node-info.ts';
+import { nodeInfo, notLeading } from '../state/node-info.ts';
 import { rights } from '../state/rights.ts';
 import { Badge, type Tone } from './badge.tsx';
 import { isOffered, sectionOf, sections } from './pages.ts';
@@ -24,31 +24,33 @@ export function Header() {
         </svg>
         Runnel
       </a>
-      <nav aria-label="Views">
-        {isCluster.value && (
+      {notLeading.value === undefined && (
+        <nav aria-label="Views">
+          {isCluster.value && (
+            <PageLink
+              view="overview"
+              title="Cluster"
+              isHere={route.value?.view === 'overview' && route.value.node === undefined}
+            />
+          )}
+          {!isTowerOnly.value && <PageLink view="mesh" title="Mesh" isHere={route.value?.view === 'mesh'} />}
+          {isCluster.value && <PageLink view="lessons" title="Lessons" isHere={route.value?.view === 'lessons'} />}
+          {isCluster.value && <NodeChooser />}
+          {sections.slice(0, isTowerOnly.value ? 1 : undefined).map((section) => {
+            const [[view]] = section.pages;
+            if (!isOffered(view)) return null;
+            const isHere =
+              section === sectionOf(route.value?.view) && (!isCluster.value || route.value?.node !== undefined);
+            return <PageLink key={view} view={view} title={section.title} isHere={isHere} node={viewedNode.value} />;
+          })}
           <PageLink
-            view="overview"
-            title="Cluster"
-            isHere={route.value?.view === 'overview' && route.value.node === undefined}
+            view="charts"
+            title="Statecharts"
+            isHere={route.value?.view === 'charts' || route.value?.view === 'chart'}
           />
-        )}
-        {!isTowerOnly.value && <PageLink view="mesh" title="Mesh" isHere={route.value?.view === 'mesh'} />}
-        {isCluster.value && <PageLink view="lessons" title="Lessons" isHere={route.value?.view === 'lessons'} />}
-        {isCluster.value && <NodeChooser />}
-        {sections.slice(0, isTowerOnly.value ? 1 : undefined).map((section) => {
-          const [[view]] = section.pages;
-          if (!isOffered(view)) return null;
-          const isHere =
-            section === sectionOf(route.value?.view) && (!isCluster.value || route.value?.node !== undefined);
-          return <PageLink key={view} view={view} title={section.title} isHere={isHere} node={viewedNode.value} />;
-        })}
-        <PageLink
-          view="charts"
-          title="Statecharts"
-          isHere={route.value?.view === 'charts' || route.value?.view === 'chart'}
-        />
-      </nav>
-      {!isTowerOnly.value && <SearchForm />}
+        </nav>
+      )}
+      {!isTowerOnly.value && notLeading.value === undefined && <SearchForm />}
       <div class="top-end">
         <NodeState />
         <ThemeChooser />
@@ -138,6 +140,8 @@ const connections: Readonly<Record<typeof connection.value, { readonly tone: Ton
   lost: { tone: 'bad', text: 'connection lost' },
 };
 
+const roleTones = { leader: 'good', standby: 'idle', paused: 'warn', refusing: 'bad' } as const;
+
 function NodeState() {
   const { tone, text } = connections[connection.value];
   const info = nodeInfo.value;
@@ -145,7 +149,8 @@ function NodeState() {
   return (
     <p class="node-state" role="status">
       {!isCluster.value && info !== undefined && <strong>{harmless(info.alias, 32)}</strong>}
-      {height !== undefined && <span class="muted">block {height}</span>}
+      {height !== undefined && notLeading.value === undefined && <span class="muted">block {height}</span>}
+      {info?.failover !== undefined && <Badge tone={roleTones[info.failover.role]}>{info.failover.role}</Badge>}
       {isPlayground.value ? <Badge tone="good">play money</Badge> : <Badge tone={tone}>{text}</Badge>}
     </p>
   );

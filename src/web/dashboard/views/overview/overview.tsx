@@ -5,9 +5,11 @@ import { Receive } from '../../actions/receive-actions.tsx';
 import { routeNode } from '../../api/location.ts';
 import { currentClient, implementationOf, isCluster, isPlayground, isTowerOnly, isViewed } from '../../api/server.ts';
 import { nameOr } from '../../lib/text.ts';
+import { nodeInfo } from '../../state/node-info.ts';
 import { may } from '../../state/rights.ts';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
+import { FailoverPanel } from '../failover.tsx';
 import { ForeignNote } from '../foreign.tsx';
 import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
 import { Guests } from '../towers/guests.tsx';
@@ -27,6 +29,11 @@ import './overview.css';
 export function Overview() {
   if (isTowerOnly.value) return <TowerOverview />;
   return isCluster.value && routeNode.value === undefined ? <ClusterSummary /> : <NodeOverview />;
+}
+
+function OwnFailover() {
+  const failover = nodeInfo.value?.failover;
+  return failover === undefined ? null : <FailoverPanel failover={failover} />;
 }
 
 const MOST_RECENT = 8;
@@ -73,6 +80,7 @@ function NodeOverview() {
           {isOfRunnel && !isPlayground.value && may('open') && <NextStep client={client} overview={overview} />}
           {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
           <Figures overview={overview} />
+          <OwnFailover />
           <Liquidity overview={overview} />
           {isOfRunnel && <Towers client={client} towers={towers} onChecked={() => loader.invalidate()} />}
           {ownTower !== undefined && <Guests tower={ownTower} />}
