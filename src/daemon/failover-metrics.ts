@@ -30,8 +30,8 @@ export const failoverMetrics: readonly Metric<FailoverInfo>[] = [
   },
   {
     name: 'runnel_failover_standbys',
-    help: 'Standbys that have reported within the last seconds',
+    help: 'Standbys that have reported within the last seconds; 0 on a daemon that does not lead',
     type: 'gauge',
-    read: ({ standbys }) => standbys.length,
+    read: ({ role, standbys }) => (role === 'leader' ? standbys.length : 0),
   },
 ];

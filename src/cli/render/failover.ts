@@ -16,7 +16,7 @@ export function failoverFacts(info: FailoverInfo): Parameters<typeof list>[0] {
     leader: isLeader ? undefined : (leader ?? 'not known'),
     epoch,
     lag: `${records(lagRecords)}, ${(lagMs / 1_000).toFixed(1)} s`,
-    standbys: isLeader && each.length === 0 ? 'none' : each,
+    standbys: isLeader ? (each.length === 0 ? 'none' : each) : undefined,
   };
 }
 

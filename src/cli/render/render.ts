@@ -2,6 +2,7 @@
  * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
  */
 import type { Output, VerbName } from '../../api/contract.ts';
+import { isWithoutNode } from '../../api/without-node.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { harmless, list, section, table, time } from '../../common/text.ts';
 import { renderExport } from './audit.ts';
@@ -102,8 +103,9 @@ const renderers: Renderers = {
       alias: info.alias,
       version: info.version,
       ...(failover && failoverFacts(failover)),
-      // A daemon that does not lead runs no node, and its counts are all zero.
-      ...(failover === undefined || failover.role === 'leader' ? runningFacts(info) : { network: info.network }),
+      ...(isWithoutNode(info)
+        ? { network: info.network, 'not up yet': failover?.role === 'leader' ? info.startup : undefined }
+        : runningFacts(info)),
       'API port': info.apiPort,
       'API for others': info.remote?.addresses.map((address) => `https://${address}`),
       'its fingerprint': info.remote?.fingerprint,

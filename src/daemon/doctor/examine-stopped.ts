@@ -63,7 +63,7 @@ function seedObstacle(config: Config): Finding | undefined {
     if (state === 'absent' && config.postgres.url !== undefined)
       return failed(
         `the node does not run, and ${config.dataDir} has no \`seed\` yet`,
-        "for a standby, copy the leader's file `seed` there before you start it; only a new node makes its own",
+        "for a standby, copy the leader's file `seed` there before you start it; for a new node, run `runnel init`",
       );
     if (state === 'plain' || (state === 'encrypted' && config.passphrase !== undefined)) readSeed(config);
     return undefined;

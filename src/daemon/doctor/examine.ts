@@ -66,8 +66,8 @@ export async function examine(daemon: Examined): Promise<Check[]> {
 /** Only the leader runs the node, so this daemon can judge no more than its role and its machine. */
 async function examineNotLeading(daemon: Examined, failover: FailoverInfo): Promise<Check[]> {
   const [{ alarms }, machine] = await Promise.all([daemon.api.getinfo({}), checkStandbyMachine(daemon)]);
-  // The check of the role says whether it is a fault that this daemon does not lead.
-  const others = alarmFindings(alarms.filter(({ code }) => code !== 'not_leader'));
+  // That alarm only repeats the problem which the check of the role shows.
+  const others = alarmFindings(alarms.filter(({ code }) => code !== 'log_unusable'));
   return checksOf({ failover: checkFailover(failover), ...machine, ...others }, 'this daemon does not lead');
 }
 
@@ -104,9 +104,10 @@ interface Examination {
 }
 
 async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination> {
-  const [info, overview] = await Promise.all([daemon.api.getinfo({}), daemon.api.overview({})]);
+  const info = await daemon.api.getinfo({});
   // A node that has not read all blocks knows neither its coins nor its channels.
   if (!isUp) return { findings: {}, alarms: info.alarms };
+  const overview = await daemon.api.overview({});
   const findings = {
     chain: checkChain(info),
     reachability: checkReachability(info),

@@ -24,7 +24,6 @@ export const STANDBY: FailoverInfo = {
   name: 'berlin-2',
   lagRecords: 4,
   lagMs: 200,
-  standbys: [],
 };
 export const PAUSED: FailoverInfo = { ...STANDBY, role: 'paused', leader: undefined, problem: 'PostgreSQL is away' };
 

@@ -27,6 +27,8 @@ describe('getinfo', () => {
   it('shows no counts on a daemon that does not lead', () => {
     expect(text(STANDBY)).toMatch(/role +standby\nleader +berlin-1\n.*lag +4 records, 0\.2 s/s);
     expect(text(STANDBY)).not.toMatch(/channels|peers|height|graph/);
+    const loading = { ...exampleOutput('getinfo'), failover: LEADER, startup: 'starts', chainBackend: undefined };
+    expect(render('getinfo', loading)).toMatch(/not up yet +starts\nAPI port/);
     expect(text(PAUSED)).toMatch(/problem +PostgreSQL is away/);
   });
 });
@@ -55,9 +57,15 @@ describe('doctor', () => {
   });
 
   it('finds no fault in being a standby, but in its other alarms', async () => {
-    const judged = (await checks(STANDBY, ['not_leader'])).filter(({ status }) => status !== 'skipped');
+    const judged = (await checks(STANDBY)).filter(({ status }) => status !== 'skipped');
     expect(judged).toMatchObject([{ name: 'failover', status: 'ok' }]);
-    expect(linesOf(await checks(STANDBY, ['not_leader', 'storage_full'])).node).toMatch(/^failed: storage_full/);
+    expect(linesOf(await checks(STANDBY, ['log_unusable', 'storage_full'])).node).toMatch(/^failed: storage_full/);
+  });
+
+  it('judges a new leader that has not loaded the node', async () => {
+    const { api } = fakeNode({ overview: () => Promise.reject(new ApiError('unavailable', 'not_leader', 'no node')) });
+    const lines = linesOf(await examine({ api, startup: async () => 'starts', failover: () => LEADER }));
+    expect(lines).toMatchObject({ node: expect.stringMatching(/^warning/), failover: expect.stringMatching(/^ok/) });
   });
 
   it('has no such check for a node on SQLite alone', async () => {
@@ -77,7 +85,7 @@ describe('doctor', () => {
       node: expect.stringMatching(/copy the leader's file `seed`/),
       failover: expect.stringMatching(/^skipped.*another machine may lead/),
     });
-    expect(JSON.stringify(lines)).not.toMatch(/secret|runnel init/);
+    expect(JSON.stringify(lines)).not.toMatch(/secret|there is no node/);
   });
 });
 

@@ -1,5 +1,6 @@
 /** Keeps the facts about the shown node that the frame around the views needs. */
 import { computed, effect, signal } from '@preact/signals';
+import { isWithoutNode } from '../../../api/without-node.ts';
 import { generation, onEvent } from '../api/events.ts';
 import { Loader } from '../api/loader.ts';
 import { nodeClient, served } from '../api/server.ts';
@@ -7,10 +8,10 @@ import type { Output } from '../api/types.ts';
 
 export const nodeInfo = signal<Output<'getinfo'> | undefined>(undefined);
 
-/** Role and lag of the daemon, while it does not lead. */
+/** Role and lag of the daemon, while it runs no node. */
 export const notLeading = computed(() => {
-  const failover = nodeInfo.value?.failover;
-  return failover?.role === 'leader' ? undefined : failover;
+  const info = nodeInfo.value;
+  return info !== undefined && isWithoutNode(info) ? info.failover : undefined;
 });
 
 /** No event tells of a change of the lag or of the standbys. */

@@ -48,8 +48,8 @@ export function NotLeading(props: { readonly failover: Failover; readonly alarms
           {harmless(problem, 1_000)}
         </p>
       )}
-      <p>{text} This page turns into the full dashboard when this machine leads.</p>
-      <Alarms alarms={alarms.filter(({ code }) => code !== 'not_leader')} />
+      <p>{text} This page turns into the full dashboard when this machine runs the node.</p>
+      <Alarms alarms={alarms.filter(({ code }) => code !== 'log_unusable')} />
       <FailoverPanel failover={failover} />
     </div>
   );
@@ -57,6 +57,7 @@ export function NotLeading(props: { readonly failover: Failover; readonly alarms
 
 function wordsOf({ role, name, leader }: Failover): { readonly title: string; readonly text: string } {
   const machine = nameOf(name);
+  if (role === 'leader') return { title: `${machine} is taking over`, text: 'It is loading the node.' };
   if (role === 'paused')
     return { title: `${machine} is paused`, text: 'It waits for PostgreSQL, and then goes on by itself.' };
   if (role === 'refusing')
