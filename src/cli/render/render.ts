@@ -2,6 +2,7 @@
  * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
  */
 import type { Output, VerbName } from '../../api/contract.ts';
+import { isWithoutNode } from '../../api/without-node.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { harmless, list, section, table, time } from '../../common/text.ts';
 import { renderExport } from './audit.ts';
@@ -15,7 +16,7 @@ import {
   renderQuiescent,
 } from './channels.ts';
 import { renderCode } from './codes.ts';
-import { renderConfirmation, renderHandover } from './failover.ts';
+import { failoverFacts, renderConfirmation, renderHandover } from './failover.ts';
 import { renderFeed, renderNewWebhook, renderReplay, renderWebhooks } from './feed.ts';
 import { renderLiquiditySales } from './liquidity-sales.ts';
 import { renderLiquidityPurchase, renderLiquidityPurchases, renderQuotes } from './liquidity.ts';
@@ -72,31 +73,39 @@ function renderReachability({ reachability }: Output<'getinfo'>): string[] | und
   return [...(status === 'direct' ? ['directly'] : []), ...relays.map((relay) => `through the relay ${relay}`)];
 }
 
+const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
+  'not up yet': info.startup,
+  syncing: info.startup === undefined ? info.sync?.text : undefined,
+  network: info.network,
+  'block height': `${info.blockHeight}${info.syncedToChain ? '' : ' (catching up)'}`,
+  'chain backend': info.chainBackend,
+  'Bitcoin peers': info.bitcoinPeers && renderBitcoinPeers(info.bitcoinPeers),
+  'for the mesh': info.addresses.filter(isMultiaddr).map((address) => `${info.nodeId}@${address}`),
+  'for Lightning': info.addresses
+    .filter((address) => !isMultiaddr(address))
+    .map((address) => `${info.nodeId}@${address}`),
+  Tor:
+    info.tor &&
+    `${info.tor.state}, in the ${info.tor.mode} mode${info.tor.problem === undefined ? '' : `: ${info.tor.problem}`}`,
+  reachable: renderReachability(info),
+  peers: info.numPeers,
+  'active channels': info.numActiveChannels,
+  'inactive channels': info.numInactiveChannels,
+  'pending channels': renderNumPending(info),
+  graph: `${info.numGraphNodes} nodes, ${info.numGraphChannels} channels`,
+});
+
 const renderers: Renderers = {
   getinfo: (info) => {
+    const { failover } = info;
     const facts = list({
       'node id': info.nodeId,
       alias: info.alias,
       version: info.version,
-      'not up yet': info.startup,
-      syncing: info.startup === undefined ? info.sync?.text : undefined,
-      network: info.network,
-      'block height': `${info.blockHeight}${info.syncedToChain ? '' : ' (catching up)'}`,
-      'chain backend': info.chainBackend,
-      'Bitcoin peers': info.bitcoinPeers && renderBitcoinPeers(info.bitcoinPeers),
-      'for the mesh': info.addresses.filter(isMultiaddr).map((address) => `${info.nodeId}@${address}`),
-      'for Lightning': info.addresses
-        .filter((address) => !isMultiaddr(address))
-        .map((address) => `${info.nodeId}@${address}`),
-      Tor:
-        info.tor &&
-        `${info.tor.state}, in the ${info.tor.mode} mode${info.tor.problem === undefined ? '' : `: ${info.tor.problem}`}`,
-      reachable: renderReachability(info),
-      peers: info.numPeers,
-      'active channels': info.numActiveChannels,
-      'inactive channels': info.numInactiveChannels,
-      'pending channels': renderNumPending(info),
-      graph: `${info.numGraphNodes} nodes, ${info.numGraphChannels} channels`,
+      ...(failover && failoverFacts(failover)),
+      ...(isWithoutNode(info)
+        ? { network: info.network, 'not up yet': failover?.role === 'leader' ? info.startup : undefined }
+        : runningFacts(info)),
       'API port': info.apiPort,
       'API for others': info.remote?.addresses.map((address) => `https://${address}`),
       'its fingerprint': info.remote?.fingerprint,
