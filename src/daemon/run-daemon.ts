@@ -129,6 +129,7 @@ async function serveHttp(
     api,
     events: node.events,
     metrics: () => node.metrics(),
+    startup: () => node.startup(),
     token,
     limited: node.tokens,
     ...(remote && { remote }),
@@ -148,7 +149,9 @@ async function servePublic(
   const { listen } = config.public;
   if (listen === undefined) return undefined;
   const { openPublicPort } = await import('./public/public-port.ts');
-  return openPublicPort(api, node.events, { ...config.public, listen }, logger.child({ component: 'public' }));
+  return openPublicPort(api, node.events, { ...config.public, listen }, logger.child({ component: 'public' }), () =>
+    node.startup(),
+  );
 }
 
 /** Starts the node. Returns undefined if the process was asked to end before the node was up. */

@@ -25,7 +25,7 @@ export const failoverInfo = z
     lagMs: count.meta({ description: 'Time since this machine was last level with the log' }),
     standbys: z
       .array(z.object({ name: machineName, lagRecords: count }))
-      .meta({ description: 'The standbys that have reported within the last seconds' }),
+      .meta({ description: 'For a leader, the standbys that have reported within the last seconds' }),
   })
   .meta({ id: 'Failover', description: 'Role and lag of this daemon; absent for a node on SQLite alone' });
 

@@ -34,7 +34,8 @@ export class Front {
   readonly tokens: LimitedTokens = {
     find: (secret) => this.node?.tokens.find(secret) ?? this.#ofCopy((tokens) => tokens.find(secret)),
     valid: (id) => this.node?.tokens.valid(id) ?? this.#ofCopy((tokens) => tokens.valid(id)),
-    isValid: (token) => this.node?.tokens.isValid(token) ?? false,
+    // Only open streams ask this, and without a node they carry nothing.
+    isValid: (token) => this.node?.tokens.isValid(token) ?? true,
   };
   readonly #options: FrontOptions;
   /** Each of these ends a call that is under way. */

@@ -80,7 +80,10 @@ export class Failover {
       leader: role === 'leader' ? name : isOther ? head.leader : undefined,
       epoch: head?.epoch ?? 0,
       ...(this.#term?.lag ?? { position, lagRecords: behind(position), lagMs }),
-      standbys: this.#others(standbys).map((standby) => ({ name: standby.name, lagRecords: behind(standby.position) })),
+      standbys: this.#others(role === 'leader' ? standbys : []).map((standby) => ({
+        name: standby.name,
+        lagRecords: behind(standby.position),
+      })),
     };
   }
 
@@ -174,9 +177,9 @@ export class Failover {
     return 0;
   }
 
-  /** A leader's last report as a standby may still show. */
+  /** A leader's own last report as a standby may still show. */
   #others(standbys: LogView['standbys']): LogView['standbys'] {
-    return standbys.filter(({ id }) => id !== this.#id || this.role !== 'leader');
+    return standbys.filter(({ id }) => id !== this.#id);
   }
 
   #report(position: number | undefined): Promise<void> {
