@@ -19,6 +19,7 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   order: async () => (await import('../../../machines/liquidity/order.machine.ts')).orderMachine,
   'jit-sale': async () => (await import('../../../machines/liquidity/jit-sale.machine.ts')).jitSaleMachine,
   peer: async () => (await import('../../../machines/peer/peer.machine.ts')).peerMachine,
+  role: async () => (await import('../../../machines/failover/role.machine.ts')).roleMachine,
   'peer-copy': async () => (await import('../../../machines/backup/peer-copy.machine.ts')).peerCopyMachine,
   'bitcoin-peer': async () => (await import('../../../machines/light/bitcoin-peer.machine.ts')).bitcoinPeerMachine,
   'light-chain': async () => (await import('../../../machines/light/light-chain.machine.ts')).lightChainMachine,
