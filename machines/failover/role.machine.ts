@@ -91,7 +91,7 @@ export const roleMachine = setup({
       description: 'The machine applies the log. It has seen no leader write to it, so the log may be an old one.',
       on: {
         looked: [
-          { guard: and(['isLevel', 'isOwnHere']), target: 'claiming.sure' },
+          { guard: and(['isLevel', 'isOwnHere']), target: 'claiming' },
           { guard: and(['isLevel', 'isOwn']), target: 'claiming.doubtful' },
           { guard: 'hasBeaten', target: 'witnessing', actions: 'note' },
           { guard: mayClaim, target: 'claiming.doubtful' },
@@ -104,7 +104,7 @@ export const roleMachine = setup({
       on: {
         looked: [
           { guard: not('isUnbroken'), target: 'following', actions: 'note' },
-          { guard: mayClaim, target: 'claiming.sure' },
+          { guard: mayClaim, target: 'claiming' },
           { actions: 'note' },
         ],
       },

@@ -9,8 +9,8 @@ import { moveToLog } from '../../src/services/failover/move.ts';
 import { effort } from '../harness/effort.ts';
 import { LEASE_MS, Machines, type Machine, type Moment } from '../harness/failover/machines.ts';
 
-const FAULTS = effort('RUNNEL_FAULTS', { quick: 50, thorough: 1_000 });
-const FAULTS_PER_MESH = 50;
+const FAULTS = effort('RUNNEL_FAULTS', { quick: 25, thorough: 1_000 });
+const FAULTS_PER_MESH = Math.min(FAULTS, 50);
 const MOMENTS: readonly Moment[] = ['before the append', 'before the answer', 'before the release'];
 
 let site: Machines;

@@ -2,8 +2,8 @@ import pg from 'pg';
 import { LogError } from '../../services/failover/log-store.ts';
 
 const CONNECT_TIMEOUT_MS = 3_000;
-/** Appends, looks and snapshots each have a connection, so that none waits for another. */
-const MAX_CONNECTIONS = 3;
+/** Appends, looks, a snapshot and a handover each get a connection, so that none waits for another. */
+const MAX_CONNECTIONS = 4;
 
 /** These codes stay until the operator acts (https://www.postgresql.org/docs/current/errcodes-appendix.html). */
 const REFUSALS: Readonly<Record<string, string>> = {

@@ -66,8 +66,9 @@ export class Appender implements RecordSink {
     this.#wake();
   }
 
-  /** Appends what is left, and frees the lease with it. */
+  /** Appends what is left, and frees the lease with it. Only outputs that wait already can still leave. */
   release(): void {
+    this.gate.wrote(Infinity);
     this.#lease = 'free';
     this.#wake();
   }

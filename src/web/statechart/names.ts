@@ -12,6 +12,7 @@ export const chartTitles = {
   order: 'Channel order',
   'jit-sale': 'Just-in-time sale',
   peer: 'Peer',
+  role: 'Role of a machine in failover',
   'peer-copy': 'Copy of the backup at a peer',
   'bitcoin-peer': 'Bitcoin peer of a light node',
   'light-chain': 'Chain of a light node',

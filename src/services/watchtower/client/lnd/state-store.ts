@@ -105,12 +105,13 @@ export class StateStore {
 
   /** Deletes a portion of a channel's rows. Returns whether there were any. */
   dropChannel(channelIndex: number): boolean {
-    const drop = (table: string, key: string): number =>
+    // A standby must delete the same rows. Each order is that of an index.
+    const drop = (table: string, key: string, order = key): number =>
       this.#database.run(
-        `DELETE FROM ${table} WHERE (${key}) IN (SELECT ${key} FROM ${table} WHERE channel_index = ? LIMIT ${MAX_ROWS})`,
+        `DELETE FROM ${table} WHERE (${key}) IN (SELECT ${key} FROM ${table} WHERE channel_index = ? ORDER BY ${order} LIMIT ${MAX_ROWS})`,
         channelIndex,
       ).changes;
-    return drop('revoked_states', 'id') > 0 || drop('held_states', 'channel_index, worth_sat, txid') > 0;
+    return drop('revoked_states', 'id', 'feerate_per_kw, id') > 0 || drop('held_states', 'channel_index, worth_sat, txid') > 0;
   }
 
   /** Deletes a portion of the states that every tower has, the oldest first. Returns whether there were any. */
