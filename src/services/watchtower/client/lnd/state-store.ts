@@ -111,7 +111,10 @@ export class StateStore {
         `DELETE FROM ${table} WHERE (${key}) IN (SELECT ${key} FROM ${table} WHERE channel_index = ? ORDER BY ${order} LIMIT ${MAX_ROWS})`,
         channelIndex,
       ).changes;
-    return drop('revoked_states', 'id', 'feerate_per_kw, id') > 0 || drop('held_states', 'channel_index, worth_sat, txid') > 0;
+    return (
+      drop('revoked_states', 'id', 'feerate_per_kw, id') > 0 ||
+      drop('held_states', 'channel_index, worth_sat, txid') > 0
+    );
   }
 
   /** Deletes a portion of the states that every tower has, the oldest first. Returns whether there were any. */
