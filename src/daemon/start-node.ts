@@ -59,12 +59,10 @@ export interface Lent {
 
 /** Starts a node on a data folder, with a real chain and real networks: see `StartNode`. */
 export const startNode: StartNode = async (...start) => {
-  const [config, logger, , files, appRates] = start;
+  const [config, logger, , , appRates] = start;
   if (config.postgres.url === undefined) return startWith(undefined, ...start);
   const { startFailover } = await import('./failover/start-failover.ts');
-  return startFailover(start, (lent, signal, first) =>
-    startWith(lent, config, logger, signal, first ? files : {}, appRates),
-  );
+  return startFailover(start, (lent, signal) => startWith(lent, config, logger, signal, {}, appRates));
 };
 
 async function startWith(

@@ -72,7 +72,7 @@ function channelChanged(
   opener.changed(channel);
   accepter.changed(channel);
   if (channel.data.failure?.code === 'feerate_out_of_bounds' && channel.isEnded) parts.feeEstimate.refresh();
-  parts.doubts.changed(channel, before);
+  parts.doubts.changed(channel);
   endings.changed(channel);
   parts.trustedFundings.changed(channel);
   backups.changed(channel);
@@ -221,6 +221,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     onOnionMessage: (nodeId, message) => parts.messenger.receive(nodeId, message),
     onLsps: (nodeId, payload) => parts.lsps.receive(nodeId, payload),
     storage: parts.peerStorage,
+    onReestablish: (channel, message, turn) => parts.doubts.heard(channel, message, turn),
     onPeer(nodeId, isUp) {
       parts.peerStorage.peerChanged(nodeId, isUp);
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });

@@ -1,5 +1,5 @@
 /** A node with a log meets each kind of failure, at its default settings. Each test goes on where the last one ended. */
-import { readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -123,6 +123,8 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
         const next = await site.leader(() => others(leader));
         leader.proxy.heal();
         for (const machine of others(next)) await site.untilStandby(machine);
+        // Its last commits never reached the log, so its files are set aside.
+        if (loses === 'all') expect(readdirSync(leader.dataDir)).not.toContain('channel.backup');
         expect(await statusOf(next)).toMatchObject({ role: 'leader', epoch: epoch + 1 });
       });
     },
@@ -250,6 +252,21 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     await leader.daemon.process.stop();
     await standby.daemon.process.stop();
     expect(await runnel(leader.dataDir, 'move-to-postgres', site.urlOf(leader))).toMatchObject({ status: 0 });
+    await site.start(leader.name);
+    await site.leader();
+    await underLoad(async () => site.untilStandby(await site.start(standby.name)));
+  });
+
+  it('never replaces a folder that has gone on alone by the log that it left behind', async () => {
+    const leader = await site.leader();
+    const [standby] = others(leader) as [Machine];
+    await standby.daemon.process.stop();
+    await leader.daemon.process.stop();
+    expect((await runnel(leader.dataDir, 'move-to-sqlite', '--force')).output).toContain('The log was not ended');
+    writeFileSync(join(leader.dataDir, 'runneld.toml'), `[postgres]\nurl = "${site.urlOf(leader)}"\n`);
+    expect(await (await site.start(leader.name)).daemon.process.ended).toBe('ended with exit status 2');
+    expect(leader.daemon.log).toContain('move-to-postgres --replace');
+    expect(await runnel(leader.dataDir, 'move-to-postgres', '--replace')).toMatchObject({ status: 0 });
     await site.start(leader.name);
     await site.leader();
     await underLoad(async () => site.untilStandby(await site.start(standby.name)));

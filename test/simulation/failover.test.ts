@@ -69,6 +69,34 @@ async function wakeLate(leader: Machine): Promise<void> {
     site.mesh.problems.push(`the close was ${await outcome}`);
 }
 
+/** Starts from a backup of the log with empty folders. Bob is away, and the HTLC that he holds in the backup expires. */
+async function withExpiredHtlc({ isOld }: { isOld: boolean }): Promise<Machine> {
+  const leader = await busy('doubt');
+  const { mesh, log } = site;
+  const [, bob] = mesh.nodes;
+  site.stopTraffic();
+  await mesh.runFor(10_000);
+  const held = { amountMsat: 50_000_000n, description: 'held', holdBlocks: 1 };
+  const { invoice, paymentHash } = await mesh.outcome(nodeApi(bob!.node).holdinvoice(held));
+  await mesh.outcome(leader.api.pay({ invoice }));
+  await mesh.runFor(1_000);
+  const backup = log.backup();
+  if (isOld) await mesh.outcome(nodeApi(bob!.node).settleinvoice({ paymentHash }));
+  await mesh.runFor(5_000);
+  bob!.crash();
+  for (const machine of site.all) machine.kill({ losesDisk: true });
+  log.restore(backup, { isCopyOfFiles: true });
+  mesh.allowsHardship = true;
+  leader.start();
+  await site.untilLeader();
+  await mesh.runFor(5_000);
+  for (let round = 0; round < 10; round++) await mesh.mine(20);
+  await mesh.runFor(60_000);
+  expect(leader.program.node.channels.ofPeer(bob!.nodeId)[0]!.lifecycle).toBe('failed');
+  expect([...leader.program.broadcasts]).toEqual([]);
+  return leader;
+}
+
 describe('a node on several machines', { timeout: 120_000 }, () => {
   it.each(MOMENTS)('loses nothing when the leader and its disk are lost %s', async (moment) => {
     await busy(moment);
@@ -179,35 +207,42 @@ describe('a node on several machines', { timeout: 120_000 }, () => {
   });
 
   it('broadcasts nothing from an older backup with empty folders, an absent peer and an expired HTLC', async () => {
-    const leader = await busy('doubt');
-    const { mesh, log } = site;
+    const leader = await withExpiredHtlc({ isOld: true });
+    const { mesh } = site;
     const [, bob] = mesh.nodes;
-    site.stopTraffic();
-    await mesh.runFor(10_000);
-    const held = { amountMsat: 50_000_000n, description: 'held', holdBlocks: 1 };
-    const { invoice, paymentHash } = await mesh.outcome(nodeApi(bob!.node).holdinvoice(held));
-    await mesh.outcome(leader.api.pay({ invoice }));
-    await mesh.runFor(1_000);
-    const backup = log.backup();
-    await mesh.outcome(nodeApi(bob!.node).settleinvoice({ paymentHash }));
-    await mesh.runFor(5_000);
-    bob!.crash();
-    for (const machine of site.all) machine.kill({ losesDisk: true });
-    log.restore(backup, { isCopyOfFiles: true });
-    mesh.allowsHardship = true;
-    leader.start();
-    await site.untilLeader();
-    await mesh.runFor(5_000);
-    for (let round = 0; round < 10; round++) await mesh.mine(20);
-    await mesh.runFor(60_000);
-    expect(leader.program.node.channels.ofPeer(bob!.nodeId)[0]!.lifecycle).toBe('failed');
-    expect([...leader.program.broadcasts]).toEqual([]);
 
     // The peer closes the channel when it is back, which costs no penalty.
     bob!.start();
     await mesh.until('the peer closes', () => mesh.chain.hasUnconfirmed);
+    await mesh.runFor(1_000);
+    // The peer has shown a later state, which the owner cannot overrule.
+    expect(await mesh.outcome(leader.api.confirmstate({}))).toEqual({ channelIds: [] });
+    expect([...leader.program.broadcasts]).toEqual([]);
     await mesh.mine(1);
     expect(leader.program.node.channels.ofPeer(bob!.nodeId)[0]!.value.lifecycle).toEqual({ closing: 'ahead' });
+  });
+
+  it('broadcasts the withheld commitment once the peer agrees that the log is whole', async () => {
+    const leader = await withExpiredHtlc({ isOld: false });
+    site.mesh.nodes[1]!.start();
+    await site.mesh.until('the commitment is broadcast', () => leader.program.broadcasts.size > 0);
+    expect(doubtsOf(leader)).toBe(0);
+  });
+
+  it('takes over later although it died with a new channel that the log never got', async () => {
+    const leader = await busy('new channel');
+    const { program } = leader;
+    const before = program.backup;
+    leader.onMoment = (moment) =>
+      moment === 'before the append' && program.backup !== before ? leader.kill() : undefined;
+    site.mesh.openChannel(program, site.mesh.nodes[1]!, 500_000n).catch(() => {});
+    await site.mesh.until('the leader is killed', () => !leader.isAlive);
+    const next = await site.untilLeader(leader);
+    leader.start();
+    await site.untilWitnessed();
+    next.kill();
+    expect(await site.untilLeader(next)).toBe(leader);
+    expect([site.mesh.problems, [...program.broadcasts]]).toEqual([[], []]);
   });
 
   it('pauses for ten minutes without the log, writes nothing meanwhile, and goes on', async () => {

@@ -78,6 +78,8 @@ export class PostgresConnection {
 
 function placeOf(connectionString: string): string {
   try {
+    // Part of a password would be taken for the place, and shown.
+    if (/^[^/]*\/\/[^/?#]*[/?#].*@/.test(connectionString)) throw new RangeError('the login is misread');
     const { host, port, database } = new pg.Client({ connectionString });
     return `${host}:${port}/${database}`;
   } catch (error) {
@@ -85,7 +87,7 @@ function placeOf(connectionString: string): string {
     const reason =
       error instanceof Error && 'path' in error
         ? error.message
-        : 'expected postgres://user:password@host:5432/database with one host; write # / ? in a password as %23 %2F %3F';
+        : 'expected postgres://user:password@host:5432/database with one host; write # / ? @ in a login as %23 %2F %3F %40';
     throw new LogError('postgres_refused', `postgres.url cannot be used: ${reason}`);
   }
 }

@@ -12,10 +12,12 @@ import { openDatabase } from './sqlite-database.ts';
 export class CopyFile implements CopyFolder {
   readonly #path: string;
   readonly #pageBytes: number;
+  readonly #onReplace: () => void;
   #database: Database | undefined;
 
-  /** `path` is absolute. The caller holds the lock of its folder. */
-  constructor(path: string, pageBytes: number) {
+  /** `path` is absolute. The caller holds the lock of its folder. `onReplace` is called before the file is replaced. */
+  constructor(path: string, pageBytes: number, onReplace: () => void = () => {}) {
+    this.#onReplace = onReplace;
     this.#path = path;
     this.#pageBytes = pageBytes;
     if (existsSync(path)) this.open();
@@ -42,6 +44,7 @@ export class CopyFile implements CopyFolder {
       database,
       adopt: () => {
         database.close();
+        this.#onReplace();
         this.#replaceBy(path);
         this.open();
       },

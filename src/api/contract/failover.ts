@@ -1,6 +1,6 @@
 /** Methods of a node that keeps its log in PostgreSQL, so that another machine can take its place. */
 import { z } from 'zod';
-import { channelId, count } from '../fields.ts';
+import { channelId, channelRef, count } from '../fields.ts';
 import { method } from '../method.ts';
 
 export const failoverRoles = ['leader', 'standby', 'paused', 'refusing'] as const;
@@ -19,6 +19,7 @@ export const failoverInfo = z
     leader: machineName.optional().meta({ description: 'The machine that leads, as far as this one knows' }),
     epoch: count.meta({ description: 'Number of times that a machine has begun to lead' }),
     position: count.meta({ description: "Number of the last record in this machine's working copy" }),
+    acknowledged: count.meta({ description: 'Number of the last record that this machine knows to be acknowledged' }),
     lagRecords: count.meta({
       description: 'Records that PostgreSQL has not acknowledged to this leader, or that this standby has not applied',
     }),
@@ -49,9 +50,11 @@ export const failoverMethods = {
       'can take the whole channel if this node broadcasts an old commitment.',
     http: { method: 'POST', path: '/v1/confirmstate' },
     needs: 'all',
-    input: z.strictObject({}),
+    input: z.strictObject({
+      channel: channelRef.optional().meta({ description: 'The channel to confirm (default: all that are in doubt)' }),
+    }),
     output: z.object({ channelIds: z.array(channelId).meta({ description: 'The channels that were in doubt' }) }),
-    cli: { args: [], example: 'runnel confirmstate' },
+    cli: { args: ['channel'], example: 'runnel confirmstate' },
     example: { input: {}, output: { channelIds: [] } },
   }),
 };

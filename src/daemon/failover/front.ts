@@ -116,7 +116,8 @@ export class Front {
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
     }
-    throw this.#refusal();
+    // The caller may be a stranger, who is not told why.
+    throw new ApiError('unavailable', 'not_leader', 'nothing was done, since this daemon does not run the node');
   }
 
   #infoWithoutNode(): Awaited<ReturnType<NodeApi['getinfo']>> {

@@ -25,7 +25,10 @@ export function moveToPostgres(
   return withHost(config, async (host) => {
     const { database } = host.folder;
     if (database === undefined)
-      throw new LogError('log_conflict', `${config.dataDir} has no database: a standby only needs to be started`);
+      throw new LogError(
+        'log_conflict',
+        `${config.dataDir} has no database: a standby only needs to be started, and a restore from the seed runs without postgres.url first`,
+      );
     return { place: host.store.place, bytes: await moveToLog(host, database, options) };
   });
 }

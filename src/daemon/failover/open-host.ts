@@ -1,6 +1,8 @@
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { hexOf } from '../../../protocols/hex.ts';
+import { BACKUP_FILE, backupFileIn } from '../../adapters/files/backup-file.ts';
 import { PostgresLog } from '../../adapters/postgres/postgres-log.ts';
 import { pooledRandomBytes } from '../../adapters/process/random.ts';
 import { CopyFile } from '../../adapters/sqlite/copy-file.ts';
@@ -24,7 +26,10 @@ export function openHost(config: Config, signer: Signer, logger: Host['logger'])
   const { name = hostname(), leaseSeconds } = config.postgres;
   // The name does not tell PostgreSQL which node this is. Test networks share their keys, but not their logs.
   const store = openLog(config, `${config.network}-${hexOf(signer.log.fingerprint)}`);
-  const folder = new CopyFile(resolve(config.dataDir, DATABASE_FILE), PAGE_BYTES);
+  const folder = new CopyFile(resolve(config.dataDir, DATABASE_FILE), PAGE_BYTES, () => {
+    // The backup may name a channel that the log never got, and a node does not start beside such a one.
+    if (existsSync(join(config.dataDir, BACKUP_FILE))) backupFileIn(config.dataDir).setAside();
+  });
   return {
     name,
     store,

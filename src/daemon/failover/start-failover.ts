@@ -5,7 +5,7 @@ import { answerWithin } from '../../common/runtime/patience.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { Failover } from '../../services/failover/failover.ts';
 import { LogError } from '../../services/failover/log-store.ts';
-import { lookIfSafe, moveToLog } from '../../services/failover/move.ts';
+import { lookIfSafe, moveToLog, TWO_STATES } from '../../services/failover/move.ts';
 import type { Lead } from '../../services/failover/term.ts';
 import { WorkingCopy } from '../../services/failover/working-copy.ts';
 import { connectChain } from '../chain-connection.ts';
@@ -26,13 +26,16 @@ const FIRST_ROLE_MS = 1_500;
 /** A node that takes longer to stop would keep its daemon from following the log, so the process ends then. */
 const STOP_DEADLINE_MS = 20_000;
 
-/** Starts a node on what is lent. Only the first node of a process restores what the flags ask for. */
-type StartLent = (lent: Lent, signal: AbortSignal, isFirst: boolean) => Promise<RunningNode>;
-
 export async function startFailover(
   [config, logger, signal, files = {}]: Parameters<StartNode>,
-  startLent: StartLent,
+  startLent: (lent: Lent, signal: AbortSignal) => Promise<RunningNode>,
 ): Promise<RunningNode> {
+  if ((files.backup ?? files.rescanFrom ?? files.rescanGap) !== undefined) {
+    throw new ConfigError([
+      'a backup cannot be restored, nor the chain searched, while postgres.url is set: do that on SQLite alone, and ' +
+        'run `runnel move-to-postgres` afterwards',
+    ]);
+  }
   // A standby must learn of a missing login now, and not when it has to take over.
   const bitcoind = config.chain.backend === 'p2p' ? undefined : connectChain(config, logger, () => undefined);
   const lock = lockDataFolder(config.dataDir);
@@ -61,7 +64,6 @@ export async function startFailover(
   const events = loggedEvents(logger);
   const stopping = new AbortController();
   const first = withResolvers<RunningNode>();
-  let starts = 0;
 
   async function runNode({ database, gate, signal: over }: Lead): Promise<void> {
     // The log holds the past of the seed, so its words ask for no search of the chain.
@@ -69,7 +71,7 @@ export async function startFailover(
     const isOver = new Promise<void>((resolve) => over.addEventListener('abort', () => resolve()));
     let node: RunningNode | undefined;
     try {
-      node = await startLent(lent, over, starts++ === 0);
+      node = await startLent(lent, over);
       over.throwIfAborted();
       front.node = node;
       first.resolve(node);
@@ -146,10 +148,14 @@ async function beginIfNew(host: OpenHost, { signer, origin }: Lent['loaded']): P
   const view = await lookIfSafe(host).catch((error: unknown) => {
     if (isAlone || !(error instanceof LogError) || error.code !== 'postgres_unreachable') throw error;
   });
-  if (!isAlone || (view?.head !== undefined && view.head.lease !== 'left')) return;
-  // Only the owner knows that a folder with a past is the node's latest, and that the URL names the right database.
-  if (view?.head === undefined && database.get("SELECT 1 FROM sqlite_schema WHERE name = 'channels'") === undefined)
-    return void (await moveToLog(host, database));
+  if (!isAlone) return;
+  const lease = view?.head?.lease;
+  if (database.get("SELECT 1 FROM sqlite_schema WHERE name = 'channels'") === undefined) {
+    if (lease === undefined) await moveToLog(host, database);
+    return;
+  }
+  // Only the owner knows whether a folder with a past is the node's latest, and whether the URL is the right one.
+  if (lease === 'held' || lease === 'free') throw new ConfigError([TWO_STATES]);
   throw new ConfigError([
     `postgres.url is set, but this node runs on SQLite alone, and PostgreSQL at ${host.store.place} holds no current ` +
       'log of it: run `runnel move-to-postgres`, or remove the setting',

@@ -1,8 +1,10 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
+import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/reestablish.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
 import { pastUnknownIndexes } from '../../lightning/backup/restore.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
@@ -28,13 +30,13 @@ interface Parts {
  * with our state (BOLT 2, "Message Retransmission"), or when the owner says so.
  */
 export class Doubts {
-  readonly #options: Pick<NodeOptions, 'chainHash'>;
+  readonly #options: Pick<NodeOptions, 'chainHash' | 'randomBytes'>;
   readonly #parts: Parts;
   readonly #store: DoubtStore;
   readonly #indexes = new Set<number>();
   readonly #withheld = new Map<number, Transaction>();
 
-  constructor(options: Pick<NodeOptions, 'database' | 'chainHash'>, parts: Parts) {
+  constructor(options: Pick<NodeOptions, 'database' | 'chainHash' | 'randomBytes'>, parts: Parts) {
     this.#options = options;
     this.#parts = parts;
     this.#store = new DoubtStore(options.database);
@@ -44,8 +46,10 @@ export class Doubts {
   async start(): Promise<void> {
     const { channels, dispatcher, alarms } = this.#parts;
     if (this.#store.isAllDoubted) {
-      // The lost records may have given indexes to channels, and no keys may be used twice.
-      const nextIndex = pastUnknownIndexes(channels.nextIndex);
+      // The lost records may have given indexes to channels, and no keys may be used twice. The same old log may
+      // be started from again, so the jump is random.
+      const [high = 0, low = 0] = this.#options.randomBytes(2);
+      const nextIndex = pastUnknownIndexes(channels.nextIndex + 256 * high + low);
       // A channel that had failed or was closing took no update afterwards, so its commitment is the latest.
       const open = [...channels.all()].filter(({ lifecycle }) => lifecycle !== 'failed' && lifecycle !== 'closing');
       await dispatcher.inTurn((turn) => channels.recover([], this.#options.chainHash, nextIndex, turn));
@@ -79,23 +83,34 @@ export class Doubts {
     return this.#indexes.has(index);
   }
 
-  /** Must be called when a turn that changed the channel is on disk. */
-  changed(channel: LiveChannel, before: ChannelStateValue): void {
-    if (!this.#indexes.has(channel.index)) return;
-    const hasAgreed = before.connection !== 'online' && channel.value.connection === 'online';
-    if (hasAgreed || isSettled(channel)) this.#end(channel.index);
+  /**
+   * Judges the peer's `channel_reestablish`. The chart does so too, but not once the channel has failed, which an HTLC
+   * that expires during the doubt brings about.
+   */
+  heard(channel: LiveChannel, message: MessageOf<'channel_reestablish'>, turn: Turn): void {
+    if (!this.has(channel)) return;
+    const { data, index: channelIndex, lifecycle } = channel;
+    const localPoint = (number: number): Uint8Array => channel.keys.channel.perCommitmentPoint(number);
+    if (reestablishViolation(data, message, localPoint) === undefined) turn.afterCommit(() => this.confirm([channel]));
+    else if (lifecycle === 'failed' && hasFallenBehind(data, message, localPoint))
+      turn.dispatch({ to: 'channel', channelIndex, event: { type: 'outdated' } });
   }
 
-  /** Ends all doubts on the owner's word, and returns their channels. */
-  confirm(): LiveChannel[] {
-    const channels = this.#channels();
-    for (const { index } of channels) {
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void {
+    if (this.has(channel) && isSettled(channel)) this.#end(channel.index);
+  }
+
+  /** Ends the doubts about these channels, and broadcasts what was withheld. Returns those that were in doubt. */
+  confirm(channels = this.#channels()): LiveChannel[] {
+    const doubted = channels.filter((channel) => this.has(channel));
+    for (const { index } of doubted) {
       const commitment = this.#withheld.get(index);
       this.#end(index);
       if (commitment !== undefined) this.#parts.funding.broadcastEnding(commitment);
     }
     this.#parts.endings.update();
-    return channels;
+    return doubted;
   }
 
   #channels(): LiveChannel[] {

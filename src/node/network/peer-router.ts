@@ -13,6 +13,7 @@ import type { PeerHandlers } from '../../lightning/peers/peer.ts';
 import type { PeerStorage } from '../backup/peer-storage.ts';
 import type { ChannelAccepter } from '../channels/channel-accepter.ts';
 import type { ChannelOpener } from '../channels/channel-opener.ts';
+import type { Doubts } from '../channels/doubts.ts';
 
 export interface PeerRouterOptions {
   readonly channels: ChannelManager;
@@ -29,6 +30,8 @@ export interface PeerRouterOptions {
   readonly onOnionMessage: (nodeId: NodeId, message: MessageOf<'onion_message'>) => void;
   readonly onLsps: (nodeId: NodeId, payload: Uint8Array) => void;
   readonly storage: Pick<PeerStorage, 'message' | 'mayBeLost'>;
+  /** Called within the turn, before the channel gets the message. */
+  readonly onReestablish?: Doubts['heard'];
   readonly onPeer: (nodeId: NodeId, isUp: boolean) => void;
 }
 
@@ -135,6 +138,7 @@ export class PeerRouter implements PeerHandlers {
       if (channel !== undefined && message.type === 'funding_signed') {
         opener.signed(channel, message, bytes, turn);
       } else if (channel !== undefined) {
+        if (message.type === 'channel_reestablish') this.#options.onReestablish?.(channel, message, turn);
         turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'message', message }, bytes });
       } else if (message.type !== 'error' && message.type !== 'warning') {
         this.#refuseUnknown(nodeId, channelId, turn);

@@ -2,8 +2,8 @@ import { createActor, type ActorRefFrom } from 'xstate';
 import { roleMachine, type RoleEvent } from '../../../machines/failover/role.machine.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { Follower, type Standing } from './follower.ts';
-import { pause, type Host } from './host.ts';
+import { Follower, REPLACE, type Standing } from './follower.ts';
+import { pause, unlessAborted, type Host } from './host.ts';
 import { LogError, type Head, type LogView } from './log-store.ts';
 import { Term, type RunNode } from './term.ts';
 import type { WorkingCopy } from './working-copy.ts';
@@ -23,14 +23,13 @@ export interface FailoverStatus {
   readonly leader?: string | undefined;
   readonly epoch: number;
   readonly position: number;
+  readonly acknowledged: number;
   readonly lagRecords: number;
   readonly lagMs: number;
   readonly standbys: { readonly name: string; readonly lagRecords: number }[];
 }
 
-const MISSING =
-  'the database holds no log of this node: check postgres.url and the seed; if the log is lost, stop all daemons, and ' +
-  'run `runnel move-to-postgres --replace` on the machine with the highest position';
+const MISSING = `the database holds no log of this node: check postgres.url and the seed; if the log is lost, ${REPLACE}`;
 export const LEFT =
   'the node has moved back to SQLite on one machine, and runs there without postgres.url; this folder must not run it';
 
@@ -70,16 +69,17 @@ export class Failover {
     const { role } = this;
     const { head, standbys = [] } = this.#view ?? {};
     const behind = (position: number): number => Math.max(0, (head?.tip.position ?? 0) - position);
-    const position = this.#follower.copy?.tip.position ?? 0;
+    const { copy } = this.#follower;
+    const [position, acknowledged] = [copy?.tip.position ?? 0, copy?.acknowledged.position ?? 0];
     const lagMs = role === 'standby' && behind(position) === 0 ? 0 : Math.max(0, clock.now() - this.#levelAtMs);
-    const isOther = role === 'standby' && head?.lease === 'held' && this.#follower.copy?.isWriter(head.writer) !== true;
+    const isOther = role === 'standby' && head?.lease === 'held' && copy?.isWriter(head.writer) !== true;
     return {
       role,
       name,
       problem: this.#problem,
       leader: role === 'leader' ? name : isOther ? head.leader : undefined,
       epoch: head?.epoch ?? 0,
-      ...(this.#term?.lag ?? { position, lagRecords: behind(position), lagMs }),
+      ...(this.#term?.lag ?? { position, acknowledged, lagRecords: behind(position), lagMs }),
       standbys: this.#others(role === 'leader' ? standbys : []).map((standby) => ({
         name: standby.name,
         lagRecords: behind(standby.position),
@@ -126,10 +126,9 @@ export class Failover {
   /** Looks at the log once and acts on it. Returns how long to wait then. */
   async #step(signal: AbortSignal): Promise<number> {
     const { store, clock } = this.#host;
-    const view = (this.#view = await store.look());
+    const view = (this.#view = await unlessAborted(store.look(), signal));
     const nowMs = clock.now();
     const { head, unsafe } = view;
-    signal.throwIfAborted();
     if (unsafe !== undefined) return this.#wait('unusable', unsafe);
     if (head === undefined || head.lease === 'left') return this.#wait('distrusted', head ? LEFT : MISSING);
     const standing: Standing = await this.#follower.step(head, signal);

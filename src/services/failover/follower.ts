@@ -1,5 +1,5 @@
 import { digestOf } from './dump.ts';
-import { messageOf, type Host } from './host.ts';
+import { messageOf, unlessAborted, type Host } from './host.ts';
 import { isSameMark, LogError, type Head, type Mark } from './log-store.ts';
 import { openRecord, recordAt, replay } from './record.ts';
 import { restoreSnapshot, type Progress } from './snapshots.ts';
@@ -7,6 +7,9 @@ import { WorkingCopy } from './working-copy.ts';
 
 /** `level`: the working copy holds the whole log, and at most records of its own beyond that. */
 export type Standing = 'level' | 'behind' | { readonly refusal: string };
+
+export const REPLACE =
+  'stop all daemons, and run `runnel move-to-postgres --replace` on the machine that knows the highest acknowledged record';
 
 /** Brings a machine's working copy up to the log, and finds out when the two do not fit. */
 export class Follower {
@@ -74,8 +77,7 @@ export class Follower {
     }
     if (copy.isWriter(head.writer) && copy.recordsAfter(head.tip, this.#host) !== undefined) return 'level';
     if (tip.position < head.tip.position) {
-      const records = await store.recordsAfter(tip.position);
-      signal.throwIfAborted();
+      const records = await unlessAborted(store.recordsAfter(tip.position), signal);
       // Records that came after the look belong to a head that nobody has judged.
       if (this.#apply(copy, records.slice(0, head.tip.position - tip.position), head))
         return isSameMark(copy.tip, head.tip) ? 'level' : 'behind';
@@ -83,11 +85,8 @@ export class Follower {
         throw new LogError('log_damaged', `record ${tip.position + 1} is missing or altered`);
     }
     if (!(await this.isRolledBack(copy, head))) return this.#restore(head, signal);
-    return {
-      refusal:
-        `the log was rolled back: it lacks record ${copy.acknowledged.position}, which PostgreSQL had acknowledged; ` +
-        'stop all daemons, and run `runnel move-to-postgres --replace` on the machine with the highest position',
-    };
+    const lack = `it lacks record ${copy.acknowledged.position}, which PostgreSQL had acknowledged`;
+    return { refusal: `the log was rolled back: ${lack}; ${REPLACE}` };
   }
 
   /** Applies the records that follow the working copy, up to the place of a snapshot. Returns false if none does. */

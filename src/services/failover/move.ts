@@ -13,6 +13,10 @@ import { WorkingCopy } from './working-copy.ts';
 const never = new AbortController().signal;
 const conflict = (message: string): LogError => new LogError('log_conflict', message);
 
+export const TWO_STATES =
+  'this folder has run the node on SQLite alone, and PostgreSQL holds a log of it too: if the node has last run from ' +
+  'this folder, use `runnel move-to-postgres --replace`; for a standby, take an empty folder with only the seed';
+
 /** Looks at the log. Throws `LogError` `postgres_unsafe` if the server could lose commits. */
 export async function lookIfSafe({ store }: Pick<Host, 'store'>): Promise<LogView> {
   const view = await store.look();
@@ -22,35 +26,35 @@ export async function lookIfSafe({ store }: Pick<Host, 'store'>): Promise<LogVie
 
 /**
  * Begins the log with the folder's database, and returns the size of its snapshot. A log that is in use is replaced
- * only with `replace`, and only if it lacks records that this machine has. Returns undefined if nothing had to be done.
+ * only with `replace`, and never by a working copy that it has not lost records of. Returns undefined if nothing had to be done.
  */
 export async function moveToLog(
   host: Host,
   database: Database,
   { replace = false, onProgress }: { readonly replace?: boolean; readonly onProgress?: Progress } = {},
 ): Promise<number | undefined> {
-  const { store, randomBytes, name } = host;
+  const { store, randomBytes, name, clock, leaseMs } = host;
   const { head } = await lookIfSafe(host);
   const copy = WorkingCopy.of(database);
   if (head?.lease === 'left' && copy !== undefined) throw conflict(LEFT);
-  if (head !== undefined && head.lease !== 'left') {
-    if (copy === undefined)
-      throw conflict('the database holds a log of this node already: start the daemon with postgres.url to follow it');
-    if (!(await new Follower(host).isRolledBack(copy, head))) return undefined;
-  }
+  const isInUse = head !== undefined && head.lease !== 'left';
+  if (isInUse && copy !== undefined && !(await new Follower(host).isRolledBack(copy, head))) return undefined;
+  if (isInUse && copy === undefined && !replace) throw conflict(TWO_STATES);
   if (copy !== undefined && !replace) {
     throw conflict(
-      `the database lacks records that this folder has, up to position ${copy.tip.position}: if no other machine ` +
-        'has a higher position, stop all daemons, and repeat the command with --replace',
+      `the database lacks record ${copy.acknowledged.position}, which this folder knows to be acknowledged: if no ` +
+        'other machine knows a higher one, stop all daemons, and repeat the command with --replace',
     );
   }
+  // The new log is refused below if a leader has written meanwhile.
+  if (head?.lease === 'held') await pause(clock, leaseMs, never);
   // The position lies beyond the old log, so that each working copy of that is restored from the snapshot.
   const position = Math.max(copy?.tip.position ?? 0, head?.tip.position ?? 0) + 1;
   const mark = { position, hash: hexOf(randomBytes(HASH_BYTES)) };
   const snapshot = await makeSnapshot(host, database, mark, never, onProgress);
   const writer = hexOf(randomBytes(16));
   // Another machine may have had more records than this one.
-  if (!(await store.begin({ snapshot, writer, leader: name, isDoubted: copy !== undefined }, head)))
+  if (!(await store.begin({ snapshot, writer, leader: name, isDoubted: isInUse || copy !== undefined }, head)))
     throw conflict('another machine has written to the log meanwhile: stop its daemon, and repeat the command');
   WorkingCopy.begin(database, mark).claimed(writer, (await store.look()).history);
   return snapshot.bytes;

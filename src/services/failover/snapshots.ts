@@ -3,7 +3,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { digestOf, digestWith, dump } from './dump.ts';
-import type { Host, Scratch } from './host.ts';
+import { unlessAborted, type Host, type Scratch } from './host.ts';
 import { LogError, type Mark, type Snapshot } from './log-store.ts';
 import { decodeStatements, replay, seal, unseal } from './record.ts';
 
@@ -26,8 +26,8 @@ export async function makeSnapshot(
 ): Promise<Snapshot> {
   const snapshot = { id: hexOf(host.randomBytes(16)), position, hash, digest: '', chunks: 0, bytes: 0 };
   for (const chunk of dump(database)) {
-    await host.store.putChunk(snapshot.id, snapshot.chunks, seal(host, chunk, placeOf(snapshot, snapshot.chunks)));
-    signal.throwIfAborted();
+    const sealed = seal(host, chunk, placeOf(snapshot, snapshot.chunks));
+    await unlessAborted(host.store.putChunk(snapshot.id, snapshot.chunks, sealed), signal);
     snapshot.digest = digestWith(snapshot.digest, chunk);
     snapshot.chunks += 1;
     snapshot.bytes += chunk.length;
@@ -57,8 +57,7 @@ export async function restoreSnapshot(
     database.run('PRAGMA foreign_keys = OFF');
     let [digest, bytes] = ['', 0];
     for (let index = 0; index < snapshot.chunks; index++) {
-      const sealed = await host.store.chunk(snapshot.id, index);
-      signal.throwIfAborted();
+      const sealed = await unlessAborted(host.store.chunk(snapshot.id, index), signal);
       const chunk = sealed && unseal(host, sealed, placeOf(snapshot, index));
       if (chunk === undefined)
         throw new LogError('log_damaged', `chunk ${index} of the snapshot is missing or altered`);

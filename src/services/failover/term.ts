@@ -2,7 +2,7 @@ import type { Gate } from '../../common/runtime/gate.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
 import { Appender, RELEASED, type Tenure } from './appender.ts';
-import { messageOf, pause, type Host } from './host.ts';
+import { messageOf, pause, unlessAborted, type Host } from './host.ts';
 import type { Head, LogView } from './log-store.ts';
 import { LoggedDatabase } from './logged-database.ts';
 import { makeSnapshot } from './snapshots.ts';
@@ -46,9 +46,9 @@ export class Term {
     this.#appender.doubtedUntil = this.#database.tip.position;
   }
 
-  get lag(): { readonly position: number; readonly lagRecords: number; readonly lagMs: number } {
-    const { position } = this.#database.tip;
-    return { position, lagRecords: position - this.#appender.acknowledged.position, lagMs: this.#appender.lagMs };
+  get lag(): Record<'position' | 'acknowledged' | 'lagRecords' | 'lagMs', number> {
+    const [{ position }, { position: acknowledged }] = [this.#database.tip, this.#appender.acknowledged];
+    return { position, acknowledged, lagRecords: position - acknowledged, lagMs: this.#appender.lagMs };
   }
 
   /** Has the node stop in order, and then frees the lease. */
@@ -99,7 +99,8 @@ export class Term {
       const mark = this.#database.markSnapshot();
       const frozen = folder.freeze();
       const snapshot = await makeSnapshot(this.#host, frozen, mark, signal).finally(() => frozen.close());
-      if (await this.#appender.gate.through(() => store.publish(snapshot, this.#epoch)))
+      const publishing = this.#appender.gate.through(() => store.publish(snapshot, this.#epoch));
+      if (await unlessAborted(publishing, signal))
         logger.info({ position: mark.position, bytes: snapshot.bytes }, 'made a snapshot, and pruned the log');
     } catch (error) {
       if (!signal.aborted) logger.warn(`no snapshot could be made, so the log grows: ${messageOf(error)}`);

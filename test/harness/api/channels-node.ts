@@ -33,6 +33,7 @@ interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
 
 function nodeOf(bench: Bench): ChannelsNode {
   return {
+    doubts: { has: () => false },
     provider: { leaseWarning: () => undefined },
     towers: { compare: () => Promise.resolve(), list: () => [] },
     nodeId: bench.nodeId,

@@ -14,6 +14,7 @@ export const LEADER: FailoverInfo = {
   leader: 'berlin-1',
   epoch: 3,
   position: 900,
+  acknowledged: 900,
   lagRecords: 0,
   lagMs: 0,
   standbys: [{ name: 'berlin-2', lagRecords: 4 }],

@@ -124,7 +124,7 @@ export class Machine {
   /** Returns what a process of this machine has of the world. */
   host(life = { isAlive: true }): Host {
     const { mesh, log, snapshotAfterBytes } = this.#site;
-    const { folder } = this;
+    const { folder, program } = this;
     const random = mesh.random.fork(`${this.name} ${(this.#lives += 1)}`);
     const clock: Clock = {
       now: () => mesh.clock.now(),
@@ -168,7 +168,13 @@ export class Machine {
         freeze: () => folder.freeze(),
         scratch() {
           const scratch = folder.scratch();
-          return { ...scratch, adopt: () => (life.isAlive ? scratch.adopt() : undefined) };
+          const adopt = (): void => {
+            if (!life.isAlive) return;
+            // A daemon sets its channel backup aside as well.
+            program.backup = undefined;
+            scratch.adopt();
+          };
+          return { ...scratch, adopt };
         },
       },
       clock,

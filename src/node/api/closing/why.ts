@@ -128,7 +128,7 @@ function evidenceOf(
     case 'answerOverdue':
       return { text: 'the peer proposed no closing transaction, so this node did', sequence };
     case 'outdated':
-      return { text: 'a tower of this node knew a later state of the channel than the disk', sequence };
+      return { text: 'a tower of this node or the peer knew a later state of the channel than the disk', sequence };
     case 'recover':
       return { text: 'the channel came back from a backup', sequence };
     default:

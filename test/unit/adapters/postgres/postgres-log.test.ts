@@ -12,14 +12,16 @@ describe("the simulation's model of PostgreSQL", () => {
   });
 });
 
-it.each(['postgres://user:pass#word@host/db', 'postgres://user:pass@one:1,two:2/db'])(
-  'names the fault of %s without the password',
-  (url) => {
-    const open = () => new PostgresLog({ url, node: 'n', leaseMs: 5_000, replicatedStorage: false });
-    expect(open).toThrow('postgres.url cannot be used: expected postgres://user:password@host');
-    expect(open).not.toThrow('pass#');
-  },
-);
+it.each([
+  'postgres://user:pass#word@host/db',
+  'postgres://user:12/word@host/db',
+  'postgres://user:p@ss/word@host/db',
+  'postgres://user:pass@one:1,two:2/db',
+])('names the fault of %s without the password', (url) => {
+  const open = () => new PostgresLog({ url, node: 'n', leaseMs: 5_000, replicatedStorage: false });
+  expect(open).toThrow('postgres.url cannot be used: expected postgres://user:password@host');
+  expect(open).not.toThrow('pass#');
+});
 
 describe.skipIf(!hasPostgres)('a log in PostgreSQL', { timeout: 120_000 }, () => {
   let server: PostgresServer;

@@ -33,7 +33,7 @@ export function causeOf(scene: Scene): string | undefined {
     case 'recover':
       return 'the channel came back from a backup';
     case 'outdated':
-      return 'a tower knew a later state of the channel than our disk';
+      return 'a tower or the peer knew a later state of the channel than our disk';
     case 'connected':
       return `the connection to ${peer} came up`;
     case 'disconnected':
