@@ -2,11 +2,12 @@
  * RUNNEL_REPLAY=1: the database of each simulated node is a leader's, and its records are replayed into a second one.
  * After each test both must have the same tables. So every scenario shows that a standby would know what the leader knew.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { afterEach, expect } from 'vitest';
+import { imageOf } from '../../../src/adapters/sqlite/database-image.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { DatabaseLoans } from '../../../src/devnet/testing/simulated/databases.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
-import { dump } from '../../../src/services/failover/dump.ts';
 import type { Mark } from '../../../src/services/failover/log-store.ts';
 import { LoggedDatabase } from '../../../src/services/failover/logged-database.ts';
 import { openRecord, replay, type SealedRecord } from '../../../src/services/failover/record.ts';
@@ -21,7 +22,11 @@ const isFirst = loans.checks === undefined;
 const checks = (loans.checks ??= new Map());
 const faults: string[] = ((loans as { faults?: string[] }).faults ??= []);
 
-const bytesOf = (database: Database): Buffer => Buffer.concat([...dump(database)]);
+/** Lent databases may list their definitions in different orders. */
+function contentOf(database: Database) {
+  const { schema, tables } = imageOf(database);
+  return { schema: schema.toSorted(), ...Object.fromEntries(tables.map((table) => [`table ${table.name}`, table])) };
+}
 
 if (isFirst) {
   const { take, giveBack } = loans;
@@ -36,7 +41,7 @@ if (isFirst) {
           standby.transaction(() => replay(standby, openRecord(secrets, record.bytes, tip)!));
           tip = record;
         }
-        if (!bytesOf(standby).equals(bytesOf(database))) faults.push('the replay gives other tables');
+        if (!isDeepStrictEqual(contentOf(standby), contentOf(database))) faults.push('the replay gives other tables');
       } catch (error) {
         faults.push(String(error));
       }
