@@ -21,6 +21,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
     [
       'fetch',
       'proxy',
+      'paywall import',
       'purchases',
       'sales',
       'streams',

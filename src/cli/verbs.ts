@@ -52,6 +52,7 @@ const groupSummaries: Readonly<Record<string, string>> = {
   demo: 'Try what Runnel is for, with play money',
   liquidity: 'Buy and sell inbound liquidity',
   nwc: 'Connect wallet apps by Nostr Wallet Connect, each with its own budget',
+  paywall: "Move a paywall's credit to PostgreSQL",
   stream: 'Open and close stream channels, through which a payment is one signature',
   token: 'Make, list and revoke tokens with limits, for shops, apps and Prometheus',
   tower: 'Use watchtowers that punish cheaters while this node is away, or be one (`runneld --tower`)',

@@ -2,14 +2,12 @@
  * Compares requests on credit with the same requests for free: one app, one handler, in alternating order. The app has
  * a process of its own, and its credit is on the disk of the temporary folder.
  */
-import { bytesOf } from '../../../protocols/hex.ts';
-import { parseChallenges } from '../../../protocols/http402/challenges.ts';
-import { formatL402Credential, l402ChallengeOf } from '../../../protocols/http402/l402.ts';
 import { countArgument } from '../shared/arguments.ts';
 import { median } from '../shared/figures.ts';
 import { AppProcess } from './app-process.ts';
+import { buyCredit } from './credit.ts';
 import { load, type Round } from './paywall-load.ts';
-import { PREIMAGE } from './paywall-node.ts';
+import { compareStores } from './stores.ts';
 
 const SECONDS = 3;
 
@@ -41,14 +39,16 @@ async function compare(app: string, authorization: string, connections: number, 
   );
 }
 
-const rounds = countArgument(process.argv[2], 8, 'a number of rounds');
-const app = await AppProcess.start();
-try {
-  const refused = await fetch(new URL('/paid', app.url));
-  const challenge = l402ChallengeOf(parseChallenges(refused.headers.get('www-authenticate') ?? ''));
-  if (challenge === undefined) throw new Error(`expected an L402 challenge, got status ${refused.status}`);
-  const authorization = formatL402Credential({ macaroon: challenge.macaroon, preimage: bytesOf(PREIMAGE) });
-  for (const connections of [256, 64, 1]) await compare(app.url, authorization, connections, rounds);
-} finally {
-  await app.stop();
+async function compareWithFree(rounds: number): Promise<void> {
+  const app = await AppProcess.start();
+  try {
+    const authorization = await buyCredit(app.url);
+    for (const connections of [256, 64, 1]) await compare(app.url, authorization, connections, rounds);
+  } finally {
+    await app.stop();
+  }
 }
+
+const isPostgres = process.argv[2] === 'postgres';
+const rounds = countArgument(process.argv[isPostgres ? 3 : 2], 8, 'a number of rounds');
+await (isPostgres ? compareStores(rounds) : compareWithFree(rounds));

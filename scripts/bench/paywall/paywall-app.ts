@@ -8,12 +8,13 @@ import { serveParent } from './app-process.ts';
 import { WORK_MICROS, workOf } from './handler-work.ts';
 import { startPaywallNode } from './paywall-node.ts';
 
-const [, , folder = ''] = process.argv;
+const [, , folder = '', store] = process.argv;
 
 const pay = paywall({
   node: await startPaywallNode(),
   token: '00'.repeat(32),
-  folder,
+  ...(store === undefined ? { folder } : { store }),
+  challengesPerMinute: { perClient: 10_000, inAll: 10_000 },
   maxCreditMsat: 1_000_000_000_000n,
   creditMsat: 1_000_000_000_000n,
 });

@@ -17,15 +17,18 @@ export interface Load {
   readonly seconds: number;
   /** Returns the next `Authorization` of a connection, or undefined if it has no more. */
   readonly authorize: (connection: number) => string | undefined;
+  /** Returns the next `Idempotency-Key`. Without it, requests have none. */
+  readonly nextKey?: () => string;
 }
 
 /**
  * Sends requests over several connections, each after the answer to the one before. It reads nothing of an answer but
  * its end, so that the app has most of the processor.
  */
-export async function load(url: URL, { connections, seconds, authorize }: Load): Promise<Round> {
+export async function load(url: URL, { connections, seconds, authorize, nextKey }: Load): Promise<Round> {
   const requestOf = (authorization: string): string =>
-    `GET ${url.pathname} HTTP/1.1\r\nHost: ${url.host}\r\nAuthorization: ${authorization}\r\n\r\n`;
+    `GET ${url.pathname} HTTP/1.1\r\nHost: ${url.host}\r\nAuthorization: ${authorization}\r\n` +
+    (nextKey === undefined ? '\r\n' : `Idempotency-Key: ${nextKey()}\r\n\r\n`);
   const times: number[] = [];
   const beganAt = performance.now();
   const endsAt = beganAt + seconds * 1_000;

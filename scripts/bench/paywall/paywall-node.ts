@@ -1,12 +1,13 @@
 /** Stands for the node of a paywall: it takes whatever the paywall tells it, so that only the app is measured. */
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-/** The secret of the payment that pays for all credit. */
-export const PREIMAGE = '5a'.repeat(32);
-const PAYMENT_HASH = createHash('sha256').update(Buffer.from(PREIMAGE, 'hex')).digest('hex');
+const INVOICE_PREFIX = 'lnbcrt1';
+
+/** Nobody pays here: an invoice spells out its own secret, in hex. */
+export const preimageOf = (invoice: string): string => invoice.slice(INVOICE_PREFIX.length);
 
 interface Reported {
   readonly channel: string;
@@ -32,9 +33,10 @@ const ANSWERS: Readonly<Record<string, (body: never) => object>> = {
   '/v1/sales': () => ({ counted: true }),
   '/v1/invoices': () => {
     const createdAt = Math.floor(Date.now() / 1_000);
+    const preimage = randomBytes(32);
     return {
-      paymentHash: PAYMENT_HASH,
-      invoice: 'lnbcrt1bench',
+      paymentHash: createHash('sha256').update(preimage).digest('hex'),
+      invoice: INVOICE_PREFIX + preimage.toString('hex'),
       status: 'open',
       createdAt,
       expiresAt: createdAt + 900,

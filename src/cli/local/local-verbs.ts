@@ -12,6 +12,7 @@ import { doctorVerb } from './doctor.ts';
 import { fetchVerb } from './fetch.ts';
 import { initVerb } from './init.ts';
 import { passphraseVerb } from './passphrase.ts';
+import { paywallImportVerb } from './paywall-import.ts';
 import { playgroundVerb } from './playground.ts';
 import { proxyVerb } from './proxy.ts';
 import { qrVerb } from './qr.ts';
@@ -64,6 +65,7 @@ const localVerbs: readonly LocalVerb[] = [
   dashboardVerb,
   fetchVerb,
   proxyVerb,
+  paywallImportVerb,
   qrVerb,
   passphraseVerb,
   serviceVerb,

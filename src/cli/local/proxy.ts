@@ -13,6 +13,7 @@ import { exitStatus, NotDoneError } from '../exit.ts';
 import { endSignal } from '../signals.ts';
 import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
+import { storeOption } from './paywall-import.ts';
 
 const example = 'runnel proxy --to http://127.0.0.1:3000 --price 250msat';
 const THIS_MACHINE = /^(localhost|127(\.\d+){3}|\[?::1\]?)$/;
@@ -26,6 +27,7 @@ interface Options {
   readonly credit?: string;
   readonly name: string;
   readonly folder?: string;
+  readonly store?: string;
 }
 
 export const proxyVerb: LocalVerb = {
@@ -47,6 +49,7 @@ export const proxyVerb: LocalVerb = {
     new Option('--credit <sat>', 'What one payment buys, if the client does not choose (default: one request)'),
     new Option('--name <name>', 'Name of the shop in invoices and sales').default('proxy'),
     new Option('--folder <path>', "Folder for the clients' credit (default: proxy in the data folder)"),
+    storeOption("URL of a PostgreSQL database for the clients' credit, which several proxies share"),
   ],
   async run({ options, json: asJson, dataDir, findNode, surroundings: { out, err } }) {
     const given = options as unknown as Options;
@@ -54,16 +57,20 @@ export const proxyVerb: LocalVerb = {
     const to = upstreamOf(given.to, listen);
     const proxies = proxiesOf(given.behindProxy);
     const table = await tableOf(given);
-    const { credit, name } = given;
+    const { credit, name, store } = given;
+    if (store !== undefined && given.folder !== undefined) {
+      throw new UsageError('expected --folder or --store, got both: `runnel paywall import` moves a folder', example);
+    }
     const creditMsat =
       credit === undefined
         ? undefined
         : flagged('--credit', () => readAmountMsat(credit, { unit: 'sat', isWholeSat: false }));
-    const [{ paywall }, { PaidProxy }, { priceText }, { createClient }] = await Promise.all([
+    const [{ paywall }, { PaidProxy }, { priceText }, { createClient }, { placeOf }] = await Promise.all([
       import('../../sdk/paywall/paywall.ts'),
       import('../../sdk/paywall/proxy/proxy.ts'),
       import('../../sdk/paywall/proxy/price-text.ts'),
       import('../../sdk/client/client.ts'),
+      import('../../sdk/paywall/postgres/connection.ts'),
     ]);
     const node = await findNode();
     const { all, token } = await createClient(node).showtoken({});
@@ -73,17 +80,21 @@ export const proxyVerb: LocalVerb = {
     }
     const warn = (message: string): void => err(`runnel: ${harmless(message)}\n`);
     const folder = resolve(given.folder ?? join(dataDir, 'proxy'));
+    let isReady = false;
     const pay = paywall({
       node: node.url,
       token: node.token,
       ...(node.fingerprint !== undefined && { fingerprint: node.fingerprint }),
       ...(creditMsat !== undefined && { creditMsat }),
-      folder,
+      ...(store === undefined ? { folder } : { store }),
       name,
       behindProxy: proxies,
-      onProblem: ({ message }) => warn(message),
+      // A store that fails at the start ends the command, which says why.
+      onProblem: ({ code, message }) => void ((isReady || code !== 'paywall_store') && warn(message)),
     });
     try {
+      await pay.ready();
+      isReady = true;
       const proxy = new PaidProxy({ pay, to, table, proxies, onProblem: warn });
       await once(proxy.server.listen(listen.port, listen.host), 'listening').catch(({ message }: Error) => {
         const hint = 'name another address or port with --listen';
@@ -98,7 +109,9 @@ export const proxyVerb: LocalVerb = {
         route: method === undefined ? path : `${method} ${path}`,
         price: priceText(price),
       }));
-      out(`${asJson ? json({ url, to: to.origin, folder, prices }) : startText(url, to, folder, prices)}\n`);
+      const place = store === undefined ? folder : placeOf(store);
+      const kept = store === undefined ? { folder } : { store: place };
+      out(`${asJson ? json({ url, to: to.origin, ...kept, prices }) : startText(url, to, place, prices)}\n`);
       if (proxies === 0 && !THIS_MACHINE.test(listen.host)) {
         warn('other machines can pay only over TLS: put a proxy that ends it in front, and add --behind-proxy');
       }
@@ -110,12 +123,12 @@ export const proxyVerb: LocalVerb = {
   },
 };
 
-function startText(url: string, to: URL, folder: string, prices: readonly { route: string; price: string }[]): string {
+function startText(url: string, to: URL, place: string, prices: readonly { route: string; price: string }[]): string {
   const width = Math.max(...prices.map(({ route }) => route.length));
   return [
     `Selling ${to.origin} at ${url}`,
     ...prices.map(({ route, price }) => `  ${route.padEnd(width)}  ${price}`),
-    `The clients' credit is kept in ${folder}. Ctrl-C ends the proxy.`,
+    `The clients' credit is kept in ${place}. Ctrl-C ends the proxy.`,
   ]
     .map(harmless)
     .join('\n');

@@ -9,6 +9,8 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `paywall_in_use`: the process that keeps the folder has another shop or version, or does not answer
  * - `paywall_closed`: the paywall was closed
  * - `paywall_disk`: the disk refuses, so nothing can be sold
+ * - `paywall_store`: PostgreSQL does not answer, or is unfit to keep money
+ * - `paywall_moved`: the folder was imported into PostgreSQL
  * - `paywall_node`: the node does not answer, or refuses what the paywall asks
  * - `paywall_thread`: a thread that checks signatures broke down, so the app checks them by itself
  */
@@ -19,6 +21,8 @@ export type PaywallErrorCode =
   | 'paywall_in_use'
   | 'paywall_closed'
   | 'paywall_disk'
+  | 'paywall_store'
+  | 'paywall_moved'
   | 'paywall_node'
   | 'paywall_thread';
 

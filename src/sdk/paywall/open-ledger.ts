@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { systemClock } from '../../common/runtime/clock.ts';
 import { Cashier } from './admission/cashier.ts';
 import { ChallengeRate } from './admission/challenge-rate.ts';
@@ -9,51 +8,42 @@ import { Refunds } from './admission/refunds.ts';
 import { SalesReporter } from './admission/sales-reporter.ts';
 import { Seller } from './admission/seller.ts';
 import { BrowserCashier } from './browser/browser-cashier.ts';
-import { openPaywallFolder } from './credit/folder.ts';
-import { KeptAnswers } from './credit/kept-answers.ts';
-import { Ledger } from './credit/ledger.ts';
-import { RefundRecords } from './credit/refund-records.ts';
-import { Sales } from './credit/sales.ts';
 import { PaywallError } from './errors.ts';
 import type { CheckedOptions } from './options.ts';
+import type { Store } from './store.ts';
 import { Streams } from './streams/streams.ts';
 import { VoucherChecker } from './streams/voucher-checker.ts';
 
-/** The parts of a paywall that only the process has which keeps its folder. */
+/** The parts of a paywall that only a process has which uses the store by itself. */
 export interface OpenLedger {
   readonly cashier: BrowserCashier;
-  /** Resolves when nothing waits for the disk any more. */
+  /** Resolves when nothing waits for the store any more. */
   idle(): Promise<void>;
-  /** Writes down what is under way, reports the last sales, and gives up the folder. */
+  /** Resolves once the store has heard all that it was told so far. */
+  flush(): Promise<void>;
+  /** Does at once what timers do otherwise. */
+  runChores(): Promise<void>;
+  /** Writes down what is under way, reports the last sales, and gives up the store. */
   close(): Promise<void>;
 }
 
-/** Opens the folder and makes those parts. Returns undefined if another paywall keeps it. Throws `StorageError`. */
-export function openLedger(options: CheckedOptions): OpenLedger | undefined {
-  const { client, place, name, onProblem, challengesPerMinute, ...terms } = options;
+/** Makes those parts. A store may wait with a commit for the requests whose signatures `checker` has. */
+export function openLedger(options: CheckedOptions, storeOf: (checker: VoucherChecker) => Store): OpenLedger {
+  const { client, place, name, challengesPerMinute, ...terms } = options;
   const clock = systemClock;
-  const folder = openPaywallFolder(terms.folder, randomBytes);
-  if (folder === undefined) return undefined;
-  const { database, rootKey, source } = folder;
-  const sales = new Sales(database, clock);
-  const seller = new Seller({ client, place, onProblem });
+  const seller = new Seller({ client, place, onProblem: options.onProblem });
   void seller.check();
-  const onDiskProblem = (error: unknown): void =>
-    onProblem(
+  const onProblem = (error: unknown): void =>
+    options.onProblem(
       error instanceof PaywallError ? error : new PaywallError('paywall_disk', String(error), { cause: error }),
     );
-  const checker = new VoucherChecker(onDiskProblem);
-  const ledger = new Ledger({ database, sync: () => folder.sync(), sales, coming: () => checker.nextVerdict });
-  const reporter = new SalesReporter({ sales, seller, shop: name, source, clock, onProblem: onDiskProblem });
-  const refunds = new Refunds({
-    seller,
-    ledger,
-    records: new RefundRecords(database),
-    clock,
-    onProblem: onDiskProblem,
-  });
+  const checker = new VoucherChecker(onProblem);
+  const store = storeOf(checker);
+  const { rootKey, source, ledger, answers, sales } = store;
+  const reporter = new SalesReporter({ sales, seller, shop: name, source, clock, onProblem });
+  const refunds = new Refunds({ seller, records: store.refunds, clock, onProblem });
   const streams = new Streams({
-    database,
+    accounts: store.streams,
     ledger,
     seller,
     rootKey,
@@ -61,10 +51,10 @@ export function openLedger(options: CheckedOptions): OpenLedger | undefined {
     clock,
     checker,
     takesNew: terms.streams,
-    onProblem: onDiskProblem,
+    onProblem,
   });
   const rate = new ChallengeRate(clock, challengesPerMinute);
-  const quotes = new Quotes(database, seller, clock);
+  const quotes = new Quotes(store.quotes, seller, clock);
   const credits = new CreditHolders({ rootKey, ledger, refunds, clock });
   const challenger = new Challenger({ ...terms, rootKey, name, seller, quotes, rate, streamTerms: streams.offer });
   const cashier = new Cashier({
@@ -72,17 +62,21 @@ export function openLedger(options: CheckedOptions): OpenLedger | undefined {
     credits,
     streams: streams.holders,
     ledger,
-    answers: new KeptAnswers(database, clock),
+    answers,
     challenger,
     quotes,
     rate,
     clock,
-    onProblem: onDiskProblem,
+    onProblem,
   });
   const parts = { cashier, credits, challenger, ledger, seller, rate };
   return {
     cashier: new BrowserCashier({ rootKey, name, clock, isBehindProxy: terms.proxies > 0, ...parts }),
     idle: () => ledger.idle(),
+    flush: () => ledger.synced(),
+    async runChores() {
+      await Promise.all([streams.reportDue(), reporter.send(), refunds.resume(), store.prune?.()]);
+    },
     async close() {
       refunds.stop();
       quotes.stop();
@@ -90,7 +84,7 @@ export function openLedger(options: CheckedOptions): OpenLedger | undefined {
       await ledger.idle();
       await reporter.stop();
       await streams.stop();
-      folder.close();
+      await store.close();
     },
   };
 }

@@ -21,6 +21,11 @@ export interface PaywallOptions {
    * an app share it.
    */
   readonly folder?: string;
+  /**
+   * The URL of a PostgreSQL database that holds the credits in place of a folder. Instances of an app on any number of
+   * machines share it. A variable that is not set is refused with a message.
+   */
+  readonly store?: string | undefined;
   /** Names the shop in invoices and in the node's list of sales. The default is `paywall`. */
   readonly name?: string;
   /** What one payment buys. The default is the price of one request, and a minute or 64 KiB of a stream. */
@@ -51,6 +56,8 @@ export interface CheckedOptions {
   /** Tells the node from others: the origin of its API, or its data folder. */
   readonly place: string;
   readonly folder: string;
+  /** Undefined if the folder is used. */
+  readonly store: string | undefined;
   readonly name: string;
   readonly creditMsat: Msat | undefined;
   readonly maxCreditMsat: Msat;
@@ -87,7 +94,13 @@ export function checkOptions(options: PaywallOptions): CheckedOptions {
     throw wrong('pauseSeconds', `a number from 0 to ${MAX_PAUSE_SECONDS}`, pauseSeconds);
   }
   if (typeof streams !== 'boolean') throw wrong('streams', 'true or false', streams);
+  // With a variable that is not set, each machine would silently keep credit of its own.
+  const store = 'store' in options ? checkedStore(options.store) : undefined;
+  if (store !== undefined && options.folder !== undefined) {
+    throw wrong('folder', 'none beside `store` (`importFolder` moves a folder there)', options.folder);
+  }
   return {
+    store,
     ...checkedNode(options),
     folder: resolve(options.folder ?? 'paywall'),
     name,
@@ -117,6 +130,19 @@ export function checkedNode({
   const url = checkedUrl(node);
   const client = createClient({ url, token: checkedToken(token), ...(fingerprint !== undefined && { fingerprint }) });
   return { client, place: new URL(url).origin };
+}
+
+/** Throws `PaywallError`, whose message never shows the text: it may hold a password. */
+export function checkedStore(store: unknown): string {
+  const text = typeof store === 'string' ? store.trim() : '';
+  // An unescaped `/`, `?` or `#` in a password makes a host of the user's name, and leaves the `@` behind it.
+  const isWhole = !/^[^/]*\/\/[^/?#@]*[/?#][^=]*@/.test(text);
+  if (/^postgres(ql)?:\/\//i.test(text) && URL.canParse(text) && isWhole) return text;
+  throw wrong(
+    'store',
+    'a URL such as postgres://user:password@host/database, with percent-encoding in the password',
+    text === '' ? 'nothing' : 'something else',
+  );
 }
 
 function checkedUrl(node: unknown): string {

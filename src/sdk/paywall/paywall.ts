@@ -18,6 +18,7 @@ import { Proxies } from './http/paid-request.ts';
 import { RouteNames } from './http/route-names.ts';
 import { paidTool, type ToolExtra, type ToolHandler, type ToolPriceOf, type ToolResult } from './mcp.ts';
 import { checkOptions, type PaywallOptions } from './options.ts';
+import { PostgresCashier } from './postgres/postgres-cashier.ts';
 import type { PriceOf } from './prices.ts';
 import { SharedCashier } from './processes/shared-cashier.ts';
 import type { Meter } from './visit/visit.ts';
@@ -29,6 +30,7 @@ export type { FetchHandler } from './http/fetch.ts';
 export type { ExpressHandler, ExpressNext, ExpressRequestLike, ExpressResponseLike, HttpHandler } from './http/node.ts';
 export type { ToolExtra, ToolHandler, ToolPrice, ToolPriceOf, ToolResult } from './mcp.ts';
 export type { PaywallOptions } from './options.ts';
+export { importFolder, type Imported, type ImportOptions } from './postgres/import-folder.ts';
 export type { Price, PriceOf } from './prices.ts';
 export type { Meter } from './visit/visit.ts';
 
@@ -77,17 +79,29 @@ export interface Paywall {
     price: ToolPriceOf<Args>,
     handler: ToolHandler<Args, Extra, Result>,
   ): (args: Args, extra: Extra) => Promise<Result>;
+  /**
+   * Resolves once the store can be used, and rejects with `PaywallError` if PostgreSQL cannot. Requests wait by
+   * themselves: this is for an app that would rather not start than answer 503.
+   */
+  ready(): Promise<void>;
+  /**
+   * Reports sales and vouchers to the node, goes on with refunds, and deletes what has expired. A running app does this by
+   * itself, and a serverless one calls it on a schedule. Rejects with `PaywallError` if PostgreSQL does not answer.
+   */
+  runChores(): Promise<void>;
   /** Ends the paywall when all answers have left: writes down what is under way, and reports the last sales. */
   close(): Promise<void>;
 }
 
 /**
  * Makes a paywall. It asks the node for invoices, and keeps what clients paid ahead in a folder, which the processes of
- * one app on one machine share. Throws `PaywallError`, or `StorageError` for a folder that cannot be used.
+ * one app on one machine share, or in PostgreSQL, which those on many machines share.
+ * Throws `PaywallError`, or `StorageError` for a folder that cannot be used.
  */
 export function paywall(options: PaywallOptions): Paywall {
   const checked = checkOptions(options);
-  const cashier = new SharedCashier(checked);
+  const cashier =
+    checked.store === undefined ? new SharedCashier(checked) : new PostgresCashier(checked.store, checked);
   const gate = { cashier, proxies: new Proxies(checked.proxies), routes: new RouteNames() };
   return {
     fetch: (price, handler) => paidFetch(gate, price, handler),
@@ -98,6 +112,8 @@ export function paywall(options: PaywallOptions): Paywall {
     express: (price, handler) => paidExpress(gate, price, handler),
     http: (price, handler) => paidHttp(gate, price, handler),
     tool: (name, price, handler) => paidTool(gate, name, price, handler),
+    ready: () => cashier.ready(),
+    runChores: () => cashier.runChores(),
     close: () => cashier.close(),
   };
 }

@@ -157,7 +157,11 @@ export type Ask = (
 ) => Promise<Response>;
 
 /** Sells what `handler` returns, and returns how to ask for it. */
-export function sell(shop: Shop, price: PriceOf<Request>, handler: FetchHandler = () => new Response('42')): Ask {
+export function sell(
+  shop: Pick<Shop, 'pay'>,
+  price: PriceOf<Request>,
+  handler: FetchHandler = () => new Response('42'),
+): Ask {
   const paid = shop.pay.fetch(price, handler);
   return (authorization, headers, method = 'GET') =>
     paid(

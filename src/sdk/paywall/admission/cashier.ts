@@ -2,11 +2,10 @@ import { Http402Error } from '../../../../protocols/http402/errors.ts';
 import type { Receipt } from '../../../../protocols/http402/payment-scheme.ts';
 import { maxOf, minOf, type Msat } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import type { KeptAnswers, PaidBefore } from '../credit/kept-answers.ts';
-import type { Ledger } from '../credit/ledger.ts';
 import { paidHeaders } from '../http/headers.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import { atRate, type Tariff } from '../prices.ts';
+import type { AnswerStore, Awaitable, LedgerStore, PaidBefore } from '../store.ts';
 import type { StreamHolders } from '../streams/stream-holders.ts';
 import { Bill } from '../visit/bill.ts';
 import { LocalServed, type ServedOptions } from '../visit/local-served.ts';
@@ -33,8 +32,8 @@ const LOST_SECONDS = 10n;
 export interface CashierOptions {
   readonly credits: CreditHolders;
   readonly streams: StreamHolders;
-  readonly ledger: Ledger;
-  readonly answers: KeptAnswers;
+  readonly ledger: LedgerStore;
+  readonly answers: AnswerStore;
   readonly challenger: Challenger;
   readonly quotes: Quotes;
   readonly rate: ChallengeRate;
@@ -89,14 +88,14 @@ export class Cashier {
    */
   async admit(request: PaidRequest, asked: Tariff, resumedMsat?: Msat, cookie?: CookieClient): Promise<Admission> {
     const authorization = request.header('authorization');
-    // The rate comes first: an account may leave the memory during a wait.
-    const price = (cookie === undefined ? authorization : cookie.search()) === undefined ? undefined : asked.price;
+    const hasCredential = asked.price && (cookie === undefined ? authorization : await cookie.search()) !== undefined;
+    const price = hasCredential ? asked.price : undefined;
     const tariff = atRate(asked, price && (await this.#options.quotes.best(price.currency)));
     let customer: string | undefined;
     try {
       const search = cookie?.search ?? this.#searchFor(authorization);
-      let holder = search();
-      for (; holder instanceof Promise; holder = search()) await holder;
+      const found = search();
+      const holder = found instanceof Promise ? await found : found;
       if (holder === undefined) throw new Refusal('payment-required', 'This request costs money.');
       const { account, pays } = holder;
       if (pays === 'now') this.#options.rate.paid(request.address, account.id);
@@ -129,11 +128,7 @@ export class Cashier {
   async #serveOnce(order: Order, key: string): Promise<Admission> {
     const { request, tariff, holder, resumedMsat } = order;
     const { account } = holder;
-    // Meanwhile the account must stay in memory: a second copy could be spent again.
-    account.enter();
-    const repetition = await this.#repeated
-      .enter(account.id, key, request, tariff, resumedMsat !== undefined)
-      .finally(() => account.leave());
+    const repetition = await this.#repeated.enter(account, key, request, tariff, resumedMsat !== undefined);
     if (repetition.type === 'answered') return this.#withReceipt(repetition.answer, holder, repetition.before);
     const { run } = repetition;
     const paidMsat = run.before?.spentMsat ?? 0n;
@@ -144,22 +139,32 @@ export class Cashier {
     return this.#served(new FreeVisit(account.leftMsat, paidMsat), { holder, run });
   }
 
-  #sell(order: Order, run?: KeyedRun): Served {
-    const { request, tariff, holder, resumedMsat } = order;
+  #sell(order: Order, run?: KeyedRun): Awaitable<Served> {
+    const reservedMsat = goesOn(order) ? 0n : maxOf(0n, order.tariff.entryMsat - coveredOf(order, run));
+    const isReserved = this.#options.ledger.reserve(order.holder.account, reservedMsat);
+    if (typeof isReserved === 'boolean') return this.#bill(order, run, reservedMsat, isReserved);
+    return isReserved.then(
+      (verdict) => this.#bill(order, run, reservedMsat, verdict),
+      (error: unknown) => {
+        run?.end();
+        throw error;
+      },
+    );
+  }
+
+  #bill(order: Order, run: KeyedRun | undefined, reservedMsat: Msat, isReserved: boolean): Served {
+    const { request, tariff, holder, resumedMsat = 0n } = order;
     const { ledger, rate } = this.#options;
     const { account } = holder;
-    const coveredMsat = coveredOf(order, run);
-    // A stream that goes on here pauses if too little is left.
-    const goesOn = resumedMsat !== undefined && (tariff.unit === 'second' || tariff.unit === 'byte');
-    const reservedMsat = goesOn ? 0n : maxOf(0n, tariff.entryMsat - coveredMsat);
-    if (!account.reserve(reservedMsat)) {
+    if (!isReserved) {
       run?.end();
       throw holder.insufficient();
     }
-    const onDebit = run && ((chargedMsat: Msat) => run.write(chargedMsat));
+    const coveredMsat = coveredOf(order, run);
+    const onDebit = run && ((chargedMsat: Msat) => run.debit(chargedMsat));
     const onSpent = holder.pays === 'whenSpent' ? () => rate.paid(request.address, account.id) : undefined;
     const bill = new Bill({ ledger, account, request, reservedMsat, coveredMsat, onDebit, onSpent });
-    if (goesOn) bill.charge(tariff.unit === 'second' ? coveredMsat : resumedMsat);
+    if (goesOn(order)) bill.charge(tariff.unit === 'second' ? coveredMsat : resumedMsat);
     // Other answers are only begun when they are kept, and not paid for.
     const isKept = run !== undefined && (tariff.unit === 'request' || tariff.unit === 'maximum');
     const price = tariff.unit === 'request' ? undefined : { unitType: tariff.unit, rateMsat: String(tariff.rateMsat) };
@@ -191,6 +196,10 @@ export class Cashier {
     return { ...answer, headers: { ...answer.headers, ...paidHeaders(receipt, (name) => answer.headers[name]) } };
   }
 }
+
+/** Tells whether the request is a stream that another process began. It pauses here if too little is left. */
+const goesOn = ({ tariff: { unit }, resumedMsat }: Order): boolean =>
+  resumedMsat !== undefined && (unit === 'second' || unit === 'byte');
 
 /**
  * Returns what a repeated request has paid for already. A client that has lost the beginning of a stream repeats its

@@ -29,20 +29,20 @@ export class CreditHolders {
   /** Returns the holder of a credential that came before. */
   known(authorization: string): Holder | undefined {
     const proof = this.#proofs.get(authorization);
-    const account = proof && this.#options.ledger.find(proof.creditId);
+    const account = proof && this.#options.ledger.recent(proof.creditId);
     return account && new CreditHolder(account, proof, false, this.#options);
   }
 
   /** Returns undefined if the `Authorization` header has no credential for a credit. Throws what `verifyCredential` does. */
-  find(authorization: string): Holder | undefined {
+  async find(authorization: string): Promise<Holder | undefined> {
     const { rootKey, ledger } = this.#options;
     const proof = verifyCredential(rootKey, authorization);
     if (proof === undefined) return undefined;
-    const hasPaid = ledger.ownerOf(proof.paymentHash) === undefined;
-    const account = this.#accountOf(proof);
+    let hasPaid = false;
+    const account = await this.#accountOf(proof, () => (hasPaid = true));
     // The first one stays: who knows the preimage of such a session could open it again.
     if (proof.action === 'spend' && proof.returnInvoice !== undefined && account.terms.returnInvoice === undefined) {
-      ledger.noteReturnInvoice(account, proof.returnInvoice);
+      await ledger.noteReturnInvoice(account, proof.returnInvoice);
     }
     if (proof.action === 'spend' && authorization.length <= MAX_REMEMBERED_LENGTH) {
       this.#proofs.set(authorization, { ...proof, creditId: account.id });
@@ -51,22 +51,23 @@ export class CreditHolders {
   }
 
   /** Returns the holder of a browser's credit. Its receipts name the credit, since a cookie names no payment. */
-  ofCookie(creditId: string): Holder | undefined {
-    const account = this.#options.ledger.find(creditId);
+  async ofCookie(creditId: string): Promise<Holder | undefined> {
+    const account = await this.#options.ledger.find(creditId);
     return (
       account && new CreditHolder(account, { action: 'spend', creditId, paymentHash: creditId }, false, this.#options)
     );
   }
 
-  #accountOf({ creditId, sessionId, paymentHash, amountMsat }: Proof): CreditAccount {
+  async #accountOf(proof: Proof, onPaid: () => void): Promise<CreditAccount> {
+    const { creditId, sessionId, paymentHash, amountMsat } = proof;
     const { ledger } = this.#options;
-    const session = sessionId === undefined ? undefined : ledger.ownerOf(sessionId);
+    const session = sessionId === undefined ? undefined : await ledger.ownerOf(sessionId);
     if (sessionId !== undefined && session === undefined) throw notFound();
     const expectedId = session?.id ?? creditId;
     const account =
       amountMsat === undefined
-        ? ledger.ownerOf(paymentHash)
-        : ledger.topUp({ creditId: expectedId, paymentHash, amountMsat });
+        ? await ledger.ownerOf(paymentHash)
+        : await ledger.topUp({ creditId: expectedId, paymentHash, amountMsat }, onPaid);
     if (account === undefined) throw notFound();
     if (account.id === expectedId) return account;
     // Anybody can pay into anybody's credit. That must not open the credit to the payer. But clients of sessions name a

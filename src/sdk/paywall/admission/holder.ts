@@ -3,6 +3,7 @@ import type { Msat } from '../../../../protocols/units.ts';
 import type { Account } from '../credit/account.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import type { Tariff } from '../prices.ts';
+import type { Awaitable } from '../store.ts';
 import type { Answer } from './answer.ts';
 import type { Refusal } from './refusal.ts';
 
@@ -30,8 +31,5 @@ export interface Holder {
   pauseNotice(missingMsat: Msat): PauseNotice;
 }
 
-/**
- * Looks for the holder of one credential, and throws `Refusal` if it proves nothing. Where the node or a thread must be
- * asked first, the search returns a promise and is called again after it: the account may have left the memory by then.
- */
-export type HolderSearch = () => Holder | Promise<void> | undefined;
+/** Looks for the holder of one credential, and throws `Refusal` if it proves nothing. */
+export type HolderSearch = () => Awaitable<Holder | undefined>;

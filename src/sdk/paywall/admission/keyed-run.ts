@@ -1,12 +1,9 @@
 import type { Msat } from '../../../../protocols/units.ts';
-import type { KeptAnswers, PaidBefore, RequestKey } from '../credit/kept-answers.ts';
+import type { KeyedDebit, PaidBefore, RequestKey } from '../store.ts';
 import type { Answer } from './answer.ts';
 
 export interface KeyedRunOptions {
-  readonly answers: KeptAnswers;
   readonly key: RequestKey;
-  /** Undefined if nobody has paid for the request yet. */
-  readonly before: PaidBefore | undefined;
   /** Called when a repeated request need not wait for this run any more. */
   readonly onEnd: () => void;
 }
@@ -16,9 +13,10 @@ export interface KeyedRunOptions {
  * transaction of each debit, so that a repeated request is charged only above that.
  */
 export class KeyedRun {
-  readonly before: PaidBefore | undefined;
+  /** Undefined if nobody has paid for the request yet. */
+  before: PaidBefore | undefined;
   readonly #options: KeyedRunOptions;
-  #isWritten: boolean;
+  #isWritten = false;
   #hasWholeAnswer = false;
   #isRedirect = false;
   #wholeAnswer: (() => Answer | undefined) | undefined;
@@ -29,8 +27,6 @@ export class KeyedRun {
 
   constructor(options: KeyedRunOptions) {
     this.#options = options;
-    this.before = options.before;
-    this.#isWritten = options.before !== undefined;
   }
 
   /** Notes the status of the answer, and where it is found at the first debit if it is to be kept. */
@@ -39,17 +35,14 @@ export class KeyedRun {
     this.#wholeAnswer = wholeAnswer;
   }
 
-  /** Notes what the request has cost so far. Must be called in the transaction of a debit. */
-  write(spentMsat: Msat): void {
-    const { answers, key } = this.#options;
-    if (this.#isWritten) {
-      answers.raise(key, spentMsat);
-      return;
-    }
+  /** Returns what a debit writes under the key, given what the request has cost so far. */
+  debit(spentMsat: Msat): KeyedDebit {
+    const { key } = this.#options;
+    if (this.#isWritten || this.before !== undefined) return { key, spentMsat, first: undefined };
     this.#isWritten = true;
     const answer = this.#wholeAnswer?.();
     this.#hasWholeAnswer = answer !== undefined;
-    answers.add(key, spentMsat, answer, this.#isRedirect);
+    return { key, spentMsat, first: { answer, isRedirect: this.#isRedirect } };
   }
 
   /** The answer has begun, and costs more while it flows, unless all of it was there. `stop` ends it. */

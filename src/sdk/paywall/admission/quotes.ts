@@ -1,6 +1,6 @@
 import { scaled } from '../../../common/currencies.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import type { Database } from '../../../common/storage/database.ts';
+import type { QuoteStore } from '../store.ts';
 import { INVOICE_SECONDS, type Seller } from './seller.ts';
 
 /** A buyer may pay in the last second of an invoice, and then needs some time to come back. */
@@ -14,14 +14,14 @@ const STEP_MS = 60_000;
  * than it has stated.
  */
 export class Quotes {
-  readonly #database: Database;
+  readonly #records: QuoteStore;
   readonly #seller: Pick<Seller, 'ask'>;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #asking = new Map<string, Promise<string | undefined>>();
   #isStopped = false;
 
-  constructor(database: Database, seller: Pick<Seller, 'ask'>, clock: Pick<Clock, 'now'>) {
-    this.#database = database;
+  constructor(records: QuoteStore, seller: Pick<Seller, 'ask'>, clock: Pick<Clock, 'now'>) {
+    this.#records = records;
     this.#seller = seller;
     this.#clock = clock;
   }
@@ -35,12 +35,11 @@ export class Quotes {
 
   /** Returns the standing rate that is best for a buyer, or the present one if none stands. */
   async best(currency: string): Promise<string | undefined> {
-    const sql = 'SELECT rate FROM quotes WHERE currency = ? AND until_ms > ?';
-    const rates = this.#database.all<{ rate: string }>(sql, currency, this.#clock.now()).map(({ rate }) => rate);
+    const rates = await this.#records.standing(currency, this.#clock.now());
     return rates.toSorted((a, b) => Number(scaled(b) - scaled(a)))[0] ?? this.current(currency);
   }
 
-  /** Ends the use of the database. */
+  /** Ends the use of the store. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -51,9 +50,8 @@ export class Quotes {
     );
     if (answer === undefined || this.#isStopped) return undefined;
     const nowMs = this.#clock.now();
-    this.#database.run('DELETE FROM quotes WHERE until_ms <= ?', nowMs);
     const untilMs = Math.ceil((nowMs + STANDS_MS) / STEP_MS) * STEP_MS;
-    this.#database.run('INSERT OR IGNORE INTO quotes VALUES (?, ?, ?)', currency, answer.rate, untilMs);
+    await this.#records.add(currency, answer.rate, untilMs, nowMs);
     return answer.rate;
   }
 }

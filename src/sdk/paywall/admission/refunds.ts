@@ -1,9 +1,7 @@
-import type { Refund } from '../../../../machines/credit/credit.ts';
 import { toSatFloor, type Msat } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { CreditAccount } from '../credit/credit-account.ts';
-import type { Ledger } from '../credit/ledger.ts';
-import type { RefundRecords } from '../credit/refund-records.ts';
+import type { RefundAttempt, RefundStore } from '../store.ts';
 import type { Seller } from './seller.ts';
 
 /** Lightning invoices of less are rare, and their routing fee would take most of it. */
@@ -18,10 +16,9 @@ export interface RefundOutcome {
 
 export interface RefundsOptions {
   readonly seller: Seller;
-  readonly ledger: Ledger;
-  readonly records: RefundRecords;
+  readonly records: RefundStore;
   readonly clock: Clock;
-  /** Hears why the disk refuses. */
+  /** Hears why the store refuses. */
   readonly onProblem: (error: unknown) => void;
 }
 
@@ -31,81 +28,79 @@ export class Refunds {
   /** Refunds that are under way, by the id of their credit. */
   readonly #underWay = new Map<string, Promise<RefundOutcome>>();
   readonly #stopping = new AbortController();
+  #stopTimer = (): void => {};
 
-  /** Goes on with the refunds that an earlier process began. */
   constructor(options: RefundsOptions) {
     this.#options = options;
-    for (const id of options.records.underWay()) {
-      const account = options.ledger.find(id);
-      if (account !== undefined) this.#tryAgain(account);
-    }
+    this.#resumeOften();
   }
 
   /** Ends all requests to the node. The next process asks it how they ended. */
   stop(): void {
+    this.#stopTimer();
     this.#stopping.abort();
   }
 
   /** Pays back what no request needs. A payer who repeats the return invoice hears how that refund ended. */
   close(account: CreditAccount, returnInvoice: string): Promise<RefundOutcome> {
-    const underWay = this.#underWay.get(account.id);
-    if (underWay !== undefined) return underWay;
-    if (account.terms.state === 'refunding') return Promise.resolve({});
-    const { records, ledger } = this.#options;
-    // The node pays an invoice only once, so another refund to it would take the rest of the credit for nothing.
-    const paidMsat = records.paidTo(returnInvoice);
-    if (paidMsat !== undefined) return Promise.resolve(succeeded(paidMsat));
-    const source = records.sourceOf(account.id);
-    const amountMsat = source === undefined || source.leftMsat > account.freeMsat ? account.freeMsat : source.leftMsat;
-    if (source === undefined || amountMsat < LEAST_MSAT || !account.reserve(amountMsat)) {
-      return Promise.resolve({ refundStatus: 'skipped', refundSats: 0 });
-    }
-    const { paymentHash } = source;
-    const refund = records.step(account, { type: 'close', refund: { paymentHash, returnInvoice, amountMsat } });
-    return this.#watch(
-      account,
-      ledger.synced().then(() => this.#payBack(account, refund, true)),
-    );
+    return this.#once(account, async () => {
+      const { records } = this.#options;
+      if (isRefunding(account)) return {};
+      // The node pays an invoice only once, so another refund to it would take the rest of the credit for nothing.
+      const paidMsat = await records.paidTo(returnInvoice);
+      if (paidMsat !== undefined) return succeeded(paidMsat);
+      const attempt = await records.begin(account, returnInvoice, LEAST_MSAT);
+      if (attempt !== undefined) return this.#payBack(attempt, true);
+      if (isRefunding(account)) return {};
+      // Another instance may have made the whole refund meanwhile.
+      const paidSinceMsat = await records.paidTo(returnInvoice);
+      return paidSinceMsat === undefined ? { refundStatus: 'skipped', refundSats: 0 } : succeeded(paidSinceMsat);
+    });
   }
 
-  #watch(account: CreditAccount, running: Promise<RefundOutcome>): Promise<RefundOutcome> {
-    const watched = running
-      .catch((error: unknown): RefundOutcome => {
-        this.#options.onProblem(error);
-        return {};
-      })
-      .finally(() => this.#underWay.delete(account.id));
-    this.#underWay.set(account.id, watched);
-    return watched;
+  /** Goes on with the refunds whose outcome is unknown, also those that another process began. */
+  async resume(): Promise<void> {
+    const attempts = await this.#options.records.due();
+    await Promise.all(attempts.map((attempt) => this.#once(attempt.account, () => this.#payBack(attempt, false))));
   }
 
-  async #payBack(account: CreditAccount, refund: Refund | undefined, isFirst: boolean): Promise<RefundOutcome> {
-    if (refund === undefined) return {};
-    const { seller, records, clock } = this.#options;
-    const result = await seller.payBack(refund, this.#stopping.signal);
-    if (this.#stopping.signal.aborted) return {};
-    const isPaidBefore = records.paidTo(refund.returnInvoice) !== undefined;
-    if (result.status === 'succeeded' && !isPaidBefore) {
-      records.settle(account, refund, result.paidMsat, result.costMsat);
+  #resumeOften(): void {
+    this.resume().catch(this.#options.onProblem);
+    this.#stopTimer = this.#options.clock.setTimer(RETRY_MS, () => this.#resumeOften());
+  }
+
+  #once({ id }: CreditAccount, run: () => Promise<RefundOutcome>): Promise<RefundOutcome> {
+    const running =
+      this.#underWay.get(id) ??
+      run()
+        .catch((error: unknown): RefundOutcome => {
+          this.#options.onProblem(error);
+          return {};
+        })
+        .finally(() => this.#underWay.delete(id));
+    this.#underWay.set(id, running);
+    return running;
+  }
+
+  async #payBack(attempt: RefundAttempt, isFirst: boolean): Promise<RefundOutcome> {
+    const { seller, records } = this.#options;
+    const { signal } = this.#stopping;
+    if (attempt.isOverdue()) return {};
+    const result = await seller.payBack(attempt.refund, signal);
+    if (signal.aborted) return {};
+    if (result.status === 'succeeded' && (await records.settle(attempt, result.paidMsat, result.costMsat))) {
       return succeeded(result.paidMsat);
     }
     // A node that refuses to listen does not say how an earlier request ended. An invoice that was paid for another
     // credit meanwhile is not paid again.
-    if (result.status === 'failed' || isPaidBefore || (result.status === 'forbidden' && isFirst)) {
-      records.step(account, { type: 'refundFailed' });
-      account.release(refund.amountMsat);
-      return { refundStatus: 'failed', refundSats: 0 };
-    }
-    clock.setTimer(RETRY_MS, () => this.#tryAgain(account));
-    return {};
-  }
-
-  #tryAgain(account: CreditAccount): void {
-    if (this.#stopping.signal.aborted) return;
-    const refund = this.#options.records.step(account, { type: 'unanswered' });
-    void this.#watch(account, this.#payBack(account, refund, false));
+    const isOpen = result.status === 'unknown' || (result.status === 'forbidden' && !isFirst);
+    if (isOpen && (await records.paidTo(attempt.refund.returnInvoice)) === undefined) return {};
+    await records.fail(attempt);
+    return { refundStatus: 'failed', refundSats: 0 };
   }
 }
+
+const isRefunding = ({ terms }: CreditAccount): boolean => terms.state === 'refunding';
 
 const succeeded = (paidMsat: Msat): RefundOutcome => ({
   refundStatus: 'succeeded',

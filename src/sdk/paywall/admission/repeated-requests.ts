@@ -1,9 +1,10 @@
 import { equals } from 'uint8arrays/equals';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { KeptAnswers, PaidBefore } from '../credit/kept-answers.ts';
+import type { Account } from '../credit/account.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import type { Tariff } from '../prices.ts';
+import type { AnswerStore, PaidBefore, RequestKey } from '../store.ts';
 import { problemAnswer, type Answer } from './answer.ts';
 import { KeyedRun } from './keyed-run.ts';
 
@@ -24,10 +25,10 @@ export type Repetition =
 
 /** Finds out whether a request was paid for before. A client repeats it when it has not heard the answer. */
 export class RepeatedRequests {
-  readonly #answers: KeptAnswers;
+  readonly #answers: AnswerStore;
   readonly #underWay = new Map<string, KeyedRun>();
 
-  constructor(answers: KeptAnswers) {
+  constructor(answers: AnswerStore) {
     this.#answers = answers;
   }
 
@@ -36,7 +37,7 @@ export class RepeatedRequests {
    * work for this very request already, so it is no repetition.
    */
   async enter(
-    creditId: string,
+    account: Account,
     given: string,
     request: PaidRequest,
     { unit }: Tariff,
@@ -49,37 +50,66 @@ export class RepeatedRequests {
     // Earlier versions wrote the hash without the host.
     const isSame = (paid: PaidBefore): boolean =>
       equals(paid.requestHash, requestHash) || equals(paid.requestHash, hashOf(`${method} ${target}`));
+    const creditId = account.id;
+    let key = { creditId, key: given, requestHash };
+    let run = await this.#claim(account, key);
     // A client that follows a redirect brings the same key to the next address, which is a request of its own.
-    const first = this.#answers.find({ creditId, key: given });
-    const key = first?.isRedirect === true && !isSame(first) ? `${given}\n${hexOf(requestHash)}` : given;
-    const name = `${creditId} ${key}`;
+    if (run.before?.isRedirect === true && !isSame(run.before)) {
+      run.end();
+      key = { creditId, key: `${given}\n${hexOf(requestHash)}`, requestHash };
+      run = await this.#claim(account, key);
+    }
+    const { before } = run;
+    if (before === undefined || (isResumed && isSame(before))) return { type: 'run', run };
+    const answered: Repetition | undefined = isSame(before)
+      ? answerAgain(before, request, unit)
+      : { type: 'answered', answer: otherRequest };
+    if (answered !== undefined) {
+      run.end();
+      return answered;
+    }
+    try {
+      await this.#answers.countRepeat(key);
+    } catch (error) {
+      run.end();
+      throw error;
+    }
+    return { type: 'run', run };
+  }
+
+  /** Waits until no other run has the key: first in this process, and then among the instances that share the store. */
+  async #claim(account: Account, key: RequestKey): Promise<KeyedRun> {
+    const name = `${key.creditId} ${key.key}`;
     for (let other = this.#underWay.get(name); other !== undefined; other = this.#underWay.get(name)) {
       await other.decided;
       await other.stop();
     }
-    const requestKey = { creditId, key, requestHash };
-    const before = this.#answers.find(requestKey);
-    if (before !== undefined && !isSame(before)) return { type: 'answered', answer: otherRequest };
-    if (before !== undefined && !isResumed) {
-      if (before.answer !== undefined) return { type: 'answered', answer: before.answer, before };
-      // With another body it would be another request, which nobody has paid for.
-      if (request.mayHaveBody) return { type: 'answered', answer: notKept, before };
-      const isStream = unit !== 'request';
-      if (before.repeats >= (isStream ? MAX_STREAM_REPEATS : MAX_REPEATS)) {
-        return { type: 'answered', answer: repeatedTooOften(before.repeats) };
-      }
-      this.#answers.countRepeat(requestKey);
-    }
-    const run = new KeyedRun({
-      answers: this.#answers,
-      key: requestKey,
-      before,
+    const onEnd = (): void => {
       // An answer that was stopped ends again when its connection closes. By then another run may have its place.
-      onEnd: () => void (this.#underWay.get(name) === run && this.#underWay.delete(name)),
-    });
+      if (this.#underWay.get(name) !== run) return;
+      this.#underWay.delete(name);
+      this.#answers.release(account, key);
+    };
+    const run = new KeyedRun({ key, onEnd });
     this.#underWay.set(name, run);
-    return { type: 'run', run };
+    try {
+      const before = this.#answers.claim(account, key, () => void run.stop());
+      run.before = before instanceof Promise ? await before : before;
+    } catch (error) {
+      run.end();
+      throw error;
+    }
+    return run;
   }
+}
+
+/** Answers a request that was paid for. Returns undefined if its handler has to run again. */
+function answerAgain(before: PaidBefore, request: PaidRequest, unit: Tariff['unit']): Repetition | undefined {
+  if (before.answer !== undefined) return { type: 'answered', answer: before.answer, before };
+  // With another body it would be another request, which nobody has paid for.
+  if (request.mayHaveBody) return { type: 'answered', answer: notKept, before };
+  const mayRepeat = before.repeats < (unit === 'request' ? MAX_REPEATS : MAX_STREAM_REPEATS);
+  return mayRepeat ? undefined : { type: 'answered', answer: repeatedTooOften(before.repeats) };
 }
 
 const hashOf = (text: string): Uint8Array => sha256(Buffer.from(text));

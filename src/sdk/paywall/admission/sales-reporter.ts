@@ -1,17 +1,17 @@
 import type { Clock } from '../../../common/runtime/clock.ts';
-import type { Sales } from '../credit/sales.ts';
+import { MAX_REPORT_ROWS, type SalesStore } from '../store.ts';
 import type { Seller } from './seller.ts';
 
 const INTERVAL_MS = 10_000;
 
 export interface SalesReporterOptions {
-  readonly sales: Sales;
+  readonly sales: SalesStore;
   readonly seller: Seller;
   readonly shop: string;
   /** Tells the node whose reports these are. */
   readonly source: string;
   readonly clock: Clock;
-  /** Hears why the disk refuses. */
+  /** Hears why the store refuses. */
   readonly onProblem: (error: unknown) => void;
 }
 
@@ -30,28 +30,30 @@ export class SalesReporter {
   async stop(): Promise<void> {
     await this.#sending;
     this.#stopTimer();
-    await this.#send();
+    await this.send().catch(this.#options.onProblem);
   }
 
   #wait(): void {
     this.#stopTimer = this.#options.clock.setTimer(INTERVAL_MS, () => {
-      this.#sending = this.#send().then(() => this.#wait());
+      this.#sending = this.send()
+        .catch(this.#options.onProblem)
+        .then(() => this.#wait());
     });
   }
 
-  async #send(): Promise<void> {
-    const { sales, seller, shop, source, onProblem } = this.#options;
-    try {
-      for (let report = sales.nextReport(); report !== undefined; report = sales.nextReport()) {
-        const next = report;
-        const answer = await seller.ask('does not count sales', (client, signal) =>
-          client.reportsales({ shop, source, ...next }, signal),
-        );
-        if (answer === undefined) return;
-        sales.forget(report);
-      }
-    } catch (error) {
-      onProblem(error);
+  /** Reports what was sold until now, if the node can be reached. Rejects if the store refuses. */
+  async send(): Promise<void> {
+    const { sales, seller, shop, source } = this.#options;
+    // The first report may be an old one that got no answer. A busy shop always has one more.
+    for (let isFirst = true; ; isFirst = false) {
+      const report = await sales.nextReport();
+      if (report === undefined) return;
+      const answer = await seller.ask('does not count sales', (client, signal) =>
+        client.reportsales({ shop, source, ...report }, signal),
+      );
+      if (answer === undefined) return;
+      await sales.forget(report);
+      if (!isFirst && report.rows.length < MAX_REPORT_ROWS) return;
     }
   }
 }

@@ -1,7 +1,7 @@
 import { problemOf } from '../../../../protocols/http402/problems.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { CreditAccount } from '../credit/credit-account.ts';
-import type { Ledger } from '../credit/ledger.ts';
+import type { LedgerStore } from '../store.ts';
 import { problemAnswer, type Answer } from './answer.ts';
 import type { Proof } from './credentials.ts';
 import type { Holder } from './holder.ts';
@@ -9,7 +9,7 @@ import { receiptOf } from './receipts.ts';
 import type { RefundOutcome, Refunds } from './refunds.ts';
 
 export interface SessionActionsOptions {
-  readonly ledger: Ledger;
+  readonly ledger: LedgerStore;
   readonly refunds: Refunds;
   readonly clock: Pick<Clock, 'now'>;
 }

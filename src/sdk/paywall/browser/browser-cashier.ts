@@ -4,7 +4,7 @@ import type { Msat } from '../../../../protocols/units.ts';
 import type { Answer } from '../admission/answer.ts';
 import type { Admission, Cashier } from '../admission/cashier.ts';
 import type { CreditHolders } from '../admission/credit-holders.ts';
-import type { Holder } from '../admission/holder.ts';
+import type { HolderSearch } from '../admission/holder.ts';
 import { asksForPrice } from '../admission/without-ledger.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import type { Tariff } from '../prices.ts';
@@ -44,11 +44,11 @@ export class BrowserCashier {
     if (asksForPrice(request.header('prefer'))) return cashier.admit(request, tariff, resumedMsat);
 
     const { creditId } = cookies;
-    const search = (): Holder | undefined => (creditId === undefined ? undefined : credits.ofCookie(creditId));
+    const search: HolderSearch = () => (creditId === undefined ? undefined : credits.ofCookie(creditId));
     const serve = async (refuse: () => Promise<Admission>): Promise<Admission> => {
-      const freeMsat = search()?.account.freeMsat ?? 0n;
+      const freeMsat = kind === 'foreignLink' ? ((await search())?.account.freeMsat ?? 0n) : 0n;
       // Otherwise any site could use up a visitor's credit by opening one paid address after another.
-      if (kind === 'foreignLink' && freeMsat > 0n) return this.#pages.confirmation(tariff, freeMsat);
+      if (freeMsat > 0n) return this.#pages.confirmation(tariff, freeMsat);
       const key = kind === 'script' ? undefined : reloadKey(request, tariff);
       const admission = await cashier.admit(request, tariff, resumedMsat, { search, key, keeps, refuse });
       if (admission instanceof Served || !isUselessRepeat(admission)) return admission;

@@ -10,9 +10,9 @@ import { ChallengeRate } from '../admission/challenge-rate.ts';
 import type { Challenger } from '../admission/challenges.ts';
 import { Descriptions } from '../admission/descriptions.ts';
 import type { Seller } from '../admission/seller.ts';
-import type { Ledger } from '../credit/ledger.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import { atRate, type Tariff } from '../prices.ts';
+import type { LedgerStore } from '../store.ts';
 import type { Cookies } from './cookies.ts';
 
 /** Each open invoice has a cookie, which every request to the site carries. A further one cancels the oldest. */
@@ -23,7 +23,7 @@ const MAX_LOOKUPS = 2 * MAX_OPEN_INVOICES;
 export interface PaymentPagesOptions {
   readonly name: string;
   readonly seller: Seller;
-  readonly ledger: Ledger;
+  readonly ledger: LedgerStore;
   readonly challenger: Challenger;
   readonly rate: ChallengeRate;
   readonly clock: Clock;
@@ -123,7 +123,7 @@ export class PaymentPages {
   /** Returns an HTTP status if there is no invoice now. */
   async #newInvoice(request: PaidRequest, tariff: Tariff, creditId: string | undefined): Promise<Invoice | number> {
     const { challenger, seller, ledger, name } = this.#options;
-    const account = creditId === undefined ? undefined : ledger.find(creditId);
+    const account = creditId === undefined ? undefined : await ledger.find(creditId);
     const due = await challenger.due(request, tariff, account, account?.id);
     if ('status' in due) return due.status;
     const { convertedAt } = due;
@@ -135,8 +135,7 @@ export class PaymentPages {
   /** Asks the node how an invoice stands, and adds a payment to the credit. Returns an HTTP status if it cannot. */
   async #look({ address }: PaidRequest, paymentHash: string, creditId: string): Promise<Invoice | number> {
     const { ledger, seller, rate } = this.#options;
-    const isCredited = (): boolean => ledger.ownerOf(paymentHash) !== undefined;
-    if (isCredited()) return { status: 'paid', paymentHash };
+    if ((await ledger.ownerOf(paymentHash)) !== undefined) return { status: 'paid', paymentHash };
     if (!this.#lookups.admits(address, undefined)) return 429;
     const invoice = await seller.ask<Invoice | undefined>('shows no invoice', async (client, signal) => {
       try {
@@ -147,11 +146,10 @@ export class PaymentPages {
         throw error;
       }
     });
-    if (invoice?.status === 'paid' && !isCredited()) {
+    if (invoice?.status === 'paid') {
       // The price of a channel that the payment bought is the seller's cost.
       const amountMsat = (invoice.receivedMsat ?? 0n) + (invoice.liquidityFeeMsat ?? 0n);
-      ledger.topUp({ creditId, paymentHash, amountMsat });
-      rate.paid(address, creditId);
+      await ledger.topUp({ creditId, paymentHash, amountMsat }, () => rate.paid(address, creditId));
     }
     return invoice ?? 503;
   }

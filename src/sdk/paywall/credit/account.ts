@@ -3,8 +3,8 @@ import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
 
 /**
- * What a payer may spend at this paywall, in memory: a credit or a stream channel. Only the memory knows what is
- * reserved: a crash frees it.
+ * What a payer may spend at this paywall, in memory: a credit or a stream channel. With a folder, only the memory knows
+ * what is reserved, and a crash frees it. With PostgreSQL, this is what the database said last.
  */
 export abstract class Account {
   /** In hex. The requests that are kept for repetitions name their account by it. */
@@ -36,7 +36,7 @@ export abstract class Account {
     return this.#meter.authorizedMsat;
   }
 
-  /** True while a request uses the account. It must stay in memory then: a second copy could be spent again. */
+  /** True while a request uses the account. */
   get isInUse(): boolean {
     return this.#users > 0 || this.hasReserved;
   }
@@ -80,6 +80,13 @@ export abstract class Account {
   onMore(callback: () => void): () => void {
     this.#waiting.add(callback);
     return () => void this.#waiting.delete(callback);
+  }
+
+  /** Takes the amounts from a store that other instances change too. */
+  observe(meter: Meter): void {
+    const hasMore = freeMsatOf(meter) > freeMsatOf(this.#meter);
+    this.#meter = meter;
+    if (hasMore) this.#wake();
   }
 
   /** Lets the payer spend this much in all. A lower total than before changes nothing. */

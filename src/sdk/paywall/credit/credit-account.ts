@@ -15,6 +15,8 @@ export interface CreditTerms {
   readonly returnInvoice: string | undefined;
 }
 
+export const NEW_CREDIT: CreditTerms = { state: 'open', refund: undefined, returnInvoice: undefined };
+
 /** What Lightning payments have bought. Its id has 32 bytes, and its meter counts refunds as spent. */
 export class CreditAccount extends Account {
   terms: CreditTerms;

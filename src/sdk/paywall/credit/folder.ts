@@ -21,14 +21,18 @@ export interface PaywallFolder {
   close(): void;
 }
 
-/** Opens the folder at this path, or makes it. Returns undefined if another paywall has it open. Throws `StorageError`. */
-export function openPaywallFolder(path: string, randomBytes: RandomBytes): PaywallFolder | undefined {
+/**
+ * Opens the folder at this path, or makes it. Returns undefined if another paywall has it open. Throws `StorageError`,
+ * or `PaywallError` for a folder that was imported into PostgreSQL, unless this is for an import.
+ */
+export function openPaywallFolder(path: string, randomBytes: RandomBytes, isImport = false): PaywallFolder | undefined {
   const lock = tryLock(path);
   if (lock === undefined) return undefined;
   let database: Database | undefined;
   try {
     database = openDatabase({ path: join(lock.path, 'paywall.db') });
-    database.migrate('paywall', paywallMigrations);
+    if (movedTo(database) === undefined) database.migrate('paywall', paywallMigrations);
+    else if (!isImport) throw movedError(path);
     const keys = loadKeys(database, randomBytes);
     return { database, ...keys, ...syncing(database, lock) };
   } catch (error) {
@@ -37,6 +41,26 @@ export function openPaywallFolder(path: string, randomBytes: RandomBytes): Paywa
     throw error;
   }
 }
+
+/** Returns the id of the database into which the folder was imported, if it was. */
+export function movedTo(database: Database): string | undefined {
+  if (database.get("SELECT name FROM sqlite_schema WHERE name = 'moved'") === undefined) return undefined;
+  return database.get<{ store_id: string }>('SELECT store_id FROM moved')?.store_id;
+}
+
+/** Closes the folder for good. The mark is a migration that no version knows, so that older ones refuse the folder too. */
+export function markMoved(database: Database, storeId: string): void {
+  if (movedTo(database) !== undefined) return;
+  const id = hexOf(Buffer.from(storeId));
+  const sql = `CREATE TABLE moved AS SELECT CAST(x'${id}' AS TEXT) AS store_id`;
+  database.migrate('paywall', [...paywallMigrations, { name: 'moved to PostgreSQL', sql }]);
+}
+
+const movedError = (path: string): PaywallError =>
+  new PaywallError(
+    'paywall_moved',
+    `${path} was imported into PostgreSQL, and its credit is spent there: name that database as the store`,
+  );
 
 /**
  * Lets SQLite write without waiting for the disk, and waits for it outside of the main thread. A commit costs some

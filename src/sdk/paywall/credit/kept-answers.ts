@@ -3,31 +3,23 @@ import type { Msat } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import type { Answer } from '../admission/answer.ts';
+import type { AnswerStore, KeyedDebit, PaidBefore, RequestKey } from '../store.ts';
+import type { Account } from './account.ts';
 
 /** A larger answer is not kept: its handler runs again, at no charge. */
 export const MAX_KEPT_BYTES = 65_536;
-const KEPT_MS = 24 * 60 * 60 * 1000;
+export const KEPT_MS = 24 * 60 * 60 * 1000;
 /** Only the newest are kept, so that clients cannot fill the disk. */
-const MAX_ANSWERS = 10_000;
+export const MAX_ANSWERS = 10_000;
 /** Old ones are looked for when this many new ones have come. */
 const PRUNE_EVERY = 500;
 
-/** The key that a client gave to a request, so that it can repeat it at no charge. */
-export interface RequestKey {
-  readonly creditId: string;
-  readonly key: string;
-  /** Of the request's method and address: a key is for one request. */
-  readonly requestHash: Uint8Array;
-}
-
-/** What is known of a request that was paid for. */
-export interface PaidBefore {
-  readonly requestHash: Uint8Array;
-  readonly isRedirect: boolean;
-  readonly spentMsat: Msat;
-  /** How often the handler ran again for it. */
-  readonly repeats: number;
-  readonly answer: Answer | undefined;
+/** Returns an answer as it is kept: status and headers as JSON, and the body. Returns undefined if it is too large. */
+export function keptOf(answer: Answer | undefined): { readonly head: string; readonly body: Uint8Array } | undefined {
+  if (answer === undefined) return undefined;
+  const { status, headers } = answer;
+  const body = typeof answer.body === 'string' ? new TextEncoder().encode(answer.body) : answer.body;
+  return body.length <= MAX_KEPT_BYTES ? { head: JSON.stringify({ status, headers }), body } : undefined;
 }
 
 interface AnswerRow {
@@ -46,7 +38,7 @@ interface Named {
 }
 
 /** Remembers requests that were paid for by the key that the client gave them, and small answers with them. */
-export class KeptAnswers {
+export class KeptAnswers implements AnswerStore {
   readonly #database: Database;
   readonly #clock: Pick<Clock, 'now'>;
   /** Has the names of all requests on disk. Nearly every key is new, and a search of the file takes long to say so. */
@@ -57,6 +49,19 @@ export class KeptAnswers {
     this.#database = database;
     this.#clock = clock;
     this.#names = new Set(database.all<Named>(NAMES).map(({ name }) => name));
+  }
+
+  /** No other process runs requests. */
+  claim(_account: Account, key: RequestKey): PaidBefore | undefined {
+    return this.find(key);
+  }
+
+  release(): void {}
+
+  /** Must be called in the transaction of the debit. */
+  write({ key, spentMsat, first }: KeyedDebit): void {
+    if (first === undefined) this.#raise(key, spentMsat);
+    else this.add(key, spentMsat, first.answer, first.isRedirect);
   }
 
   find({ creditId, key }: Pick<RequestKey, 'creditId' | 'key'>): PaidBefore | undefined {
@@ -87,8 +92,7 @@ export class KeptAnswers {
     isRedirect = false,
   ): void {
     const now = this.#clock.now();
-    const body = typeof answer?.body === 'string' ? new TextEncoder().encode(answer.body) : answer?.body;
-    const isKept = answer !== undefined && body !== undefined && body.length <= MAX_KEPT_BYTES;
+    const kept = keptOf(answer);
     this.#database.run(
       `INSERT OR REPLACE INTO answers (credit_id, key, request_hash, paid_ms, spent_msat, repeats, is_redirect, head, body)
        VALUES (?, ?, ?, ?, ?, 0, ?, ?, ?)`,
@@ -98,8 +102,8 @@ export class KeptAnswers {
       now,
       spentMsat,
       Number(isRedirect),
-      isKept ? JSON.stringify({ status: answer.status, headers: answer.headers }) : null,
-      isKept ? body : null,
+      kept?.head,
+      kept?.body,
     );
     this.#names.add(`${creditId} ${key}`);
     if (this.#added++ % PRUNE_EVERY > 0) return;
@@ -110,8 +114,8 @@ export class KeptAnswers {
     for (const { name } of pruned) this.#names.delete(name);
   }
 
-  /** Notes that a request has cost more by now. Must be called in the transaction of its debit. */
-  raise({ creditId, key }: RequestKey, spentMsat: Msat): void {
+  /** Notes that a request has cost more by now. */
+  #raise({ creditId, key }: RequestKey, spentMsat: Msat): void {
     this.#database.run(
       'UPDATE answers SET spent_msat = max(spent_msat, ?) WHERE credit_id = ? AND key = ?',
       spentMsat,

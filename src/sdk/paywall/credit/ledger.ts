@@ -6,30 +6,12 @@ import { decodeJson } from '../../../../protocols/json.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { GroupCommit, type Entry, type GroupCommitOptions } from '../../../common/storage/group-commit.ts';
+import type { Debit, LedgerStore, TopUp } from '../store.ts';
 import { AccountCache } from './account-cache.ts';
 import type { Account } from './account.ts';
-import { CreditAccount, type CreditTerms } from './credit-account.ts';
+import { CreditAccount, NEW_CREDIT } from './credit-account.ts';
+import type { KeptAnswers } from './kept-answers.ts';
 import type { Sales, Sold } from './sales.ts';
-
-/** One Lightning payment into a credit. The ids are in hex. */
-export interface TopUp {
-  readonly creditId: string;
-  readonly paymentHash: string;
-  readonly amountMsat: Msat;
-}
-
-/** What a request takes from an account. */
-export interface Debit {
-  readonly account: Account;
-  /** This much was reserved for it. What is not spent is free again. */
-  readonly reservedMsat: Msat;
-  readonly spentMsat: Msat;
-  readonly route: string;
-  /** 1 for the first debit of a request, 0 for those after it. */
-  readonly requests: 0 | 1;
-  /** Writes what else belongs to the request, in the same transaction. */
-  readonly also?: (() => void) | undefined;
-}
 
 interface Writing extends Entry {
   readonly debit: Debit | undefined;
@@ -37,8 +19,6 @@ interface Writing extends Entry {
 
 /** Under load this leaves two groups of requests: the processor handles one while the disk writes the other. */
 const ENOUGH_ENTRIES = 32;
-
-const NEW: CreditTerms = { state: 'open', refund: undefined, returnInvoice: undefined };
 
 interface CreditRow {
   readonly state: CreditState;
@@ -54,6 +34,7 @@ export interface LedgerOptions {
   /** Resolves when all that was written before the call is on the disk. */
   readonly sync: () => Promise<void>;
   readonly sales: Sales;
+  readonly answers: KeptAnswers;
   readonly coming?: GroupCommitOptions<Entry>['coming'];
 }
 
@@ -61,15 +42,17 @@ export interface LedgerOptions {
  * Keeps the credits: what was paid, and what was spent. An amount is reserved in memory, then written, and counts as
  * spent once it is on disk. So no credit is overspent, and nothing is charged for an answer that could not leave.
  */
-export class Ledger {
+export class Ledger implements LedgerStore {
   readonly #database: Database;
   readonly #sales: Sales;
+  readonly #answers: KeptAnswers;
   readonly #accounts = new AccountCache<CreditAccount>();
   readonly #commits: GroupCommit<Writing>;
 
-  constructor({ database, sync, sales, coming }: LedgerOptions) {
+  constructor({ database, sync, sales, answers, coming }: LedgerOptions) {
     this.#database = database;
     this.#sales = sales;
+    this.#answers = answers;
     this.#commits = new GroupCommit({
       write: (entries) => this.#write(entries),
       sync,
@@ -79,12 +62,14 @@ export class Ledger {
     });
   }
 
-  /** Returns a credit by its id, or undefined if nothing was ever paid into it. */
   find(creditId: string): CreditAccount | undefined {
     return this.#accounts.get(creditId) ?? this.#load(creditId);
   }
 
-  /** Returns the credit that has a payment, or undefined if the payment was not added to any. */
+  recent(creditId: string): CreditAccount | undefined {
+    return this.find(creditId);
+  }
+
   ownerOf(paymentHash: string): CreditAccount | undefined {
     const row = this.#database.get<{ credit_id: Uint8Array }>(
       'SELECT credit_id FROM top_ups WHERE payment_hash = ?',
@@ -93,11 +78,7 @@ export class Ledger {
     return row && this.find(hexOf(row.credit_id));
   }
 
-  /**
-   * Adds a payment to its credit, which may begin with it. A payment that was added before changes nothing,
-   * whichever credit it is said to be for. Returns the credit that has the payment.
-   */
-  topUp({ creditId, paymentHash, amountMsat }: TopUp): CreditAccount {
+  topUp({ creditId, paymentHash, amountMsat }: TopUp, onAdded?: () => void): CreditAccount {
     const owner = this.ownerOf(paymentHash);
     if (owner !== undefined) return owner;
     const before = this.find(creditId);
@@ -115,20 +96,30 @@ export class Ledger {
         amountMsat,
       );
     });
-    const account = before ?? this.#accounts.keep(creditId, new CreditAccount(creditId, NEW, emptyMeter));
+    const account = before ?? this.#accounts.keep(creditId, new CreditAccount(creditId, NEW_CREDIT, emptyMeter));
     account.topUp(amountMsat);
+    onAdded?.();
     return account;
   }
 
-  /** Remembers the invoice to which the payer wants back what will be left. */
   noteReturnInvoice(account: CreditAccount, returnInvoice: string): void {
+    if (account.terms.returnInvoice !== undefined) return;
     this.#database.run('UPDATE credits SET return_invoice = ? WHERE id = ?', returnInvoice, bytesOf(account.id));
     account.terms = { ...account.terms, returnInvoice };
   }
 
-  /**
-   * Resolves once the debit is on disk. If the disk refuses, the promise rejects, and what was reserved is free again.
-   */
+  reserve(account: Account, amountMsat: Msat): boolean {
+    return account.reserve(amountMsat);
+  }
+
+  release(account: Account, reservedMsat: Msat): void {
+    account.release(reservedMsat);
+  }
+
+  onMore(account: Account, callback: () => void): () => void {
+    return account.onMore(callback);
+  }
+
   spend(debit: Debit): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#commits.add({
@@ -145,14 +136,12 @@ export class Ledger {
     });
   }
 
-  /** Resolves once all that was written so far is on disk. */
   synced(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#commits.add({ debit: undefined, written: resolve, failed: reject });
     });
   }
 
-  /** Resolves when nothing waits for the disk any more. */
   idle(): Promise<void> {
     return this.#commits.idle();
   }
@@ -163,11 +152,11 @@ export class Ledger {
     this.#database.transaction(() => {
       for (const { debit } of entries) {
         if (debit === undefined) continue;
-        const { account, spentMsat, route, requests, also } = debit;
+        const { account, spentMsat, route, requests, keyed } = debit;
         spent.set(account, (spent.get(account) ?? 0n) + spentMsat);
         const { requests: number, amountMsat } = sold.get(route) ?? { requests: 0, amountMsat: 0n };
         sold.set(route, { requests: number + requests, amountMsat: amountMsat + spentMsat });
-        also?.();
+        if (keyed !== undefined) this.#answers.write(keyed());
       }
       for (const [account, spentMsat] of spent) account.write(this.#database, spentMsat);
       this.#sales.add(sold);

@@ -1,27 +1,51 @@
 import { stepCredit, type CreditEvent, type Refund } from '../../../../machines/credit/credit.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { encodeJson } from '../../../../protocols/json.ts';
-import type { Msat } from '../../../../protocols/units.ts';
+import { minOf, type Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import type { RefundAttempt, RefundStore } from '../store.ts';
 import type { CreditAccount } from './credit-account.ts';
+import type { Ledger } from './ledger.ts';
 
 /** Keeps on disk how far the refunds of credits have come. */
-export class RefundRecords {
+export class RefundRecords implements RefundStore {
   readonly #database: Database;
+  readonly #ledger: Ledger;
 
-  constructor(database: Database) {
+  constructor(database: Database, ledger: Ledger) {
     this.#database = database;
+    this.#ledger = ledger;
   }
 
-  /** Returns the ids of the credits whose refund is under way. */
-  underWay(): readonly string[] {
-    return this.#database
+  async begin(account: CreditAccount, returnInvoice: string, leastMsat: Msat): Promise<RefundAttempt | undefined> {
+    const source = this.#sourceOf(account.id);
+    if (source === undefined || account.terms.state === 'refunding') return undefined;
+    const amountMsat = minOf(source.leftMsat, account.freeMsat);
+    if (amountMsat < leastMsat || !account.reserve(amountMsat)) return undefined;
+    const { paymentHash } = source;
+    const attempt = this.#step(account, { type: 'close', refund: { paymentHash, returnInvoice, amountMsat } });
+    await this.#ledger.synced();
+    return attempt;
+  }
+
+  async due(): Promise<readonly RefundAttempt[]> {
+    const accounts = this.#database
       .all<{ id: Uint8Array }>(`SELECT id FROM credits WHERE state = 'refunding'`)
-      .map(({ id }) => hexOf(id));
+      .flatMap(({ id }) => this.#ledger.find(hexOf(id)) ?? []);
+    // The disk may have refused when a refund began.
+    if (accounts.length > 0) await this.#ledger.synced();
+    return accounts
+      .filter(({ terms }) => terms.state === 'refunding')
+      .flatMap((account) => this.#step(account, { type: 'unanswered' }) ?? []);
+  }
+
+  fail({ account, refund }: RefundAttempt): void {
+    this.#step(account, { type: 'refundFailed' });
+    account.release(refund.amountMsat);
   }
 
   /** Returns the payment of a credit from which most can be paid back. The node pays back one payment at a time. */
-  sourceOf(creditId: string): { readonly paymentHash: string; readonly leftMsat: Msat } | undefined {
+  #sourceOf(creditId: string): { readonly paymentHash: string; readonly leftMsat: Msat } | undefined {
     const row = this.#database.get<{ payment_hash: Uint8Array; left_msat: Msat }>(
       `SELECT payment_hash, paid_msat - refunded_msat AS left_msat FROM top_ups
        WHERE credit_id = ? ORDER BY left_msat DESC LIMIT 1`,
@@ -30,7 +54,6 @@ export class RefundRecords {
     return row && { paymentHash: hexOf(row.payment_hash), leftMsat: row.left_msat };
   }
 
-  /** Returns what was paid to a return invoice, or undefined if nothing was. */
   paidTo(returnInvoice: string): Msat | undefined {
     return this.#database.get<{ paid_msat: Msat }>(
       'SELECT paid_msat FROM refunds WHERE return_invoice = ?',
@@ -39,16 +62,17 @@ export class RefundRecords {
   }
 
   /** Takes a credit through an event of its chart, and writes down the outcome. Returns the refund that is to be made. */
-  step(account: CreditAccount, event: CreditEvent): Refund | undefined {
+  #step(account: CreditAccount, event: CreditEvent): RefundAttempt | undefined {
     const { state, data, effects } = stepCredit(account.terms.state, account.terms, event);
     this.#write(account.id, state, data.refund);
     account.terms = { ...account.terms, state, refund: data.refund };
-    return effects.find((effect) => effect.type === 'payBack')?.refund;
+    const refund = effects.find((effect) => effect.type === 'payBack')?.refund;
+    return refund && { account, refund, isOverdue: () => account.terms.refund !== data.refund };
   }
 
-  /** Notes a refund that succeeded. `costMsat` is what it took, with its fees. */
-  settle(account: CreditAccount, refund: Refund, paidMsat: Msat, costMsat: Msat): void {
+  settle({ account, refund }: RefundAttempt, paidMsat: Msat, costMsat: Msat): boolean {
     const { paymentHash, returnInvoice, amountMsat } = refund;
+    if (this.paidTo(returnInvoice) !== undefined) return false;
     const { state, data } = stepCredit(account.terms.state, account.terms, { type: 'paidBack' });
     this.#database.transaction(() => {
       this.#write(account.id, state, data.refund);
@@ -63,6 +87,7 @@ export class RefundRecords {
     });
     account.terms = { ...account.terms, state, refund: data.refund };
     account.settle(amountMsat, costMsat);
+    return true;
   }
 
   #write(creditId: string, state: string, refund: Refund | undefined): void {

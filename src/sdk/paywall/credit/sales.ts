@@ -1,9 +1,8 @@
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import { MAX_REPORT_ROWS, type SalesReport, type SalesStore } from '../store.ts';
 
-/** The node takes no more rows in one report. */
-const MAX_ROWS = 1_000;
 /** Sales gather here until they are put into a report. */
 const OPEN_REPORT = 0;
 
@@ -13,20 +12,8 @@ export interface Sold {
   readonly amountMsat: Msat;
 }
 
-/** A report to the node. Repeating it changes nothing there, since its number is the same. */
-export interface SalesReport {
-  readonly sequence: number;
-  readonly rows: {
-    readonly route: string;
-    /** Unix time in whole minutes. */
-    readonly minute: number;
-    readonly requests: number;
-    readonly msat: Msat;
-  }[];
-}
-
 /** Counts sales by route and minute until the node has them. They wait here while it is away. */
-export class Sales {
+export class Sales implements SalesStore {
   readonly #database: Database;
   readonly #clock: Pick<Clock, 'now'>;
 
@@ -52,7 +39,6 @@ export class Sales {
     }
   }
 
-  /** Returns the report to send next, or undefined if the node has counted everything. */
   nextReport(): SalesReport | undefined {
     return this.#database.transaction(() => {
       const sequence = this.#unansweredReport() ?? this.#closeReport();
@@ -67,7 +53,6 @@ export class Sales {
     });
   }
 
-  /** Forgets a report that the node has counted. */
   forget({ sequence }: SalesReport): void {
     this.#database.run('DELETE FROM sales WHERE report = ?', sequence);
   }
@@ -92,7 +77,7 @@ export class Sales {
       sequence,
       OPEN_REPORT,
       OPEN_REPORT,
-      MAX_ROWS,
+      MAX_REPORT_ROWS,
     );
     return changes === 0 ? undefined : sequence;
   }

@@ -130,6 +130,11 @@ export class StreamAccount extends Account {
     this.#signed = [voucher];
   }
 
+  /** Takes the totals from a store that other instances change too. */
+  observeSigned(due: Voucher, latest: Voucher): void {
+    this.#signed = [due, latest];
+  }
+
   override write(database: Pick<Database, 'run'>, spentMsat: Msat): void {
     const allMsat = this.spentMsat + spentMsat;
     const { totalMsat, signature } = this.#coverOf(allMsat);

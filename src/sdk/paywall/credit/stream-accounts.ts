@@ -1,11 +1,12 @@
 import type { Voucher } from '../../../../machines/stream/terms.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
-import type { Msat, Sat } from '../../../../protocols/units.ts';
+import { maxOf, toSatCeil, type Msat, type Sat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import type { Closing, StreamStore } from '../store.ts';
 import { AccountCache } from './account-cache.ts';
 import { StreamAccount, type StreamRecord, type StreamState } from './stream-account.ts';
 
-interface StreamRow {
+export interface StreamRow {
   readonly channel: string;
   readonly state: StreamState;
   readonly capacity_sat: Sat;
@@ -21,7 +22,9 @@ interface StreamRow {
 }
 
 /** Keeps the stream channels that pay this shop, until they have ended. */
-export class StreamAccounts {
+export class StreamAccounts implements StreamStore {
+  /** A node with an old copy of its data has forgotten channels, whose payers may never come again. */
+  readonly dueEveryMs = 3_600_000;
   readonly #database: Database;
   readonly #accounts = new AccountCache<StreamAccount>();
 
@@ -29,7 +32,6 @@ export class StreamAccounts {
     this.#database = database;
   }
 
-  /** Returns the channel that credentials name so, or undefined if this shop has none. */
   find(channel: string): StreamAccount | undefined {
     const known = this.#accounts.get(channel);
     if (known !== undefined) return known;
@@ -37,14 +39,27 @@ export class StreamAccounts {
     return row && this.#accounts.keep(channel, new StreamAccount(recordOf(row)));
   }
 
-  all(): readonly StreamAccount[] {
+  due(): readonly StreamAccount[] {
     return this.#database
       .all<{ channel: string }>('SELECT channel FROM streams')
       .flatMap(({ channel }) => this.find(channel) ?? []);
   }
 
-  /** Adds a channel that the node has taken. */
+  reported(): void {}
+
+  refresh(): void {}
+
+  accept(account: StreamAccount, voucher: Voucher): void {
+    account.accept(voucher);
+  }
+
+  noteSignedNothing(account: StreamAccount): void {
+    account.hasSignedNothing = true;
+  }
+
   add(record: StreamRecord): StreamAccount {
+    const known = this.find(record.channel);
+    if (known !== undefined) return known;
     const { capacitySat, expiryHeight, payeeKey, payerKey, refundKey } = record.terms;
     this.#database.run(
       `INSERT INTO streams (channel, state, capacity_sat, expiry_height, payee_key, payee_salt, payer_key, refund_key,
@@ -65,7 +80,6 @@ export class StreamAccounts {
     return this.#accounts.keep(record.channel, new StreamAccount(record));
   }
 
-  /** Refuses credentials without a key proof from now on. */
   demandKeyProof(account: StreamAccount): void {
     if (account.needsKeyProof) return;
     this.#database.run('UPDATE streams SET needs_key_proof = 1 WHERE channel = ?', account.channel);
@@ -78,10 +92,7 @@ export class StreamAccounts {
     account.state = state;
   }
 
-  /**
-   * Catches up with what the node says was spent, which is more after the folder was replaced by an old copy. `voucher`
-   * is the node's, if that is higher. Such a paywall asks the node before it serves, so nothing is reserved then.
-   */
+  /** A paywall with an old copy of its folder asks the node before it serves, so nothing is reserved then. */
   recall(account: StreamAccount, spentMsat: Msat, voucher: Voucher | undefined): void {
     if (spentMsat <= account.spentMsat || account.hasReserved) return;
     if (voucher !== undefined) account.accept(voucher);
@@ -89,8 +100,12 @@ export class StreamAccounts {
     account.write(this.#database, 0n);
   }
 
-  /** Ends a channel as its payer wishes. What is signed must be what is spent, and nothing may be reserved. */
-  close(account: StreamAccount, voucher: Voucher): void {
+  close(account: StreamAccount, { totalMsat, signature }: Voucher): Closing {
+    if (account.state === 'asked' || account.state === 'closing') return 'closed';
+    if (account.hasReserved) return 'busy';
+    // One signature is good for all totals of the same number of whole satoshis.
+    if (toSatCeil(totalMsat) !== toSatCeil(account.spentMsat)) return 'notWhatWasSpent';
+    const voucher = { totalMsat: maxOf(totalMsat, account.spentMsat), signature };
     account.close(voucher);
     this.#database.run(
       'UPDATE streams SET state = ?, total_msat = ?, signature = ? WHERE channel = ?',
@@ -99,9 +114,9 @@ export class StreamAccounts {
       voucher.signature,
       account.channel,
     );
+    return 'closed';
   }
 
-  /** Forgets a channel whose money has gone where it belongs. */
   forget(account: StreamAccount): void {
     const { channel } = account;
     this.#database.run('DELETE FROM streams WHERE channel = ?', channel);
@@ -111,7 +126,7 @@ export class StreamAccounts {
   }
 }
 
-function recordOf(row: StreamRow): StreamRecord {
+export function recordOf(row: StreamRow): StreamRecord {
   const [txid = '', outputIndex] = row.channel.split(':');
   return {
     channel: row.channel,

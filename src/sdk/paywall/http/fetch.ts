@@ -68,7 +68,7 @@ export async function serveFetch(gate: Gate, call: FetchCall): Promise<Response>
   try {
     response = await handler(admitted);
   } catch (error) {
-    served.cancel();
+    await cancel(gate, served);
     throw error;
   } finally {
     // An app may pass the same `Request` again, which is then another sale.
@@ -78,7 +78,7 @@ export async function serveFetch(gate: Gate, call: FetchCall): Promise<Response>
   showCutsIn(context);
   const own = (name: string): string | null => response.headers.get(name);
   if (response.status >= 400) {
-    served.cancel();
+    await cancel(gate, served);
     return changed(response, corsHeaders(own), response.body);
   }
   const answer = served.isKept ? await wholeAnswer(response) : undefined;
@@ -86,6 +86,12 @@ export async function serveFetch(gate: Gate, call: FetchCall): Promise<Response>
   if ('answer' in begun) return responseOf(begun.answer);
   const added = begun.receipt === undefined ? {} : paidHeaders(begun.receipt, own, served.isMetered);
   return changed(response, added, served.isMetered ? await paidBody(request, response, served) : response.body);
+}
+
+/** A serverless instance is frozen once it has answered, so it gives up its hold first. */
+async function cancel({ cashier }: Gate, served: Served): Promise<void> {
+  served.cancel();
+  await cashier.flush?.();
 }
 
 /** Makes a new response, since the headers of some cannot be changed, such as those that `fetch` returned. */

@@ -1,6 +1,10 @@
+import { randomBytes } from 'node:crypto';
 import { chmodSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { systemClock } from '../../../common/runtime/clock.ts';
 import type { BrowserCashier } from '../browser/browser-cashier.ts';
+import { folderStore } from '../credit/folder-store.ts';
+import { openPaywallFolder } from '../credit/folder.ts';
 import { openLedger } from '../open-ledger.ts';
 import type { CheckedOptions } from '../options.ts';
 import { FollowerSession } from './follower-session.ts';
@@ -9,13 +13,15 @@ import { socketIn, type SocketAddress } from './socket.ts';
 /** The process that keeps the folder of a paywall, for itself and for the followers. */
 export interface Leader {
   readonly cashier: BrowserCashier;
+  runChores(): Promise<void>;
   close(): Promise<void>;
 }
 
 /** Makes this process the leader. Returns undefined if another one is. Throws `StorageError`. */
 export function tryToLead(options: CheckedOptions): Leader | undefined {
-  const ledger = openLedger(options);
-  if (ledger === undefined) return undefined;
+  const folder = openPaywallFolder(options.folder, randomBytes);
+  if (folder === undefined) return undefined;
+  const ledger = openLedger(options, (checker) => folderStore(folder, systemClock, () => checker.nextVerdict));
   const { cashier } = ledger;
   const sessions = new Set<FollowerSession>();
   const server = createServer((socket) => {
@@ -38,6 +44,7 @@ export function tryToLead(options: CheckedOptions): Leader | undefined {
   }
   return {
     cashier,
+    runChores: () => ledger.runChores(),
     async close() {
       server.close();
       address?.release();

@@ -51,6 +51,14 @@ export class SharedCashier {
     return role.type === 'closed' ? outOfOrder : RemoteServed.admit(request, tariff, () => this.#findLeader());
   }
 
+  /** The constructor has opened the folder, or found that another process keeps it. */
+  async ready(): Promise<void> {}
+
+  /** A follower has none: they are the leader's. */
+  async runChores(): Promise<void> {
+    if (this.#role.type === 'leader') await this.#role.leader.runChores();
+  }
+
   close(): Promise<void> {
     const role = this.#role;
     if (role.type === 'closed') return role.ended;

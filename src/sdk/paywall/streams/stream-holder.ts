@@ -1,22 +1,21 @@
 import type { Voucher } from '../../../../machines/stream/terms.ts';
 import { STREAM_METHOD, type StreamPayload } from '../../../../protocols/http402/stream-method.ts';
-import { maxOf, toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
+import { toMsat, type Msat } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { problemAnswer, type Answer } from '../admission/answer.ts';
 import type { Holder, PauseNotice } from '../admission/holder.ts';
 import { receiptOf } from '../admission/receipts.ts';
 import type { Refusal } from '../admission/refusal.ts';
-import type { Ledger } from '../credit/ledger.ts';
 import type { StreamAccount } from '../credit/stream-account.ts';
-import type { StreamAccounts } from '../credit/stream-accounts.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import type { Tariff } from '../prices.ts';
+import type { LedgerStore, StreamStore } from '../store.ts';
 import { insufficient, notWhatWasSpent } from './stream-refusals.ts';
 import type { StreamReporter } from './stream-reporter.ts';
 
 export interface StreamHolderOptions {
-  readonly accounts: StreamAccounts;
-  readonly ledger: Ledger;
+  readonly accounts: StreamStore;
+  readonly ledger: LedgerStore;
   readonly reporter: StreamReporter;
   readonly clock: Clock;
 }
@@ -54,7 +53,7 @@ export class StreamHolder implements Holder {
     const { payload, voucher } = this.#proof;
     if (payload.action === 'close') return this.#close(voucher);
     const isAhead = payload.ahead ?? looksAhead(request, tariff, payload);
-    return isAhead ? Promise.resolve(this.#answer('')) : undefined;
+    return isAhead ? this.#signAhead() : undefined;
   }
 
   insufficient(): Refusal {
@@ -75,14 +74,19 @@ export class StreamHolder implements Holder {
     };
   }
 
-  async #close({ totalMsat, signature }: Voucher): Promise<Answer> {
+  /** The answer that this total pays for may flow from another instance. */
+  async #signAhead(): Promise<Answer> {
+    await this.#options.accounts.refresh(this.account);
+    return this.#answer('');
+  }
+
+  async #close(voucher: Voucher): Promise<Answer> {
     const { account } = this;
     const { accounts, ledger, reporter } = this.#options;
     if (account.state !== 'asked' && account.state !== 'closing') {
-      if (account.hasReserved) return busy;
-      // One signature is good for all totals of the same number of whole satoshis.
-      if (toSatCeil(totalMsat) !== toSatCeil(account.spentMsat)) throw notWhatWasSpent(account);
-      accounts.close(account, { totalMsat: maxOf(totalMsat, account.spentMsat), signature });
+      const closing = await accounts.close(account, voucher);
+      if (closing === 'busy') return busy;
+      if (closing === 'notWhatWasSpent') throw notWhatWasSpent(account);
       await ledger.synced();
       await reporter.report(account);
     }

@@ -2,6 +2,7 @@ import type { Voucher } from '../../../../machines/stream/terms.ts';
 import type { StreamPayload } from '../../../../protocols/http402/stream-method.ts';
 import type { HolderSearch } from '../admission/holder.ts';
 import type { StreamAccount } from '../credit/stream-account.ts';
+import type { Awaitable } from '../store.ts';
 import type { NodeTerms } from './node-terms.ts';
 import { readStreamCredential, type StreamCredential } from './stream-credential.ts';
 import { StreamHolder, type StreamHolderOptions } from './stream-holder.ts';
@@ -34,44 +35,42 @@ export class StreamHolders {
   search(authorization: string): HolderSearch | undefined {
     const credential = readStreamCredential(authorization);
     if (credential === undefined) return undefined;
-    const { payload } = credential;
-    const { accounts, opener, checker } = this.#options;
-    const voucher = { totalMsat: BigInt(payload.totalMsat), signature: Buffer.from(payload.signature, 'hex') };
-    let isSigned: boolean | Promise<boolean> | undefined;
-    return () => {
-      const account = accounts.find(payload.channel);
-      if (account === undefined) {
-        if (payload.action !== 'open' || opener === undefined) throw unknownChannel();
-        return opener.open(payload, voucher);
-      }
-      isSigned ??= account.isSigned(voucher, checker);
-      if (typeof isSigned !== 'boolean') return isSigned.then((verdict) => void (isSigned = verdict));
-      if (!isSigned) throw wrongSignature();
-      return this.#take(account, voucher, credential);
-    };
+    return () => this.#find(credential);
   }
 
-  #take(
-    account: StreamAccount,
-    voucher: Voucher,
-    { payload, challengeId }: StreamCredential,
-  ): StreamHolder | Promise<void> {
-    const { reporter } = this.#options;
-    this.#expectPayer(account, voucher, payload);
-    if (reporter.mustAsk(account)) return reporter.refresh(account);
-    if (payload.action !== 'close') {
-      this.#expectOpen(account);
-      account.accept(voucher);
-      reporter.note(account);
+  async #find({ payload, challengeId }: StreamCredential): Promise<StreamHolder> {
+    const { accounts, opener, checker, reporter } = this.#options;
+    const voucher = { totalMsat: BigInt(payload.totalMsat), signature: Buffer.from(payload.signature, 'hex') };
+    let isSigned: boolean | undefined;
+    // The channel may end while the node is asked, so it is looked for again.
+    for (;;) {
+      const account = await accounts.find(payload.channel);
+      if (account === undefined) {
+        if (payload.action !== 'open' || opener === undefined) throw unknownChannel();
+        await opener.open(payload, voucher);
+        continue;
+      }
+      isSigned ??= await account.isSigned(voucher, checker);
+      if (!isSigned) throw wrongSignature();
+      await this.#expectPayer(account, voucher, payload);
+      if (reporter.mustAsk(account)) {
+        await reporter.refresh(account);
+        continue;
+      }
+      if (payload.action !== 'close') {
+        this.#expectOpen(account);
+        accounts.accept(account, voucher);
+        reporter.note(account);
+      }
+      return new StreamHolder({ account, challengeId, payload, voucher }, this.#options);
     }
-    return new StreamHolder({ account, challengeId, payload, voucher }, this.#options);
   }
 
   /**
    * Whoever has the proof of a channel has a signed total, and must neither spend nor close with it. Payers of the first
    * release send no key proof, so they are served until one that does has used the channel.
    */
-  #expectPayer(account: StreamAccount, { totalMsat }: Voucher, { action, keyProof }: StreamPayload): void {
+  #expectPayer(account: StreamAccount, { totalMsat }: Voucher, { action, keyProof }: StreamPayload): Awaitable<void> {
     if (keyProof !== undefined) {
       if (!account.isKeyProof(Buffer.from(keyProof, 'hex'))) throw notThePayer();
       return this.#options.accounts.demandKeyProof(account);
@@ -79,7 +78,7 @@ export class StreamHolders {
     if (account.needsKeyProof) throw notThePayer();
     if (action !== 'close') return;
     // Such a payer begins each closing with a total of 0, to hear what was spent.
-    account.hasSignedNothing ||= totalMsat === 0n;
+    if (totalMsat === 0n) return this.#options.accounts.noteSignedNothing(account);
     if (!account.hasSignedNothing) throw notThePayer();
   }
 

@@ -9,7 +9,7 @@ import { isSigned } from '../../../services/stream-channels/vouchers.ts';
 import { Refusal } from '../admission/refusal.ts';
 import type { Seller } from '../admission/seller.ts';
 import type { StreamRecord } from '../credit/stream-account.ts';
-import type { StreamAccounts } from '../credit/stream-accounts.ts';
+import type { StreamStore } from '../store.ts';
 import { ENDED, offerStream, stateOf, UNFUNDED } from './node-streams.ts';
 import type { NodeTerms, StreamOffer } from './node-terms.ts';
 import { isPayeeSaltOf } from './payee-salts.ts';
@@ -22,7 +22,7 @@ export interface StreamOpenerOptions {
   readonly rootKey: Uint8Array;
   /** The name of the shop. */
   readonly name: string;
-  readonly accounts: StreamAccounts;
+  readonly accounts: StreamStore;
   readonly seller: Seller;
   readonly reporter: StreamReporter;
   readonly terms: NodeTerms;
@@ -76,8 +76,7 @@ export class StreamOpener {
     if (state === ENDED) throw unknownChannel();
     if (state === 'unconfirmed') throw unconfirmed(offer);
     // The node takes a channel with other terms only once, so these are the right ones.
-    if (accounts.find(record.channel) !== undefined) return;
-    reporter.opened(accounts.add({ ...record, state }), stream);
+    await reporter.opened(await accounts.add({ ...record, state }), stream);
   }
 }
 

@@ -4,35 +4,34 @@ import { ApiError } from '../../../api/errors.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Seller } from '../admission/seller.ts';
 import type { StreamAccount } from '../credit/stream-account.ts';
-import type { StreamAccounts } from '../credit/stream-accounts.ts';
+import type { Reported, StreamStore } from '../store.ts';
 import { ENDED, offerStream, stateOf, UNFUNDED, type NodeStream } from './node-streams.ts';
 
 const INTERVAL_MS = 1_000;
 /** The node takes no more channels in one report. */
 const MAX_STREAMS = 1_000;
-/** A node with an old copy of its data has forgotten channels, whose payers may never come again. */
-const ALL_AGAIN_MS = 3_600_000;
 /** The node's word on a channel is good for this long. Then the node is asked before the channel pays again. */
 const FRESH_MS = 60_000;
 
 export interface StreamReporterOptions {
   readonly seller: Seller;
-  readonly accounts: StreamAccounts;
+  readonly accounts: StreamStore;
   readonly shop: string;
   readonly clock: Clock;
-  /** Hears why the disk refuses. */
+  /** Hears why the store refuses. */
   readonly onProblem: (error: unknown) => void;
 }
 
 /**
  * Tells the node once a second what stream channels have paid, and hears which are closing. The node alone can take the
- * money, so at the start and once an hour it hears of all channels.
+ * money, so once an hour it hears of all channels, and also of those whose instance ended before its report.
  */
 export class StreamReporter {
   readonly #options: StreamReporterOptions;
   readonly #due = new Set<StreamAccount>();
   #stopTimer: (() => void) | undefined;
   #stopRepeating = (): void => {};
+  #repeating = Promise.resolve();
   #sending: Promise<boolean> | undefined;
   /** True if the node did not answer the last report. */
   #isAway = false;
@@ -42,12 +41,12 @@ export class StreamReporter {
 
   constructor(options: StreamReporterOptions) {
     this.#options = options;
-    this.#reportAll();
+    this.#reportOften();
   }
 
   /** Takes the node's word on a channel that is new here. The node knows more of it if this folder is an old copy. */
-  opened(account: StreamAccount, stream: NodeStream): void {
-    this.#recall(account, stream);
+  async opened(account: StreamAccount, stream: NodeStream): Promise<void> {
+    await this.#recall(account, stream);
     account.heardMs = this.#options.clock.now();
     this.note(account);
   }
@@ -79,24 +78,30 @@ export class StreamReporter {
     await this.#send();
   }
 
+  /** Reports the channels that the store names, if the node can be reached. Rejects if the store refuses. */
+  async reportDue(): Promise<void> {
+    const due = await this.#options.accounts.due();
+    await this.#sending;
+    for (const account of due) this.#due.add(account);
+    // The first report of a process does not say what was spent, so one more is needed.
+    let reports = Math.ceil(this.#due.size / MAX_STREAMS) + Number(!this.#keepsSpent);
+    while (reports-- > 0 && this.#due.size > 0 && (await this.#send()));
+  }
+
   /** Reports the last totals, if the node can be reached. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     this.#stopRepeating();
     this.#stopTimer?.();
+    await this.#repeating;
     await this.#sending;
     while (this.#due.size > 0 && (await this.#send()));
   }
 
-  #reportAll(): void {
+  #reportOften(): void {
     const { accounts, clock, onProblem } = this.#options;
-    try {
-      for (const account of accounts.all()) this.#due.add(account);
-    } catch (error) {
-      onProblem(error);
-    }
-    if (this.#due.size > 0) void this.#send();
-    this.#stopRepeating = clock.setTimer(ALL_AGAIN_MS, () => this.#reportAll());
+    this.#repeating = this.reportDue().catch(onProblem);
+    this.#stopRepeating = clock.setTimer(accounts.dueEveryMs, () => this.#reportOften());
   }
 
   #wait(): void {
@@ -124,8 +129,11 @@ export class StreamReporter {
   }
 
   async #sendNext(): Promise<boolean> {
-    const { seller, shop } = this.#options;
-    const reports = [...this.#due].slice(0, MAX_STREAMS).map((account) => ({ account, voucher: account.due }));
+    const { seller, shop, accounts } = this.#options;
+    const due = [...this.#due].slice(0, MAX_STREAMS);
+    await Promise.all(due.map((account) => accounts.refresh(account)));
+    const reports = due.map((account) => ({ account, voucher: account.due }));
+    const done: Reported[] = [];
     const answer = await seller.ask('does not take what stream channels have paid', (client, signal) =>
       client.reportstreams({ streams: reports.map((report) => reportOf(report, this.#keepsSpent)) }, signal),
     );
@@ -136,19 +144,29 @@ export class StreamReporter {
       const stream = streams.get(account.channel) ?? (await offerStream(seller, shop, account, voucher, true));
       if (stream === undefined) return false;
       this.#due.delete(account);
-      this.#hear(account, stream, voucher);
+      await this.#hear(account, stream, voucher);
       // A channel that pays for an answer that flows may close meanwhile. And a payer's wish to close is repeated until
       // the node follows it.
       const isDone =
-        !account.isInUse && account.due === voucher && account.state !== 'asked' && !lacksSpent(stream, account);
-      if (!isDone && !this.#isStopping) this.#due.add(account);
+        !account.isInUse &&
+        account.due.totalMsat === voucher.totalMsat &&
+        account.state !== 'asked' &&
+        !lacksSpent(stream, account);
+      if (isDone) done.push({ account, spentMsat: account.spentMsat });
+      else if (!this.#isStopping) this.#due.add(account);
     }
+    await accounts.reported(done);
     return true;
   }
 
-  #hear(account: StreamAccount, stream: NodeStream | ApiError, { totalMsat }: Voucher): void {
-    const { accounts, clock, seller } = this.#options;
-    account.heardMs = clock.now();
+  /** A request may use the channel only once all that the node has said is in the store. */
+  async #hear(account: StreamAccount, stream: NodeStream | ApiError, voucher: Voucher): Promise<void> {
+    await this.#follow(account, stream, voucher);
+    account.heardMs = this.#options.clock.now();
+  }
+
+  async #follow(account: StreamAccount, stream: NodeStream | ApiError, { totalMsat }: Voucher): Promise<void> {
+    const { accounts, seller } = this.#options;
     if (stream instanceof ApiError) {
       // The node forgets channels that have ended.
       if (stream.code === UNFUNDED) return accounts.forget(account);
@@ -156,20 +174,20 @@ export class StreamReporter {
       return accounts.note(account, 'closing');
     }
     account.closingTxid = stream.closingTxid;
-    this.#recall(account, stream);
+    await this.#recall(account, stream);
     const state = stateOf(stream);
     if (state === 'open' && stream.paidMsat < totalMsat) {
       seller.report(`does not believe what ${account.channel} has paid`, 'it may be a bug: please report it');
-      accounts.note(account, 'closing');
-    } else if (state === ENDED) accounts.forget(account);
-    else if (account.state !== 'asked' || state === 'closing') accounts.note(account, state);
+      await accounts.note(account, 'closing');
+    } else if (state === ENDED) await accounts.forget(account);
+    else if (account.state !== 'asked' || state === 'closing') await accounts.note(account, state);
   }
 
-  #recall(account: StreamAccount, { spentMsat, paidMsat, signature }: NodeStream): void {
+  async #recall(account: StreamAccount, { spentMsat, paidMsat, signature }: NodeStream): Promise<void> {
     if (spentMsat === undefined) return;
     this.#keepsSpent = true;
     const voucher = signature === undefined ? undefined : { totalMsat: paidMsat, signature: bytesOf(signature) };
-    this.#options.accounts.recall(account, spentMsat, voucher);
+    await this.#options.accounts.recall(account, spentMsat, voucher);
   }
 }
 

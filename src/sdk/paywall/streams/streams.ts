@@ -1,8 +1,6 @@
 import type { Clock } from '../../../common/runtime/clock.ts';
-import type { Database } from '../../../common/storage/database.ts';
 import type { Seller } from '../admission/seller.ts';
-import type { Ledger } from '../credit/ledger.ts';
-import { StreamAccounts } from '../credit/stream-accounts.ts';
+import type { LedgerStore, StreamStore } from '../store.ts';
 import { NodeTerms } from './node-terms.ts';
 import { StreamHolders } from './stream-holders.ts';
 import { StreamOpener } from './stream-opener.ts';
@@ -10,8 +8,8 @@ import { StreamReporter } from './stream-reporter.ts';
 import type { VoucherChecker } from './voucher-checker.ts';
 
 export interface StreamsOptions {
-  readonly database: Database;
-  readonly ledger: Ledger;
+  readonly accounts: StreamStore;
+  readonly ledger: LedgerStore;
   readonly seller: Seller;
   readonly checker: VoucherChecker;
   readonly rootKey: Uint8Array;
@@ -20,7 +18,7 @@ export interface StreamsOptions {
   /** False if clients may open no new channels. Those that the shop has go on. */
   readonly takesNew: boolean;
   readonly clock: Clock;
-  /** Hears why the disk refuses. */
+  /** Hears why the store refuses. */
   readonly onProblem: (error: unknown) => void;
 }
 
@@ -33,15 +31,19 @@ export class Streams {
   readonly #reporter: StreamReporter;
 
   constructor(options: StreamsOptions) {
-    const { database, seller, name, takesNew, clock } = options;
-    const accounts = new StreamAccounts(database);
+    const { seller, name, takesNew, clock } = options;
     const terms = new NodeTerms(seller, clock);
-    const reporter = new StreamReporter({ ...options, accounts, shop: name });
-    const opener = takesNew ? new StreamOpener({ ...options, accounts, reporter, terms }) : undefined;
-    this.holders = new StreamHolders({ ...options, accounts, reporter, terms, opener });
+    const reporter = new StreamReporter({ ...options, shop: name });
+    const opener = takesNew ? new StreamOpener({ ...options, reporter, terms }) : undefined;
+    this.holders = new StreamHolders({ ...options, reporter, terms, opener });
     this.offer = takesNew ? terms : undefined;
     this.#terms = terms;
     this.#reporter = reporter;
+  }
+
+  /** Tells the node what no instance has told it yet. */
+  reportDue(): Promise<void> {
+    return this.#reporter.reportDue();
   }
 
   /** Tells the node the last totals, if it can be reached. */

@@ -1,13 +1,13 @@
 import { maxOf, minOf, type Msat } from '../../../../protocols/units.ts';
 import type { Account } from '../credit/account.ts';
-import type { Ledger } from '../credit/ledger.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
+import type { Awaitable, KeyedDebit, LedgerStore } from '../store.ts';
 
 /** The node takes no longer names of routes. */
 const MAX_ROUTE_LENGTH = 256;
 
 export interface BillOptions {
-  readonly ledger: Ledger;
+  readonly ledger: LedgerStore;
   readonly account: Account;
   /** Sales are counted by its route, which a framework may know only once the answer begins. */
   readonly request: Pick<PaidRequest, 'route'>;
@@ -15,8 +15,8 @@ export interface BillOptions {
   readonly reservedMsat: Msat;
   /** What an earlier answer to the same request has cost. It is not charged again. */
   readonly coveredMsat?: Msat | undefined;
-  /** Writes what belongs to each debit, in its transaction. It hears what the request has cost until then. */
-  readonly onDebit?: ((chargedMsat: Msat) => void) | undefined;
+  /** Returns what each debit writes under the request's key. It hears what the request has cost until then. */
+  readonly onDebit?: ((chargedMsat: Msat) => KeyedDebit) | undefined;
   /** Called once, when the request first takes something from the account. */
   readonly onSpent?: (() => void) | undefined;
 }
@@ -24,7 +24,7 @@ export interface BillOptions {
 /** What one request takes from its account: first reserved, then charged for work that was done, then on disk. */
 export class Bill {
   readonly account: Account;
-  readonly #ledger: Ledger;
+  readonly #ledger: LedgerStore;
   readonly #request: BillOptions['request'];
   readonly #onDebit: BillOptions['onDebit'];
   readonly #onSpent: BillOptions['onSpent'];
@@ -68,12 +68,24 @@ export class Bill {
   }
 
   /** Reserves what is missing to charge this amount. Returns false if the credit has less than that. */
-  reserveFor(amountMsat: Msat): boolean {
+  reserveFor(amountMsat: Msat): Awaitable<boolean> {
     if (!this.#isOpen) return false;
     const missingMsat = maxOf(0n, amountMsat - this.chargeableMsat);
-    if (!this.account.reserve(missingMsat)) return false;
-    this.#reservedMsat += missingMsat;
-    return true;
+    const keep = (isReserved: boolean): boolean => {
+      if (isReserved && this.#isOpen) this.#reservedMsat += missingMsat;
+      else if (isReserved) this.#ledger.release(this.account, missingMsat);
+      return isReserved && this.#isOpen;
+    };
+    const isReserved = this.#ledger.reserve(this.account, missingMsat);
+    return typeof isReserved === 'boolean' ? keep(isReserved) : isReserved.then(keep);
+  }
+
+  /**
+   * Calls back whenever the account may have more. The request that has brought a payment gets its own price first. The
+   * returned function ends this.
+   */
+  onMore(callback: () => void): () => void {
+    return this.#ledger.onMore(this.account, () => void setImmediate(callback));
   }
 
   /** Charges a part of what may be charged. */
@@ -96,9 +108,9 @@ export class Bill {
     const { account } = this;
     const onDebit = this.#onDebit;
     const chargedMsat = this.chargedMsat;
-    const also = onDebit && (() => onDebit(chargedMsat));
+    const keyed = onDebit && (() => onDebit(chargedMsat));
     const route = this.#request.route.slice(0, MAX_ROUTE_LENGTH);
-    return this.#ledger.spend({ account, reservedMsat: spentMsat, spentMsat, route, requests, also });
+    return this.#ledger.spend({ account, reservedMsat: spentMsat, spentMsat, route, requests, keyed });
   }
 
   /** Forgets what was charged since the last debit. */
@@ -110,7 +122,7 @@ export class Bill {
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.account.release(this.#reservedMsat - this.#dueMsat);
+    this.#ledger.release(this.account, this.#reservedMsat - this.#dueMsat);
     this.#reservedMsat = this.#dueMsat;
     this.account.leave();
   }

@@ -73,7 +73,7 @@ abstract class StreamedVisit implements Visit, Meter {
         resolve(hasMore);
       };
       const { clock } = this.terms;
-      const stopListening = this.bill.account.onMore(() => end(true));
+      const stopListening = this.bill.onMore(() => end(true));
       const stopTimer = clock.setTimer(untilMs - clock.now(), () => end(false));
       this.#stopWaiting = () => end(false);
     });
@@ -93,7 +93,9 @@ export class ByByteVisit extends StreamedVisit {
       const affordable = (bill.chargeableMsat + bill.account.freeMsat) / rateMsat;
       const count = minOf(BigInt(bytes), affordable);
       if (count > 0n) {
-        bill.reserveFor(count * rateMsat);
+        const isReserved = bill.reserveFor(count * rateMsat);
+        // Another instance may have taken the amount first, and the client may leave meanwhile.
+        if (isReserved !== true && !((await isReserved) && bill.isOpen)) continue;
         bill.charge(count * rateMsat);
         await bill.debit();
         return Number(count);
@@ -118,6 +120,8 @@ export class BySecondVisit extends StreamedVisit {
   readonly #begun = new Promise<void>((resolve) => (this.#resolveBegun = resolve));
   /** Resolves when the answer goes on, with false if it does not. Undefined unless it is paused. */
   #pause: Promise<boolean> | undefined;
+  /** Undefined unless the store is asked for the next second. The answer waits meanwhile, and that time is free. */
+  #reserving: Promise<void> | undefined;
 
   constructor(bill: Bill, rateMsat: Msat, terms: StreamTerms) {
     super(bill, rateMsat, terms);
@@ -131,6 +135,7 @@ export class BySecondVisit extends StreamedVisit {
   }
 
   pass(bytes: number, onPause: (missingMsat: Msat) => void): number | Promise<number> {
+    if (this.#reserving !== undefined) return this.#reserving.then(() => this.pass(bytes, onPause));
     if (this.#pause === undefined) return this.bill.isOpen ? bytes : 0;
     onPause(this.rateMsat);
     return this.#pause.then((goesOn) => (goesOn ? bytes : 0));
@@ -138,7 +143,7 @@ export class BySecondVisit extends StreamedVisit {
 
   override finish(): Promise<void> {
     this.#stopTimer();
-    if (this.#pause === undefined && this.bill.isOpen) {
+    if (this.#pause === undefined && this.#reserving === undefined && this.bill.isOpen) {
       const elapsedMs = Math.min(SECOND_MS, Math.max(0, this.terms.clock.now() - this.#secondBeganMs));
       this.bill.charge((this.rateMsat * BigInt(Math.ceil(elapsedMs)) + 999n) / 1_000n);
     }
@@ -158,8 +163,14 @@ export class BySecondVisit extends StreamedVisit {
   }
 
   #nextSecond(): void {
-    if (this.bill.reserveFor(this.rateMsat)) this.#beginSecond();
-    else this.#pause = this.#waitForMore();
+    const goOn = (isReserved: boolean): void => {
+      this.#reserving = undefined;
+      if (isReserved && this.bill.isOpen) this.#beginSecond();
+      else this.#pause = this.#waitForMore().catch(() => false);
+    };
+    const isReserved = this.bill.reserveFor(this.rateMsat);
+    if (typeof isReserved === 'boolean') goOn(isReserved);
+    else this.#reserving = isReserved.then(goOn, () => this.#end());
   }
 
   #beginSecond(): void {
@@ -172,15 +183,18 @@ export class BySecondVisit extends StreamedVisit {
     // The payer cannot know that it must pay more before the answer begins, so the time for that counts from then.
     if (!this.#hasBegun) await this.#begun;
     const untilMs = this.endOfPause();
-    while (!this.bill.reserveFor(this.rateMsat)) {
+    for (;;) {
+      const isReserved = this.bill.reserveFor(this.rateMsat);
+      if (isReserved instanceof Promise ? (await isReserved) && this.bill.isOpen : isReserved) break;
       if (!this.bill.isOpen || !(await this.more(untilMs))) return false;
     }
     this.#beginSecond();
     return true;
   }
 
-  /** The disk refuses, so nothing more is sold. */
+  /** The store refuses, so nothing more is sold. */
   #end(): void {
+    this.#reserving = undefined;
     this.#stopTimer();
     this.bill.close();
     this.#pause = Promise.resolve(false);

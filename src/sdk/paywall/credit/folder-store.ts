@@ -1,0 +1,28 @@
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Store } from '../store.ts';
+import type { PaywallFolder } from './folder.ts';
+import { KeptAnswers } from './kept-answers.ts';
+import { Ledger, type LedgerOptions } from './ledger.ts';
+import { QuoteRecords } from './quote-records.ts';
+import { RefundRecords } from './refund-records.ts';
+import { Sales } from './sales.ts';
+import { StreamAccounts } from './stream-accounts.ts';
+
+/** Makes the store of a folder. Only this process uses the folder, so reservations and running requests stay in memory. */
+export function folderStore(folder: PaywallFolder, clock: Clock, coming: LedgerOptions['coming']): Store {
+  const { database, rootKey, source } = folder;
+  const sales = new Sales(database, clock);
+  const answers = new KeptAnswers(database, clock);
+  const ledger = new Ledger({ database, sync: () => folder.sync(), sales, answers, coming });
+  return {
+    rootKey,
+    source,
+    ledger,
+    answers,
+    refunds: new RefundRecords(database, ledger),
+    streams: new StreamAccounts(database),
+    sales,
+    quotes: new QuoteRecords(database),
+    close: () => folder.close(),
+  };
+}

@@ -1,0 +1,96 @@
+import type { Pool } from 'pg';
+import { PaywallError } from '../errors.ts';
+
+/** Requests share one statement at a time. The other connections serve payments, refunds and chores. */
+const MAX_CONNECTIONS = 4;
+const CONNECT_TIMEOUT_MS = 5_000;
+const QUERY_TIMEOUT_MS = 10_000;
+/** The types `bigint` and `numeric`. */
+const WHOLE_NUMBERS: readonly number[] = [20, 1700];
+/** This class of SQLSTATE is that of `RAISE EXCEPTION`. */
+const RAISED = 'P0001';
+
+export interface Queries {
+  /** Runs one statement. Numbers of the type `bigint` come as bigints. Rejects with `PaywallError` `paywall_store`. */
+  query<Row extends object>(sql: string, ...values: readonly unknown[]): Promise<Row[]>;
+}
+
+/** Names a database in messages, without its user, its password and its parameters. */
+export function placeOf(url: string): string {
+  const { host, pathname } = new URL(url);
+  return `PostgreSQL at ${host}${pathname}`;
+}
+
+/**
+ * Talks to PostgreSQL. Each statement is a transaction of its own and leaves nothing in the session. So it passes
+ * PgBouncer in transaction mode, and an instance that is frozen at any moment holds no lock.
+ */
+export class Connection implements Queries {
+  readonly place: string;
+  readonly #pool: Pool;
+  readonly #passwords: readonly string[];
+
+  /** Loads the driver. Nothing is dialled before the first statement. */
+  static async to(url: string, queryTimeoutMs: number = QUERY_TIMEOUT_MS): Promise<Connection> {
+    const { default: pg } = await import('pg');
+    const pool = new pg.Pool({
+      connectionString: url,
+      max: MAX_CONNECTIONS,
+      connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
+      query_timeout: queryTimeoutMs,
+      allowExitOnIdle: true,
+      keepAlive: true,
+      types: { getTypeParser: (type) => (WHOLE_NUMBERS.includes(type) ? BigInt : pg.types.getTypeParser(type)) },
+    });
+    // The pool drops a connection that breaks, and a statement that was under way rejects by itself.
+    pool.on('error', () => {});
+    pool.on('connect', (client) => client.on('error', () => {}));
+    return new Connection(pool, url);
+  }
+
+  private constructor(pool: Pool, url: string) {
+    const { password, searchParams } = new URL(url);
+    const decoded = new URLSearchParams(`p=${password.replaceAll('+', '%2B').replaceAll('&', '%26')}`).get('p');
+    this.place = placeOf(url);
+    this.#pool = pool;
+    this.#passwords = [password, decoded, searchParams.get('password')].flatMap((text) => text || []);
+  }
+
+  query<Row extends object>(sql: string, ...values: readonly unknown[]): Promise<Row[]> {
+    return this.#run(this.#pool, sql, values);
+  }
+
+  /** Runs several statements in one transaction. Only an import does, since its locks wait for this process. */
+  async transaction<T>(work: (queries: Queries) => Promise<T>): Promise<T> {
+    const client = await this.#pool.connect().catch((error: unknown) => Promise.reject(this.#errorOf(error)));
+    const queries: Queries = { query: (sql, ...values) => this.#run(client, sql, values) };
+    try {
+      await queries.query('BEGIN');
+      const result = await work(queries);
+      await queries.query('COMMIT');
+      return result;
+    } finally {
+      // The end of the connection rolls back what was not committed.
+      client.release(true);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#pool.end();
+  }
+
+  async #run<Row extends object>(on: Pick<Pool, 'query'>, sql: string, values: readonly unknown[]): Promise<Row[]> {
+    try {
+      return (await on.query<Row>(sql, [...values])).rows;
+    } catch (error) {
+      throw this.#errorOf(error);
+    }
+  }
+
+  /** The driver's error is not passed on as the cause, since it may hold the URL, or a row with the root key. */
+  #errorOf(error: unknown): PaywallError {
+    const { message, code } = error as { readonly message?: string; readonly code?: string };
+    const reason = this.#passwords.reduce((text, secret) => text.replaceAll(secret, '***'), message || String(code));
+    return new PaywallError('paywall_store', `${this.place} ${code === RAISED ? 'is refused' : 'fails'}: ${reason}`);
+  }
+}

@@ -1,0 +1,58 @@
+import type { Migration } from '../../../common/storage/database.ts';
+import { PaywallError } from '../errors.ts';
+import { BATCH_FUNCTION } from './batch-function.ts';
+import type { Connection } from './connection.ts';
+import { FUNCTIONS } from './functions.ts';
+import { TABLES } from './tables.ts';
+
+/** As with a folder, a migration that was released never changes: a later one replaces a function. */
+const MIGRATIONS: readonly Migration[] = [
+  { name: 'accounts, holds, answers and sales', sql: TABLES + BATCH_FUNCTION + FUNCTIONS },
+];
+
+/** Any number will do, if all versions use the same. */
+const MIGRATION_LOCK = 0x72756e6e656c;
+
+/** Makes or updates the schema `runnel_paywall`, and checks the server's settings. Rejects with `PaywallError`. */
+export async function prepareSchema(connection: Connection): Promise<void> {
+  const applied = await appliedNames(connection);
+  const unknown = applied.find((name, sequence) => name !== MIGRATIONS[sequence]?.name);
+  if (unknown !== undefined) {
+    const reason = `a newer version has changed its tables ('${unknown}'): use that version of Runnel, or a later one`;
+    throw new PaywallError('paywall_store', `${connection.place} is refused: ${reason}`);
+  }
+  if (applied.length < MIGRATIONS.length) await connection.query(migrating());
+  await connection.query('SELECT runnel_paywall.check_settings()');
+}
+
+/** This only reads, so that a role without the right to create can use a schema that is up to date. */
+async function appliedNames(connection: Connection): Promise<readonly string[]> {
+  const tables = await connection.query(
+    `SELECT FROM pg_tables WHERE schemaname = 'runnel_paywall' AND tablename = 'migrations'`,
+  );
+  if (tables.length === 0) return [];
+  const rows = await connection.query<{ name: string }>('SELECT name FROM runnel_paywall.migrations ORDER BY sequence');
+  return rows.map(({ name }) => name);
+}
+
+/** Statements that are sent together are one transaction. Its lock makes instances that start together take turns. */
+function migrating(): string {
+  const steps = MIGRATIONS.map(
+    ({ name, sql }, sequence) => `
+      DO $step$ BEGIN
+        IF NOT EXISTS (SELECT FROM runnel_paywall.migrations WHERE sequence = ${sequence}) THEN
+          EXECUTE $sql$${sql}$sql$;
+          INSERT INTO runnel_paywall.migrations VALUES (${sequence}, $name$${name}$name$);
+        END IF;
+      END $step$;`,
+  );
+  return `
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    SELECT pg_advisory_xact_lock(${MIGRATION_LOCK});
+    DO $$ BEGIN
+      -- IF NOT EXISTS would ask for the right to create schemas even if this one is there.
+      IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = 'runnel_paywall') THEN CREATE SCHEMA runnel_paywall; END IF;
+    END $$;
+    CREATE TABLE IF NOT EXISTS runnel_paywall.migrations (sequence integer PRIMARY KEY, name text NOT NULL);
+    ${steps.join('')}`;
+}
