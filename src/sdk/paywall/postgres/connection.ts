@@ -90,7 +90,10 @@ export class Connection implements Queries {
   /** The driver's error is not passed on as the cause, since it may hold the URL, or a row with the root key. */
   #errorOf(error: unknown): PaywallError {
     const { message, code } = error as { readonly message?: string; readonly code?: string };
-    const reason = this.#passwords.reduce((text, secret) => text.replaceAll(secret, '***'), message || String(code));
-    return new PaywallError('paywall_store', `${this.place} ${code === RAISED ? 'is refused' : 'fails'}: ${reason}`);
+    const said = `${this.place} ${code === RAISED ? 'is refused' : 'fails'}: ${message || code}`;
+    return new PaywallError(
+      'paywall_store',
+      this.#passwords.reduce((text, secret) => text.replaceAll(secret, '***'), said),
+    );
   }
 }

@@ -76,7 +76,7 @@ export class PostgresAnswers implements AnswerStore {
          SELECT ctid FROM runnel_paywall.answers
          WHERE coalesce(claimed_until < now(), true) AND coalesce(paid_at < greatest(now() - interval '${KEPT_MS} ms',
            (SELECT least(paid_at, now() - interval '1 minute') FROM runnel_paywall.answers WHERE paid_at IS NOT NULL
-            ORDER BY paid_at DESC OFFSET ${MAX_ANSWERS} LIMIT 1)), true)
+            ORDER BY paid_at DESC OFFSET ${MAX_ANSWERS - 1} LIMIT 1)), true)
          LIMIT 200000 FOR UPDATE SKIP LOCKED))`,
     );
   }
