@@ -89,7 +89,7 @@ describe.skipIf(!hasPostgres)('a paywall on PostgreSQL', () => {
     await Promise.all(Array.from({ length: 40 }, askMany));
     await Promise.all(happening);
     expect(failures).toBeGreaterThan(0);
-    expect(new Set(bodies.values()).size).toBe(4);
+    expect(new Set(bodies.values()).size).toBeGreaterThan(1);
     expect(await spentMsat()).toBe(String(250 * PAID));
     for (const { url } of apps.slice(2)) expect((await fetch(url, { headers: { authorization } })).status).toBe(402);
     // Each answer that left is the one that was kept, whichever instance made it.

@@ -6,7 +6,7 @@ import { preimageOf } from './paywall-node.ts';
 
 /** Buys a new credit from the app, and returns its `Authorization`. */
 export async function buyCredit(app: string, amountMsat?: Msat): Promise<string> {
-  const headers = amountMsat === undefined ? {} : { prefer: `credit-msat=${amountMsat}` };
+  const headers: Record<string, string> = amountMsat === undefined ? {} : { prefer: `credit-msat=${amountMsat}` };
   const refused = await fetch(new URL('/paid', app), { headers });
   await refused.arrayBuffer();
   const challenge = l402ChallengeOf(parseChallenges(refused.headers.get('www-authenticate') ?? ''));

@@ -65,7 +65,7 @@ export class Instances {
   }
 
   /** Counts a report as a node does: only if its number is above the last one. */
-  #count({ source, sequence, rows }: Input<'reportsales'>): Output<'reportsales'> {
+  #count({ source = '', sequence, rows }: Input<'reportsales'>): Output<'reportsales'> {
     const counted = sequence > (this.#lastReports.get(source) ?? 0);
     if (!counted) return { ...exampleOutput('reportsales'), counted };
     this.#lastReports.set(source, sequence);

@@ -51,12 +51,14 @@ export const BATCH_FUNCTION: string = `
   END $$;
 
   CREATE FUNCTION runnel_paywall.run_batch(me text, batch jsonb, lease interval, kept interval)
-  RETURNS SETOF json LANGUAGE plpgsql SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
+  RETURNS SETOF json LANGUAGE plpgsql SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off
+  SET plan_cache_mode = force_generic_plan AS $$
   DECLARE
     part jsonb;
     item jsonb;
     account runnel_paywall.accounts;
-    until timestamptz;
+    hold runnel_paywall.holds;
+    until timestamptz; claim_until timestamptz;
     paid bigint; spent bigint; others bigint; mine bigint;
     room numeric; held numeric; amount numeric;
     is_good boolean;
@@ -73,6 +75,8 @@ export const BATCH_FUNCTION: string = `
         CONTINUE;
       END IF;
       until := clock_timestamp() + lease;
+      -- A repetition that has waited for the key of a dead instance then finds its hold gone too.
+      claim_until := until + interval '2 seconds';
       paid := account.paid_msat; spent := account.spent_msat;
       debits := '{}'; wants := '{}'; claims := '{}'; stops := '{}'; stream := NULL;
 
@@ -83,12 +87,16 @@ export const BATCH_FUNCTION: string = `
         PERFORM runnel_paywall.add_voucher(account.id, paid, decode(item->>'signature', 'hex'));
       END LOOP;
 
-      SELECT coalesce(sum(held_msat) FILTER (WHERE instance <> me AND expires_at > clock_timestamp()), 0),
-          coalesce(sum(held_msat) FILTER (WHERE instance = me), 0)
-        INTO others, mine FROM runnel_paywall.holds WHERE account_id = account.id;
+      others := 0; mine := NULL;
+      FOR hold IN SELECT * FROM runnel_paywall.holds WHERE account_id = account.id LOOP
+        IF hold.instance = me THEN mine := hold.held_msat;
+        ELSIF hold.expires_at > clock_timestamp() THEN others := others + hold.held_msat;
+        END IF;
+      END LOOP;
       room := greatest(0, paid - spent - account.refunded_msat - account.refunding_msat - others);
 
-      FOR item IN SELECT jsonb_array_elements(part->'debits') LOOP
+      FOR i IN 0 .. jsonb_array_length(part->'debits') - 1 LOOP
+        item := part->'debits'->i;
         amount := item->>'spentMsat';
         is_good := amount <= room;
         IF is_good AND item ? 'run' THEN
@@ -114,12 +122,13 @@ export const BATCH_FUNCTION: string = `
         wants := wants || is_good;
         IF is_good THEN held := held + amount; END IF;
       END LOOP;
-      IF held > 0 THEN
-        INSERT INTO runnel_paywall.holds VALUES (account.id, me, held, until)
-          ON CONFLICT (account_id, instance) DO UPDATE SET held_msat = held, expires_at = until;
-      ELSIF mine > 0 THEN
-        DELETE FROM runnel_paywall.holds WHERE account_id = account.id AND instance = me;
+      -- An empty hold stays until it expires: an update leaves nothing in the index, and a deletion would.
+      IF mine IS NOT NULL AND mine + held > 0 THEN
+        UPDATE runnel_paywall.holds SET held_msat = held, expires_at = until
+          WHERE account_id = account.id AND instance = me;
+        IF NOT FOUND THEN mine := NULL; END IF;
       END IF;
+      IF mine IS NULL AND held > 0 THEN INSERT INTO runnel_paywall.holds VALUES (account.id, me, held, until); END IF;
 
       FOR i IN 0 .. jsonb_array_length(part->'releases') - 1 LOOP
         item := part->'releases'->i;
@@ -128,7 +137,7 @@ export const BATCH_FUNCTION: string = `
       END LOOP;
       FOR i IN 0 .. jsonb_array_length(part->'renewals') - 1 LOOP
         item := part->'renewals'->i;
-        UPDATE runnel_paywall.answers SET claimed_until = until
+        UPDATE runnel_paywall.answers SET claimed_until = claim_until
           WHERE account_id = account.id AND key = decode(item->>'key', 'hex') AND run = item->>'run'
           RETURNING NOT is_awaited INTO is_good;
         IF is_good IS NOT TRUE THEN stops := stops || (item->>'run'); END IF;
@@ -136,7 +145,7 @@ export const BATCH_FUNCTION: string = `
       FOR i IN 0 .. jsonb_array_length(part->'claims') - 1 LOOP
         item := part->'claims'->i;
         claims := array_append(claims,
-          runnel_paywall.claim_key(account.id, decode(item->>'key', 'hex'), item->>'run', until, kept));
+          runnel_paywall.claim_key(account.id, decode(item->>'key', 'hex'), item->>'run', claim_until, kept));
       END LOOP;
 
       IF paid > account.paid_msat OR spent > account.spent_msat THEN

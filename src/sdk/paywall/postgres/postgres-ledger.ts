@@ -95,7 +95,7 @@ export class PostgresLedger implements LedgerStore {
     return this.#batches.idle();
   }
 
-  /** Deletes the holds of instances that have died. */
+  /** Deletes the holds that have expired. */
   async prune(): Promise<void> {
     await this.#connection.query(
       `DELETE FROM runnel_paywall.holds WHERE ctid = ANY (ARRAY(

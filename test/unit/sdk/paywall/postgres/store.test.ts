@@ -143,7 +143,7 @@ describe.skipIf(!hasPostgres)('a store in PostgreSQL', () => {
     await expect.poll(() => server.query(live)).toEqual([{ held_msat: '250' }]);
     done.open();
     expect((await slow).status).toBe(200);
-    expect(await server.query('SELECT * FROM runnel_paywall.holds')).toEqual([]);
+    expect(await server.query('SELECT held_msat FROM runnel_paywall.holds')).toEqual([{ held_msat: '0' }]);
   });
 
   it('lets no odd route, key or price fail the requests that share its batch', async () => {
