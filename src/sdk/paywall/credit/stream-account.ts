@@ -44,7 +44,7 @@ export class StreamAccount extends Account {
   needsKeyProof: boolean;
   /** True once a closing came with a signature over nothing, which no proof of a channel has. */
   hasSignedNothing = false;
-  /** When the node last said how the channel is, in milliseconds. 0 if it has not since the app started. */
+  /** When the node was last asked how the channel is, and answered, in milliseconds. 0 at the start. */
   heardMs = 0;
   /** The transaction by which the node takes its money, if the node has said so. */
   closingTxid: DisplayTxid | undefined;

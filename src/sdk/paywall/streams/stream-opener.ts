@@ -62,8 +62,9 @@ export class StreamOpener {
   }
 
   async #take(record: StreamRecord, offer: StreamOffer): Promise<void> {
-    const { accounts, seller, reporter, name } = this.#options;
+    const { accounts, seller, reporter, name, clock } = this.#options;
     if (!this.#rate.take('all')) throw unconfirmed(offer);
+    const askedMs = clock.now();
     const stream = await offerStream(seller, name, record, record.voucher, false);
     if (stream instanceof ApiError) {
       // A new transaction takes some seconds from node to node.
@@ -76,7 +77,7 @@ export class StreamOpener {
     if (state === ENDED) throw unknownChannel();
     if (state === 'unconfirmed') throw unconfirmed(offer);
     // The node takes a channel with other terms only once, so these are the right ones.
-    await reporter.opened(await accounts.add({ ...record, state }), stream);
+    await reporter.opened(await accounts.add({ ...record, state }), stream, askedMs);
   }
 }
 

@@ -45,9 +45,9 @@ export class StreamReporter {
   }
 
   /** Takes the node's word on a channel that is new here. The node knows more of it if this folder is an old copy. */
-  async opened(account: StreamAccount, stream: NodeStream): Promise<void> {
+  async opened(account: StreamAccount, stream: NodeStream, askedMs: number): Promise<void> {
     await this.#recall(account, stream);
-    account.heardMs = this.#options.clock.now();
+    account.heardMs = askedMs;
     this.note(account);
   }
 
@@ -129,11 +129,13 @@ export class StreamReporter {
   }
 
   async #sendNext(): Promise<boolean> {
-    const { seller, shop, accounts } = this.#options;
+    const { seller, shop, accounts, clock } = this.#options;
     const due = [...this.#due].slice(0, MAX_STREAMS);
     await Promise.all(due.map((account) => accounts.refresh(account)));
     const reports = due.map((account) => ({ account, voucher: account.due }));
     const done: Reported[] = [];
+    // An instance may be frozen for hours before it reads the answer, so the node's word is as old as the question.
+    const askedMs = clock.now();
     const answer = await seller.ask('does not take what stream channels have paid', (client, signal) =>
       client.reportstreams({ streams: reports.map((report) => reportOf(report, this.#keepsSpent)) }, signal),
     );
@@ -145,6 +147,8 @@ export class StreamReporter {
       if (stream === undefined) return false;
       this.#due.delete(account);
       await this.#hear(account, stream, voucher);
+      // A request may use the channel only now that all that the node has said is in the store.
+      account.heardMs = askedMs;
       // A channel that pays for an answer that flows may close meanwhile. And a payer's wish to close is repeated until
       // the node follows it.
       const isDone =
@@ -159,13 +163,7 @@ export class StreamReporter {
     return true;
   }
 
-  /** A request may use the channel only once all that the node has said is in the store. */
-  async #hear(account: StreamAccount, stream: NodeStream | ApiError, voucher: Voucher): Promise<void> {
-    await this.#follow(account, stream, voucher);
-    account.heardMs = this.#options.clock.now();
-  }
-
-  async #follow(account: StreamAccount, stream: NodeStream | ApiError, { totalMsat }: Voucher): Promise<void> {
+  async #hear(account: StreamAccount, stream: NodeStream | ApiError, { totalMsat }: Voucher): Promise<void> {
     const { accounts, seller } = this.#options;
     if (stream instanceof ApiError) {
       // The node forgets channels that have ended.
