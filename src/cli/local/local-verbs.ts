@@ -13,6 +13,7 @@ import { initVerb } from './init.ts';
 /** The CLI's verbs that are not methods of the API: they run in the CLI itself. */
 import { moveToPostgresVerb, moveToSqliteVerb } from './move.ts';
 import { passphraseVerb } from './passphrase.ts';
+import { paywallImportVerb } from './paywall-import.ts';
 import { playgroundVerb } from './playground.ts';
 import { proxyVerb } from './proxy.ts';
 import { qrVerb } from './qr.ts';
@@ -65,6 +66,7 @@ const localVerbs: readonly LocalVerb[] = [
   dashboardVerb,
   fetchVerb,
   proxyVerb,
+  paywallImportVerb,
   qrVerb,
   passphraseVerb,
   serviceVerb,

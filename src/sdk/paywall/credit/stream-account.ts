@@ -44,7 +44,7 @@ export class StreamAccount extends Account {
   needsKeyProof: boolean;
   /** True once a closing came with a signature over nothing, which no proof of a channel has. */
   hasSignedNothing = false;
-  /** When the node last said how the channel is, in milliseconds. 0 if it has not since the app started. */
+  /** When the node was last asked how the channel is, and answered, in milliseconds. 0 at the start. */
   heardMs = 0;
   /** The transaction by which the node takes its money, if the node has said so. */
   closingTxid: DisplayTxid | undefined;
@@ -128,6 +128,11 @@ export class StreamAccount extends Account {
   close(voucher: Voucher): void {
     this.state = 'asked';
     this.#signed = [voucher];
+  }
+
+  /** Takes the totals from a store that other instances change too. */
+  observeSigned(due: Voucher, latest: Voucher): void {
+    this.#signed = [due, latest];
   }
 
   override write(database: Pick<Database, 'run'>, spentMsat: Msat): void {
