@@ -7,8 +7,11 @@ import { PaywallError } from './errors.ts';
 import { amountOf } from './prices.ts';
 
 export interface PaywallOptions {
-  /** The address of the node's API, such as `http://127.0.0.1:9737`, or the node that `openNode` returns. */
-  readonly node: string | (Client & { readonly dataDir: string });
+  /**
+   * The address of the node's API, such as `http://127.0.0.1:9737`, or the node that `openNode` returns. For a node with
+   * standbys, it is the list of all their addresses.
+   */
+  readonly node: string | readonly string[] | (Client & { readonly dataDir: string });
   /**
    * A token that may make invoices, from `runnel token create --can invoice,refund`. Without `refund`, unspent credit
    * cannot be paid back. A variable that is not set is refused with a message. The node of `openNode` needs none.
@@ -121,15 +124,17 @@ export function checkedNode({
   token,
   fingerprint,
 }: Pick<PaywallOptions, 'node' | 'token' | 'fingerprint'>): Pick<CheckedOptions, 'client' | 'place'> {
-  if (typeof node === 'object' && typeof node?.dataDir === 'string') {
+  if (typeof node === 'object' && node !== null && 'dataDir' in node && typeof node.dataDir === 'string') {
     // Whoever names a token expects its limits to hold.
     if (token !== undefined) throw wrong('token', 'none for the node of `openNode`, which may do all', 'one');
     return { client: node, place: node.dataDir };
   }
   if (node instanceof Promise) throw wrong('node', 'the result of `await openNode(…)`', 'a promise');
-  const url = checkedUrl(node);
-  const client = createClient({ url, token: checkedToken(token), ...(fingerprint !== undefined && { fingerprint }) });
-  return { client, place: new URL(url).origin };
+  const urls = (Array.isArray(node) && node.length > 0 ? node : [node]).map(checkedUrl).sort();
+  const login = { token: checkedToken(token), ...(fingerprint !== undefined && { fingerprint }) };
+  const [url = ''] = urls;
+  const client = urls.length === 1 ? createClient({ url, ...login }) : createClient({ urls, ...login });
+  return { client, place: urls.map((each) => new URL(each).origin).join(' or ') };
 }
 
 /** Throws `PaywallError`, whose message never shows the text: it may hold a password. */
