@@ -1,4 +1,4 @@
-import { choosePorts, startCluster, type Cluster } from '../../../src/devnet/cluster/cluster.ts';
+import { choosePorts, startCluster, type StartedCluster } from '../../../src/devnet/cluster/cluster.ts';
 import { openChannels, waitForChannels, waitForGossip } from '../../../src/devnet/cluster/open-channels.ts';
 import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { StateFolder } from '../../../src/devnet/cluster/state.ts';
@@ -6,11 +6,17 @@ import { LineEnd } from './line-end.ts';
 import { Line } from './line.ts';
 import { CAPACITY_SAT } from './load.ts';
 
-/** Runs fresh daemons in a line, with their default settings, for as long as `use` takes. */
+export interface LineOptions {
+  readonly hasTower?: boolean;
+  /** Called before any daemon starts. */
+  readonly prepare?: (state: StateFolder) => void;
+}
+
+/** Runs fresh daemons in a line, with their default settings, for as long as `use` takes. A failure leaves their logs. */
 export async function withLine<Result>(
   hops: number,
-  use: (line: Line, cluster: Cluster) => Promise<Result>,
-  { hasTower = false } = {},
+  use: (line: Line, cluster: StartedCluster) => Promise<Result>,
+  { hasTower = false, prepare }: LineOptions = {},
 ): Promise<Result> {
   const edges = Array.from({ length: hops }, (_, opener) => ({
     opener,
@@ -20,9 +26,11 @@ export async function withLine<Result>(
   const state = new StateFolder(undefined);
   const group = new ProcessGroup((child) => process.stderr.write(`${child.failure()}\n`));
   // A long run that is interrupted would leave gigabytes.
-  const removeState = (): void => state.close({ leave: false });
+  let hasFailed = false;
+  const removeState = (): void => state.close({ leave: hasFailed });
   process.once('exit', removeState);
   try {
+    prepare?.(state);
     const ports = await choosePorts(hops + 1, [], Number(hasTower));
     const towerPort = hasTower ? ports.pop() : undefined;
     const settings = {
@@ -42,6 +50,10 @@ export async function withLine<Result>(
     const [first, last] = [cluster.nodes[0], cluster.nodes[hops]];
     if (first === undefined || last === undefined) throw new Error(`expected ${hops + 1} nodes`);
     return await use(new Line(cluster.nodes, await LineEnd.open(first), await LineEnd.open(last)), cluster);
+  } catch (error) {
+    hasFailed = true;
+    process.stderr.write(`The logs and all data are in ${state.path}\n`);
+    throw error;
   } finally {
     await group.stop();
     process.off('exit', removeState);

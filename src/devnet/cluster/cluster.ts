@@ -47,7 +47,7 @@ export interface StartedCluster extends Cluster {
   /** This list changes in place, so that all who hold it see nodes come and go. */
   readonly nodes: NodeProcess[];
   /** Starts one more node, and leaves it to the caller to list it. */
-  startNode(node: TopologyNode, ports: NodePorts): Promise<NodeProcess>;
+  startNode(node: TopologyNode, ports: NodePorts, alias?: string): Promise<NodeProcess>;
 }
 
 export interface ClusterStart {
@@ -114,13 +114,17 @@ export async function startCluster({
             port: settings.towerPort,
           }),
         );
-  const startNode = async (given: TopologyNode, { apiPort, ...ports }: NodePorts): Promise<NodeProcess> => {
+  const startNode = async (
+    given: TopologyNode,
+    { apiPort, ...ports }: NodePorts,
+    alias?: string,
+  ): Promise<NodeProcess> => {
     // The port is chosen here and not by the daemon, so that it stays over restarts.
     const [ownPort] = apiPort === 0 ? await freePorts(1) : [apiPort];
     const { name, implementation } = given;
     if (implementation !== undefined && !isMixed) throw notMixed(implementation);
     const own = ['--nwc-relays', nostrRelay, ...flags, ...(isMixed ? MIXED_FLAGS : []), ...flagsOf(given)];
-    const options = { ...optionsOf(name, ownPort), ...ports, implementation, flags: own };
+    const options = { ...optionsOf(name, ownPort), ...ports, implementation, alias, flags: own };
     const node = await NodeProcess.start(group, options);
     try {
       if (implementation === undefined) await tower?.watchFor(node);

@@ -17,7 +17,7 @@ const FOREIGN_START_TIMEOUT_MS = 240_000;
 const CHAIN_POLL_MS = 100;
 
 /** The address of a daemon's API, and the token for it. */
-type ApiPlace = NonNullable<ReturnType<typeof findApi>>;
+export type ApiPlace = NonNullable<ReturnType<typeof findApi>>;
 
 export interface DaemonOptions {
   readonly name: string;

@@ -3,10 +3,11 @@ import { rmSync } from 'node:fs';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import type { Client } from '../../sdk/client/client.ts';
 import type { Implementation } from './choices.ts';
-import { DaemonProcess, type DaemonOptions } from './daemon-process.ts';
+import { DaemonProcess, type ApiPlace, type DaemonOptions } from './daemon-process.ts';
 import { programFlags } from './foreign/mixed.ts';
 import { detoursPath } from './links/link-end.ts';
 import { endRestore, restoreFlags } from './lost-database.ts';
+import type { NodeState } from './node-life.ts';
 import type { ProcessGroup } from './process.ts';
 
 export interface NodeProcessOptions extends DaemonOptions {
@@ -14,18 +15,22 @@ export interface NodeProcessOptions extends DaemonOptions {
   readonly lightningPort?: number;
   /** Further flags for the daemon, if that is Runnel's. */
   readonly flags?: readonly string[];
+  /** A standby has the alias of its node. By default the alias is the name. */
+  readonly alias?: string | undefined;
 }
 
 export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
   #id: string | undefined;
   #lightningAddress: string | undefined;
+  #leader: NodeProcess = this;
+  readonly #onLeader = new Set<() => void>();
 
   /**
    * Starts a node with the state in its data folder, or with a new one. Resolves once its API answers. Throws
    * `ProcessFailedError`.
    */
   static async start(group: ProcessGroup, options: NodeProcessOptions): Promise<NodeProcess> {
-    const { name, port, lightningPort = 0, flags = [], implementation } = options;
+    const { name, alias = name, port, lightningPort = 0, flags = [], implementation } = options;
     const listen = ['--listen', addressOf(port), '--lightning-listen', `127.0.0.1:${lightningPort}`];
     // The detours of an earlier run lead to a proxy that is gone.
     const detours = detoursPath(options.dataDir);
@@ -35,13 +40,47 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
       implementation === undefined
         ? [...listen, '--detours-file', detours, ...warp(), ...flags]
         : [...programFlags(implementation), '--port', String(lightningPort || port)];
-    const node = new NodeProcess(group, options, () => ['--alias', name, ...own(), ...restoreFlags(options.dataDir)]);
+    const node = new NodeProcess(group, options, () => ['--alias', alias, ...own(), ...restoreFlags(options.dataDir)]);
     await node.restart();
     return node;
   }
 
   get id(): string {
     return this.started(this.#id);
+  }
+
+  /** The daemon that runs this node: this one, or a standby that has taken over. `api`, `client` and `address` are its. */
+  get leader(): NodeProcess {
+    return this.#leader;
+  }
+
+  set leader(daemon: NodeProcess) {
+    this.#leader = daemon;
+    for (const listener of this.#onLeader) listener();
+  }
+
+  override get api(): ApiPlace {
+    return this.#leader === this ? super.api : this.#leader.api;
+  }
+
+  override get client(): Client {
+    return this.#leader.ownClient;
+  }
+
+  /** The client of this daemon, whether it leads or not. */
+  get ownClient(): Client {
+    return super.client;
+  }
+
+  /** Also calls `listener` when another daemon leads, since the node's events come from there then. */
+  override onChange(listener: (state: NodeState) => void): () => void {
+    const onLeader = (): void => listener(this.state);
+    const end = super.onChange(listener);
+    this.#onLeader.add(onLeader);
+    return () => {
+      this.#onLeader.delete(onLeader);
+      end();
+    };
   }
 
   /** Undefined for a node of Runnel. */
@@ -51,16 +90,19 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
 
   /** The address at which a node of Runnel reaches this one: a multiaddr, or host:port of another implementation. */
   get address(): string {
-    return this.implementation === undefined ? addressOf(this.options.port) : this.started(this.#lightningAddress);
+    return this.implementation === undefined
+      ? addressOf(this.#leader.options.port)
+      : this.started(this.#lightningAddress);
   }
 
-  /** A node that still waits for its chain answers too, but does not listen for peers yet. */
+  /** A node that still waits for its chain answers too, but does not listen for peers yet. A standby never does. */
   protected async lack(client: Client): Promise<string | undefined> {
-    const { nodeId, addresses } = await client.getinfo();
+    const { nodeId, addresses, failover } = await client.getinfo();
     endRestore(this.options.dataDir);
     this.#id = nodeId;
     this.#lightningAddress = addresses.find((address) => !isMultiaddr(address));
-    return addresses.length > 0 ? undefined : 'it waits for its chain';
+    if (addresses.length > 0 || (failover?.role === 'standby' && failover.leader !== undefined)) return undefined;
+    return failover?.problem ?? 'it waits for its chain';
   }
 }
 

@@ -7,12 +7,12 @@ import { expect } from 'vitest';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import { programPath } from '../../../src/devnet/cluster/programs.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
+import { startProxy, type Proxy } from '../../../src/devnet/postgres/proxy.ts';
 import { createClient, findApi, type Client } from '../../../src/sdk/client/client.ts';
 import { Bitcoind } from '../chain/bitcoind.ts';
 import { Daemons, type Daemon } from '../cluster/daemon.ts';
 import { compilePrograms } from '../cluster/programs.ts';
 import { PostgresServer } from '../postgres/postgres.ts';
-import { startProxy, type Proxy } from './proxy.ts';
 
 const PATIENCE_MS = 60_000;
 export const PAYMENT_MSAT = 1_000n;

@@ -1,8 +1,16 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 
+export interface Proxy {
+  readonly port: number;
+  loses: 'nothing' | 'answers' | 'all';
+  /** Ends the connections, whose streams have holes, and passes everything from now on. */
+  heal(): void;
+  close(): void;
+}
+
 /** Stands between one machine and a PostgreSQL on loopback, as the network and a floating address do. */
-export async function startProxy(target: () => number) {
+export async function startProxy(target: () => number): Promise<Proxy> {
   const sockets = new Set<Socket>();
   const server = createServer((client) => {
     const upstream = connect(target(), '127.0.0.1');
@@ -23,10 +31,9 @@ export async function startProxy(target: () => number) {
     }
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const proxy = {
+  const proxy: Proxy = {
     port: (server.address() as AddressInfo).port,
-    loses: 'nothing' as 'nothing' | 'answers' | 'all',
-    /** Ends the connections, whose streams have holes, and passes everything from now on. */
+    loses: 'nothing',
     heal() {
       for (const socket of sockets) socket.destroy();
       proxy.loses = 'nothing';
@@ -38,5 +45,3 @@ export async function startProxy(target: () => number) {
   };
   return proxy;
 }
-
-export type Proxy = Awaited<ReturnType<typeof startProxy>>;
