@@ -34,6 +34,8 @@ export interface Cluster {
   readonly nodes: readonly NodeProcess[];
   readonly tower?: TowerProcess;
   readonly links: Links;
+  /** With `--standby`, `daemon` follows the log of `node`, and takes over when that is gone. */
+  readonly standby?: { readonly node: NodeProcess; readonly daemon: NodeProcess };
 }
 
 export interface NodePorts {

@@ -92,7 +92,7 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
 
   /** Calls `listener` after each change of the state. The returned function ends this. */
   onChange(listener: (state: NodeState) => void): () => void {
-    let before = this.state;
+    let before = nodeStateOf(this.#life.getSnapshot());
     const { unsubscribe } = this.#life.subscribe((snapshot) => {
       const state = nodeStateOf(snapshot);
       if (state === before) return;

@@ -23,7 +23,8 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
   #id: string | undefined;
   #lightningAddress: string | undefined;
   #leader: NodeProcess = this;
-  readonly #onLeader = new Set<() => void>();
+  #unfollow: (() => void) | undefined;
+  readonly #listeners = new Set<(state: NodeState) => void>();
 
   /**
    * Starts a node with the state in its data folder, or with a new one. Resolves once its API answers. Throws
@@ -49,14 +50,24 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
     return this.started(this.#id);
   }
 
-  /** The daemon that runs this node: this one, or a standby that has taken over. `api`, `client` and `address` are its. */
+  /**
+   * The daemon that runs this node: this one, or a standby that has taken over. `state`, `api`, `client` and `address` are
+   * the leader's, while `kill`, `stop` and `restart` always concern this daemon.
+   */
   get leader(): NodeProcess {
     return this.#leader;
   }
 
   set leader(daemon: NodeProcess) {
+    const tell = (): void => this.#listeners.forEach((listener) => listener(this.state));
+    this.#unfollow?.();
     this.#leader = daemon;
-    for (const listener of this.#onLeader) listener();
+    this.#unfollow = daemon === this ? undefined : daemon.onChange(tell);
+    tell();
+  }
+
+  override get state(): NodeState {
+    return this.#leader === this ? super.state : this.#leader.state;
   }
 
   override get api(): ApiPlace {
@@ -74,11 +85,12 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
 
   /** Also calls `listener` when another daemon leads, since the node's events come from there then. */
   override onChange(listener: (state: NodeState) => void): () => void {
-    const onLeader = (): void => listener(this.state);
-    const end = super.onChange(listener);
-    this.#onLeader.add(onLeader);
+    const end = super.onChange((state) => {
+      if (this.#leader === this) listener(state);
+    });
+    this.#listeners.add(listener);
     return () => {
-      this.#onLeader.delete(onLeader);
+      this.#listeners.delete(listener);
       end();
     };
   }

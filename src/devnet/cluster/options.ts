@@ -38,6 +38,8 @@ export interface ClusterOptions {
   readonly links?: LinkProfile;
   /** True to run a watchtower for all nodes. */
   readonly tower: boolean;
+  /** True to give the first node a log in PostgreSQL and a standby. */
+  readonly standby?: boolean;
   readonly dashboard: boolean;
   /** The dashboard's port; any free port if undefined. */
   readonly dashboardPort?: number;
@@ -69,6 +71,7 @@ Examples:
   $ ${program} --nodes 20 --traffic 5   # watch it in the browser
   $ ${program} --keep ~/mesh            # the next run continues with the same nodes and channels
   $ ${program} --tower                  # let a node cheat in the browser, and watch the tower punish it
+  $ ${program} --standby                # kill alice, and watch her standby take over
   $ ${program} --check --json`;
 
 /** Makes the command. `program` is how the user calls it: `scripts/cluster` or `runnel cluster`. */
@@ -160,6 +163,10 @@ export function createClusterCommand(program: string): Command {
       '--tower',
       'Run a watchtower, attic, for all nodes; the dashboard then offers a cheat for it to punish, and --check plays one',
       false,
+    )
+    .option(
+      '--standby',
+      'Run a PostgreSQL with a replica, and a standby for alice; --check kills her leader under traffic',
     )
     .option(
       '--dashboard-port <port>',

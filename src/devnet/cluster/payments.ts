@@ -99,7 +99,8 @@ export async function makePayment(
   }
 }
 
-async function receivedBy({ client }: Party, paymentHash: string): Promise<bigint | undefined> {
+/** Returns what the payee says it has received, or undefined if it says nothing of that. */
+export async function receivedBy({ client }: Party, paymentHash: string): Promise<bigint | undefined> {
   try {
     const { invoices } = await client.invoices({ paymentHash });
     return invoices.find((invoice) => invoice.status === 'paid')?.receivedMsat;

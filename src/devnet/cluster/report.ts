@@ -6,26 +6,30 @@ import { earnings } from './check.ts';
 import { labelOf } from './choices.ts';
 import type { PaymentOutcome } from './payments.ts';
 import { channelBalance, channelEnds, type NodeSnapshot } from './snapshot.ts';
+import type { FailoverReport } from './standby/standby.ts';
 
 export interface Report {
   readonly nodes: readonly NodeSnapshot[];
   readonly outcomes: readonly PaymentOutcome[];
   /** The cheat came after the payments, so `nodes` does not show it. */
   readonly cheat?: CheatReport;
+  /** So did the failover, with payments of its own. */
+  readonly failover?: FailoverReport;
   readonly problems: readonly string[];
 }
 
-export function renderReport({ nodes, outcomes, cheat }: Report): string {
+export function renderReport({ nodes, outcomes, cheat, failover }: Report): string {
   return [
     section('NODES', nodeTable(nodes, outcomes)),
     section('CHANNELS', channelTable(nodes)),
     section('PAYMENTS', paymentTable(nodes, outcomes)),
     ...(cheat === undefined ? [] : [section('CHEAT', cheatTable(cheat))]),
+    ...(failover === undefined ? [] : [section('FAILOVER', failoverTable(failover))]),
   ].join('\n\n');
 }
 
 /** Returns the report as plain data, with amounts as decimal strings, as in the API. */
-export function reportData({ nodes, outcomes, cheat, problems }: Report): Record<string, unknown> {
+export function reportData({ nodes, outcomes, cheat, failover, problems }: Report): Record<string, unknown> {
   const earned = earnings(outcomes);
   return {
     nodes: nodes.map((node) => ({
@@ -64,6 +68,12 @@ export function reportData({ nodes, outcomes, cheat, problems }: Report): Record
       stolenSat: cheat.stolenSat.toString(),
       gainedSat: cheat.gainedSat.toString(),
       feesSat: cheat.feesSat.toString(),
+    },
+    failover: failover && {
+      killed: failover.killed,
+      leader: failover.leader,
+      numPayments: failover.numPayments,
+      resumedMs: failover.resumedMs,
     },
     ok: problems.length === 0,
     problems,
@@ -145,6 +155,14 @@ function cheatTable({ cheater, victim, stolenSat, gainedSat, feesSat }: CheatRep
   return table(
     ['CHEATER', 'VICTIM', 'TRIED TO TAKE (SAT)', 'VICTIM GOT (SAT)', 'FEES (SAT)'],
     [[cheater, victim, stolenSat, gainedSat, feesSat]],
+    'none',
+  );
+}
+
+function failoverTable({ killed, leader, numPayments, resumedMs }: FailoverReport): string {
+  return table(
+    ['KILLED', 'TOOK OVER', 'PAYMENTS', 'RESUMED AFTER (MS)'],
+    [[killed, leader, numPayments, resumedMs]],
     'none',
   );
 }

@@ -31,6 +31,7 @@ import { apiPortsOf, chooseSettings } from './settings.ts';
 import { channelEnds, takeFirstSnapshot, takeLaterSnapshot } from './snapshot.ts';
 import { resume } from './snapshots/resume.ts';
 import { nodesOf, savedMesh, unpack } from './snapshots/unpack.ts';
+import { addStandby, assertStandbyFits, checkFailover, dialPeers, startLog } from './standby/standby.ts';
 import { StateError, StateFolder, type Settings } from './state.ts';
 import { invitation, stayUp } from './stay-up.ts';
 import type { Edge } from './topology.ts';
@@ -66,6 +67,7 @@ export interface OpenGuest {
 export async function runCluster(options: ClusterOptions, signal: AbortSignal, guest?: Guest): Promise<boolean> {
   // This is checked first, so that an error leaves nothing behind.
   if (options.chain === 'bitcoind' && findBitcoind() === undefined) throw new NoBitcoindError();
+  if (options.standby === true) assertStandbyFits(options);
   if (options.dashboardPort !== undefined) await assertPortFree(options.dashboardPort, '--dashboard-port');
   const saved = options.from === undefined ? undefined : savedMesh(options.from, readMeshFile(options.from));
   const given = options.file === undefined ? saved && nodesOf(saved) : await readTopology(options.file);
@@ -107,6 +109,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       // The command line counts more than the shapes in the file.
       await shapeLinks(cluster, options);
     }
+    if (cluster.standby !== undefined) await dialPeers(cluster, cluster.standby.node);
     if (saved !== undefined && !options.check && !options.given.has('payments')) {
       // The mesh stays as it was saved.
       if (options.json) process.stdout.write(`${JSON.stringify({ dashboard: dashboard?.link }, null, 2)}\n`);
@@ -117,7 +120,8 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       const paid = options.check
         ? await withFirstSales(cluster, layoutOf(settings), tried, (text) => progress.say(text))
         : tried;
-      const report = options.check && options.tower ? await withCheat(cluster, paid, progress, signal) : paid;
+      const cheated = options.check && options.tower ? await withCheat(cluster, paid, progress, signal) : paid;
+      const report = options.check ? await withFailover(cluster, cheated, settings, progress) : cheated;
       hasFailed = report.problems.length > 0;
       show(report, dashboard?.link, options, progress);
     } else {
@@ -186,7 +190,9 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
   const topology = options.from === undefined ? shape : `from ${options.from}`;
   const what = chain === 'embedded' ? '' : `, on ${chain}`;
   progress.say(`${count} nodes, ${topology}, seed ${seed}${what}, in ${state.path}`);
-  const cluster = await startCluster({
+  const logUrl = options.standby === true ? await startLog(group, state) : undefined;
+  if (logUrl !== undefined) progress.say('PostgreSQL and its synchronous replica are up');
+  const started = await startCluster({
     group,
     state,
     settings,
@@ -195,6 +201,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     chainBackend: options.chainBackend,
     onStarted: (name) => progress.say(`${name} is up`),
   });
+  const cluster = logUrl === undefined ? started : await addStandby(started, group, logUrl);
   await shapeLinks(cluster, options);
   const traffic = new Traffic(cluster.nodes, new HashSeeded(`${seed} traffic`));
   // The channels of a saved mesh are not known yet. Without a dashboard they never are, and any node pays any other.
@@ -264,16 +271,26 @@ async function withCheat(cluster: Cluster, report: Report, progress: Progress, s
   return { ...report, cheat, problems: [...report.problems, ...cheat.problems] };
 }
 
+/** Kills the leader of the node that has a standby, and adds the faults that this shows. */
+async function withFailover(cluster: Cluster, report: Report, { seed }: Settings, progress: Progress): Promise<Report> {
+  if (cluster.standby === undefined) return report;
+  progress.say('a failover:');
+  const random = new HashSeeded(`${seed} failover`);
+  const failover = await checkFailover(cluster, cluster.standby.node, random, (text) => progress.say(text));
+  return { ...report, failover, problems: [...report.problems, ...failover.problems] };
+}
+
 function show(report: Report, dashboard: string | undefined, { json }: ClusterOptions, progress: Progress): void {
   process.stdout.write(
     json ? `${JSON.stringify({ ...reportData(report), dashboard }, null, 2)}\n` : `\n${renderReport(report)}\n\n`,
   );
-  const { problems, outcomes, cheat, nodes } = report;
+  const { problems, outcomes, cheat, failover, nodes } = report;
   for (const problem of problems) progress.say(`OFF: ${problem}`);
   if (problems.length > 0) return;
   const punished = cheat === undefined ? '' : ` the tower punished ${cheat.cheater},`;
+  const tookOver = failover === undefined ? '' : ` ${failover.leader} took over,`;
   const rounded = nodes.some((node) => roundingMsat(node, nodes) > 0n) ? ', between two lnds to the sat' : '';
   const payments = outcomes.length === 1 ? 'the payment' : `all ${outcomes.length} payments`;
-  const done = `${outcomes.length === 0 ? '' : `${payments} arrived,`}${punished}`.trimStart();
+  const done = `${outcomes.length === 0 ? '' : `${payments} arrived,`}${punished}${tookOver}`.trimStart();
   progress.say(`${done === '' ? '' : `${done} and `}every balance is right to the msat${rounded}`);
 }

@@ -98,8 +98,23 @@ ${page}${cheating}Try this in another terminal:
   ${first} close <a channel> --force
   ${first} pending                  # shows when its money is back
 ${buying}${watching}${own}  ${first} --help${steering}
-
+${failoverHints(cluster, dashboard !== undefined)}
 ${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
 Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})
 Ctrl+C stops all nodes${state.isKept ? `; start again with --keep ${shellWord(state.path)} to continue` : ' and deletes their data'}.`;
+}
+
+function failoverHints({ standby }: Cluster, takesCommands: boolean): string {
+  if (standby === undefined) return '';
+  const [node, other] = [standby.node.name, standby.daemon.name];
+  const kill = takesCommands ? `${node} cluster kill ${node}` : `kill -9 ${standby.node.process.pid}`;
+  const hints = [
+    [`${other} getinfo`, 'shows role and lag; only the leader takes other commands'],
+    [`${node} handover`, `${other} leads at once`],
+    [`${other} handover`, `${node} leads again`],
+    [kill, `as in a crash: ${other} takes over after some seconds`],
+    ...(takesCommands ? [[`${node} cluster restart ${node}`, 'it comes back as the standby']] : []),
+  ];
+  const lines = hints.map(([command = '', effect]) => `  ${command.padEnd(30)} # ${effect}\n`);
+  return `\n${node} keeps its log in PostgreSQL, and ${other} follows it:\n\n${lines.join('')}`;
 }

@@ -15,6 +15,7 @@ import type { Lessons } from '../lessons/lessons.ts';
 import type { Links } from '../links/links.ts';
 import type { NodeState } from '../node-life.ts';
 import { reconnect } from '../reconnect.ts';
+import { refusals } from '../standby/refusals.ts';
 import type { Traffic } from '../traffic.ts';
 import type { ControlMessage, Mesh } from './contract.ts';
 import type { ControlledDaemon, ControlledNode } from './controlled-node.ts';
@@ -30,6 +31,7 @@ export interface ControlOptions {
   /** The list may change in place. Whoever changes it calls `nodesChanged`. */
   readonly nodes: readonly ControlledNode[];
   readonly tower?: ControlledDaemon;
+  readonly standby?: Readonly<Record<'node' | 'daemon', ControlledDaemon>>;
   readonly cheats: Pick<Cheats, 'last' | 'begin' | 'assertFree' | 'close'>;
   readonly lessons?: Pick<Lessons, 'last' | 'assertNone' | 'onChange' | 'close'>;
   readonly chain: ChainControlOptions['chain'] & Pick<ChainProcess, 'height'>;
@@ -164,10 +166,19 @@ export class ClusterControl {
     throw new ApiError('notFound', 'unknown_node', `this cluster has no node named ${name}`, { hint });
   }
 
-  /** Returns the node or tower with this name. Throws `ApiError` if there is none. */
+  /** Returns the node, tower or standby with this name. Throws `ApiError` if there is none. */
   daemon(name: string): ControlledDaemon {
-    const { tower } = this.#options;
-    return name === tower?.name ? tower : this.node(name);
+    const { tower, standby } = this.#options;
+    return [tower, standby?.daemon].find((daemon) => daemon?.name === name) ?? this.node(name);
+  }
+
+  /** Throws `ApiError` if the cluster has a standby. With `name`, it throws only if that is the standby's node. */
+  assertNoStandby(work: keyof typeof refusals, name?: string): void {
+    const { standby } = this.#options;
+    if (standby === undefined || (name !== undefined && name !== standby.node.name)) return;
+    throw new ApiError('refused', 'has_standby', `a cluster with a standby cannot do that, since ${refusals[work]}`, {
+      hint: 'start a cluster without --standby',
+    });
   }
 
   /** Throws `ApiError` while the cluster makes the payments that it checks, or plays a lesson. Any change would disturb them. */
@@ -208,6 +219,7 @@ export class ClusterControl {
   /** Changes links, for which it needs the nodes of these names. */
   async onLinks(names: readonly string[], edit: (plan: LinkPlan) => void): Promise<void> {
     for (const name of names) this.node(name);
+    this.assertNoStandby('links');
     this.assertReady();
     try {
       await this.#beforePause(this.#options.links.change(edit));
@@ -237,6 +249,7 @@ export class ClusterControl {
 
   /** Does work that ends all processes and starts them again. Other commands are refused meanwhile. */
   async paused<Result>(reason: string, work: () => Promise<Result>): Promise<Result> {
+    this.assertNoStandby('pause');
     this.assertIdle();
     this.#pause = reason;
     try {
@@ -260,6 +273,7 @@ export class ClusterControl {
 
   /** Resolves once the cheat has begun. The mesh then shows each of its steps. */
   async cheat(cheater: string, channel: string): Promise<void> {
+    this.assertNoStandby('cheat');
     this.assertReady();
     await this.#options.cheats.begin(this.node(cheater).name, channel, () => this.#touch());
   }

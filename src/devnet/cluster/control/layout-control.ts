@@ -57,6 +57,7 @@ export abstract class LayoutControl {
 
   removeNode(name: string): Promise<void> {
     return this.#change([name], async (site, { nodes, channels }) => {
+      this.#control.assertNoStandby('removal', name);
       const closing = await channelsOfLeaver(site, name);
       const others = channels.filter(({ from, to }) => from !== name && to !== name);
       // The channels are saved as gone first, so that no random payment takes them, and no later run opens them again.

@@ -18,6 +18,7 @@ export function addLessonRoutes({ get, post }: Routes, control: ClusterControl, 
   get('/cluster/lessons', () => ({ lessons: listed }));
   post('/cluster/lessons/:name/play', playInput, ({ name, stepSeconds }) => {
     const lesson = lessonNamed(name);
+    control.assertNoStandby('lesson');
     control.assertIdle();
     return lessons.play(room(), lesson, 1_000 * stepSeconds);
   });

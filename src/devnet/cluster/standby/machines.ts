@@ -55,11 +55,15 @@ export class Machines {
     return this.all.filter((daemon) => daemon !== this.node.leader);
   }
 
-  /** Starts a standby with ports of its own, as another machine has an address of its own. */
-  async add(settings: LogSettings): Promise<NodeProcess> {
+  /**
+   * Starts a standby with ports of its own, as another machine has an address of its own. With `isFloating` it takes
+   * over the node's port for Lightning peers, as it would a floating address.
+   */
+  async add(settings: LogSettings, { isFloating = false } = {}): Promise<NodeProcess> {
     const { name } = settings;
     this.equip(join(dirname(this.node.options.dataDir), name), settings);
-    const [port = 0, lightningPort = 0] = await freePorts(2);
+    const [port = 0, ownPort = 0] = await freePorts(2);
+    const lightningPort = isFloating ? (this.node.options.lightningPort ?? 0) : ownPort;
     const standby = await this.#cluster.startNode({ name }, { port, lightningPort, apiPort: 0 }, this.node.name);
     void this.#watch(standby);
     return standby;
@@ -87,7 +91,7 @@ export class Machines {
   async #watch(daemon: NodeProcess): Promise<void> {
     this.all.push(daemon);
     while (!this.#isClosed) {
-      const status = daemon !== this.node.leader && daemon.state === 'up' ? await failoverOf(daemon) : undefined;
+      const status = daemon === this.node.leader ? undefined : await failoverOf(daemon);
       // A leader that wakes late names its old epoch.
       if (status?.role === 'leader' && status.epoch > this.#epoch) {
         this.#epoch = status.epoch;

@@ -5,7 +5,7 @@ import { ApiError } from '../../../api/errors.ts';
 import type { Output } from '../../../sdk/client/client.ts';
 import type { Seeded } from '../../testing/seeded.ts';
 import type { NodeProcess } from '../node-process.ts';
-import { makePayment, type PaymentOutcome } from '../payments.ts';
+import { makePayment, receivedBy, type PaymentOutcome } from '../payments.ts';
 import { waitUntil } from '../wait.ts';
 
 /** Some of these amounts have an output in the commitment, and some are dust. */
@@ -96,6 +96,7 @@ export class SteadyPayments {
       return sleep(PAUSE_MS);
     };
     let made: Output<'invoice'> | undefined;
+    let outcome: PaymentOutcome | undefined;
     let askedAtMs = 0;
     while (this.#state !== 'closed') {
       try {
@@ -107,9 +108,11 @@ export class SteadyPayments {
         continue;
       }
       const { invoice = '', paymentHash } = made;
-      const outcome = await makePayment(from, to, { kind: 'invoice', amountMsat, invoice }, PAYMENT_TIMEOUT_SECONDS);
-      if (outcome.status === 'succeeded' && outcome.receivedMsat !== undefined) {
-        this.paid.push({ paymentHash, ...outcome });
+      if (outcome?.status !== 'succeeded')
+        outcome = await makePayment(from, to, { kind: 'invoice', amountMsat, invoice }, PAYMENT_TIMEOUT_SECONDS);
+      const receivedMsat = outcome.receivedMsat ?? (await receivedBy(to, paymentHash));
+      if (outcome.status === 'succeeded' && receivedMsat !== undefined) {
+        this.paid.push({ paymentHash, ...outcome, receivedMsat });
         this.#askedAtMs.set(way, Math.max(askedAtMs, this.#askedAtMs.get(way) ?? 0));
         this.#waiting.delete(key);
         return;
