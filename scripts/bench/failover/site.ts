@@ -6,11 +6,13 @@ import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { Machines, writeLogSettings, type LogSettings } from '../../../src/devnet/cluster/standby/machines.ts';
 import { startProxy, type Proxy } from '../../../src/devnet/postgres/proxy.ts';
 import { PostgresServer } from '../../../src/devnet/postgres/server.ts';
-import { withLine } from '../payments/start-line.ts';
+import { withNodes } from '../payments/start-line.ts';
 
 export interface Site {
   readonly cluster: StartedCluster;
   readonly machines: Machines;
+  /** The first node of the line. */
+  readonly peer: NodeProcess;
   /** The proxies lead to this server, as a floating address does. */
   readonly postgres: { primary: PostgresServer; replica: PostgresServer };
   proxyOf(daemon: NodeProcess): Proxy;
@@ -22,10 +24,14 @@ export interface SiteOptions {
   readonly hops: number;
   readonly standbys: number;
   readonly leaseSeconds?: number;
+  /** The first node is an lnd. */
+  readonly hasLnd?: boolean;
+  /** The node never dials the first one, which finds each leader at the same port for Lightning peers. */
+  readonly isFloating?: boolean;
 }
 
 export async function withSite<Result>(
-  { hops, standbys, ...lease }: SiteOptions,
+  { hops, standbys, hasLnd = false, isFloating = false, ...lease }: SiteOptions,
   use: (site: Site) => Promise<Result>,
 ): Promise<Result> {
   const primary = await PostgresServer.create();
@@ -49,22 +55,23 @@ export async function withSite<Result>(
     const [peer, node] = cluster.nodes;
     if (peer === undefined || node === undefined) throw new RangeError('expected two nodes');
     // The peer knows the address of the first machine only, so the node must know the peer's.
-    await cluster.links.connect(node, peer);
+    if (!isFloating) await cluster.links.connect(node, peer);
     const machines = new Machines(cluster, node);
     const replaceDisk = ({ name, options: { dataDir } }: NodeProcess): void => {
       rmSync(dataDir, { recursive: true });
       machines.equip(dataDir, settingsOf(name));
     };
     try {
-      for (const name of others) await machines.add(settingsOf(name));
+      for (const name of others) await machines.add(settingsOf(name), { isFloating });
       await machines.untilFollowed();
-      return await use({ cluster, machines, postgres, proxyOf, replaceDisk });
+      return await use({ cluster, machines, peer, postgres, proxyOf, replaceDisk });
     } finally {
       machines.close();
     }
   };
   try {
-    return await withLine(hops, (_, cluster) => run(cluster), {
+    return await withNodes(hops, run, {
+      numLnds: Number(hasLnd),
       prepare: (state) => writeLogSettings(state.dataDir(first), settingsOf(first)),
     });
   } finally {

@@ -1,7 +1,7 @@
 import type { Msat } from '../../../protocols/units.ts';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { ApiError, ConnectionError, type Calls, type Output } from '../../../src/sdk/client/client.ts';
-import type { Load, Outcome, Until } from './load.ts';
+import { keepPaying, type Load, type Outcome, type Until } from './load.ts';
 
 /** Drives the first or last node of a line, and keeps its books from the answers alone. */
 export class LineEnd {
@@ -26,26 +26,16 @@ export class LineEnd {
     return this.#localMsat;
   }
 
-  async pay(payee: LineEnd, load: Load, { payments, seconds }: Required<Until>): Promise<Outcome> {
-    const latenciesMs: number[] = [];
-    const failures: string[] = [];
-    const beganMs = performance.now();
-    let started = 0;
-    const keepPaying = async (): Promise<void> => {
-      while (started++ < payments && performance.now() < beganMs + seconds * 1_000) {
-        const startMs = performance.now();
-        try {
-          const { status, failure } = await this.#payOnce(payee, load);
-          if (status === 'succeeded') latenciesMs.push(performance.now() - startMs);
-          else failures.push(failure?.code ?? status);
-        } catch (error) {
-          if (!(error instanceof ApiError) || error instanceof ConnectionError) throw error;
-          failures.push(error.code);
-        }
+  pay(payee: LineEnd, load: Load, until: Required<Until>): Promise<Outcome> {
+    return keepPaying(load, until, async () => {
+      try {
+        const { status, failure } = await this.#payOnce(payee, load);
+        return status === 'succeeded' ? undefined : (failure?.code ?? status);
+      } catch (error) {
+        if (!(error instanceof ApiError) || error instanceof ConnectionError) throw error;
+        return error.code;
       }
-    };
-    await Promise.all(Array.from({ length: load.atOnce }, keepPaying));
-    return { seconds: (performance.now() - beganMs) / 1_000, latenciesMs, failures };
+    });
   }
 
   /** Returns the node's balance and counts in words. Throws unless they are those of the books. */

@@ -41,3 +41,25 @@ export const joinOutcomes = (outcomes: readonly Outcome[]): Outcome => ({
   latenciesMs: outcomes.flatMap(({ latenciesMs }) => latenciesMs),
   failures: outcomes.flatMap(({ failures }) => failures),
 });
+
+/** Keeps as many payments under way as the load says. `pay` makes one, and resolves with the reason if that fails. */
+export async function keepPaying(
+  { atOnce }: Load,
+  { payments = Infinity, seconds = Infinity }: Until,
+  pay: () => Promise<string | undefined>,
+): Promise<Outcome> {
+  const latenciesMs: number[] = [];
+  const failures: string[] = [];
+  const beganMs = performance.now();
+  let started = 0;
+  const loop = async (): Promise<void> => {
+    while (started++ < payments && performance.now() < beganMs + seconds * 1_000) {
+      const startMs = performance.now();
+      const failure = await pay();
+      if (failure === undefined) latenciesMs.push(performance.now() - startMs);
+      else failures.push(failure);
+    }
+  };
+  await Promise.all(Array.from({ length: atOnce }, loop));
+  return { seconds: (performance.now() - beganMs) / 1_000, latenciesMs, failures };
+}

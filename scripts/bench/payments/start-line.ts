@@ -1,4 +1,5 @@
 import { choosePorts, startCluster, type StartedCluster } from '../../../src/devnet/cluster/cluster.ts';
+import { nameOf } from '../../../src/devnet/cluster/names.ts';
 import { openChannels, waitForChannels, waitForGossip } from '../../../src/devnet/cluster/open-channels.ts';
 import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { StateFolder } from '../../../src/devnet/cluster/state.ts';
@@ -8,15 +9,17 @@ import { CAPACITY_SAT } from './load.ts';
 
 export interface LineOptions {
   readonly hasTower?: boolean;
+  /** The first so many nodes are lnd, and the chain is a bitcoind then. */
+  readonly numLnds?: number;
   /** Called before any daemon starts. */
   readonly prepare?: (state: StateFolder) => void;
 }
 
 /** Runs fresh daemons in a line, with their default settings, for as long as `use` takes. A failure leaves their logs. */
-export async function withLine<Result>(
+export async function withNodes<Result>(
   hops: number,
-  use: (line: Line, cluster: StartedCluster) => Promise<Result>,
-  { hasTower = false, prepare }: LineOptions = {},
+  use: (cluster: StartedCluster) => Promise<Result>,
+  { hasTower = false, numLnds = 0, prepare }: LineOptions = {},
 ): Promise<Result> {
   const edges = Array.from({ length: hops }, (_, opener) => ({
     opener,
@@ -33,12 +36,17 @@ export async function withLine<Result>(
     prepare?.(state);
     const ports = await choosePorts(hops + 1, [], Number(hasTower));
     const towerPort = hasTower ? ports.pop() : undefined;
+    const nodes = Array.from({ length: hops + 1 }, (_, index) => ({
+      name: nameOf(index),
+      ...(index < numLnds && { implementation: 'lnd' as const }),
+    }));
     const settings = {
       nodes: hops + 1,
       topology: 'line',
       seed: 'payments',
-      chain: 'embedded',
+      chain: numLnds > 0 ? 'bitcoind' : 'embedded',
       ports,
+      ...(numLnds > 0 && { layout: { nodes, channels: [] } }),
       ...(towerPort !== undefined && { towerPort }),
     } as const;
     // A cluster's nodes would ask for blocks ten times as often as other nodes.
@@ -47,9 +55,7 @@ export async function withLine<Result>(
     await openChannels(cluster, edges);
     await waitForChannels(cluster, edges);
     await waitForGossip(cluster, edges);
-    const [first, last] = [cluster.nodes[0], cluster.nodes[hops]];
-    if (first === undefined || last === undefined) throw new Error(`expected ${hops + 1} nodes`);
-    return await use(new Line(cluster.nodes, await LineEnd.open(first), await LineEnd.open(last)), cluster);
+    return await use(cluster);
   } catch (error) {
     hasFailed = true;
     process.stderr.write(`The logs and all data are in ${state.path}\n`);
@@ -59,4 +65,18 @@ export async function withLine<Result>(
     process.off('exit', removeState);
     removeState();
   }
+}
+
+/** Like `withNodes`, with the `Line` that pays from end to end. */
+export function withLine<Result>(
+  hops: number,
+  use: (line: Line, cluster: StartedCluster) => Promise<Result>,
+  options?: LineOptions,
+): Promise<Result> {
+  const useLine = async (cluster: StartedCluster): Promise<Result> => {
+    const [first, last] = [cluster.nodes[0], cluster.nodes[hops]];
+    if (first === undefined || last === undefined) throw new Error(`expected ${hops + 1} nodes`);
+    return use(new Line(cluster.nodes, await LineEnd.open(first), await LineEnd.open(last)), cluster);
+  };
+  return withNodes(hops, useLine, options);
 }
