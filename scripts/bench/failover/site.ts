@@ -54,8 +54,6 @@ export async function withSite<Result>(
   const run = async (cluster: StartedCluster): Promise<Result> => {
     const [peer, node] = cluster.nodes;
     if (peer === undefined || node === undefined) throw new RangeError('expected two nodes');
-    // The peer knows the address of the first machine only, so the node must know the peer's.
-    if (!isFloating) await cluster.links.connect(node, peer);
     const machines = new Machines(cluster, node);
     const replaceDisk = ({ name, options: { dataDir } }: NodeProcess): void => {
       rmSync(dataDir, { recursive: true });
@@ -72,6 +70,8 @@ export async function withSite<Result>(
   try {
     return await withNodes(hops, run, {
       numLnds: Number(hasLnd),
+      // A peer knows no standby's address, so the node must know the peer's.
+      isDialledBack: !isFloating,
       prepare: (state) => writeLogSettings(state.dataDir(first), settingsOf(first)),
     });
   } finally {

@@ -11,6 +11,8 @@ export interface LineOptions {
   readonly hasTower?: boolean;
   /** The first so many nodes are lnd, and the chain is a bitcoind then. */
   readonly numLnds?: number;
+  /** By default the opener of each channel dials its peer. */
+  readonly isDialledBack?: boolean;
   /** Called before any daemon starts. */
   readonly prepare?: (state: StateFolder) => void;
 }
@@ -19,7 +21,7 @@ export interface LineOptions {
 export async function withNodes<Result>(
   hops: number,
   use: (cluster: StartedCluster) => Promise<Result>,
-  { hasTower = false, numLnds = 0, prepare }: LineOptions = {},
+  { hasTower = false, numLnds = 0, isDialledBack = false, prepare }: LineOptions = {},
 ): Promise<Result> {
   const edges = Array.from({ length: hops }, (_, opener) => ({
     opener,
@@ -52,6 +54,8 @@ export async function withNodes<Result>(
     // A cluster's nodes would ask for blocks ten times as often as other nodes.
     const flags = ['--chain-poll-interval-ms', '1000'];
     const cluster = await startCluster({ group, state, settings, flags });
+    for (const { opener, accepter } of isDialledBack ? edges : [])
+      await cluster.links.connect({ name: nameOf(accepter) }, { name: nameOf(opener) });
     await openChannels(cluster, edges);
     await waitForChannels(cluster, edges);
     await waitForGossip(cluster, edges);

@@ -103,13 +103,13 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
     running = await bringUp({ options, settings, edges, group, state, progress, flags });
     const { cluster, dashboard } = running;
     if (dashboard !== undefined) unregister = registerCluster(state.path, dashboard.link);
+    if (cluster.standby !== undefined) await dialPeers(cluster, layoutOf(settings));
     if (saved === undefined) await connectAll(cluster, layoutOf(settings), (text) => progress.say(text));
     else {
       await resume(saved, cluster, dashboard);
       // The command line counts more than the shapes in the file.
       await shapeLinks(cluster, options);
     }
-    if (cluster.standby !== undefined) await dialPeers(cluster, cluster.standby.node);
     if (saved !== undefined && !options.check && !options.given.has('payments')) {
       // The mesh stays as it was saved.
       if (options.json) process.stdout.write(`${JSON.stringify({ dashboard: dashboard?.link }, null, 2)}\n`);

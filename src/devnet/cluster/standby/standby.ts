@@ -3,6 +3,7 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { findPostgres, NoPostgresError } from '../../postgres/programs.ts';
 import { PostgresServer } from '../../postgres/server.ts';
 import type { Seeded } from '../../testing/seeded.ts';
+import type { Topology } from '../../topology/topology.ts';
 import { findProblems } from '../check.ts';
 import type { Cluster, StartedCluster } from '../cluster.ts';
 import { nameOf } from '../names.ts';
@@ -66,9 +67,12 @@ export async function addStandby(cluster: StartedCluster, group: ProcessGroup, u
   return { ...cluster, standby: { node, daemon } };
 }
 
-/** Has the node dial each peer. A peer knows no standby's address, so the node must be able to come back by itself. */
-export async function dialPeers(cluster: Cluster, node: NodeProcess): Promise<void> {
-  for (const peer of await peersOf(cluster, node)) await cluster.links.connect(node, peer);
+/**
+ * Has the node dial its peers before they dial it. They know no standby's address, and a node remembers the address of
+ * another implementation only if it has reached it there.
+ */
+export async function dialPeers({ links }: Cluster, { channels }: Topology): Promise<void> {
+  for (const { from } of channels.filter(({ to }) => to === NODE)) await links.connect({ name: NODE }, { name: from });
 }
 
 /** Kills the leader while the node and its peers pay each other, and checks every balance afterwards. */
@@ -78,7 +82,10 @@ export async function checkFailover(
   random: Seeded,
   say: (text: string) => void,
 ): Promise<FailoverReport> {
-  const peers = (await peersOf(cluster, node)).slice(0, MAX_PAYING_PEERS);
+  const { channels } = await node.client.channels({ state: 'normal' });
+  const peers = cluster.nodes
+    .filter(({ id }) => channels.some(({ nodeId }) => nodeId === id))
+    .slice(0, MAX_PAYING_PEERS);
   const payments = new SteadyPayments(
     peers.map((peer) => [node, peer]),
     random,
@@ -100,9 +107,4 @@ export async function checkFailover(
   } finally {
     payments.close();
   }
-}
-
-async function peersOf({ nodes }: Cluster, node: NodeProcess): Promise<NodeProcess[]> {
-  const { channels } = await node.client.channels({ state: 'normal' });
-  return nodes.filter(({ id }) => channels.some(({ nodeId }) => nodeId === id));
 }

@@ -1,0 +1,67 @@
+/** `scripts/cluster --standby` as a user steers it. `.ci/run` has its `--check`. */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { compilePrograms } from '../harness/cluster/programs.ts';
+import { ClusterRun } from '../harness/cluster/run.ts';
+import { hasPostgres } from '../harness/postgres/postgres.ts';
+
+const TIMEOUT_MS = 180_000;
+const PATIENCE = { timeout: 60_000, interval: 500 };
+
+describe('a cluster with a standby', { timeout: TIMEOUT_MS }, () => {
+  // PostgreSQL runs as another user under root, who must be able to reach its folder.
+  const environment = { TMPDIR: tmpdir() };
+  let folder: string;
+  beforeAll(() => {
+    compilePrograms();
+    folder = mkdtempSync(join(tmpdir(), 'runnel-standby-'));
+  }, TIMEOUT_MS);
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+  it('says how to get PostgreSQL, and why an option does not fit', async () => {
+    const without = new ClusterRun(folder, ['--standby'], { RUNNEL_POSTGRES_BIN: folder });
+    const kept = new ClusterRun(folder, ['--standby', '--keep', 'mesh']);
+    expect([await without.ended, await kept.ended]).toEqual([1, 1]);
+    expect(without.stderr).toContain('there is no PostgreSQL here');
+    expect(kept.stderr).toContain('--standby does not work with --keep, since');
+  });
+
+  it.skipIf(!hasPostgres)('does what its hints say, follows the leader, and refuses what cannot work', async () => {
+    const run = new ClusterRun(folder, ['--standby', '--nodes', '2', '--payments', '1', '--no-open'], environment);
+    try {
+      await run.saysOnStderr('Ctrl+C stops');
+      const [, commands = ''] = /PATH=(\S+):\$PATH/.exec(run.stderr) ?? [];
+      const call = (line: string): Promise<string> => {
+        const [name = '', ...args] = line.split(' ');
+        return new Promise((resolve) => execFile(join(commands, name), args, (_, out, err) => resolve(out + err)));
+      };
+      const hinted = (line: string): Promise<string> => {
+        expect(run.stderr).toContain(line);
+        return call(line);
+      };
+      const roleOf = async (name: string): Promise<unknown> =>
+        (JSON.parse(await call(`${name} getinfo --json`)) as { failover: { role: string } }).failover.role;
+
+      expect(await hinted('alice handover')).toContain('alice-standby leads now');
+      expect(await call('alice cluster faucet alice 100000')).not.toContain('not_leader');
+      expect(await call('alice-standby balance')).toMatch(/100,?000/);
+      await call('alice cluster kill alice-standby');
+      await expect.poll(() => roleOf('alice'), PATIENCE).toBe('leader');
+      await call('alice cluster restart alice-standby');
+      await hinted('alice cluster kill alice');
+      await expect.poll(() => roleOf('alice-standby'), PATIENCE).toBe('leader');
+      await expect.poll(() => call('bob cluster status'), PATIENCE).toMatch(/alice +up/);
+      await hinted('alice cluster restart alice');
+      expect(await roleOf('alice')).toBe('standby');
+
+      for (const command of ['snapshot', 'warp 1h', 'partition alice', 'remove-node alice', 'lesson payment'])
+        expect(await call(`bob cluster ${command}`)).toContain('a cluster with a standby cannot do that, since');
+    } finally {
+      run.child.kill('SIGINT');
+    }
+    expect(await run.ended).toBe(0);
+  });
+});
