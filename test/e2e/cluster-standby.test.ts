@@ -57,7 +57,7 @@ describe('a cluster with a standby', { timeout: TIMEOUT_MS }, () => {
       await hinted('alice cluster restart alice');
       expect(await roleOf('alice')).toBe('standby');
 
-      for (const command of ['snapshot', 'warp 1h', 'partition alice', 'remove-node alice', 'lesson payment'])
+      for (const command of ['snapshot', 'warp 2 weeks', 'cut alice bob', 'remove-node alice', 'lesson payment'])
         expect(await call(`bob cluster ${command}`)).toContain('a cluster with a standby cannot do that, since');
     } finally {
       run.child.kill('SIGINT');

@@ -131,8 +131,8 @@ async function recordProblems(
       if (cursor === undefined && page.total !== told.length)
         problems.push(`${name} has ${page.total} ${what}, expected ${told.length}`);
       for (const { paymentHash } of 'payments' in page ? page.payments : page.invoices) missing.delete(paymentHash);
-      cursor = page.next;
-    } while (readsAll && cursor !== undefined);
+      cursor = readsAll ? page.next : undefined;
+    } while (cursor !== undefined);
     if (readsAll) for (const hash of missing) problems.push(`${hash} is not among the ${what} of ${name}`);
   }
   return problems;
