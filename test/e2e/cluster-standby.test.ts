@@ -46,8 +46,16 @@ describe('a cluster with a standby', { timeout: TIMEOUT_MS }, () => {
         (JSON.parse(await call(`${name} getinfo --json`)) as { failover: { role: string } }).failover.role;
 
       expect(await hinted('alice handover')).toContain('alice-standby leads now');
-      expect(await call('alice cluster faucet alice 100000')).not.toContain('not_leader');
-      expect(await call('alice-standby balance')).toMatch(/100,?000/);
+      const confirmedSat = async (): Promise<bigint> => {
+        const { onchain } = JSON.parse(await call('alice-standby balance --json')) as {
+          onchain: Record<string, string>;
+        };
+        return BigInt(onchain.confirmedSat!);
+      };
+      await expect.poll(confirmedSat, PATIENCE).toBeGreaterThan(0n);
+      const beforeSat = await confirmedSat();
+      await call('alice cluster faucet alice 100000');
+      await expect.poll(confirmedSat, PATIENCE).toBe(beforeSat + 100_000n);
       await call('alice cluster kill alice-standby');
       await expect.poll(() => roleOf('alice'), PATIENCE).toBe('leader');
       await call('alice cluster restart alice-standby');
