@@ -45,9 +45,9 @@ describe('a cluster with a standby', { timeout: TIMEOUT_MS }, () => {
       const roleOf = async (name: string): Promise<unknown> =>
         (JSON.parse(await call(`${name} getinfo --json`)) as { failover: { role: string } }).failover.role;
 
-      expect(await hinted('alice handover')).toContain('alice-standby leads now');
+      expect(await hinted('alice handover')).toContain('alice2 leads now');
       const confirmedSat = async (): Promise<bigint> => {
-        const { onchain } = JSON.parse(await call('alice-standby balance --json')) as {
+        const { onchain } = JSON.parse(await call('alice2 balance --json')) as {
           onchain: Record<string, string>;
         };
         return BigInt(onchain.confirmedSat!);
@@ -56,11 +56,11 @@ describe('a cluster with a standby', { timeout: TIMEOUT_MS }, () => {
       const beforeSat = await confirmedSat();
       await call('alice cluster faucet alice 100000');
       await expect.poll(confirmedSat, PATIENCE).toBe(beforeSat + 100_000n);
-      await call('alice cluster kill alice-standby');
+      expect(await call('alice cluster kill alice2')).toContain('is killed');
       await expect.poll(() => roleOf('alice'), PATIENCE).toBe('leader');
-      await call('alice cluster restart alice-standby');
-      await hinted('alice cluster kill alice');
-      await expect.poll(() => roleOf('alice-standby'), PATIENCE).toBe('leader');
+      expect(await call('alice cluster restart alice2')).toContain('is up');
+      expect(await hinted('alice cluster kill alice')).toContain('is killed');
+      await expect.poll(() => roleOf('alice2'), PATIENCE).toBe('leader');
       await expect.poll(() => call('bob cluster status'), PATIENCE).toMatch(/alice +up/);
       await hinted('alice cluster restart alice');
       expect(await roleOf('alice')).toBe('standby');

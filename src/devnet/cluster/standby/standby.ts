@@ -17,7 +17,7 @@ import { refusals } from './refusals.ts';
 import { SteadyPayments } from './steady-payments.ts';
 
 const NODE = nameOf(0);
-const STANDBY = `${NODE}-standby`;
+const STANDBY = `${NODE}2`;
 /** The node of a large star has more peers than a small machine can keep paying. */
 const MAX_PAYING_PEERS = 3;
 
