@@ -17,7 +17,7 @@ const FOREIGN_START_TIMEOUT_MS = 240_000;
 const CHAIN_POLL_MS = 100;
 
 /** The address of a daemon's API, and the token for it. */
-type ApiPlace = NonNullable<ReturnType<typeof findApi>>;
+export type ApiPlace = NonNullable<ReturnType<typeof findApi>>;
 
 export interface DaemonOptions {
   readonly name: string;
@@ -92,7 +92,7 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
 
   /** Calls `listener` after each change of the state. The returned function ends this. */
   onChange(listener: (state: NodeState) => void): () => void {
-    let before = this.state;
+    let before = nodeStateOf(this.#life.getSnapshot());
     const { unsubscribe } = this.#life.subscribe((snapshot) => {
       const state = nodeStateOf(snapshot);
       if (state === before) return;
