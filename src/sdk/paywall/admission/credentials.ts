@@ -86,6 +86,10 @@ function proofOfChallenge(rootKey: Uint8Array, { challenge, payload }: PaymentCr
 function proofOfSession(challenge: PaymentChallenge, payload: unknown): Proof {
   const { paymentHash, depositAmount = '0', externalId = paymentHash } = readSessionRequest(challenge.request);
   const asked = readSessionPayload(payload);
+  // PostgreSQL refuses such a text, which would look like an outage.
+  if ('returnInvoice' in asked && asked.returnInvoice?.includes('\0') === true) {
+    throw new Refusal('malformed-credential', 'returnInvoice has a NUL character: expected a BOLT 11 invoice');
+  }
   const made = { creditId: externalId, amountMsat: toMsat(BigInt(depositAmount)), challengeId: challenge.id };
   if (asked.action === 'topUp') {
     expectPreimage(asked.topUpPreimage, paymentHash);

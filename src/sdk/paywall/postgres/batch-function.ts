@@ -6,6 +6,9 @@
  * So an instance whose hold has expired charges only what is still free, and otherwise withholds its answer.
  *
  * The tables are small when a plan is made, and may then grow fast. So the planner is told to use their indexes.
+ *
+ * The server does not notice that an instance has given up on a statement. Without `lock_timeout`, each batch would leave
+ * a session behind while an account stays locked, and would charge afterwards for answers that were withheld.
  */
 export const BATCH_FUNCTION: string = `
   CREATE FUNCTION runnel_paywall.check_settings() RETURNS void LANGUAGE plpgsql AS $$
@@ -14,10 +17,17 @@ export const BATCH_FUNCTION: string = `
       RAISE 'fsync is off, so a crash could bring back credit that was spent. Turn it on';
     ELSIF current_setting('synchronous_commit') = 'off' THEN
       RAISE 'synchronous_commit is off, so a crash could bring back credit that was spent. Turn it on';
+    ELSIF current_setting('synchronous_commit') = 'local' AND current_setting('synchronous_standby_names') <> '' THEN
+      RAISE 'synchronous_commit is local, so a failover could bring back credit that was spent. Set it to on';
+    ELSIF current_setting('server_encoding') NOT IN ('UTF8', 'SQL_ASCII') THEN
+      RAISE 'the encoding is %, so one odd character could fail the requests of all buyers. Use a database in UTF8',
+        current_setting('server_encoding');
     ELSIF current_setting('transaction_isolation') <> 'read committed' THEN
       RAISE 'default_transaction_isolation is %, at which instances would fail each other. Set it to read committed',
         current_setting('transaction_isolation');
     END IF;
+    -- Only a warning tells that this transaction's wait for the replica was cancelled.
+    PERFORM set_config('client_min_messages', 'warning', true);
   END $$;
 
   CREATE FUNCTION runnel_paywall.add_voucher(id text, total bigint, signed bytea) RETURNS void LANGUAGE sql AS $$
@@ -52,7 +62,7 @@ export const BATCH_FUNCTION: string = `
 
   CREATE FUNCTION runnel_paywall.run_batch(me text, batch jsonb, lease interval, kept interval)
   RETURNS SETOF json LANGUAGE plpgsql SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off
-  SET plan_cache_mode = force_generic_plan AS $$
+  SET plan_cache_mode = force_generic_plan SET lock_timeout = '5s' AS $$
   DECLARE
     part jsonb;
     item jsonb;
@@ -62,6 +72,7 @@ export const BATCH_FUNCTION: string = `
     paid bigint; spent bigint; others bigint; mine bigint;
     room numeric; held numeric; amount numeric;
     is_good boolean;
+    is_repeated boolean := false;
     debits boolean[]; wants boolean[]; claims json[]; stops text[];
     stream json;
     routes text[] := '{}'; counts integer[] := '{}'; amounts bigint[] := '{}';
@@ -95,8 +106,8 @@ export const BATCH_FUNCTION: string = `
       END LOOP;
       room := greatest(0, paid - spent - account.refunded_msat - account.refunding_msat - others);
 
-      FOR i IN 0 .. jsonb_array_length(part->'debits') - 1 LOOP
-        item := part->'debits'->i;
+      -- Taking each debit by its index would copy all of them each time, with their answers.
+      FOR item IN SELECT jsonb_array_elements(part->'debits') LOOP
         amount := item->>'spentMsat';
         is_good := amount <= room;
         IF is_good AND item ? 'run' THEN
@@ -146,6 +157,7 @@ export const BATCH_FUNCTION: string = `
         item := part->'claims'->i;
         claims := array_append(claims,
           runnel_paywall.claim_key(account.id, decode(item->>'key', 'hex'), item->>'run', claim_until, kept));
+        is_repeated := is_repeated OR json_typeof(claims[i + 1]) = 'object';
       END LOOP;
 
       IF paid > account.paid_msat OR spent > account.spent_msat THEN
@@ -168,10 +180,11 @@ export const BATCH_FUNCTION: string = `
         'debits', debits, 'wants', wants, 'claims', claims, 'stops', stops);
     END LOOP;
 
-    IF cardinality(routes) = 0 THEN
-      -- Without a debit, nothing here has to outlast a crash of the server. The setting ends with the transaction.
+    -- Without a debit, nothing here has to outlast a crash of the server. But a repetition is served for an earlier debit,
+    -- which the replica may still lack, and a commit waits for all before it. The setting ends with the transaction.
+    IF cardinality(routes) = 0 AND NOT is_repeated THEN
       PERFORM set_config('synchronous_commit', 'off', true);
-    ELSE
+    ELSIF cardinality(routes) > 0 THEN
       INSERT INTO runnel_paywall.sales AS sales
         SELECT me, route, floor(extract(epoch FROM now()) / 60), sum(requests), sum(amount_msat)
           FROM unnest(routes, counts, amounts) AS sold (route, requests, amount_msat) GROUP BY route

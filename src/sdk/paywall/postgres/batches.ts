@@ -16,6 +16,11 @@ const TICK_MS = 250;
 const TICKS_PER_RENEWAL = 4;
 /** A batch keeps its accounts locked until it ends. */
 const MAX_ACCOUNTS = 256;
+/**
+ * A batch takes no more questions than this of one account, and no further account once it has as many. Each debit and
+ * each claim may carry a kept answer, and a batch that is too large fails for all buyers.
+ */
+const MAX_QUESTIONS = 256;
 
 const RUN_BATCH = `SELECT coalesce(json_agg(outcome), '[]') AS outcomes
   FROM runnel_paywall.run_batch($1, $2, '${LEASE_MS} ms', '${KEPT_MS} ms') AS outcome`;
@@ -44,6 +49,11 @@ class Questions {
   readonly claims: Asked<ClaimJson, ClaimOutcome>[] = [];
   readonly reads: Asked<undefined, boolean>[] = [];
   renews = false;
+
+  /** Counts what makes a statement longer. */
+  get size(): number {
+    return this.vouchers.length + this.debits.length + this.wants.length + this.releases.length + this.claims.length;
+  }
 }
 
 /** What this instance has at stake in one account. */
@@ -64,7 +74,7 @@ export class Batches {
   readonly #clock: Clock;
   readonly #instance = randomUUID();
   readonly #stakes = new Map<string, Stake>();
-  readonly #waiting = new Map<Stake, Questions>();
+  readonly #waiting = new Map<Stake, Questions[]>();
   #sent: ReadonlyMap<Stake, Questions> = new Map();
   #running: Promise<void> | undefined;
   #ticks = 0;
@@ -129,7 +139,9 @@ export class Batches {
   /** Resolves once all that was asked so far has been sent and answered, or has failed. */
   async flush(): Promise<void> {
     const last = [...this.#sent.keys(), ...this.#waiting.keys()].at(-1);
-    if (last !== undefined) await this.read(last.account).catch(() => {});
+    if (last === undefined) return;
+    const crowded = [...this.#waiting].filter(([, queue]) => queue.length > 1).map(([stake]) => stake);
+    await Promise.allSettled([last, ...crowded].map(({ account }) => this.read(account)));
   }
 
   async idle(): Promise<void> {
@@ -156,8 +168,10 @@ export class Batches {
 
   #next(account: Account): Questions {
     const stake = this.#stakeIn(account);
-    let questions = this.#waiting.get(stake);
-    if (questions === undefined) this.#waiting.set(stake, (questions = new Questions()));
+    let queue = this.#waiting.get(stake);
+    if (queue === undefined) this.#waiting.set(stake, (queue = []));
+    let questions = queue.at(-1);
+    if (questions === undefined || questions.size >= MAX_QUESTIONS) queue.push((questions = new Questions()));
     this.#running ??= this.#run();
     return questions;
   }
@@ -190,10 +204,24 @@ export class Batches {
     this.#running = undefined;
   }
 
-  async #send(): Promise<void> {
-    const batch = [...this.#waiting].slice(0, MAX_ACCOUNTS).sort(([a], [b]) => (a.account.id < b.account.id ? -1 : 1));
-    for (const [stake, { debits }] of batch) {
+  /** An account with more questions than one batch takes goes behind the others. */
+  #takeBatch(): [Stake, Questions][] {
+    const batch: [Stake, Questions][] = [];
+    let size = 0;
+    for (const [stake, queue] of [...this.#waiting].slice(0, MAX_ACCOUNTS)) {
+      const questions = queue.shift() as Questions;
+      batch.push([stake, questions]);
       this.#waiting.delete(stake);
+      if (queue.length > 0) this.#waiting.set(stake, queue);
+      size += questions.size;
+      if (size >= MAX_QUESTIONS) break;
+    }
+    return batch.sort(([a], [b]) => (a.account.id < b.account.id ? -1 : 1));
+  }
+
+  async #send(): Promise<void> {
+    const batch = this.#takeBatch();
+    for (const [stake, { debits }] of batch) {
       for (const { question } of debits) stake.heldMsat -= question.reservedMsat;
     }
     this.#sent = new Map(batch);

@@ -1,4 +1,4 @@
-import type { Pool } from 'pg';
+import type { Pool, PoolClient } from 'pg';
 import { PaywallError } from '../errors.ts';
 
 /** Requests share one statement at a time. The other connections serve payments, refunds and chores. */
@@ -9,6 +9,8 @@ const QUERY_TIMEOUT_MS = 10_000;
 const WHOLE_NUMBERS: readonly number[] = [20, 1700];
 /** This class of SQLSTATE is that of `RAISE EXCEPTION`. */
 const RAISED = 'P0001';
+/** These classes of SQLSTATE are those of warnings, and of a session that an operator ends. The severity is translated. */
+const WARNING = /^(?:01|57)/;
 
 export interface Queries {
   /** Runs one statement. Numbers of the type `bigint` come as bigints. Rejects with `PaywallError` `paywall_store`. */
@@ -56,13 +58,21 @@ export class Connection implements Queries {
     this.#passwords = [password, decoded, searchParams.get('password')].flatMap((text) => text || []);
   }
 
-  query<Row extends object>(sql: string, ...values: readonly unknown[]): Promise<Row[]> {
-    return this.#run(this.#pool, sql, values);
+  async query<Row extends object>(sql: string, ...values: readonly unknown[]): Promise<Row[]> {
+    const client = await this.#connect();
+    try {
+      const rows = await this.#run<Row>(client, sql, values);
+      client.release();
+      return rows;
+    } catch (error) {
+      client.release(true);
+      throw error;
+    }
   }
 
   /** Runs several statements in one transaction. Only an import does, since its locks wait for this process. */
   async transaction<T>(work: (queries: Queries) => Promise<T>): Promise<T> {
-    const client = await this.#pool.connect().catch((error: unknown) => Promise.reject(this.#errorOf(error)));
+    const client = await this.#connect();
     const queries: Queries = { query: (sql, ...values) => this.#run(client, sql, values) };
     try {
       await queries.query('BEGIN');
@@ -79,11 +89,29 @@ export class Connection implements Queries {
     return this.#pool.end();
   }
 
-  async #run<Row extends object>(on: Pick<Pool, 'query'>, sql: string, values: readonly unknown[]): Promise<Row[]> {
+  async #connect(): Promise<PoolClient> {
     try {
-      return (await on.query<Row>(sql, [...values])).rows;
+      return await this.#pool.connect();
     } catch (error) {
       throw this.#errorOf(error);
+    }
+  }
+
+  /** A warning counts as a failure: a commit whose wait for the replica is cancelled reports success with one. */
+  async #run<Row extends object>(client: PoolClient, sql: string, values: readonly unknown[]): Promise<Row[]> {
+    let warning: string | undefined;
+    const onNotice = ({ code = '', message }: { code?: string | undefined; message?: string | undefined }): void => {
+      if (WARNING.test(code)) warning = message ?? code;
+    };
+    client.on('notice', onNotice);
+    try {
+      const { rows } = await client.query<Row>(sql, [...values]);
+      if (warning !== undefined) throw new Error(warning);
+      return rows;
+    } catch (error) {
+      throw this.#errorOf(error);
+    } finally {
+      client.off('notice', onNotice);
     }
   }
 

@@ -115,6 +115,11 @@ export class Bill {
 
   /** Forgets what was charged since the last debit. */
   forgive(): void {
+    // A bill that is closed has kept this amount reserved for a debit.
+    if (!this.#isOpen && this.#reservedMsat > 0n) {
+      this.#ledger.release(this.account, this.#reservedMsat);
+      this.#reservedMsat = 0n;
+    }
     this.#dueMsat = 0n;
   }
 

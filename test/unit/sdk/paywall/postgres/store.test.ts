@@ -3,7 +3,12 @@ import { inspect } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Output } from '../../../../../src/api/contract.ts';
 import { systemClock } from '../../../../../src/common/runtime/clock.ts';
+import { MAX_KEPT_BYTES } from '../../../../../src/sdk/paywall/credit/kept-answers.ts';
+import { Connection } from '../../../../../src/sdk/paywall/postgres/connection.ts';
 import { openPostgresStore } from '../../../../../src/sdk/paywall/postgres/postgres-store.ts';
+import type { Store } from '../../../../../src/sdk/paywall/store.ts';
+import { Bill } from '../../../../../src/sdk/paywall/visit/bill.ts';
+import { BySecondVisit } from '../../../../../src/sdk/paywall/visit/streamed.ts';
 import { exampleOutput } from '../../../../harness/api/fake-node.ts';
 import { Instances, latch, paysBack, sellAt } from '../../../../harness/paywall/instances.ts';
 import { sessionOf } from '../../../../harness/paywall/session.ts';
@@ -146,15 +151,14 @@ describe.skipIf(!hasPostgres)('a store in PostgreSQL', () => {
     expect(await server.query('SELECT held_msat FROM runnel_paywall.holds')).toEqual([{ held_msat: '0' }]);
   });
 
-  it('lets no odd route, key or price fail the requests that share its batch', async () => {
-    const store = await openPostgresStore({
-      url: place.store,
-      name: 'paywall',
-      clock: systemClock,
-      onProblem: () => {},
-    });
+  async function openStore(url = place.store): Promise<Store> {
+    const store = await openPostgresStore({ url, name: 'paywall', clock: systemClock, onProblem: () => {} });
     onTestFinished(() => store.close());
-    const { ledger, answers, sales } = store;
+    return store;
+  }
+
+  it('lets no odd route, key or price fail the requests that share its batch', async () => {
+    const { ledger, answers, sales } = await openStore();
     const account = await ledger.topUp({ creditId: 'cc', paymentHash: 'aa', amountMsat: 1_000n });
     const key = { creditId: 'cc', key: '\0\uD800', requestHash: Uint8Array.of(1) };
     const asked = [
@@ -165,6 +169,110 @@ describe.skipIf(!hasPostgres)('a store in PostgreSQL', () => {
     expect(await Promise.all(asked)).toEqual([false, true, undefined]);
     await ledger.spend({ account, reservedMsat: 250n, spentMsat: 250n, route: '\0😀\uD83D', requests: 1 });
     expect((await sales.nextReport())?.rows).toMatchObject([{ route: '\uFFFD😀\uFFFD', msat: 250n }]);
+  });
+
+  it('lets no crowd of large answers fail the requests of others, and keeps its statements small', async () => {
+    const { ledger, answers } = await openStore();
+    const crowd = await ledger.topUp({ creditId: 'cc', paymentHash: 'aa', amountMsat: 1_000n });
+    const other = await ledger.topUp({ creditId: 'dd', paymentHash: 'bb', amountMsat: 1_000n });
+    const keys = Array.from({ length: 600 }, (_, n) => ({
+      creditId: 'cc',
+      key: `${n}`,
+      requestHash: Uint8Array.of(1),
+    }));
+    await Promise.all([ledger.reserve(crowd, 600n), ...keys.map((key) => answers.claim(crowd, key, () => {}))]);
+    const first = { answer: { status: 200, headers: {}, body: new Uint8Array(MAX_KEPT_BYTES) }, isRedirect: false };
+    const debit = { account: crowd, reservedMsat: 1n, spentMsat: 1n, route: 'GET /', requests: 1 } as const;
+    const query = vi.spyOn(Connection.prototype, 'query');
+    onTestFinished(() => query.mockRestore());
+    const debits = Promise.all(
+      keys.map((key) => ledger.spend({ ...debit, keyed: () => ({ key, spentMsat: 1n, first }) })),
+    );
+    const [isReserved] = await Promise.all([ledger.reserve(other, 250n), debits]);
+    expect(isReserved).toBe(true);
+    expect([crowd.spentMsat, crowd.freeMsat]).toEqual([600n, 400n]);
+    expect(Math.max(...query.mock.calls.map((call) => String(call[2]).length))).toBeLessThan(25_000_000);
+  });
+
+  it('is refused if it cannot hold every character', async () => {
+    await server.query(`CREATE DATABASE latin ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0`);
+    await expect(openStore(server.url('latin'))).rejects.toThrow('is refused: the encoding is LATIN1');
+  });
+
+  it('takes a return invoice with a NUL for a bad one, and not for an outage', async () => {
+    const ask = sellAt(instances.start(place), PRICE);
+    const [early, late] = [sessionOf(shop, await ask()), sessionOf(shop, await ask())];
+    const returnInvoice = 'lnbcrt1\0';
+    const answers = [
+      await ask(early.credential({ action: 'open', preimage: early.preimage, returnInvoice })),
+      await ask(late.act('close', { returnInvoice })),
+    ];
+    expect(shop.problems).toEqual([]);
+    for (const answer of answers) expect(await problemOf(answer)).toMatchObject({ name: 'malformed-credential' });
+  });
+
+  it('leaves no statement behind that waits for a lock, and charges later', async () => {
+    const { ledger } = await openStore();
+    const account = await ledger.topUp({ creditId: 'cc', paymentHash: 'aa', amountMsat: 1_000n });
+    await ledger.reserve(account, 250n);
+    const locker = await Connection.to(place.store);
+    onTestFinished(() => locker.close());
+    await locker.transaction(async (queries) => {
+      await queries.query('SELECT FROM runnel_paywall.accounts FOR UPDATE');
+      const debit = ledger.spend({ account, reservedMsat: 250n, spentMsat: 250n, route: 'GET /', requests: 1 });
+      await expect(debit).rejects.toMatchObject({ code: 'paywall_store' });
+    });
+    expect((await ledger.find('cc'))?.spentMsat).toBe(0n);
+  });
+
+  it('frees the hold of a handler by the second that fails after an outage', async () => {
+    const { ledger } = await openStore();
+    const account = await ledger.topUp({ creditId: 'cc', paymentHash: 'aa', amountMsat: 1_000n });
+    await ledger.reserve(account, 250n);
+    const bill = new Bill({ ledger, account, request: { route: 'GET /' }, reservedMsat: 250n });
+    const visit = new BySecondVisit(bill, 250n, { clock: systemClock, pauseMs: 1_000 });
+    vi.spyOn(ledger, 'reserve').mockRejectedValueOnce(new Error('away'));
+    await expect.poll(() => bill.isOpen).toBe(false);
+    visit.cancel();
+    expect((await ledger.find('cc'))?.freeMsat).toBe(1_000n);
+  });
+
+  describe('with a synchronous replica that is away', () => {
+    const WAITING = `FROM pg_stat_activity WHERE wait_event = 'SyncRep'`;
+    const loseReplica = (): Promise<void> => server.set('synchronous_standby_names', 'away');
+    afterEach(() => server.set('synchronous_standby_names', ''));
+
+    /** Ends each wait for the replica as an operator would, until the request is answered. */
+    async function withoutWait(asking: Promise<Response>): Promise<number> {
+      let status: number | undefined;
+      void asking.then((answer) => (status = answer.status));
+      await vi.waitUntil(() => server.query(`SELECT pg_cancel_backend(pid) ${WAITING}`).then(() => status), 20_000);
+      return (await asking).status;
+    }
+
+    it.each(['notice', 'error'])(
+      'withholds an answer whose commit was cancelled, and its repetition, at client_min_messages = %s',
+      async (level) => {
+        const ask = sellAt(
+          instances.start({ store: `${place.store}?options=-cclient_min_messages%3D${level}` }),
+          PRICE,
+        );
+        const authorization = payFor(shop, await ask());
+        await ask(authorization);
+        const repeat = (): Promise<Response> => ask(authorization, { 'idempotency-key': 'k' });
+        await loseReplica();
+        expect([await withoutWait(repeat()), await withoutWait(repeat())]).toEqual([503, 503]);
+        await server.set('synchronous_standby_names', '');
+        expect(receiptOf(await repeat()).leftMsat).toBe('4500');
+      },
+    );
+
+    it('is refused if commits do not wait for it', async () => {
+      const store = `${place.store}?options=-csynchronous_commit%3Dlocal`;
+      await openStore(store);
+      await loseReplica();
+      await expect(openStore(store)).rejects.toThrow('is refused: synchronous_commit is local');
+    });
   });
 
   it('takes no vouchers once the node has not heard of them for an hour', async () => {
