@@ -178,6 +178,20 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     expect(await alarmsOf(leader)).toEqual([]);
   });
 
+  it('stays paused, with one alarm, while only the replica is away', async () => {
+    await underLoad(async () => {
+      await site.replica.stop();
+      for (const machine of site.running) await site.untilRole(machine, 'paused');
+      const alarms = () => Promise.all(site.running.map(async (each) => (await clientOf(each).getinfo()).alarms));
+      const first = (await alarms()).map(([alarm]) => [
+        { sinceMs: alarm!.sinceMs, message: expect.stringContaining('replica') },
+      ]);
+      await sleep(6_000);
+      expect(await alarms()).toMatchObject(first);
+      await site.replica.start();
+    });
+  });
+
   it('pauses while PostgreSQL is away, and goes on without doubt', async () => {
     await underLoad(async (leader) => {
       const doubts = leader.daemon.log.split('may be old').length;

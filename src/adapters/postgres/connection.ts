@@ -5,6 +5,8 @@ const CONNECT_TIMEOUT_MS = 3_000;
 /** Appends, looks, a snapshot and a handover each get a connection, so that none waits for another. */
 const MAX_CONNECTIONS = 4;
 
+const LOCK_NOT_AVAILABLE = '55P03';
+
 /** These codes stay until the operator acts (https://www.postgresql.org/docs/current/errcodes-appendix.html). */
 const REFUSALS: Readonly<Record<string, string>> = {
   '28000': 'check the user in postgres.url, sslmode, and pg_hba.conf',
@@ -68,7 +70,9 @@ export class PostgresConnection {
 
   #failure(cause: unknown): LogError {
     const code = codeOf(cause) ?? '';
-    const reason = (cause instanceof Error && cause.message) || code;
+    const said = (cause instanceof Error && cause.message) || code;
+    const isWaiting = code === LOCK_NOT_AVAILABLE || said === 'Query read timeout';
+    const reason = isWaiting ? 'it does not answer, or its commits wait for the synchronous replica' : said;
     const advice = REFUSALS[code];
     return advice === undefined
       ? new LogError('postgres_unreachable', `PostgreSQL at ${this.place} cannot be used: ${reason}`, { cause })

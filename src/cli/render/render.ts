@@ -116,7 +116,11 @@ const renderers: Renderers = {
   audit: renderExport,
   debuglevel: ({ level }) => `log level ${level}`,
   stop: ({ startup }) =>
-    startup === undefined ? 'The node is stopping.' : `The node is stopping. It was not up yet: it ${startup}.`,
+    startup === undefined
+      ? 'The node is stopping.'
+      : startup.startsWith('is a standby')
+        ? 'The standby is stopping.'
+        : `The node is stopping. It was not up yet: it ${startup}.`,
   newaddress: ({ address }) => address,
   balance: renderBalance,
   utxos: renderUtxos,

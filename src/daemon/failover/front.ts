@@ -66,7 +66,12 @@ export class Front {
     const { failover, events, host } = this.#options;
     const { role } = failover;
     const timeMs = host.clock.now();
-    this.#pausedSinceMs = role === 'paused' || role === 'refusing' ? (this.#pausedSinceMs ?? timeMs) : undefined;
+    const isUnusable = role === 'paused' || role === 'refusing';
+    if (isUnusable !== (this.#pausedSinceMs !== undefined)) {
+      this.#pausedSinceMs = isUnusable ? timeMs : undefined;
+      const { problem: message = 'the log can be used again' } = failover.status;
+      events.publish({ type: 'alarm', timeMs, code: 'log_unusable', message, raised: isUnusable });
+    }
     if (this.#wasLeader === (role === 'leader')) return;
     this.#wasLeader = role === 'leader';
     for (const end of this.#calls) end(new GateClosedError());

@@ -30,8 +30,8 @@ export interface FailoverStatus {
 }
 
 const MISSING = `the database holds no log of this node: check postgres.url and the seed; if the log is lost, ${REPLACE}`;
-export const LEFT =
-  'the node has moved back to SQLite on one machine, and runs there without postgres.url; this folder must not run it';
+export const hasLeft = ({ leader }: Head): string =>
+  `the node has moved back to SQLite on ${leader}, and runs there without postgres.url: stop this daemon, and delete its folder`;
 
 /** Follows a node's log, and runs the node whenever this machine's chart lets it lead. */
 export class Failover {
@@ -52,7 +52,6 @@ export class Failover {
     this.#runNode = runNode;
     this.#follower = new Follower(host, (_, bytes) => {
       this.#problem = `this machine restores the log's snapshot: ${Math.round(bytes / 1e6)} MB are done`;
-      this.#onRole();
     });
     this.#chart = createActor(roleMachine, { input: { leaseMs: host.leaseMs } }).start();
     this.#id = hexOf(host.randomBytes(8));
@@ -130,21 +129,22 @@ export class Failover {
     const nowMs = clock.now();
     const { head, unsafe } = view;
     if (unsafe !== undefined) return this.#wait('unusable', unsafe);
-    if (head === undefined || head.lease === 'left') return this.#wait('distrusted', head ? LEFT : MISSING);
+    if (head === undefined || head.lease === 'left') return this.#wait('distrusted', head ? hasLeft(head) : MISSING);
     const standing: Standing = await this.#follower.step(head, signal);
     if (typeof standing === 'object') return this.#wait('distrusted', standing.refusal);
     const { copy } = this.#follower;
     const isLevel = standing === 'level' && copy !== undefined;
     const own = copy?.isWriter(head.writer) === true ? (copy.history === view.history ? 'here' : 'moved') : undefined;
+    // A server without its replica answers each look, so only an acknowledged write ends a pause.
+    if (this.role === 'paused' || (own === undefined && Math.abs(nowMs - this.#reportedAtMs) >= REPORT_INTERVAL_MS)) {
+      await unlessAborted(this.#report(copy?.tip.position ?? 0), signal);
+      this.#reportedAtMs = nowMs;
+    }
     if (isLevel) this.#levelAtMs = nowMs;
     const beat = `${head.epoch} ${head.beat}`;
     this.#send({ type: 'looked', nowMs, beat, serverRun: view.run, isLevel, isFree: head.lease === 'free', own });
     if (copy !== undefined && this.#chart.getSnapshot().matches('claiming'))
       return this.#claim(copy, view, head, signal);
-    if (own === undefined && Math.abs(nowMs - this.#reportedAtMs) >= REPORT_INTERVAL_MS) {
-      this.#reportedAtMs = nowMs;
-      await this.#report(copy?.tip.position ?? 0);
-    }
     return isLevel ? LOOK_INTERVAL_MS : 0;
   }
 
@@ -186,7 +186,7 @@ export class Failover {
   }
 
   #wait(type: 'unusable' | 'distrusted', problem: string): number {
-    if (problem !== this.#problem) this.#host.logger[type === 'unusable' ? 'warn' : 'error'](problem);
+    if (problem !== this.#problem) this.#host.logger.error({ alarm: 'log_unusable' }, problem);
     this.#problem = problem;
     this.#chart.send({ type });
     this.#onRole();

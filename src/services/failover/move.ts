@@ -2,7 +2,7 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
-import { LEFT } from './failover.ts';
+import { hasLeft } from './failover.ts';
 import { Follower, type Standing } from './follower.ts';
 import { pause, type Host } from './host.ts';
 import { LogError, type LogView } from './log-store.ts';
@@ -36,7 +36,7 @@ export async function moveToLog(
   const { store, randomBytes, name, clock, leaseMs } = host;
   const { head } = await lookIfSafe(host);
   const copy = WorkingCopy.of(database);
-  if (head?.lease === 'left' && copy !== undefined) throw conflict(LEFT);
+  if (head?.lease === 'left' && copy !== undefined) throw conflict(hasLeft(head));
   const isInUse = head !== undefined && head.lease !== 'left';
   if (isInUse && copy !== undefined && !(await new Follower(host).isRolledBack(copy, head))) return undefined;
   if (isInUse && copy === undefined && !replace) throw conflict(TWO_STATES);
@@ -67,7 +67,7 @@ export async function moveFromLog(host: Host, onProgress?: Progress): Promise<bo
   const { head: seen, history } = await lookIfSafe(host);
   if (seen === undefined) throw conflict('the database holds no log of this node: check postgres.url, or use --force');
   const isOwn = follower.copy?.isWriter(seen.writer) === true;
-  if (seen.lease === 'left' && !isOwn) throw conflict(LEFT);
+  if (seen.lease === 'left' && !isOwn) throw conflict(hasLeft(seen));
   const leads = conflict(`${seen.leader} leads: stop the standbys and then the leader, and repeat the command`);
   // The claim below fails if a leader has written meanwhile.
   if (seen.lease === 'held' && !isOwn) await pause(clock, leaseMs, never);
@@ -75,8 +75,8 @@ export async function moveFromLog(host: Host, onProgress?: Progress): Promise<bo
   let standing: Standing = 'behind';
   while (standing === 'behind') standing = await follower.step(seen, never);
   follower.stop();
-  const { copy } = follower;
-  if (standing !== 'level' || copy === undefined) throw conflict(standing === 'level' ? LEFT : standing.refusal);
+  if (standing !== 'level') throw conflict(standing.refusal);
+  const copy = follower.copy as WorkingCopy;
   const isDoubted = seen.isDoubted || !copy.isWriter(seen.writer) || copy.history !== history;
   const writer = hexOf(randomBytes(16));
   copy.claiming(writer, seen.writer);
