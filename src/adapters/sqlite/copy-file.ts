@@ -8,16 +8,23 @@ import { ConnectedDatabase } from './connected-database.ts';
 import { openFrozen, openScratch } from './database-file.ts';
 import { openDatabase } from './sqlite-database.ts';
 
+export interface CopyFileOptions {
+  /** Called before the file is replaced. */
+  readonly onReplace?: () => void;
+  /** Commits do not wait for the disk. A loss of power may take the last ones, which the log then brings back. */
+  readonly skipsSync?: boolean;
+}
+
 /** Holds the working copy of a log in a file, and replaces that file when a snapshot has been restored. */
 export class CopyFile implements CopyFolder {
   readonly #path: string;
   readonly #pageBytes: number;
-  readonly #onReplace: () => void;
+  readonly #options: CopyFileOptions;
   #database: Database | undefined;
 
-  /** `path` is absolute. The caller holds the lock of its folder. `onReplace` is called before the file is replaced. */
-  constructor(path: string, pageBytes: number, onReplace: () => void = () => {}) {
-    this.#onReplace = onReplace;
+  /** `path` is absolute. The caller holds the lock of its folder. */
+  constructor(path: string, pageBytes: number, options: CopyFileOptions = {}) {
+    this.#options = options;
     this.#path = path;
     this.#pageBytes = pageBytes;
     if (existsSync(path)) this.open();
@@ -29,7 +36,10 @@ export class CopyFile implements CopyFolder {
 
   /** Returns the database, which is made if it is missing. */
   open(): Database {
-    return (this.#database ??= openDatabase({ path: this.#path, pageBytes: this.#pageBytes }));
+    if (this.#database !== undefined) return this.#database;
+    this.#database = openDatabase({ path: this.#path, pageBytes: this.#pageBytes });
+    if (this.#options.skipsSync === true) this.#database.run('PRAGMA synchronous = NORMAL');
+    return this.#database;
   }
 
   freeze(): Database {
@@ -44,7 +54,7 @@ export class CopyFile implements CopyFolder {
       database,
       adopt: () => {
         database.close();
-        this.#onReplace();
+        this.#options.onReplace?.();
         this.#replaceBy(path);
         this.open();
       },

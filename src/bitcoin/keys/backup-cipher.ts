@@ -1,6 +1,7 @@
-import { xchacha20poly1305 } from '@noble/ciphers/chacha.js';
+import { hchacha, xchacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { concat, fromString } from 'uint8arrays';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { nodeCrypto } from '../../../protocols/platform.ts';
 import type { BackupCipher } from './signer-api.ts';
 
 const FINGERPRINT_BYTES = 8;
@@ -10,7 +11,7 @@ const FINGERPRINT_TAG = fromString('runnel backup fingerprint', 'ascii');
 export function backupCipher(key: Uint8Array): BackupCipher {
   return {
     fingerprint: sha256(concat([FINGERPRINT_TAG, key])).slice(0, FINGERPRINT_BYTES),
-    seal: (plaintext, nonce, header) => xchacha20poly1305(key, nonce, header).encrypt(plaintext),
+    seal: (plaintext, nonce, header) => encrypt(key, nonce, header, plaintext),
     open(sealed, nonce, header) {
       try {
         return xchacha20poly1305(key, nonce, header).decrypt(sealed);
@@ -19,4 +20,21 @@ export function backupCipher(key: Uint8Array): BackupCipher {
       }
     },
   };
+}
+
+const wordsOf = (bytes: Uint8Array): Uint32Array => new Uint32Array(Uint8Array.from(bytes).buffer);
+const SIGMA = wordsOf(fromString('expand 32-byte k', 'ascii'));
+
+/**
+ * A leader encrypts each commit, and Node.js does that several times as fast. It has only ChaCha20-Poly1305, whose key
+ * and nonce derive from the longer nonce (draft-irtf-cfrg-xchacha, section 2).
+ */
+function encrypt(key: Uint8Array, nonce: Uint8Array, header: Uint8Array, plaintext: Uint8Array): Uint8Array {
+  if (nodeCrypto === undefined) return xchacha20poly1305(key, nonce, header).encrypt(plaintext);
+  const subkey = new Uint32Array(8);
+  hchacha(SIGMA, wordsOf(key), wordsOf(nonce.subarray(0, 16)), subkey);
+  const shortNonce = concat([new Uint8Array(4), nonce.subarray(16)]);
+  const cipher = nodeCrypto.createCipheriv('chacha20-poly1305', subkey, shortNonce, { authTagLength: 16 });
+  cipher.setAAD(header, { plaintextLength: plaintext.length });
+  return concat([cipher.update(plaintext), cipher.final(), cipher.getAuthTag()]);
 }

@@ -22,14 +22,15 @@ export const openLog = ({ postgres }: Config, node: string): PostgresLog =>
   new PostgresLog({ ...postgres, url: postgres.url ?? '', leaseMs: postgres.leaseSeconds * 1_000, node });
 
 /** Opens the working copy of a data folder that is locked, and prepares the connection to its log. */
-export function openHost(config: Config, signer: Signer, logger: Host['logger']): OpenHost {
+export function openHost(config: Config, signer: Signer, logger: Host['logger'], { skipsSync = false } = {}): OpenHost {
   const { name = hostname(), leaseSeconds } = config.postgres;
   // The name does not tell PostgreSQL which node this is. Test networks share their keys, but not their logs.
   const store = openLog(config, `${config.network}-${hexOf(signer.log.fingerprint)}`);
-  const folder = new CopyFile(resolve(config.dataDir, DATABASE_FILE), PAGE_BYTES, () => {
+  const onReplace = (): void => {
     // The backup may name a channel that the log never got, and a node does not start beside such a one.
     if (existsSync(join(config.dataDir, BACKUP_FILE))) backupFileIn(config.dataDir).setAside();
-  });
+  };
+  const folder = new CopyFile(resolve(config.dataDir, DATABASE_FILE), PAGE_BYTES, { onReplace, skipsSync });
   return {
     name,
     store,

@@ -10,7 +10,7 @@ import type { WorkingCopy } from './working-copy.ts';
 
 const SNAPSHOT_AFTER_BYTES = 64 * 1_024 * 1_024;
 /** The log also grows to this many times the last snapshot, so that snapshots cost a fixed share of each payment. */
-const SNAPSHOT_GROWTH = 2;
+const SNAPSHOT_GROWTH = 4;
 const SNAPSHOT_RETRY_MS = 60_000;
 const LOOK_INTERVAL_MS = 1_000;
 
