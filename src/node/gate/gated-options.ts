@@ -1,15 +1,19 @@
-/** Puts the gate before each way on which something leaves a node. The API's answers pass it in `gatedApi`. */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { NodeApi } from '../../api/contract.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
 import { GateClosedError, type Gate } from '../../common/runtime/gate.ts';
+/** Puts the gate before each way on which something leaves a node. The API's answers pass it in `gatedApi`. */
+import { answerWithin } from '../../common/runtime/patience.ts';
 import type { ConnectionTaker, TowerTransport } from '../../lightning/network/tower-transport.ts';
 import type { WebhookSender } from '../../services/feed/webhook-sender.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NostrTransport } from '../nwc/transport.ts';
 import { gatedNetwork } from './gated-network.ts';
 import { overriding } from './overriding.ts';
+
+/** A turn waits at most this long for the acknowledgement of the one before. */
+const TURN_PATIENCE_MS = 10;
 
 /** Tells whether a transaction must not be broadcast now. */
 type Withheld = (transaction: Transaction) => boolean;
@@ -18,6 +22,7 @@ export function gatedOptions(options: NodeOptions, gate: Gate, isWithheld: Withh
   const { network, chain, towerTransport, events, nostr, sendWebhook } = options;
   return {
     ...options,
+    schedule: afterAcknowledgement(options, gate),
     network: gatedNetwork(network, gate),
     chain: gatedChain(chain, gate, isWithheld),
     towerTransport: gatedTowers(towerTransport, gate),
@@ -42,6 +47,18 @@ export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
   ]);
   // The operator must be able to see why the gate holds.
   return { ...(Object.fromEntries(gated) as NodeApi), getinfo: api.getinfo };
+}
+
+/**
+ * An acknowledgement that arrives during a turn is read only after it, and the peer would be idle meanwhile. So a turn
+ * waits for one that is about to come, and takes more events for it.
+ */
+function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): NodeOptions['schedule'] {
+  return (run) => {
+    if (gate.isOpen) return schedule(run);
+    const scheduleRun = (): void => schedule(run);
+    answerWithin(clock, TURN_PATIENCE_MS, gate.passed()).then(scheduleRun, scheduleRun);
+  };
 }
 
 /** To its callers, a transaction that may not leave is one that did not reach the chain: they offer it again later. */
