@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +16,7 @@ import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { digestOf } from '../../../../src/services/failover/dump.ts';
 import type { Host } from '../../../../src/services/failover/host.ts';
 import { LoggedDatabase } from '../../../../src/services/failover/logged-database.ts';
+import { moveFromLog, moveToLog } from '../../../../src/services/failover/move.ts';
 import {
   decodeStatements,
   encodeStatements,
@@ -101,7 +103,13 @@ describe('a snapshot of a file', () => {
       folder.close();
       rmSync(path, { recursive: true });
     });
-    const host = { ...secrets, folder, store: new MemoryLog(), clock: systemClock } as unknown as Host;
+    const host = {
+      ...secrets,
+      folder,
+      store: new MemoryLog(),
+      clock: systemClock,
+      logger: { info() {} },
+    } as unknown as Host;
     return { path, folder, host };
   }
 
@@ -149,6 +157,21 @@ describe('a snapshot of a file', () => {
     expect(readdirSync(path)).toContain('runnel.db-wal');
     const reader = openDatabase({ path: join(path, 'runnel.db'), readonly: true });
     expect(reader.get("SELECT name FROM plain WHERE name = 'after'")).toBeDefined();
+  });
+
+  it("takes a released version's database to a log and back, whole", async () => {
+    const { path, folder, host } = hostInFolder();
+    const archive = join(import.meta.dirname, '../../../released/ecc8e56.tar.gz');
+    execFileSync('tar', ['-xzf', archive, '-C', path, '--wildcards', '--transform=s|.*/||', '*mesh/alice/runnel.db*']);
+    const before = imageOf(folder.open());
+    expect(before.tables.map(({ name }) => name)).toEqual(expect.arrayContaining(['channels', 'journal', 'payments']));
+    await moveToLog(host, folder.open());
+
+    const other = hostInFolder();
+    await moveFromLog({ ...other.host, store: host.store });
+    const after = imageOf(other.folder.open());
+    expect(after.tables).toEqual(expect.arrayContaining(before.tables.filter(({ name }) => name !== 'migrations')));
+    expect(after.schema).toEqual(expect.arrayContaining([...before.schema]));
   });
 
   it('is refused if chunks are missing or swapped, and leaves no file behind', async () => {
