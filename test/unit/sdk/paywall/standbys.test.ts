@@ -17,7 +17,7 @@ it('asks whichever daemon leads for the invoice of a challenge', async () => {
   const serve = pay.fetch({ msat: 250n }, () => new Response('quote'));
   const ask = async () => (await serve(new Request('https://shop.example/quote'))).status;
   expect(await ask()).toBe(402);
-  first.kill();
+  first.become(STANDBY);
   second.become(LEADER);
   expect(await ask()).toBe(402);
   expect([first, second].map((daemon) => daemon.inputsOf('invoice').length)).toEqual([1, 1]);
