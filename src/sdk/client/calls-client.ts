@@ -5,19 +5,10 @@ import { CALLS_PATH, MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from '../../api/reque
 import { typedMethods, type Carry, type Methods } from './client-methods.ts';
 import { fitsInFrame, FrameWriter, readFrame } from './frames.ts';
 import { openSocket } from './open-socket.ts';
+import type { Calls } from './streams.ts';
 import type { ClientOptions } from './transport.ts';
 
 const LOST_HINT = 'the node may have carried out calls that got no answer: look before you repeat one';
-
-/**
- * Calls the API's methods over one WebSocket. When the stream ends, calls without an answer and all later ones reject
- * with the `ConnectionError` `stream_closed`. Payments that have begun go on. A client with several addresses opens
- * the stream again at the next leader.
- */
-export interface Calls extends Omit<Methods, 'close'> {
-  /** Ends the stream if it has no argument. With an input, it is the API's method that closes a channel. */
-  close: (() => void) & Methods['close'];
-}
 
 /** Rejects with `ApiError` if the node refuses the stream, and with `ConnectionError` if no node answers. */
 export async function openCalls(options: ClientOptions): Promise<Calls> {

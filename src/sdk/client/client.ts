@@ -1,24 +1,24 @@
 /** The typed client of a Runnel node's API: `import { createClient } from 'runnel/client'`. */
 import type { EventType } from '../../api/events.ts';
-import { openCalls, type Calls } from './calls-client.ts';
+import { openCalls } from './calls-client.ts';
 import { typedMethods, type Methods } from './client-methods.ts';
-import { subscribe, type EventSubscription } from './event-subscription.ts';
+import { subscribe } from './event-subscription.ts';
 import { checkFailover, type FailoverOptions } from './failover-options.ts';
 import { withFollow, type Follow } from './follow-feed.ts';
 import { LeaderCalls } from './leader-calls.ts';
 import { openCallsAtLeader, subscribeAtLeader } from './leader-streams.ts';
 import { kindOfCall, withKey } from './repeating.ts';
+import type { Calls, EventSubscription } from './streams.ts';
 import { callOver, type ClientOptions } from './transport.ts';
 
 export { findApi } from '../../adapters/files/access.ts';
-export type { Calls } from './calls-client.ts';
+export type { Calls, EventSubscription } from './streams.ts';
 export type { Input, MethodName, Output } from '../../api/contract.ts';
 export type { Decoded } from '../../api/contract/decode.ts';
 export type { FeedEvent, FeedType, WebhookPayload } from '../../api/contract/feed.ts';
 export type { DaemonAddress, FailoverOptions } from './failover-options.ts';
 export type { FollowOptions } from './follow-feed.ts';
 export { ApiError, ConnectionError, type ErrorKind } from '../../api/errors.ts';
-export type { EventSubscription } from './event-subscription.ts';
 export type { EventType, NodeEvent } from '../../api/events.ts';
 export type { ChannelRef, StateValue } from '../../api/fields.ts';
 export { fingerprintOf } from '../../adapters/tcp/fingerprint.ts';

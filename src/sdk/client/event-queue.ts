@@ -1,6 +1,6 @@
 import { ConnectionError } from '../../api/errors.ts';
 import type { EventType, NodeEvent } from '../../api/events.ts';
-import type { EventSubscription } from './event-subscription.ts';
+import type { EventSubscription } from './streams.ts';
 
 /**
  * This many events wait for a reader that is busy. A reader that falls further behind loses the stream with an error.

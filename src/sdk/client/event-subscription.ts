@@ -2,19 +2,11 @@ import type { WebSocket } from 'ws';
 import type { z } from 'zod';
 import { parseJson } from '../../../protocols/json.ts';
 import { ConnectionError } from '../../api/errors.ts';
-import { eventSchema, type EventType, type NodeEvent } from '../../api/events.ts';
+import { eventSchema, type EventType } from '../../api/events.ts';
 import { EventQueue, typesQuery } from './event-queue.ts';
 import { openSocket } from './open-socket.ts';
+import type { EventSubscription } from './streams.ts';
 import type { ClientOptions } from './transport.ts';
-
-/**
- * Yields the node's events from the subscription on, for `for await`. It ends when `close` is called or the loop is
- * left. It throws `ConnectionError` when the connection is lost, after the events that came before. A client with
- * several addresses goes on at the next leader instead.
- */
-export interface EventSubscription extends AsyncIterableIterator<NodeEvent, undefined> {
-  close(): void;
-}
 
 /**
  * Opens the stream of events. Rejects with `ApiError` if the node refuses it, and with `ConnectionError` if no node

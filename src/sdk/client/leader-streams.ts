@@ -2,12 +2,13 @@
 import { pause } from '../../adapters/process/timers.ts';
 import { ConnectionError } from '../../api/errors.ts';
 import type { EventType } from '../../api/events.ts';
-import { callsOf, openCallSocket, type Calls, type OpenCalls } from './calls-client.ts';
+import { callsOf, openCallSocket, type OpenCalls } from './calls-client.ts';
 import { EventQueue } from './event-queue.ts';
-import { listenToEvents, type EventSubscription } from './event-subscription.ts';
+import { listenToEvents } from './event-subscription.ts';
 import { unlessAborted, type LeaderCalls } from './leader-calls.ts';
 import type { Leader } from './leader-watch.ts';
 import { kindOfCall, withKey } from './repeating.ts';
+import type { Calls, EventSubscription } from './streams.ts';
 
 /** A daemon that closes each stream at once is not asked more often than this. */
 const REOPEN_MS = 200;
