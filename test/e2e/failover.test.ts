@@ -53,7 +53,10 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     expect((await runnel(one.dataDir, 'move-to-postgres', url)).output).toContain('fsync is off');
     await site.primary.set('fsync', 'on');
 
-    expect(await runnel(one.dataDir, 'move-to-postgres', url)).toMatchObject({ status: 0, output: /checked snapshot/ });
+    expect(await runnel(one.dataDir, 'move-to-postgres', url)).toMatchObject({
+      status: 0,
+      output: expect.stringContaining('checked snapshot'),
+    });
     expect(statSync(join(one.dataDir, 'runneld.toml')).mode & 0o077).toBe(0);
     await site.start('one');
     await site.leader();
