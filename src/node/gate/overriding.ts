@@ -6,5 +6,7 @@ export function overriding<T extends object>(target: T, methods: Partial<T>): T 
       const value: unknown = Reflect.get(target, key);
       return typeof value === 'function' ? value.bind(target) : value;
     },
+    // An override calls the target's method, so a wrapper of the override must not take that method's place.
+    set: (_, key, value) => Reflect.set(Object.hasOwn(methods, key) ? methods : target, key, value),
   });
 }
