@@ -24,7 +24,7 @@ const TEST_LIBRARIES = {
 const THREADS = { 'node-thread': 'src/daemon/embedded/thread/main.js' };
 
 /** These packages load binaries from their own folders. */
-const WITH_BINARIES = ['libsql', 'secp256k1', 'tiny-secp256k1'];
+const WITH_BINARIES = ['@photostructure/sqlite', 'secp256k1', 'tiny-secp256k1'];
 /** A process must share these with the app that it tests: bitcore-lib throws at a second copy, and vitest has state. */
 const ONCE_A_PROCESS = ['bitcore-lib', 'vitest'];
 /** In a bundle, `import()` of a package in CommonJS gives nothing but its default export. */

@@ -80,7 +80,7 @@ async function unlessInDoubt(call: Call, input: unknown, { what, hint }: Doubt):
 /** Tells whether the node may have acted on a call that ended with this error. */
 function mayBeDone(error: ApiError): boolean {
   if (error instanceof ConnectionError) return !wasNeverSent(error);
-  return error.kind === 'internal' || error.code === 'leadership_lost';
+  return error.kind === 'internal' || ['leadership_lost', 'storage_failed'].includes(error.code);
 }
 
 /** Waits for channels that are funded. If the node is lost meanwhile, the error says that they exist. */

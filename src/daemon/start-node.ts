@@ -1,17 +1,14 @@
-import { join } from 'node:path';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { bytesOf, hexOf } from '../../protocols/hex.ts';
 import { loadScriptVerifier } from '../adapters/bitcore/load-verifier.ts';
 import { LightningNetwork } from '../adapters/bolt8/lightning-network.ts';
 import { backupFileIn, readBackupFile } from '../adapters/files/backup-file.ts';
-import { lockDataFolder } from '../adapters/files/lock.ts';
 import { createLibp2pNetwork } from '../adapters/libp2p/libp2p-network.ts';
 import { AddressResolver } from '../adapters/lightning-address/address-resolver.ts';
 import { ROOT_ANCHORS } from '../adapters/lightning-address/dns/trust-anchors.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { packageVersion } from '../adapters/process/version.ts';
 import { sourcesOf } from '../adapters/rates/sources.ts';
-import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import { dialable } from '../adapters/tcp/dialable.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { joinNetworks } from '../adapters/tcp/joined-network.ts';
@@ -29,13 +26,12 @@ import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
 import { FIXED } from '../lightning/rates/rate.ts';
 import { nodeApi } from '../node/api/node-api.ts';
 import { createNode, type Node } from '../node/node.ts';
-import { WorkingCopy } from '../services/failover/working-copy.ts';
 import { nodeCashier } from '../services/watchtower/server/guests/node-cashier.ts';
 import { behaviourOf } from './behaviour.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { logCrypto } from './crypto-notice.ts';
-import { DATABASE_FILE, PAGE_BYTES, towerFlagOf } from './data-files.ts';
+import { towerFlagOf } from './data-files.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
 import { connectLightChain } from './light-connection.ts';
@@ -45,6 +41,7 @@ import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { nostrOf } from './nostr.ts';
 import { openTower } from './open-tower.ts';
+import { openOwnStorage } from './own-storage.ts';
 import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
 import { noTowerApi } from './tower-api.ts';
@@ -83,8 +80,14 @@ async function startWith(
   const releaseAll = (): void => {
     for (const undo of release.splice(0).reverse()) undo();
   };
+  const { promise: failed, reject: fail } = withResolvers<never>();
+  // A caller need not wait for `failed`. Without this handler its rejection would end the process.
+  failed.catch(() => {});
   try {
-    const database = lent?.database ?? openOwnDatabase(config, release);
+    const { database, gate, backupFile } =
+      lent === undefined
+        ? openOwnStorage(config, release, fail)
+        : { ...lent, backupFile: backupFileIn(config.dataDir) };
     const connection = bitcoind ?? connectLightChain(config, logger, () => node?.chainAlarms, dialer);
     release.push(() => connection.close());
     const backup = files.backup === undefined ? undefined : readBackupFile(files.backup);
@@ -122,9 +125,6 @@ async function startWith(
       }),
     );
     const events = lent?.events ?? loggedEvents(logger);
-    const { promise: failed, reject: fail } = withResolvers<never>();
-    // A caller need not wait for `failed`. Without this handler its rejection would end the process.
-    failed.catch(() => {});
     const addresses = addressResolver(config, dialer);
     release.push(() => addresses.close());
     const started = (node = createNode({
@@ -132,7 +132,7 @@ async function startWith(
       loadScriptVerifier,
       dialable,
       database,
-      ...(lent && { gate: lent.gate }),
+      gate,
       signer,
       chain: connection.chain,
       gossipChain: connection.gossipChain,
@@ -160,7 +160,7 @@ async function startWith(
         announce: lightning.announce,
         isUnlisted: lightning.unlisted,
       },
-      backupFile: backupFileIn(config.dataDir),
+      backupFile,
       recovery: {
         ...(backup !== undefined && { backup }),
         ...(files.rescanFrom !== undefined && { scanFromHeight: files.rescanFrom }),
@@ -179,7 +179,7 @@ async function startWith(
           alarms: started.alarms,
           dialer,
           tor,
-          cashier: nodeCashier(started.payments),
+          cashier: nodeCashier(started),
           onFatal: fail,
         })
       : undefined;
@@ -217,20 +217,6 @@ async function startWith(
     releaseAll();
     throw error;
   }
-}
-
-/** Locks the data folder and opens its database. Adds to `release` what undoes that. */
-function openOwnDatabase({ dataDir }: Config, release: (() => void)[]): Database {
-  const lock = lockDataFolder(dataDir);
-  release.push(() => lock.release());
-  const database = openDatabase({ path: join(dataDir, DATABASE_FILE), pageBytes: PAGE_BYTES });
-  release.push(() => database.close());
-  if (WorkingCopy.of(database) === undefined) return database;
-  // Another machine may have gone on with the channels, and an old commitment would lose them.
-  throw new ConfigError([
-    `postgres.url is not set, but ${dataDir} holds only a working copy of a log in PostgreSQL: set it, or run ` +
-      '`runnel move-to-sqlite` with it',
-  ]);
 }
 
 /** A forgotten flag must not make a node in a tower's folder, nor leave a tower off without a word. */

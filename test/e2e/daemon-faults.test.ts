@@ -19,7 +19,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import Libsql from 'libsql';
+import { DatabaseSync } from '@photostructure/sqlite';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { HttpChainRpc } from '../../src/adapters/bitcoind/rpc.ts';
 import { ChainRpcError } from '../../src/bitcoin/chain/errors.ts';
@@ -355,7 +355,7 @@ describe('a data folder that cannot be used', () => {
         /runnel\.db.*another program/s,
         () => {
           rmSync(path, { recursive: true });
-          const other = new Libsql(path);
+          const other = new DatabaseSync(path);
           other.exec('CREATE TABLE songs (title TEXT)');
           other.close();
         },

@@ -18,7 +18,7 @@ const opened = performance.now();
 store.load();
 const loaded = performance.now();
 globalThis.gc?.();
-await setImmediate(); // only then does libsql let go of what it has read
+await setImmediate(); // only then does the driver let go of what it has read
 const { channelCount: channels, nodeCount: nodes } = store.graph;
 const result: Loaded = {
   openMs: opened - started,

@@ -1,7 +1,8 @@
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import Libsql from 'libsql';
 import { StorageError, toStorageError } from '../../common/storage/errors.ts';
+import type { Connection } from '../sqlite/connection.ts';
+import { connectNative } from '../sqlite/native-connection.ts';
 import { isAlive } from './is-alive.ts';
 
 /**
@@ -13,6 +14,9 @@ const LOCK_FILE = 'runnel.lock';
 const PID_FILE = 'runnel.pid';
 /** A process waits this long for the lock. If several start at once, that is enough for one of them to get it. */
 const BUSY_TIMEOUT_MS = 250;
+
+/** The garbage collector would close a connection that nobody refers to, and so release its lock. */
+const held = new Set<Connection>();
 
 /** The right to write in a data folder. It lasts until `release` or the end of the process. */
 export interface DataFolderLock {
@@ -45,10 +49,11 @@ export function lockDataFolder(folder: string): DataFolderLock {
   try {
     writeFileSync(join(path, PID_FILE), `${process.pid}\n`, { mode: 0o600 });
   } catch (error) {
-    release(connection);
+    connection.close();
     throw toStorageError(error, path, 'locking the data folder');
   }
-  return { path, release: () => release(connection) };
+  held.add(connection);
+  return { path, release: () => void (held.delete(connection) && connection.close()) };
 }
 
 /**
@@ -58,7 +63,7 @@ export function lockDataFolder(folder: string): DataFolderLock {
 export function lockHolder(folder: string): { readonly pid: number | undefined } | undefined {
   const file = join(folder, LOCK_FILE);
   if (!existsSync(file)) return undefined;
-  const connection = new Libsql(file, { readonly: true });
+  const connection = connectNative(file, true);
   try {
     connection.exec('PRAGMA busy_timeout = 0; SELECT count(*) FROM sqlite_schema');
     return undefined;
@@ -70,10 +75,10 @@ export function lockHolder(folder: string): { readonly pid: number | undefined }
   }
 }
 
-function acquire(path: string): Libsql.Database {
-  let connection: Libsql.Database | undefined;
+function acquire(path: string): Connection {
+  let connection: Connection | undefined;
   try {
-    connection = new Libsql(join(path, LOCK_FILE));
+    connection = connectNative(join(path, LOCK_FILE));
     // The file uses a rollback journal. In WAL mode, an exclusive transaction would keep out writers only.
     connection.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA journal_mode = DELETE; BEGIN EXCLUSIVE`);
     return connection;
@@ -90,13 +95,6 @@ function acquire(path: string): Libsql.Database {
       { cause: error },
     );
   }
-}
-
-/** Releases the lock by ending the transaction, since libsql may keep the file open until it is garbage-collected. */
-function release(connection: Libsql.Database): void {
-  if (!connection.open) return;
-  if (connection.inTransaction) connection.exec('ROLLBACK');
-  connection.close();
 }
 
 /**

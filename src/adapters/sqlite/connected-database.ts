@@ -1,4 +1,4 @@
-import type { RewindableDatabase, SqlParameter } from '../../common/storage/database.ts';
+import { expectEnded, type RewindableDatabase, type SqlParameter } from '../../common/storage/database.ts';
 import { StorageError, toStorageError } from '../../common/storage/errors.ts';
 import { applyMigrations, type Migration } from '../../common/storage/migrations.ts';
 import type { Connection } from './connection.ts';
@@ -7,20 +7,16 @@ import { CachedStatement } from './statement.ts';
 const MAX_CACHED_STATEMENTS = 500;
 
 /** These statements begin and end a transaction. A mark is an open transaction, within which only savepoints nest. */
-const UNMARKED = {
-  write: 'BEGIN IMMEDIATE',
-  commit: 'COMMIT',
-  rollback: 'ROLLBACK',
-  read: 'BEGIN',
-  endRead: 'ROLLBACK',
-};
-const MARKED = {
-  write: 'SAVEPOINT t',
-  commit: 'RELEASE t',
-  rollback: 'ROLLBACK TO t; RELEASE t',
-  read: 'SAVEPOINT t',
-  endRead: 'RELEASE t',
-};
+const UNMARKED = { write: 'BEGIN IMMEDIATE', commit: 'COMMIT', rollback: 'ROLLBACK' };
+const MARKED = { write: 'SAVEPOINT t', commit: 'RELEASE t', rollback: 'ROLLBACK TO t; RELEASE t' };
+
+const lostMark = (cause?: unknown): StorageError =>
+  new StorageError(
+    'storage_io',
+    `${cause instanceof Error ? `${cause.message}: ` : ''}SQLite has taken back all that was written since the mark`,
+    {},
+    { cause },
+  );
 
 /** Makes a `Database` of an open connection to SQLite. */
 export class ConnectedDatabase implements RewindableDatabase {
@@ -75,16 +71,12 @@ export class ConnectedDatabase implements RewindableDatabase {
     this.#state = 'transaction';
     try {
       const result = work();
-      if (typeof result === 'object' && result !== null && 'then' in result) {
-        throw new StorageError('storage_misuse', 'a transaction ended before its work: it must be synchronous', {
-          path: this.path,
-        });
-      }
+      expectEnded(result, this.path);
       this.#guarded('writing', () => this.#native.exec(this.#bounds.commit));
       this.#state = 'idle';
       return result;
     } catch (error) {
-      this.#rollback();
+      this.#rollback(error);
       throw error;
     }
   }
@@ -100,12 +92,22 @@ export class ConnectedDatabase implements RewindableDatabase {
   }
 
   mark(): void {
+    this.#endReading();
     this.#guarded('writing', () => this.#native.exec(UNMARKED.write));
     this.#bounds = MARKED;
   }
 
+  /** Runs a last statement, commits all that was written since `mark`, and forgets the mark. */
+  keep(last: string): void {
+    this.#guarded('writing', () => {
+      if (!this.#native.isTransaction) throw lostMark();
+      this.#native.exec(`${last}; ${UNMARKED.commit}`);
+    });
+    this.#bounds = UNMARKED;
+  }
+
   rewind(): boolean {
-    const isMarked = this.#bounds === MARKED && this.#native.inTransaction;
+    const isMarked = this.#bounds === MARKED && this.#native.isTransaction;
     this.#bounds = UNMARKED;
     this.#rollback();
     return isMarked;
@@ -117,8 +119,8 @@ export class ConnectedDatabase implements RewindableDatabase {
     this.#state = 'closed';
     this.#forgetStatements();
     try {
-      // libsql closes the file only when the last statement is garbage-collected, so the log is moved into the file
-      // here. If this fails, the next opening reads the log.
+      // The driver closes the file only when the last statement is garbage-collected, so the log is moved into the
+      // file here. If this fails, the next opening reads the log.
       if (!this.#readonly) this.#native.exec('PRAGMA wal_checkpoint(TRUNCATE)');
     } catch {
       // The disk is full or read-only. Everything committed is in the log.
@@ -127,23 +129,23 @@ export class ConnectedDatabase implements RewindableDatabase {
   }
 
   #beginReading(): void {
-    if (!this.#sharesReads || this.#state !== 'idle') return;
-    this.#guarded('reading', () => this.#native.exec(this.#bounds.read));
+    if (!this.#sharesReads || this.#state !== 'idle' || this.#bounds === MARKED) return;
+    this.#guarded('reading', () => this.#native.exec('BEGIN'));
     this.#state = 'reading';
   }
 
   #endReading(): void {
-    if (this.#state === 'reading') this.#rollback(this.#bounds.endRead);
+    if (this.#state === 'reading') this.#rollback();
   }
 
   /** Rolls back, unless SQLite has already done so by itself after a failed write. */
-  #rollback(statement = this.#bounds.rollback): void {
+  #rollback(cause?: unknown): void {
     if (this.#state === 'closed') return;
     this.#state = 'idle';
-    if (this.#native.inTransaction) this.#native.exec(statement);
+    if (this.#native.isTransaction) this.#native.exec(this.#bounds.rollback);
     else if (this.#bounds === MARKED) {
       this.#bounds = UNMARKED;
-      throw new StorageError('storage_io', 'SQLite has taken back all that was written since the mark');
+      throw lostMark(cause);
     }
   }
 

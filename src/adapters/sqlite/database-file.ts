@@ -1,9 +1,9 @@
 import { accessSync, closeSync, constants, existsSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import Libsql from 'libsql';
 import { StorageError, toStorageError } from '../../common/storage/errors.ts';
 import { syncFolder } from '../files/files.ts';
+import type { Connection } from './connection.ts';
+import { connectNative } from './native-connection.ts';
 
 /** The number spells "Runl" and marks the file as ours (https://sqlite.org/pragma.html#pragma_application_id). */
 export const APPLICATION_ID = 0x52756e6c;
@@ -28,7 +28,7 @@ const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
  * Opens the database at this absolute path. Creates the file if it is missing, and checks it otherwise. Throws
  * `StorageError`; a file that is damaged or foreign is left as it is.
  */
-export function openFile(path: string, readonly: boolean, pageBytes: number | undefined): Libsql.Database {
+export function openFile(path: string, readonly: boolean, pageBytes: number | undefined): Connection {
   if (!existsSync(path)) {
     if (readonly) throw new StorageError('storage_io', `no database at ${path}`, { path });
     createFile(path, pageBytes);
@@ -40,7 +40,7 @@ export function openFile(path: string, readonly: boolean, pageBytes: number | un
   }
   if (!readonly) assertWritable(path);
   check(path);
-  const native = connect(path, readonly ? readonlyName(path) : path);
+  const native = connect(path, readonly);
   try {
     configure(native, readonly);
   } catch (error) {
@@ -51,8 +51,8 @@ export function openFile(path: string, readonly: boolean, pageBytes: number | un
 }
 
 /** Opens a file that this process has open and checked already, as it is now. Later writes do not show in it. */
-export function openFrozen(path: string): Libsql.Database {
-  const native = connect(path, readonlyName(path));
+export function openFrozen(path: string): Connection {
+  const native = connect(path, true);
   try {
     configure(native, true);
     native.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
@@ -64,10 +64,10 @@ export function openFrozen(path: string): Libsql.Database {
 }
 
 /** Makes a new database that is quick to fill, since nothing in it is durable before its file is synced. */
-export function openScratch(path: string, pageBytes: number): Libsql.Database {
+export function openScratch(path: string, pageBytes: number): Connection {
   try {
     closeSync(openSync(path, 'wx', 0o600));
-    const native = connect(path, path);
+    const native = connect(path);
     native.exec(`PRAGMA page_size = ${pageBytes}; PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF`);
     native.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA trusted_schema = OFF`);
     return native;
@@ -77,8 +77,8 @@ export function openScratch(path: string, pageBytes: number): Libsql.Database {
 }
 
 /** Opens a database in memory, which ends with its connection. */
-export function openMemory(): Libsql.Database {
-  const native = connect(':memory:', ':memory:');
+export function openMemory(): Connection {
+  const native = connect(':memory:');
   configure(native, false);
   return native;
 }
@@ -104,10 +104,10 @@ function assertWritable(path: string): void {
   }
 }
 
-function connect(path: string, name: string): Libsql.Database {
+function connect(path: string, readonly = false): Connection {
   try {
-    const native = new Libsql(name);
-    native.defaultSafeIntegers(true);
+    const native = connectNative(path, readonly);
+    native.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}`);
     return native;
   } catch (error) {
     throw toStorageError(error, path, 'opening');
@@ -124,7 +124,7 @@ function createFile(path: string, pageBytes: number | undefined): void {
   try {
     for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(temporary + suffix, { force: true });
     closeSync(openSync(temporary, 'wx', 0o600));
-    const native = connect(path, temporary);
+    const native = connect(temporary);
     if (pageBytes !== undefined) native.exec(`PRAGMA page_size = ${pageBytes}`);
     // The file uses WAL from the start. So there is never a rollback journal, which a read-only connection could not
     // play back.
@@ -137,16 +137,12 @@ function createFile(path: string, pageBytes: number | undefined): void {
   }
 }
 
-function readonlyName(path: string): string {
-  return `${pathToFileURL(path).href}?mode=ro`;
-}
-
 /**
  * Throws unless the file is a sound database of ours. The check uses a read-only connection, since a writing one would
  * change the file when it closes: it moves the log into the file.
  */
 function check(path: string): void {
-  const native = connect(path, readonlyName(path));
+  const native = connect(path, true);
   try {
     const applicationId = pragma(native, 'application_id');
     if (applicationId !== BigInt(APPLICATION_ID)) {
@@ -165,13 +161,13 @@ function check(path: string): void {
   }
 }
 
-function pragma(native: Libsql.Database, name: string): unknown {
-  const row: unknown = native.prepare(`PRAGMA ${name}`).raw(true).get([]);
+function pragma(native: Connection, name: string): unknown {
+  const row: unknown = native.prepare(`PRAGMA ${name}`).get();
   return Array.isArray(row) ? row[0] : undefined;
 }
 
-function configure(native: Libsql.Database, readonly: boolean): void {
-  native.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF`);
+function configure(native: Connection, readonly: boolean): void {
+  native.exec('PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF');
   if (readonly) {
     native.exec('PRAGMA query_only = ON');
     return;

@@ -1,4 +1,4 @@
-/** Copies a whole database into plain values and back. libsql has neither SQLite's backup nor its serialization. */
+/** Copies a whole database into plain values and back. The driver lacks SQLite's serialization. */
 import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 
 export interface DatabaseImage {

@@ -5,8 +5,8 @@ import type { Bindable, Connection, PreparedStatement } from './connection.ts';
 type Column = { readonly name: string; readonly kind: 'number' | 'signed' | 'unsigned' };
 
 /**
- * Wraps a prepared statement of libsql to protect callers from its faults: it aborts the process on a boolean, binds
- * missing parameters as NULL, turns numbers into REAL and cuts strings at NUL.
+ * Wraps a prepared statement of a driver to protect callers from its habits: it binds missing parameters as NULL, turns
+ * large numbers into REAL and cuts strings at NUL.
  */
 export class CachedStatement {
   readonly #sql: string;
@@ -18,22 +18,20 @@ export class CachedStatement {
     this.#sql = sql;
     this.#parameterCount = sql.split('?').length - 1;
     this.#native = database.prepare(sql);
-    this.#native.safeIntegers?.(true);
     this.#columns = this.#native.columns().map(({ name }) => ({ name, kind: columnKind(name) }));
-    if (this.#columns.length > 0) this.#native.raw?.(true); // libsql refuses this for statements without rows
   }
 
   get(parameters: readonly SqlParameter[]): Record<string, SqlValue> | undefined {
-    const row = this.#native.get(this.#bind(parameters));
+    const row = this.#native.get(...this.#bind(parameters));
     return row === undefined ? undefined : this.#row(row);
   }
 
   all(parameters: readonly SqlParameter[]): Record<string, SqlValue>[] {
-    return this.#native.all(this.#bind(parameters)).map((row) => this.#row(row));
+    return this.#native.all(...this.#bind(parameters)).map((row) => this.#row(row));
   }
 
   run(parameters: readonly SqlParameter[]): { changes: number } {
-    return { changes: Number(this.#native.run(this.#bind(parameters)).changes) };
+    return { changes: Number(this.#native.run(...this.#bind(parameters)).changes) };
   }
 
   finalize(): void {
@@ -67,14 +65,15 @@ export class CachedStatement {
         if (!value.includes('\0')) return value;
         throw new StorageError('storage_misuse', `text with a NUL character: ${this.#sql}`);
       default:
-        return value;
+        if (value === null || ArrayBuffer.isView(value)) return value;
+        throw new StorageError('storage_misuse', `an object cannot be stored: ${this.#sql}`);
     }
   }
 
   #row(values: unknown): Record<string, SqlValue> {
     const row: Record<string, SqlValue> = {};
     if (!Array.isArray(values))
-      throw new StorageError('storage_io', `libsql gave a row that is no array: ${this.#sql}`);
+      throw new StorageError('storage_io', `the driver gave a row that is no array: ${this.#sql}`);
     for (const [index, column] of this.#columns.entries()) row[column.name] = this.#value(values[index], column);
     return row;
   }
@@ -91,9 +90,8 @@ export class CachedStatement {
       );
     }
     if (value === null || typeof value === 'number' || typeof value === 'string') return value;
-    if (value instanceof Uint8Array) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
-    if (value instanceof ArrayBuffer) return new Uint8Array(value);
-    throw new StorageError('storage_io', `libsql gave a ${typeof value} in column ${column.name}: ${this.#sql}`);
+    if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+    throw new StorageError('storage_io', `the driver gave a ${typeof value} in column ${column.name}: ${this.#sql}`);
   }
 }
 

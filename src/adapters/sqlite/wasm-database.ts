@@ -8,11 +8,11 @@ export function openWasmDatabase(sqlite: Wasm.Sqlite3Static): RewindableDatabase
   const database = new sqlite.oo1.DB(':memory:');
   database.exec('PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF');
   const connection: Connection = {
-    get inTransaction() {
+    get isTransaction() {
       return sqlite.wasm.exports.sqlite3_get_autocommit(database.pointer) === 0;
     },
-    exec: (sql) => withRawCode(() => database.checkRc(sqlite.capi.sqlite3_exec(database, sql, 0, 0, 0))),
-    prepare: (sql) => withRawCode(() => prepare(sqlite, database, sql)),
+    exec: (sql) => withErrcode(() => database.checkRc(sqlite.capi.sqlite3_exec(database, sql, 0, 0, 0))),
+    prepare: (sql) => withErrcode(() => prepare(sqlite, database, sql)),
     close: () => database.close(),
   };
   return new ConnectedDatabase(connection, ':memory:', false);
@@ -38,10 +38,10 @@ function prepare({ capi, wasm }: Wasm.Sqlite3Static, database: Wasm.Database, sq
       : wasm.heap8u().slice(start, end);
   }
 
-  const rowsOf = (parameters: unknown[], limit = Infinity): Bindable[][] =>
-    withRawCode(() => {
+  const rowsOf = (parameters: Bindable[], limit = Infinity): Bindable[][] =>
+    withErrcode(() => {
       const rows: Bindable[][] = [];
-      if (parameters.length > 0) statement.bind(parameters as Bindable[]);
+      if (parameters.length > 0) statement.bind(parameters);
       while (rows.length < limit && sqlite3_step(pointer) === capi.SQLITE_ROW)
         rows.push(names.map((_name, column) => valueAt(column)));
       // A reset returns the error of the last step.
@@ -51,9 +51,9 @@ function prepare({ capi, wasm }: Wasm.Sqlite3Static, database: Wasm.Database, sq
 
   return {
     columns: () => names.map((name) => ({ name })),
-    get: (parameters) => rowsOf(parameters, 1)[0],
-    all: (parameters) => rowsOf(parameters),
-    run(parameters) {
+    get: (...parameters) => rowsOf(parameters, 1)[0],
+    all: (...parameters) => rowsOf(parameters),
+    run(...parameters) {
       rowsOf(parameters);
       return { changes: database.changes() };
     },
@@ -64,10 +64,10 @@ function prepare({ capi, wasm }: Wasm.Sqlite3Static, database: Wasm.Database, sq
 /** A byte order mark at the start of a text belongs to the text. */
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
-function withRawCode<Result>(work: () => Result): Result {
+function withErrcode<Result>(work: () => Result): Result {
   try {
     return work();
   } catch (error) {
-    throw error instanceof Error && 'resultCode' in error ? Object.assign(error, { rawCode: error.resultCode }) : error;
+    throw error instanceof Error && 'resultCode' in error ? Object.assign(error, { errcode: error.resultCode }) : error;
   }
 }

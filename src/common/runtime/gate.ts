@@ -2,8 +2,8 @@ import { RunnelError } from '../../../protocols/errors.ts';
 
 /** Thrown for an output that will never leave, since the commits before it may be lost. */
 export class GateClosedError extends RunnelError {
-  constructor() {
-    super('leadership_lost', 'this daemon stopped leading before the outcome was safe, so the outcome is unknown');
+  constructor(code = 'leadership_lost', cause = 'this daemon stopped leading') {
+    super(code, `${cause} before the outcome was safe, so the outcome is unknown`);
   }
 }
 
@@ -15,9 +15,7 @@ interface Held {
 
 /**
  * Holds all that leaves the node until every commit before it is acknowledged, and keeps its order. So the node never
- * tells anybody what its successor would not know.
- *
- * SQLite acknowledges a commit by returning from it, so nothing waits at the gate of a node without a log.
+ * tells anybody what its successor would not know. A sync of the redo log acknowledges commits, or PostgreSQL does.
  */
 export class Gate {
   #written = 0;
@@ -25,17 +23,18 @@ export class Gate {
   #held: Held[] = [];
   /** The outputs before this index have left. */
   #next = 0;
-  #isClosed = false;
+  /** Says why the gate has closed. */
+  #closed: GateClosedError | undefined;
 
   /** Whether an output would leave at once. */
   get isOpen(): boolean {
-    return !this.#isClosed && this.#acknowledged >= this.#written && this.#next === this.#held.length;
+    return this.#closed === undefined && this.#acknowledged >= this.#written && this.#next === this.#held.length;
   }
 
   /** Runs `output` once all commits up to now are acknowledged. If the gate closes first, it runs `dropped` instead. */
   after(output: () => void, dropped?: () => void): void {
     if (this.isOpen) output();
-    else if (this.#isClosed) dropped?.();
+    else if (this.#closed !== undefined) dropped?.();
     else this.#held.push({ position: this.#written, output, dropped });
   }
 
@@ -45,7 +44,7 @@ export class Gate {
     return new Promise((resolve, reject) =>
       this.after(
         () => resolve((async () => output())()),
-        () => reject(new GateClosedError()),
+        () => reject(this.#closed),
       ),
     );
   }
@@ -73,8 +72,8 @@ export class Gate {
   }
 
   /** Drops what waits and all that comes later, as a crash would. */
-  close(): void {
-    this.#isClosed = true;
+  close(reason = new GateClosedError()): void {
+    this.#closed = reason;
     const held = this.#held.slice(this.#next);
     this.#held = [];
     this.#next = 0;

@@ -28,7 +28,7 @@ export interface Database {
   execute(script: string): void;
   /**
    * Runs `work` (synchronous) between BEGIN IMMEDIATE and COMMIT. Once this returns, everything that `work` wrote is on
-   * the disk. If `work` throws or the write fails, everything is rolled back and the error is passed on. Transactions
+   * the disk, or will be before the node's `Gate` lets anything leave. If `work` throws or the write fails, everything is rolled back and the error is passed on. Transactions
    * cannot be nested: to combine writes, combine functions.
    */
   transaction<T>(work: () => T): T;
@@ -64,6 +64,12 @@ export interface RewindableDatabase extends Database {
  */
 export function atomically<T>(database: Database, work: () => T): T {
   return database.inTransaction ? work() : database.transaction(work);
+}
+
+/** Throws if the work of a transaction has returned a promise. */
+export function expectEnded(result: unknown, path: string): void {
+  if (typeof result === 'object' && result !== null && 'then' in result)
+    throw new StorageError('storage_misuse', 'a transaction ended before its work: it must be synchronous', { path });
 }
 
 /** Returns the rowid that the last INSERT gave its row. */

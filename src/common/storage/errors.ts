@@ -77,12 +77,12 @@ const ADVICE: Partial<Record<StorageErrorCode, string>> = {
 };
 
 /**
- * Returns a `StorageError` for an error that libsql or node:fs threw while `doing` something with the file at `path`.
+ * Returns a `StorageError` for an error that SQLite or node:fs threw while `doing` something with the file at `path`.
  */
 export function toStorageError(error: unknown, path: string, doing: string): StorageError {
   if (error instanceof StorageError) return error;
   const message = error instanceof Error ? error.message : String(error);
-  const sqliteCode = resultCode(error, message);
+  const sqliteCode = resultCode(error);
   const code =
     errnoCode(error) ?? (sqliteCode === undefined ? undefined : CODES[sqliteCode & 0xff]) ?? 'storage_misuse';
   const advice = ADVICE[code];
@@ -94,19 +94,12 @@ export function toStorageError(error: unknown, path: string, doing: string): Sto
   );
 }
 
-/** Returns the number of an operating system's error. Errors of node:fs carry an `errno` number, libsql's do not. */
+/** Returns the number of an operating system's error. Errors of node:fs carry an `errno` number, SQLite's do not. */
 function errnoCode(error: unknown): StorageErrorCode | undefined {
   if (!(error instanceof Error) || !('errno' in error) || !('code' in error)) return undefined;
   return ERRNO_CODES[String(error.code)] ?? 'storage_io';
 }
 
-/**
- * Returns SQLite's result code of an error. libsql gives it in `rawCode`, except if a connection cannot be opened: then
- * only the text has it.
- */
-function resultCode(error: unknown, message: string): number | undefined {
-  if (typeof error === 'object' && error !== null && 'rawCode' in error && typeof error.rawCode === 'number')
-    return error.rawCode;
-  const opening = /ConnectionFailed\(.*: (\d+)"\)/s.exec(message)?.[1];
-  return opening === undefined ? undefined : Number(opening);
-}
+/** Returns SQLite's result code of an error. */
+const resultCode = (error: unknown): number | undefined =>
+  typeof error === 'object' && error !== null && 'errcode' in error ? Number(error.errcode) : undefined;

@@ -11,7 +11,7 @@ const RESTORE_FILE = 'restore-at-start';
 export function setDatabaseAside(dataDir: string): void {
   writeFileSync(join(dataDir, RESTORE_FILE), '');
   const aside = mkdtempSync(join(dataDir, 'lost-database-'));
-  for (const file of [DATABASE_FILE, `${DATABASE_FILE}-wal`, `${DATABASE_FILE}-shm`])
+  for (const file of ['', '-wal', '-shm', '-redo'].map((suffix) => DATABASE_FILE + suffix))
     if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(aside, file));
 }
 

@@ -3,7 +3,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { Database, SqlValue } from '../../common/storage/database.ts';
-import { encodeStatements, type Statement } from './record.ts';
+import { encodeStatements, type Statement } from '../../common/storage/statements.ts';
 import { OWN_TABLES } from './working-copy.ts';
 
 /** A chunk ends at either limit. The node waits while one is read or applied, which takes some milliseconds. */

@@ -1,11 +1,12 @@
-/** Copies a whole database into the log's server and back, in encrypted chunks. */
 import { hexOf } from '../../../protocols/hex.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { Database } from '../../common/storage/database.ts';
+/** Copies a whole database into the log's server and back, in encrypted chunks. */
+import { decodeStatements } from '../../common/storage/statements.ts';
 import { digestOf, digestWith, dump } from './dump.ts';
 import { unlessAborted, type Host, type Scratch } from './host.ts';
 import { LogError, type Mark, type Snapshot } from './log-store.ts';
-import { decodeStatements, replay, seal, unseal } from './record.ts';
+import { replay, seal, unseal } from './record.ts';
 
 /** Hears how many bytes a step has done. */
 export type Progress = (step: 'uploading' | 'restoring', bytes: number) => void;

@@ -84,7 +84,7 @@ export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly ala
       transport: this.world.towers.transport(process),
       listen: { type: 'dns', host: this.name, port: 9911 },
       alarms,
-      cashier: this.beside && nodeCashier(this.beside.node.payments),
+      cashier: this.beside && nodeCashier(this.beside.node),
       irrevocableDepth: this.#irrevocableDepth,
     });
     return { running: { tower, alarms }, start: () => tower.start(), stop: () => tower.stop() };

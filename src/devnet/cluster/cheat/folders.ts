@@ -5,10 +5,9 @@
 import { join } from 'node:path';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { readSeedFile } from '../../../adapters/files/seed-file.ts';
-import { openDatabase } from '../../../adapters/sqlite/sqlite-database.ts';
+import { readLatest } from '../../../adapters/sqlite/read-latest.ts';
 import { seedFromMnemonic } from '../../../bitcoin/keys/mnemonic.ts';
 import { createSigner } from '../../../bitcoin/keys/signer.ts';
-import type { Database } from '../../../common/storage/database.ts';
 import { DATABASE_FILE, TOWER_DATABASE_FILE } from '../../../daemon/data-files.ts';
 import { WatchStore } from '../../../services/watchtower/server/own/watch-store.ts';
 import { signLatestCommitment, type KeptCommitment } from './commitment.ts';
@@ -16,12 +15,12 @@ import { signLatestCommitment, type KeptCommitment } from './commitment.ts';
 /** Signs a node's latest commitment of a channel with the node's seed. */
 export function keepCommitment(dataDir: string, channelId: string): KeptCommitment {
   const signer = createSigner(seedFromMnemonic(readSeedFile(dataDir)), 'regtest');
-  return read(join(dataDir, DATABASE_FILE), (database) => signLatestCommitment(database, signer, channelId));
+  return readLatest(join(dataDir, DATABASE_FILE), (database) => signLatestCommitment(database, signer, channelId));
 }
 
 /** Tells whether a tower has on disk the secret with which the victim's peer revoked the commitment. */
 export function towerCanPunish(dataDir: string, victimId: string, { funding, number }: KeptCommitment): boolean {
-  return read(join(dataDir, TOWER_DATABASE_FILE), (database) => {
+  return readLatest(join(dataDir, TOWER_DATABASE_FILE), (database) => {
     const store = new WatchStore(database);
     return store
       .nodes()
@@ -30,14 +29,4 @@ export function towerCanPunish(dataDir: string, victimId: string, { funding, num
           hexOf(nodeId) === victimId && (store.find(id, funding)?.data.revocations.count ?? 0) > number,
       );
   });
-}
-
-/** All reads of `work` see the same state, whatever the daemon writes meanwhile. */
-function read<Result>(path: string, work: (database: Database) => Result): Result {
-  const database = openDatabase({ path, readonly: true });
-  try {
-    return database.reading(() => work(database));
-  } finally {
-    database.close();
-  }
 }

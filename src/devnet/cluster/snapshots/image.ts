@@ -5,7 +5,7 @@ import { bytesOf } from '../../../../protocols/hex.ts';
 import { backupFileIn } from '../../../adapters/files/backup-file.ts';
 import { readSeedFile } from '../../../adapters/files/seed-file.ts';
 import { imageOf, type DatabaseImage } from '../../../adapters/sqlite/database-image.ts';
-import { openDatabase } from '../../../adapters/sqlite/sqlite-database.ts';
+import { readLatest } from '../../../adapters/sqlite/read-latest.ts';
 import { ApiError } from '../../../api/api-error.ts';
 import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import { DATABASE_FILE } from '../../../daemon/data-files.ts';
@@ -46,13 +46,8 @@ export async function imageOfCluster(
 }
 
 function imageOfNode(settings: TopologyNode, dataDir: string, isUp: boolean): NodeImage {
-  const database = openDatabase({ path: join(dataDir, DATABASE_FILE), readonly: true });
-  try {
-    const backup = backupFileIn(dataDir).read();
-    return { settings, words: readSeedFile(dataDir), isUp, database: imageOf(database), backup };
-  } finally {
-    database.close();
-  }
+  const database = readLatest(join(dataDir, DATABASE_FILE), imageOf);
+  return { settings, words: readSeedFile(dataDir), isUp, database, backup: backupFileIn(dataDir).read() };
 }
 
 /** Reads the chain by RPC, so that a file from a bitcoind opens on the embedded chain too. */

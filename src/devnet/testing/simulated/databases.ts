@@ -17,7 +17,7 @@ const spare: Loan[] = [];
 let migrated: DatabaseImage | undefined;
 
 /**
- * Lends databases in memory to one mesh, and passes them on to the next. Closing them would free nothing: libsql keeps
+ * Lends databases in memory to one mesh, and passes them on to the next. Closing them would free nothing: the driver keeps
  * a connection until the garbage collector has met its last statement, and the collector does not see how large it is.
  */
 export class DatabaseLoans {

@@ -14,8 +14,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DatabaseSync } from '@photostructure/sqlite';
 import initSqlite from '@sqlite.org/sqlite-wasm';
-import Libsql from 'libsql';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { openWasmDatabase } from '../../../../src/adapters/sqlite/wasm-database.ts';
@@ -77,7 +77,7 @@ describe('a transaction', () => {
 
   it('waits for nobody: another writer is an error', () => {
     const database = open(path);
-    const other = new Libsql(path);
+    const other = new DatabaseSync(path);
     database.get('PRAGMA busy_timeout = 0');
     other.exec('BEGIN IMMEDIATE');
     expect(codeOf(() => database.transaction(() => 1))).toBe('storage_locked');
@@ -182,7 +182,7 @@ describe('opening', () => {
   });
 
   it("refuses another program's database, and a path that is no file", () => {
-    const other = new Libsql(path);
+    const other = new DatabaseSync(path);
     other.exec('CREATE TABLE theirs (x); INSERT INTO theirs VALUES (1)');
     other.close();
     expect(refused()).toBe('storage_foreign');

@@ -11,20 +11,14 @@ import { imageOf } from '../../../../src/adapters/sqlite/database-image.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
 import { lastRowId, rehearse, type Database } from '../../../../src/common/storage/database.ts';
+import { decodeStatements, encodeStatements } from '../../../../src/common/storage/statements.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { digestOf } from '../../../../src/services/failover/dump.ts';
 import type { Host } from '../../../../src/services/failover/host.ts';
 import { LoggedDatabase } from '../../../../src/services/failover/logged-database.ts';
 import { moveFromLog, moveToLog } from '../../../../src/services/failover/move.ts';
-import {
-  decodeStatements,
-  encodeStatements,
-  openRecord,
-  replay,
-  sealRecord,
-  type SealedRecord,
-} from '../../../../src/services/failover/record.ts';
+import { openRecord, replay, sealRecord, type SealedRecord } from '../../../../src/services/failover/record.ts';
 import { makeSnapshot, restoreSnapshot } from '../../../../src/services/failover/snapshots.ts';
 import { WorkingCopy } from '../../../../src/services/failover/working-copy.ts';
 import { MemoryLog } from '../../../harness/failover/memory-log.ts';
@@ -149,7 +143,7 @@ describe('a snapshot of a file', () => {
     expect(() => folder.open().run('INSERT INTO b VALUES (0, ?)', 'orphan')).toThrow('FOREIGN KEY');
     expect(openDatabase({ path: join(path, 'runnel.db.replaced'), readonly: true }).all('SELECT * FROM b')).toEqual([]);
 
-    // libsql closes the former file only now, and must not take the new one's write-ahead log with it.
+    // The driver closes the former file only now, and must not take the new one's write-ahead log with it.
     folder.open().run('INSERT INTO plain VALUES (?)', 'after');
     setFlagsFromString('--expose-gc');
     (runInNewContext('gc') as () => void)();

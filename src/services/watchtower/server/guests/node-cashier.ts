@@ -1,3 +1,4 @@
+import type { Gate } from '../../../../common/runtime/gate.ts';
 import { PaymentError } from '../../../../lightning/payments/errors.ts';
 import type { PaymentHub } from '../../../../lightning/payments/hub.ts';
 import type { BillStatus, Cashier } from './cashier.ts';
@@ -5,12 +6,18 @@ import type { BillStatus, Cashier } from './cashier.ts';
 /** A guest has a week to pay. */
 const EXPIRY_SECONDS = 7 * 86_400;
 
+interface Payee {
+  readonly payments: Pick<PaymentHub, 'createInvoice' | 'getInvoice' | 'cancelInvoice'>;
+  readonly gate: Gate;
+}
+
 /** Returns the cashier that takes payments by the invoices of a node. */
-export function nodeCashier(payments: Pick<PaymentHub, 'createInvoice' | 'getInvoice' | 'cancelInvoice'>): Cashier {
+export function nodeCashier({ payments, gate }: Payee): Cashier {
   return {
     async bill(priceMsat, description) {
       const request = { amountMsat: priceMsat, description, expirySeconds: EXPIRY_SECONDS };
       const { invoice = '', paymentHash } = await payments.createInvoice(request);
+      await gate.passed();
       return { priceMsat, invoice, paymentHash };
     },
 
@@ -26,6 +33,9 @@ export function nodeCashier(payments: Pick<PaymentHub, 'createInvoice' | 'getInv
       }
     },
 
-    cancel: async (paymentHash) => void (await payments.cancelInvoice(paymentHash)),
+    async cancel(paymentHash) {
+      await payments.cancelInvoice(paymentHash);
+      await gate.passed();
+    },
   };
 }

@@ -1,0 +1,159 @@
+import { randomInt } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { Gate, GateClosedError } from '../../common/runtime/gate.ts';
+import { StorageError, type SqlParameter } from '../../common/storage/database.ts';
+import { toStorageError } from '../../common/storage/errors.ts';
+import { RecordingDatabase } from '../../common/storage/recording-database.ts';
+import type { ConnectedDatabase } from './connected-database.ts';
+import { RedoLog, saltOf } from './redo-log.ts';
+
+/** SQLite commits at most this long after a write. Other programs that read the file see the write only then. */
+const BATCH_MS = 1_000;
+/** A salt is a positive 32-bit integer. */
+const MAX_SALT = 2 ** 31 - 1;
+
+/**
+ * A database whose transactions neither wait for the disk nor rewrite pages. Each one is a savepoint in a long
+ * transaction of SQLite, and a record in the redo log. `gate` opens when another thread has synced that record.
+ *
+ * After any failure of the disk, the gate closes and nothing more is written. SQLite may then have lost transactions
+ * that were acknowledged, which only the next opening brings back.
+ */
+export class RedoDatabase extends RecordingDatabase {
+  readonly gate = new Gate();
+  readonly #sqlite: ConnectedDatabase;
+  readonly #log: RedoLog;
+  readonly #onFailure: (error: StorageError) => void;
+  #salt = randomInt(MAX_SALT);
+  /** Counts the transactions that wrote. */
+  #position = 0;
+  /** Runs while SQLite's transaction is open. */
+  #batch: NodeJS.Timeout | undefined;
+  #isSyncing = false;
+  #failure: StorageError | undefined;
+  #isClosed = false;
+
+  constructor(sqlite: ConnectedDatabase, onFailure: (error: StorageError) => void) {
+    super(sqlite);
+    this.#sqlite = sqlite;
+    this.#onFailure = onFailure;
+    this.#log = new RedoLog(sqlite.path);
+    try {
+      // A savepoint keeps a copy of each page that it changes.
+      sqlite.execute('PRAGMA temp_store = MEMORY');
+      sqlite.mark();
+      this.#commit(this.#salt + 1);
+    } catch (error) {
+      this.#log.close();
+      throw error;
+    }
+  }
+
+  // A read may have to write pages to make room in the cache, and SQLite may roll back if that fails.
+  override get<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row | undefined {
+    return this.#watched(() => this.inner.get(sql, ...parameters));
+  }
+
+  override all<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row[] {
+    return this.#watched(() => this.inner.all(sql, ...parameters));
+  }
+
+  transaction<T>(work: () => T): T {
+    if (this.#failure !== undefined) throw this.#failure;
+    if (this.#batch === undefined) this.#beginBatch();
+    return this.#watched(() => {
+      let isLogged: boolean | undefined;
+      const result = this.recording(work, (statements) => {
+        if (statements.length > 0) isLogged = this.#log.append(statements);
+      });
+      if (isLogged === undefined) return result;
+      this.gate.wrote(++this.#position);
+      if (!isLogged) this.#commitBatch();
+      // Also after a commit, since the gate must not open within the caller's work.
+      this.#sync();
+      return result;
+    });
+  }
+
+  /** Returns when all transactions are on the disk. Call it before another file is written that depends on them. */
+  syncNow(): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    this.#watched(() => this.#log.syncNow());
+  }
+
+  /** Leaves a database that needs no log, unless the disk has failed. */
+  close(): void {
+    if (this.#isClosed) return;
+    try {
+      if (this.#failure === undefined) {
+        if (this.#batch === undefined) this.#beginBatch();
+        this.#commit(0);
+        rmSync(this.#log.path, { force: true });
+      }
+    } catch (error) {
+      this.#fail(toStorageError(error, this.path, 'closing'));
+    }
+    this.#isClosed = true;
+    this.#sqlite.close();
+    if (!this.#isSyncing) this.#log.close();
+    this.gate.acknowledge(this.#position);
+  }
+
+  #beginBatch(): void {
+    this.#sqlite.mark();
+    this.#batch = setTimeout(() => {
+      try {
+        this.#commitBatch();
+      } catch (error) {
+        this.#fail(toStorageError(error, this.path, 'writing'));
+      }
+    }, BATCH_MS).unref();
+    if (saltOf(this) === this.#salt) return;
+    const { path } = this;
+    throw this.#fail(new StorageError('storage_locked', `another program has written to ${path}`, { path }));
+  }
+
+  #commitBatch(): void {
+    this.#commit((this.#salt % MAX_SALT) + 1);
+  }
+
+  #commit(salt: number): void {
+    clearTimeout(this.#batch);
+    this.#batch = undefined;
+    this.#sqlite.keep(`PRAGMA user_version = ${salt}`);
+    this.#log.restart(salt);
+    this.#salt = salt;
+  }
+
+  /** One sync runs at a time, since Linux reports a failed write to only one of several. */
+  #sync(): void {
+    if (this.#isSyncing) return;
+    this.#isSyncing = true;
+    const position = this.#position;
+    this.#log.sync((error) => {
+      this.#isSyncing = false;
+      if (this.#isClosed) return this.#log.close();
+      if (error !== undefined) return void this.#fail(error);
+      if (this.#position > position) this.#sync();
+      this.gate.acknowledge(position);
+    });
+  }
+
+  #watched<T>(operation: () => T): T {
+    try {
+      return operation();
+    } catch (error) {
+      if (error instanceof StorageError && error.endsTransaction) this.#fail(error);
+      throw error;
+    }
+  }
+
+  #fail(error: StorageError): StorageError {
+    if (this.#failure !== undefined) return error;
+    this.#failure = error;
+    clearTimeout(this.#batch);
+    this.gate.close(new GateClosedError('storage_failed', 'the disk failed'));
+    this.#onFailure(error);
+    return error;
+  }
+}

@@ -1,0 +1,73 @@
+import { expectEnded, StorageError, type Database, type SqlParameter } from './database.ts';
+import { applyMigrations, type Migration } from './migrations.ts';
+import type { Statement } from './statements.ts';
+
+/** A database that notes the statements of each transaction, so that a log can repeat them. */
+export abstract class RecordingDatabase implements Database {
+  readonly path: string;
+  protected readonly inner: Database;
+  #statements: Statement[] = [];
+
+  constructor(inner: Database) {
+    this.inner = inner;
+    this.path = inner.path;
+  }
+
+  get inTransaction(): boolean {
+    return this.inner.inTransaction;
+  }
+
+  get<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row | undefined {
+    return this.inner.get(sql, ...parameters);
+  }
+
+  all<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row[] {
+    return this.inner.all(sql, ...parameters);
+  }
+
+  reading<T>(work: () => T): T {
+    return this.inner.reading(work);
+  }
+
+  run(sql: string, ...parameters: readonly SqlParameter[]): { readonly changes: number } {
+    if (!this.inTransaction) return this.transaction(() => this.run(sql, ...parameters));
+    try {
+      const result = this.inner.run(sql, ...parameters);
+      this.#statements.push({ sql, parameters, outcome: result.changes });
+      return result;
+    } catch (error) {
+      // The caller may go on, and a statement with `OR FAIL` keeps what it did before it failed.
+      if (error instanceof StorageError && error.code === 'storage_constraint')
+        this.#statements.push({ sql, parameters, outcome: 'refused' });
+      throw error;
+    }
+  }
+
+  execute(sql: string): void {
+    if (!this.inTransaction) return this.transaction(() => this.execute(sql));
+    this.inner.execute(sql);
+    this.#statements.push({ sql, parameters: [], outcome: 'script' });
+  }
+
+  migrate(component: string, migrations: readonly Migration[]): void {
+    applyMigrations(this, component, migrations);
+  }
+
+  abstract transaction<T>(work: () => T): T;
+
+  abstract close(): void;
+
+  /** Runs `work` in a transaction, and at its end `record`, with what it wrote. If either throws, nothing is kept. */
+  protected recording<T>(work: () => T, record: (statements: readonly Statement[]) => void): T {
+    return this.inner.transaction(() => {
+      try {
+        const result = work();
+        expectEnded(result, this.path);
+        record(this.#statements);
+        return result;
+      } finally {
+        this.#statements = [];
+      }
+    });
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Turns the statements of a transaction into bytes and back, and runs them again. The bytes are the length of a JSON
+ * text in four bytes, that text, and the blobs that it names.
+ */
+import { concat } from 'uint8arrays/concat';
+import { StorageError, type Database, type SqlParameter } from './database.ts';
+
+export interface Statement {
+  readonly sql: string;
+  readonly parameters: readonly SqlParameter[];
+  /** The number of rows that it changed, or `script` for a migration, or `refused` if it broke a constraint. */
+  readonly outcome: number | 'script' | 'refused';
+}
+
+/** A bigint is a list of its digits as text, and a blob a list of its length. */
+type JsonParameter = null | undefined | boolean | number | string | [string] | [number];
+/** A statement names its text by its index, since a turn repeats a few texts many times. */
+type JsonStatement = [text: number, outcome: Statement['outcome'], parameters: JsonParameter[]];
+
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+
+/** `texts` holds those that the reader knows from earlier records, by their indexes. The new ones are added to it. */
+export function encodeStatements(statements: readonly Statement[], texts = new Map<string, number>()): Uint8Array {
+  const newTexts: string[] = [];
+  const blobs: Uint8Array[] = [];
+  const toJson = (value: SqlParameter): JsonParameter => {
+    if (typeof value === 'bigint') return [String(value)];
+    if (typeof value !== 'object' || value === null) return value;
+    blobs.push(value);
+    return [value.length];
+  };
+  const list = statements.map(({ sql, outcome, parameters }): JsonStatement => {
+    if (!texts.has(sql)) {
+      texts.set(sql, texts.size);
+      newTexts.push(sql);
+    }
+    return [texts.get(sql) ?? 0, outcome, parameters.map(toJson)];
+  });
+  const json = encoder.encode(JSON.stringify([newTexts, list]));
+  const length = new Uint8Array(4);
+  new DataView(length.buffer).setUint32(0, json.length);
+  return concat([length, json, ...blobs]);
+}
+
+/** `texts` holds those of the earlier records that shared them. The new ones are added to it. */
+export function decodeStatements(bytes: Uint8Array, texts: string[] = []): Statement[] {
+  let at = 4 + new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
+  const [newTexts, list] = JSON.parse(decoder.decode(bytes.subarray(4, at))) as [string[], JsonStatement[]];
+  for (const text of newTexts) texts.push(text);
+  const fromJson = (value: JsonParameter): SqlParameter => {
+    if (!Array.isArray(value)) return value;
+    return typeof value[0] === 'string' ? BigInt(value[0]) : bytes.subarray(at, (at += value[0]));
+  };
+  return list.map(([text, outcome, values]) => ({ sql: texts[text] ?? '', outcome, parameters: values.map(fromJson) }));
+}
+
+/** Runs statements again. Stops at the first one that ends otherwise than it did before, and returns how in words. */
+export function runAgain(database: Database, statements: readonly Statement[]): string | undefined {
+  for (const statement of statements) {
+    const outcome = outcomeOf(database, statement);
+    if (outcome !== statement.outcome)
+      return `a statement had the outcome ${statement.outcome} at first, and ${outcome} now: ${statement.sql.slice(0, 80)}`;
+  }
+  return undefined;
+}
+
+function outcomeOf(database: Database, { sql, parameters, outcome }: Statement): Statement['outcome'] | 'invalid' {
+  try {
+    if (outcome !== 'script') return database.run(sql, ...parameters).changes;
+    database.execute(sql);
+    return outcome;
+  } catch (error) {
+    if (!(error instanceof StorageError) || error.endsTransaction) throw error;
+    return error.code === 'storage_constraint' ? 'refused' : 'invalid';
+  }
+}
