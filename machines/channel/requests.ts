@@ -1,12 +1,12 @@
 import type { Sat } from '../../protocols/units.ts';
 import type { ClosingParameters } from '../commitment/closing-transaction.ts';
 import type { CommitmentParameters } from '../commitment/commitment-transaction.ts';
-import { deriveCommitmentKeys, type CommitmentKeys } from '../commitment/keys.ts';
+import { deriveCommitmentKeys, type Basepoints, type CommitmentKeys } from '../commitment/keys.ts';
 import type { CommitmentSpec } from '../commitment/spec.ts';
 import type { Side } from '../htlc/htlc-states.ts';
 import type { HtlcRows } from '../htlc/htlc-table.ts';
 import { commitmentSpec, FORMAT, type Version } from './balances.ts';
-import type { Funding, NegotiatedChannel } from './data.ts';
+import type { ChannelData, Funding, NegotiatedChannel } from './data.ts';
 import type { PerCommitmentPoint } from './reestablish.ts';
 import { ChannelViolation } from './violation.ts';
 
@@ -63,6 +63,27 @@ export function fundingOf(channel: NegotiatedChannel): Funding {
   return channel.funding;
 }
 
+/** Derives the keys of the next commitment of each side, so that signing and verifying it need not wait for that. */
+export function prepareKeys(channel: ChannelData, localPoint: PerCommitmentPoint): void {
+  const { local, remote } = channel;
+  if (remote === undefined) return;
+  keysAt(localPoint(channel.localCommitmentNumber + 1), local, remote);
+  // The next `revoke_and_ack` carries this point.
+  localPoint(channel.localCommitmentNumber + 2);
+  if (channel.remoteNextPoint !== undefined) keysAt(channel.remoteNextPoint, remote, local);
+}
+
+/** The keys of a commitment are kept for as long as its point is. */
+const derived = new WeakMap<Uint8Array, { owner: Basepoints; counterparty: Basepoints; keys: CommitmentKeys }>();
+
+function keysAt(point: Uint8Array, owner: Basepoints, counterparty: Basepoints): CommitmentKeys {
+  const known = derived.get(point);
+  if (known?.owner === owner && known.counterparty === counterparty) return known.keys;
+  const keys = deriveCommitmentKeys(FORMAT, point, owner, counterparty);
+  derived.set(point, { owner, counterparty, keys });
+  return keys;
+}
+
 function request(
   channel: NegotiatedChannel,
   htlcs: HtlcRows,
@@ -92,7 +113,7 @@ function request(
     },
     commitmentNumber,
     perCommitmentPoint,
-    keys: deriveCommitmentKeys(FORMAT, perCommitmentPoint, mine, theirs),
+    keys: keysAt(perCommitmentPoint, mine, theirs),
     spec: commitmentSpec(channel, htlcs, owner, version),
   };
 }

@@ -23,10 +23,29 @@ export function hash160(data: Uint8Array): Uint8Array {
   return nobleRipemd160(sha256(data));
 }
 
-/** Returns HMAC-SHA-256, 32 bytes. BOLT 4 derives keys and authenticates messages with it. */
+const BLOCK_BYTES = 64;
+/** These hold what the two hashes of an HMAC cover. The first has room for an onion. */
+const inner = new Uint8Array(2_048);
+const outer = new Uint8Array(BLOCK_BYTES + 32);
+
+/**
+ * Returns HMAC-SHA-256, 32 bytes. BOLT 4 derives keys and authenticates messages with it, some thirty times for a
+ * payment. The two hashes of RFC 2104 take a third of the time in which OpenSSL sets up its own HMAC.
+ */
 export function hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array {
   if (nodeCrypto === undefined) return hmac(nobleSha256, key, message);
-  return digestOf(nodeCrypto.createHmac('sha256', key).update(message).digest('binary'));
+  const end = BLOCK_BYTES + message.length;
+  if (key.length > BLOCK_BYTES || end > inner.length)
+    return digestOf(nodeCrypto.createHmac('sha256', key).update(message).digest('binary'));
+  for (let index = 0; index < BLOCK_BYTES; index++) {
+    const byte = index < key.length ? (key[index] as number) : 0;
+    inner[index] = byte ^ 0x36;
+    outer[index] = byte ^ 0x5c;
+  }
+  inner.set(message, BLOCK_BYTES);
+  const first = nodeCrypto.hash('sha256', inner.subarray(0, end), 'binary');
+  for (let index = 0; index < first.length; index++) outer[BLOCK_BYTES + index] = first.charCodeAt(index);
+  return sha256(outer);
 }
 
 /** Returns HMAC-SHA-512, 64 bytes. BIP32 derives keys with it. */

@@ -168,6 +168,7 @@ async function startWith(
         ...(origin !== 'new' && { seed: origin }),
       },
       schedule: (run) => void setImmediate(() => metrics.timed(run)),
+      whenIdle: (run) => gate.after(() => void setImmediate(run)),
       onFatal: fail,
     }));
     tor?.start(started.alarms);

@@ -54,6 +54,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
       answers.changed(channel);
       pauses.changed(channel);
       channelChanged(parts, channel, before, htlcs);
+      if (htlcs.length > 0) options.whenIdle?.(() => channel.prepareKeys());
     },
   };
 }

@@ -111,6 +111,8 @@ export interface NodeOptions {
   readonly recovery?: Recovery;
   /** Calls back soon, but never at once. A daemon uses `setImmediate`. */
   readonly schedule: (run: () => void) => void;
+  /** Calls back when the outputs so far have left. Work that only saves time later is not done without it. */
+  readonly whenIdle?: (run: () => void) => void;
   /** Called when the node cannot go on, for example because its store fails. */
   readonly onFatal: (error: unknown) => void;
 }

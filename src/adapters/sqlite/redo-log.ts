@@ -13,6 +13,7 @@ import { StorageError, type Database } from '../../common/storage/database.ts';
 import { toStorageError } from '../../common/storage/errors.ts';
 import { decodeStatements, encodeStatements, runAgain, type Statement } from '../../common/storage/statements.ts';
 import { syncFolder } from '../files/files.ts';
+import { TextChanges } from './text-changes.ts';
 
 /** The pages that so many bytes of statements change fit SQLite's cache. */
 const LOG_BYTES = 2 * 1_024 * 1_024;
@@ -33,6 +34,7 @@ export class RedoLog {
   #end = 0;
   #checksum = 0;
   #texts = new Map<string, number>();
+  #changes = new TextChanges();
 
   /** Makes the file at its full size, so that a sync has nothing to tell the file system but the data. */
   constructor(databasePath: string) {
@@ -55,11 +57,13 @@ export class RedoLog {
     this.#end = 0;
     this.#checksum = salt;
     this.#texts = new Map();
+    this.#changes = new TextChanges();
   }
 
   /** Returns false if the log has no room. After that or an error, it takes no record before `restart`. */
   append(statements: readonly Statement[]): boolean {
-    const bytes = encodeStatements(statements, this.#texts);
+    const shortened = statements.map((statement) => this.#changes.shorten(statement));
+    const bytes = encodeStatements(shortened, this.#texts);
     if (this.#end + HEAD_BYTES + bytes.length > LOG_BYTES) return false;
     const record = Buffer.allocUnsafe(HEAD_BYTES + bytes.length);
     this.#checksum = crc32(bytes, this.#checksum);
@@ -112,7 +116,8 @@ export function readRedoLog(databasePath: string, salt: number): Statement[] {
     records.push(decodeStatements(bytes, texts));
     at += HEAD_BYTES + bytes.length;
   }
-  return records.flat();
+  const changes = new TextChanges();
+  return records.flat().map((statement) => changes.restore(statement));
 }
 
 /** Runs the statements of a log in the open transaction. Throws `StorageError` if they do not fit the database. */

@@ -14,7 +14,7 @@ import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { isImmature } from '../../../machines/channel/maturity.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { localCommitment } from '../../../machines/channel/requests.ts';
+import { localCommitment, prepareKeys } from '../../../machines/channel/requests.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
 import { remoteCommitmentTxids } from '../../../machines/channel/spending.ts';
 import { secretStoreOf } from '../../../machines/commitment/secrets.ts';
@@ -302,6 +302,11 @@ export class LiveChannel {
       transitions,
     });
     return { isInert: false, effects };
+  }
+
+  /** Derives the keys that the next exchange of signatures will need. */
+  prepareKeys(): void {
+    if (this.lifecycle === 'normal') prepareKeys(this.data, (number) => this.keys.channel.perCommitmentPoint(number));
   }
 
   /** Returns the turn's entries, chained. The last one carries the hash of the row that is written with it. */
