@@ -8,7 +8,7 @@ export const TOWER_DATABASE_FILE = 'tower.db';
 export const LIGHT_CHAIN_FILE = 'chain.db';
 /** A tower may have no seed, so the key of its onion service is stored. */
 export const TOWER_ONION_KEY_FILE = 'tower-onion.key';
-/** A commit writes whole pages, and a turn changes a few bytes in each of some ten. Small pages halve what is written. */
+/** A commit writes whole pages, and a payment changes a few bytes in several. Small pages halve what is written. */
 export const PAGE_BYTES = 1_024;
 
 /** Returns the flag with which the tower of a data folder runs, or undefined if the folder holds none. */

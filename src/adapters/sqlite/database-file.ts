@@ -4,6 +4,7 @@ import { StorageError, toStorageError } from '../../common/storage/errors.ts';
 import { syncFolder } from '../files/files.ts';
 import type { Connection } from './connection.ts';
 import { connectNative } from './native-connection.ts';
+import { redoPathOf } from './redo-log.ts';
 
 /** The number spells "Runl" and marks the file as ours (https://sqlite.org/pragma.html#pragma_application_id). */
 export const APPLICATION_ID = 0x52756e6c;
@@ -119,7 +120,8 @@ function connect(path: string, readonly = false): Connection {
  * half made.
  */
 function createFile(path: string, pageBytes: number | undefined): void {
-  if (existsSync(`${path}-wal`)) throw damaged(path, `it is missing, but its log ${path}-wal exists`);
+  const log = [`${path}-wal`, redoPathOf(path)].find((each) => existsSync(each));
+  if (log !== undefined) throw damaged(path, `it is missing, but its log ${log} exists`);
   const temporary = `${path}.new`;
   try {
     for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(temporary + suffix, { force: true });

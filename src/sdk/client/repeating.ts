@@ -26,7 +26,7 @@ export const withKey = (name: MethodName, input: Record<string, unknown>): Recor
     : input;
 
 const REFUSALS: ReadonlySet<string> = new Set(['not_leader', 'node_starting', 'starting']);
-const INTERRUPTIONS: ReadonlySet<string> = new Set(['leadership_lost', 'node_stopping']);
+const INTERRUPTIONS: ReadonlySet<string> = new Set(['leadership_lost', 'node_stopping', 'storage_failed']);
 
 /** Says what became of a call that failed: the node did nothing, it may have acted, or the error is its answer. */
 export function outcomeOf(error: unknown): 'notDone' | 'unknown' | 'answered' {
