@@ -1,19 +1,15 @@
 /** Runs two lnd with a channel, which keep their data in PostgreSQL. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
-import { ForeignRefusal } from '../../../src/devnet/cluster/foreign/driver.ts';
-import { lndRest, type LndCall } from '../../../src/devnet/cluster/foreign/lnd/rest.ts';
 import { nameOf } from '../../../src/devnet/cluster/names.ts';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import type { StateFolder } from '../../../src/devnet/cluster/state.ts';
 import { keepPaying, type Load, type Outcome, type Until } from '../payments/load.ts';
+import { lndTill } from '../payments/nodes/lnd.ts';
 import { withNodes } from '../payments/start-line.ts';
+import { payInvoice, type Till } from '../payments/till.ts';
 
 export type RunLoad = (load: Load, until: Until) => Promise<Outcome>;
-
-const invoiceSchema = z.object({ payment_request: z.string() });
-const paymentSchema = z.object({ status: z.string(), failure_reason: z.string() });
 
 /** Each of the two URLs names an empty database. */
 export function withLnds<Result>(urls: readonly string[], use: (run: RunLoad) => Promise<Result>): Promise<Result> {
@@ -28,29 +24,17 @@ export function withLnds<Result>(urls: readonly string[], use: (run: RunLoad) =>
   return withNodes(
     1,
     ({ nodes }) => {
-      const [payer, payee] = nodes.map(restOf);
+      const [payer, payee] = nodes.map(tillOf);
       if (payer === undefined || payee === undefined) throw new RangeError('expected two nodes');
-      return use((load, until) => keepPaying(load, until, () => payOnce(payer, payee, load)));
+      return use((load, until) => keepPaying(load, until, async () => (await payInvoice(payer, payee, load)).failure));
     },
     { numLnds: 2, prepare },
   );
 }
 
 /** The calls go to lnd itself, so that the cluster's adapter costs it nothing. */
-function restOf({ name, options: { logPath } }: NodeProcess): LndCall {
-  const [, address] = /gRPC proxy started at (\S+)/.exec(readFileSync(logPath, 'utf8')) ?? [];
-  if (address === undefined) throw new Error(`${logPath} does not name the REST port of ${name}`);
-  return lndRest(`http://${address}`);
-}
-
-async function payOnce(payer: LndCall, payee: LndCall, { amountMsat }: Load): Promise<string | undefined> {
-  try {
-    const invoice = invoiceSchema.parse(await payee('POST', '/v1/invoices', { value_msat: String(amountMsat) }));
-    const request = { timeout_seconds: 60, no_inflight_updates: true, ...invoice };
-    const { status, failure_reason: reason } = paymentSchema.parse(await payer('POST', '/v2/router/send', request));
-    return status === 'SUCCEEDED' ? undefined : reason;
-  } catch (error) {
-    if (error instanceof ForeignRefusal) return error.message;
-    throw error;
-  }
+function tillOf({ name, options: { logPath } }: NodeProcess): Till {
+  const [, port] = /gRPC proxy started at \S+:(\d+)/.exec(readFileSync(logPath, 'utf8')) ?? [];
+  if (port === undefined) throw new Error(`${logPath} does not name the REST port of ${name}`);
+  return lndTill(Number(port));
 }

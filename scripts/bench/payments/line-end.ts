@@ -1,25 +1,38 @@
 import type { Msat } from '../../../protocols/units.ts';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
-import { ApiError, ConnectionError, type Calls, type Output } from '../../../src/sdk/client/client.ts';
 import { keepPaying, type Load, type Outcome, type Until } from './load.ts';
+import { payInvoice, runnelTill, type Till } from './till.ts';
+
+export type ChannelsBalance = Readonly<Record<'localMsat' | 'offeredHtlcsMsat' | 'receivedHtlcsMsat', Msat>>;
+
+/** A line needs this much of each node. A node of a cluster has it. */
+export interface LineNode {
+  readonly name: string;
+  readonly id: string;
+  readonly process: { readonly pid: number | undefined };
+  readonly client: { balance(): Promise<{ readonly channels: ChannelsBalance }> };
+}
 
 /** Drives the first or last node of a line, and keeps its books from the answers alone. */
 export class LineEnd {
-  readonly node: NodeProcess;
-  readonly #calls: Calls;
+  readonly node: LineNode;
+  readonly #till: Till;
   #localMsat: Msat;
   #sent = 0;
   #received = 0;
 
-  private constructor(node: NodeProcess, calls: Calls, localMsat: Msat) {
+  private constructor(node: LineNode, till: Till, localMsat: Msat) {
     this.node = node;
-    this.#calls = calls;
+    this.#till = till;
     this.#localMsat = localMsat;
   }
 
   static async open(node: NodeProcess): Promise<LineEnd> {
-    const { channels } = await node.client.balance();
-    return new LineEnd(node, await node.client.calls(), channels.localMsat);
+    return LineEnd.withTill(node, await runnelTill(node));
+  }
+
+  static async withTill(node: LineNode, till: Till): Promise<LineEnd> {
+    return new LineEnd(node, till, (await node.client.balance()).channels.localMsat);
   }
 
   get localMsat(): Msat {
@@ -28,13 +41,16 @@ export class LineEnd {
 
   pay(payee: LineEnd, load: Load, until: Required<Until>): Promise<Outcome> {
     return keepPaying(load, until, async () => {
-      try {
-        const { status, failure } = await this.#payOnce(payee, load);
-        return status === 'succeeded' ? undefined : (failure?.code ?? status);
-      } catch (error) {
-        if (!(error instanceof ApiError) || error instanceof ConnectionError) throw error;
-        return error.code;
-      }
+      const paid = await (load.isKeysend
+        ? this.#till.keysend?.(payee.node.id, load)
+        : payInvoice(this.#till, payee.#till, load));
+      if (paid === undefined) throw new Error(`${this.node.name} makes no payments without an invoice`);
+      if (paid.failure !== undefined) return paid.failure;
+      this.#localMsat -= load.amountMsat + paid.feeMsat;
+      this.#sent++;
+      payee.#localMsat += load.amountMsat;
+      payee.#received++;
+      return undefined;
     });
   }
 
@@ -42,27 +58,11 @@ export class LineEnd {
   async checkBooks(): Promise<string> {
     const { client, name } = this.node;
     const { channels } = await client.balance();
-    const sent = await client.payments({ status: 'succeeded', limit: 1 });
-    const received = await client.invoices({ status: 'paid', limit: 1 });
+    const { sent = this.#sent, received = this.#received } = (await this.#till.counts?.()) ?? {};
     const expected = booksText(this.#localMsat, this.#sent, this.#received);
-    const got = booksText(channels.localMsat, sent.total, received.total);
+    const got = booksText(channels.localMsat, sent, received);
     if (got !== expected) throw new Error(`${name}: expected ${expected}, got ${got}`);
     return `${name} has ${got}, as expected`;
-  }
-
-  async #payOnce(payee: LineEnd, { amountMsat, isByHttp, isKeysend }: Load): Promise<Output<'pay'>> {
-    const from = isByHttp ? this.node.client : this.#calls;
-    const to = isByHttp ? payee.node.client : payee.#calls;
-    const payment = isKeysend
-      ? await from.keysend({ nodeId: payee.node.id, amountMsat })
-      : await from.pay({ invoice: (await to.invoice({ amountMsat })).invoice ?? '' });
-    if (payment.status === 'succeeded') {
-      this.#localMsat -= amountMsat + payment.feeMsat;
-      this.#sent++;
-      payee.#localMsat += amountMsat;
-      payee.#received++;
-    }
-    return payment;
   }
 }
 

@@ -1,7 +1,6 @@
-import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { patienceMs, waitUntil } from '../../../src/devnet/cluster/wait.ts';
-import { joinUsages, meter, usageOf, type Usage } from '../shared/usage.ts';
-import type { LineEnd } from './line-end.ts';
+import { joinUsages, meter, usageOfFamily, type Usage } from '../shared/usage.ts';
+import type { LineEnd, LineNode } from './line-end.ts';
 import { joinOutcomes, KEPT_MSAT, MAX_HOP_FEE_MSAT, SMALL, type Load, type Outcome, type Until } from './load.ts';
 
 /** The JIT has compiled a payment's path after about this many. */
@@ -25,23 +24,23 @@ export function joinRuns(runs: readonly Run[]): Run {
   };
 }
 
-/** Pays from one end of a line of Runnel nodes to the other, and back when the money is there. */
+/** Pays from one end of a line of nodes to the other, and back when the money is there. */
 export class Line {
   /** Counts all payments that failed by their reason, also those that only warm up. */
   readonly failures = new Map<string, number>();
-  readonly #nodes: readonly NodeProcess[];
+  readonly #nodes: readonly LineNode[];
   #payer: LineEnd;
   #payee: LineEnd;
   #isWarm = false;
 
-  constructor(nodes: readonly NodeProcess[], first: LineEnd, last: LineEnd) {
+  constructor(nodes: readonly LineNode[], first: LineEnd, last: LineEnd) {
     this.#nodes = nodes;
     this.#payer = first;
     this.#payee = last;
   }
 
   rssBytes(): number[] {
-    return this.#nodes.map((node) => usageOf(node.process.pid).rssBytes);
+    return this.#nodes.map((node) => usageOfFamily(node.process.pid).rssBytes);
   }
 
   async warmUp(load: Load): Promise<void> {
@@ -56,7 +55,7 @@ export class Line {
     const legs: Run[] = [];
     while (payments > 0 && seconds > 0) {
       if (affordable() < load.atOnce) [this.#payer, this.#payee] = [this.#payee, this.#payer];
-      const leg = await this.#runOneWay(load, { payments: Math.min(payments, affordable()), seconds });
+      const leg = await this.#runLeg(load, { payments: Math.min(payments, affordable()), seconds });
       payments -= leg.latenciesMs.length + leg.failures.length;
       seconds -= leg.seconds;
       legs.push(leg);
@@ -68,12 +67,22 @@ export class Line {
     return Promise.all([this.#payer.checkBooks(), this.#payee.checkBooks()]);
   }
 
-  async #runOneWay(load: Load, until: Required<Until>): Promise<Run> {
-    const payer = meter(this.#payer.node.process.pid);
-    const payee = meter(this.#payee.node.process.pid);
-    const forwarders = this.#nodes.slice(1, -1).map((node) => meter(node.process.pid));
+  async #pay(load: Load, until: Required<Until>): Promise<Outcome> {
+    if (load.isBothWays !== true) return this.#payer.pay(this.#payee, load, until);
+    const half = [
+      { ...load, atOnce: load.atOnce / 2 },
+      { ...until, payments: Math.ceil(until.payments / 2) },
+    ] as const;
+    const ways = await Promise.all([this.#payer.pay(this.#payee, ...half), this.#payee.pay(this.#payer, ...half)]);
+    return { ...joinOutcomes(ways), seconds: Math.max(...ways.map(({ seconds }) => seconds)) };
+  }
+
+  async #runLeg(load: Load, until: Required<Until>): Promise<Run> {
+    const payer = meter(this.#payer.node.process.pid, usageOfFamily);
+    const payee = meter(this.#payee.node.process.pid, usageOfFamily);
+    const forwarders = this.#nodes.slice(1, -1).map((node) => meter(node.process.pid, usageOfFamily));
     const client = meter(process.pid);
-    const outcome = await this.#payer.pay(this.#payee, load, until);
+    const outcome = await this.#pay(load, until);
     for (const reason of outcome.failures) this.failures.set(reason, (this.failures.get(reason) ?? 0) + 1);
     // The dance may go on after the last answer, and belongs to the cost.
     await waitUntil('all HTLCs are settled', patienceMs(this.#nodes), async () => {

@@ -1,4 +1,4 @@
-/** Describes the work that both implementations get, and what came of it. */
+/** Describes the work that all implementations get, and what came of it. */
 import type { Msat, Sat } from '../../../protocols/units.ts';
 import { sum } from '../shared/figures.ts';
 
@@ -16,6 +16,8 @@ export interface Load {
   readonly isByHttp?: boolean;
   /** By default each payment has an invoice, whose making counts in the payment's time. */
   readonly isKeysend?: boolean;
+  /** By default one end of a line pays. With this, each end has half of the payments that are under way. */
+  readonly isBothWays?: boolean;
 }
 
 export const SMALL: Load = { amountMsat: 1_000n, atOnce: 100 };

@@ -1,12 +1,11 @@
 /** Shows whether nodes get slower or larger with their age. */
-import { alternate } from './alternate.ts';
-import { SMALL } from './load.ts';
-import { memoryText, progressText, reportBooks, reportRows } from './report.ts';
+import { median } from '../shared/figures.ts';
+import { perSecond, SMALL } from './load.ts';
+import { figure, memoryText, progressText, reportBooks, reportRounds } from './report.ts';
 import { withLine } from './start-line.ts';
+import { FULL, takeTurns } from './turns.ts';
 
 const PAYMENTS_PER_REPORT = 25_000;
-const ROUNDS = 4;
-const ROUND = { seconds: 3 };
 
 export function history(payments: number): Promise<void> {
   return withLine(1, async (old) => {
@@ -18,13 +17,15 @@ export function history(payments: number): Promise<void> {
     }
     await withLine(1, async (fresh) => {
       for (const line of [old, fresh]) await line.warmUp(SMALL);
-      const comparison = await alternate(
-        ROUNDS,
-        () => old.run(SMALL, ROUND),
-        () => fresh.run(SMALL, ROUND),
-      );
+      const entrants = [
+        { title: 'the old pair', run: old.run.bind(old) },
+        { title: 'a fresh pair', run: fresh.run.bind(fresh) },
+      ];
+      const rounds = await takeTurns(entrants, SMALL, FULL);
       for (const line of [old, fresh]) await reportBooks(line);
-      reportRows([{ title: `after ${payments} payments`, otherName: 'a fresh pair', ...comparison }]);
+      reportRounds(`after ${payments} payments`, rounds);
+      const [ofOld = 0, ofFresh = 0] = [...rounds.values()].map((each) => median(each.map(perSecond)));
+      console.log(`The old pair has ${figure((100 * ofOld) / ofFresh)} % of the fresh pair's rate.`);
     });
   });
 }

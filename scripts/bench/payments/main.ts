@@ -1,7 +1,11 @@
 /** Reads the arguments of `scripts/benchmark payments`, whose help explains them. */
+import { writeFileSync } from 'node:fs';
 import { countArgument, refuseArgument } from '../shared/arguments.ts';
+import { compare, LDK } from './compare.ts';
 import { history, soak } from './long-runs.ts';
-import { measureRows, rows } from './rows.ts';
+import { readOptions } from './options.ts';
+import { plotSvg } from './plot.ts';
+import { summary } from './summary.ts';
 
 // A signal alone would skip the handlers of 'exit', which remove the nodes' folders.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
@@ -13,7 +17,11 @@ if (mode === 'history' || mode === 'soak') {
   if (mode === 'history') await history(countArgument(size, 250_000, 'a number of payments'));
   else await soak(countArgument(size, 60, 'a number of minutes'));
 } else {
-  const expected = `history, soak, or some of the rows ${rows.map(({ name }) => name).join(', ')}`;
-  const chosen = args.map((arg) => rows.find(({ name }) => name === arg) ?? refuseArgument(expected, arg));
-  await measureRows(chosen.length === 0 ? rows : chosen);
+  const { chosen, field, pace, plotPath } = await readOptions(args);
+  const results = await compare(chosen, field, pace);
+  const titles = [...[field.own, ...field.others].map(({ title }) => title), ...(field.hasLdk ? [LDK] : [])];
+  console.log(`\n${summary(results, titles)}`);
+  // The plot compares implementations that keep their data on disk.
+  const plotted = [field.own, ...field.others.filter(({ isRunnel }) => !isRunnel)].map(({ title }) => title);
+  if (plotPath !== undefined) writeFileSync(plotPath, plotSvg(results, plotted));
 }

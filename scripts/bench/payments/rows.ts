@@ -1,62 +1,59 @@
-import { alternate, type Comparison } from './alternate.ts';
-import { withLdk } from './ldk/ldk-process.ts';
-import type { Line } from './line.ts';
+/** Lists what the benchmark can measure. */
 import { SMALL, type Load } from './load.ts';
-import { memoryText, reportBooks, reportRows, type Measured } from './report.ts';
-import { withLine } from './start-line.ts';
+import type { Conditions } from './nodes/lines.ts';
 
-const ROUNDS = 2;
-const ROUND = { seconds: 3 };
-/** WebAssembly is compiled sooner than JavaScript. */
-const LDK_WARM_UP = { payments: 800, seconds: 8 };
+/** Rows on the same stage share their nodes, which saves their warming up. */
+export interface Stage extends Conditions {
+  readonly hops: number;
+  /** Only the middle node is the contender's then. The ends are always this checkout's. */
+  readonly isRouter?: boolean;
+}
 
-interface Row {
+export interface Row {
+  /** The argument that chooses the row. Several rows may have the same. */
   readonly name: string;
   readonly title: string;
-  readonly hops: number;
+  readonly stage: Stage;
   readonly load: Load;
-  /** The row is compared with Runnel under this load, and not with LDK, which fails what a channel has no room for. */
-  readonly beside?: Load;
+  /** Other implementations fail what a channel has no room for, and are not run on a slow disk. */
+  readonly isRunnelOnly?: boolean;
 }
 
-export const rows: readonly Row[] = [
-  { name: 'small', title: '1 hop, 1,000 msat, 100 at once', hops: 1, load: SMALL },
-  { name: 'http', title: '1 hop, 1,000 msat, 100 at once, by HTTP', hops: 1, load: { ...SMALL, isByHttp: true } },
-  { name: 'large', title: '1 hop, 1,000,000 msat, 100 at once', hops: 1, load: { ...SMALL, amountMsat: 1_000_000n } },
-  { name: 'alone', title: '1 hop, 1,000 msat, one alone', hops: 1, load: { ...SMALL, atOnce: 1 } },
-  {
-    name: 'burst',
-    title: '1 hop, 1,000 msat, 1,000 at once',
-    hops: 1,
-    load: { ...SMALL, atOnce: 1_000 },
-    beside: SMALL,
+const ONE_HOP: Stage = { hops: 1 };
+/**
+ * Each end has five channels with the router. A payer would send all into one of them. But the router takes only ten
+ * HTLCs in each, so 50 payments from either end need all ten channels.
+ */
+const ROUTER: Stage = { hops: 2, isRouter: true, width: 5, forwarderHtlcs: 10 };
+const ALONE: Load = { ...SMALL, atOnce: 1 };
+
+export const rows = {
+  small: { name: 'small', title: '1 hop, 100 at once', stage: ONE_HOP, load: SMALL },
+  alone: { name: 'alone', title: '1 hop, one alone', stage: ONE_HOP, load: ALONE },
+  http: { name: 'http', title: '1 hop, 100 at once, by HTTP', stage: ONE_HOP, load: { ...SMALL, isByHttp: true } },
+  large: {
+    name: 'large',
+    title: '1 hop, 100 at once, 1,000,000 msat',
+    stage: ONE_HOP,
+    load: { ...SMALL, amountMsat: 1_000_000n },
   },
-  { name: 'hops', title: '3 hops, 1,000 msat, 50 at once', hops: 3, load: { ...SMALL, atOnce: 50 } },
-];
+  burst: {
+    name: 'burst',
+    title: '1 hop, 1,000 at once',
+    stage: ONE_HOP,
+    load: { ...SMALL, atOnce: 1_000 },
+    isRunnelOnly: true,
+  },
+  hops: { name: 'hops', title: '3 hops, 50 at once', stage: { hops: 3 }, load: { ...SMALL, atOnce: 50 } },
+  slow: {
+    name: 'slow',
+    title: '1 hop, 100 at once, 5 ms more for a sync',
+    stage: { hops: 1, syncDelayMs: 5 },
+    load: SMALL,
+    isRunnelOnly: true,
+  },
+  busyRouter: { name: 'router', title: 'a router, 100 at once', stage: ROUTER, load: { ...SMALL, isBothWays: true } },
+  idleRouter: { name: 'router', title: 'a router, one alone', stage: ROUTER, load: ALONE },
+} as const satisfies Record<string, Row>;
 
-/** Prints the tables. Rows with the same number of hops share their Runnel nodes, which saves their warming up. */
-export async function measureRows(chosen: readonly Row[]): Promise<void> {
-  const measured: Measured[] = [];
-  for (const hops of new Set(chosen.map((row) => row.hops))) {
-    await withLine(hops, async (line) => {
-      console.log(`${hops + 1} idle nodes: ${memoryText(line)}`);
-      for (const row of chosen.filter((each) => each.hops === hops)) {
-        console.error(`measuring ${row.title}`);
-        const otherName = row.beside === undefined ? 'LDK' : `${row.beside.atOnce} at once`;
-        measured.push({ title: row.title, otherName, ...(await measure(line, row)) });
-      }
-      await reportBooks(line);
-    });
-  }
-  reportRows(measured);
-}
-
-async function measure(line: Line, { hops, load, beside }: Row): Promise<Comparison> {
-  await line.warmUp(load);
-  const run = () => line.run(load, ROUND);
-  if (beside !== undefined) return alternate(ROUNDS, run, () => line.run(beside, ROUND));
-  return withLdk(hops, async (runLdk) => {
-    await runLdk(load, LDK_WARM_UP);
-    return alternate(ROUNDS, run, () => runLdk(load, ROUND));
-  });
-}
+export const DEFAULT_ROWS = ['small', 'alone', 'hops', 'slow', 'router'];

@@ -1,11 +1,11 @@
 import { choosePorts, startCluster, type StartedCluster } from '../../../src/devnet/cluster/cluster.ts';
 import { nameOf } from '../../../src/devnet/cluster/names.ts';
 import { openChannels, waitForChannels, waitForGossip } from '../../../src/devnet/cluster/open-channels.ts';
-import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
-import { StateFolder } from '../../../src/devnet/cluster/state.ts';
+import type { StateFolder } from '../../../src/devnet/cluster/state.ts';
 import { LineEnd } from './line-end.ts';
 import { Line } from './line.ts';
 import { CAPACITY_SAT } from './load.ts';
+import { withProcesses } from './processes.ts';
 
 export interface LineOptions {
   readonly hasTower?: boolean;
@@ -17,8 +17,8 @@ export interface LineOptions {
   readonly prepare?: (state: StateFolder) => void;
 }
 
-/** Runs fresh daemons in a line, with their default settings, for as long as `use` takes. A failure leaves their logs. */
-export async function withNodes<Result>(
+/** Runs fresh daemons in a line, with their default settings, for as long as `use` takes. */
+export function withNodes<Result>(
   hops: number,
   use: (cluster: StartedCluster) => Promise<Result>,
   { hasTower = false, numLnds = 0, isDialledBack = false, prepare }: LineOptions = {},
@@ -28,13 +28,7 @@ export async function withNodes<Result>(
     accepter: opener + 1,
     capacitySat: CAPACITY_SAT,
   }));
-  const state = new StateFolder(undefined);
-  const group = new ProcessGroup((child) => process.stderr.write(`${child.failure()}\n`));
-  // A long run that is interrupted would leave gigabytes.
-  let hasFailed = false;
-  const removeState = (): void => state.close({ leave: hasFailed });
-  process.once('exit', removeState);
-  try {
+  return withProcesses(async (group, state) => {
     prepare?.(state);
     const ports = await choosePorts(hops + 1, [], Number(hasTower));
     const towerPort = hasTower ? ports.pop() : undefined;
@@ -59,16 +53,8 @@ export async function withNodes<Result>(
     await openChannels(cluster, edges);
     await waitForChannels(cluster, edges);
     await waitForGossip(cluster, edges);
-    return await use(cluster);
-  } catch (error) {
-    hasFailed = true;
-    process.stderr.write(`The logs and all data are in ${state.path}\n`);
-    throw error;
-  } finally {
-    await group.stop();
-    process.off('exit', removeState);
-    removeState();
-  }
+    return use(cluster);
+  });
 }
 
 /** Like `withNodes`, with the `Line` that pays from end to end. */

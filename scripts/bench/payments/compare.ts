@@ -1,0 +1,106 @@
+/** Measures the chosen rows for all contenders, one stage after the other. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { sum } from '../shared/figures.ts';
+import { withLdk } from './ldk/ldk-process.ts';
+import { SMALL, type Load } from './load.ts';
+import { withLines, type LinePlan, type StartedLine } from './nodes/lines.ts';
+import type { Contender } from './nodes/member.ts';
+import { memoryText, reportBooks, reportRounds } from './report.ts';
+import { rows, type Row, type Stage } from './rows.ts';
+import { takeTurns, type Entrant, type Pace, type Round } from './turns.ts';
+
+/** The router's ends pay each other without a router on the line of this title. */
+export const DIRECT = 'no router';
+export const LDK = 'LDK';
+
+/** A program that is compiled already only fills its caches. WebAssembly is compiled sooner than JavaScript. */
+const [COMPILED_WARM_UP, LDK_WARM_UP] = [200, 800];
+/** Nodes that are warm need few payments for another kind of load. */
+const changeOfLoad = ({ atOnce }: Load) => ({ payments: Math.max(30, 2 * atOnce) });
+
+export interface Field {
+  readonly own: Contender;
+  readonly others: readonly Contender[];
+  readonly hasLdk: boolean;
+}
+
+/** The inner keys are the titles of the contenders. */
+export interface Results {
+  readonly rounds: Map<Row, ReadonlyMap<string, readonly Round[]>>;
+  readonly idleBytes: Map<string, number>;
+  readonly versions: Map<string, string>;
+}
+
+export async function compare(chosen: readonly Row[], field: Field, pace: Pace): Promise<Results> {
+  const results: Results = { rounds: new Map(), idleBytes: new Map(), versions: new Map() };
+  for (const stage of new Set(chosen.map((row) => row.stage))) {
+    const own = chosen.filter((row) => row.stage === stage);
+    const isRunnelOnly = own.every((row) => row.isRunnelOnly);
+    const contenders = [field.own, ...field.others].filter(({ isRunnel }) => isRunnel || !isRunnelOnly);
+    console.error(`starting the nodes for: ${own.map(({ title }) => title).join('; ')}`);
+    await withLines(plansOf(stage, field.own, contenders), stage, async (lines) => {
+      for (const { title, members } of lines) results.versions.set(title, members[1]?.version ?? '');
+      if (stage === rows.small.stage) await readIdleMemory(lines, pace, results);
+      const measure = (ldk: readonly Entrant[]): Promise<void> => measureRows(own, lines, ldk, pace, results);
+      if (!field.hasLdk || isRunnelOnly || stage.isRouter) await measure([]);
+      else await withLdk(stage.hops, (run) => measure([{ title: LDK, run }]));
+      for (const started of lines) await reportEnd(started, stage);
+    });
+  }
+  return results;
+}
+
+function plansOf({ hops, isRouter }: Stage, own: Contender, contenders: readonly Contender[]): LinePlan[] {
+  if (!isRouter) return contenders.map((each) => ({ title: each.title, contenders: Array(hops + 1).fill(each) }));
+  const routed = contenders.map((router) => ({ title: router.title, contenders: [own, router, own] }));
+  return [...routed, { title: DIRECT, contenders: [own, own] }];
+}
+
+const isRunnel = ({ contenders }: LinePlan): boolean => contenders.every((contender) => contender.isRunnel);
+
+async function readIdleMemory(lines: readonly StartedLine[], pace: Pace, { idleBytes }: Results): Promise<void> {
+  await sleep(pace.restSeconds * 1_000);
+  for (const { title, line } of lines) {
+    console.log(`${title}, idle: ${memoryText(line)}`);
+    idleBytes.set(title, Math.max(...line.rssBytes()));
+  }
+}
+
+async function measureRows(
+  chosen: readonly Row[],
+  lines: readonly StartedLine[],
+  ldk: readonly Entrant[],
+  pace: Pace,
+  results: Results,
+): Promise<void> {
+  console.error('warming up');
+  const warming = chosen.find(({ load }) => load.atOnce > 1 && load.atOnce <= SMALL.atOnce)?.load ?? SMALL;
+  const warmUp = { ...warming, amountMsat: SMALL.amountMsat };
+  for (const { line, contenders } of lines) {
+    const isJitCompiled = contenders.some((contender) => contender.isJitCompiled);
+    await line.run(warmUp, { payments: isJitCompiled ? pace.warmUpPayments : COMPILED_WARM_UP });
+  }
+  for (const entrant of ldk) await entrant.run(warmUp, { payments: LDK_WARM_UP });
+  for (const row of chosen) {
+    console.error(`measuring ${row.title}`);
+    const taking = lines
+      .filter((each) => (isRunnel(each) || !row.isRunnelOnly) && (each.title !== DIRECT || row.load.atOnce === 1))
+      .map(({ title, line }) => ({ title, run: line.run.bind(line) }));
+    const entrants = [...taking, ...(row.isRunnelOnly ? [] : ldk)];
+    for (const entrant of entrants) await entrant.run(row.load, changeOfLoad(row.load));
+    const rounds = await takeTurns(entrants, row.load, pace);
+    results.rounds.set(row, rounds);
+    reportRounds(row.title, rounds);
+  }
+}
+
+/** Checks the books, and shows that the load has reached all channels of a router. */
+async function reportEnd(started: StartedLine, { isRouter }: Stage): Promise<void> {
+  const { title, line, members } = started;
+  await reportBooks(line, { mayFail: !isRunnel(started) });
+  if (!isRouter || title === DIRECT) return;
+  const counts: number[] = [];
+  for (const end of members.filter((_, index) => index !== 1))
+    for (const channel of await end.usableChannels()) counts.push((await end.sentInto?.(channel)) ?? 0);
+  console.log(`${title} took ${sum(counts)} payments in by its channels: ${counts.join(', ')}`);
+}

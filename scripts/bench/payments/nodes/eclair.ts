@@ -1,0 +1,47 @@
+/** Runs eclair, and pays through its HTTP API. */
+import { z } from 'zod';
+import { sumOf } from '../../../../protocols/units.ts';
+import { EclairDriver } from '../../../../src/devnet/cluster/foreign/eclair/driver.ts';
+import { ECLAIR_PASSWORD, eclairHttp } from '../../../../src/devnet/cluster/foreign/eclair/http.ts';
+import { prepareEclair } from '../../../../src/devnet/cluster/foreign/eclair/launch.ts';
+import { freePorts } from '../../../../src/devnet/cluster/ports.ts';
+import type { Till } from '../till.ts';
+import { placeOf, startForeign } from './foreign.ts';
+import type { Member, Seat } from './member.ts';
+import { poster } from './post.ts';
+
+/**
+ * eclair keeps its default storage, SQLite with `synchronous=FULL`. Its README names this heap, without which Java takes
+ * up to a quarter of the machine's memory. Unlike in a cluster, Java has its optimising compiler.
+ */
+const JAVA_OPTS = '-Xmx512m';
+
+const invoiceSchema = z.object({ serialized: z.string() });
+const paymentSchema = z.object({
+  type: z.string(),
+  parts: z.array(z.object({ feesPaid: z.coerce.bigint() })).default([]),
+});
+
+export async function startEclair(program: string, seat: Seat): Promise<Member> {
+  const [apiPort = 0] = await freePorts(1);
+  // By default a channel takes 30 HTLCs, and fails further ones, and it waits for eight blocks.
+  const settings = `eclair.channel { max-accepted-htlcs = ${seat.maxHtlcs}, min-depth-blocks = 6 }`;
+  const command = [program, ...(await prepareEclair(await placeOf(seat), apiPort, settings))];
+  const launch = { command, driver: new EclairDriver(eclairHttp(apiPort)), till: eclairTill(apiPort) };
+  return startForeign({ ...seat, environment: { ...seat.environment, JAVA_OPTS } }, launch);
+}
+
+function eclairTill(apiPort: number): Till {
+  const post = poster('eclair', apiPort, {
+    authorization: `Basic ${Buffer.from(`:${ECLAIR_PASSWORD}`).toString('base64')}`,
+    'content-type': 'application/x-www-form-urlencoded',
+  });
+  return {
+    invoice: async ({ amountMsat }) =>
+      invoiceSchema.parse(await post('/createinvoice', `amountMsat=${amountMsat}&description=payment`)).serialized,
+    async pay(invoice) {
+      const { type, parts } = paymentSchema.parse(await post('/payinvoice', `invoice=${invoice}&blocking=true`));
+      return type === 'payment-sent' ? { feeMsat: sumOf(parts.map(({ feesPaid }) => feesPaid)) } : { failure: type };
+    },
+  };
+}

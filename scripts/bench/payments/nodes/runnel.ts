@@ -1,0 +1,79 @@
+/** Runs the daemon of a built checkout of Runnel, and calls it with that checkout's own client. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { z } from 'zod';
+import { freePorts } from '../../../../src/devnet/cluster/ports.ts';
+import { waitUntil } from '../../../../src/devnet/cluster/wait.ts';
+import { isUsable } from '../../../../src/devnet/topology/site.ts';
+import type * as ClientModule from '../../../../src/sdk/client/client.ts';
+import { childrenOf } from '../../shared/usage.ts';
+import { runnelTill } from '../till.ts';
+import { runAt, type Contender, type Member, type Seat } from './member.ts';
+
+const START_TIMEOUT_MS = 120_000;
+
+const manifest = z.object({
+  bin: z.object({ runneld: z.string() }),
+  exports: z.object({ './client': z.object({ default: z.string() }) }),
+});
+
+/** Resolves with undefined unless the folder is a checkout that has been built. */
+export async function runnelIn(checkout: string, title: string): Promise<Contender | undefined> {
+  const path = join(checkout, 'package.json');
+  const files = existsSync(path) ? manifest.safeParse(JSON.parse(readFileSync(path, 'utf8'))).data : undefined;
+  if (files === undefined) return undefined;
+  const program = resolve(checkout, files.bin.runneld);
+  const clientFile = resolve(checkout, files.exports['./client'].default);
+  if (!existsSync(program) || !existsSync(clientFile)) return undefined;
+  const library = (await import(pathToFileURL(clientFile).href)) as typeof ClientModule;
+  return { title, isRunnel: true, isJitCompiled: true, start: (seat) => start(program, library, seat) };
+}
+
+async function start(program: string, { createClient, findApi }: typeof ClientModule, seat: Seat): Promise<Member> {
+  const { name, dataDir, chain, port, maxHtlcs } = seat;
+  const [meshPort] = await freePorts(1);
+  const meshAddress = `/ip4/127.0.0.1/tcp/${meshPort}`;
+  // Every release knows these flags. All else is at its default, and so are the 483 HTLCs of all rows but one.
+  const flags = {
+    datadir: dataDir,
+    network: 'regtest',
+    'api-port': 0,
+    listen: meshAddress,
+    'lightning-listen': `127.0.0.1:${port}`,
+    'chain-rpc-url': chain.url,
+    'chain-rpc-cookie-file': chain.cookieFile,
+    'channel-max-accepted-htlcs': maxHtlcs,
+  };
+  const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
+  const guard = runAt(seat, [process.execPath, program, ...args]);
+  await waitUntil(`${name} takes peers`, START_TIMEOUT_MS, async () => {
+    guard.assertRunning();
+    const api = findApi(dataDir);
+    return api !== undefined && (await createClient(api).getinfo()).addresses.length > 0 ? undefined : 'not yet';
+  });
+  const api = findApi(dataDir);
+  if (api === undefined) throw guard.failure();
+  const client = createClient(api);
+  const { nodeId: id, version } = await client.getinfo();
+  return {
+    name,
+    id,
+    version,
+    port,
+    meshAddress,
+    client,
+    process: { pid: childrenOf(guard.pid)[0] },
+    till: await runnelTill({ client }),
+    blockHeight: async () => (await client.getinfo()).blockHeight,
+    newAddress: async () => (await client.newaddress()).address,
+    onchain: async () => (await client.balance()).onchain,
+    connect: async (nodeId, address) => void (await client.connect({ nodeId, address })),
+    open: async ({ nodeId, fundingSat, pushMsat }) =>
+      (await client.open({ nodeId, amountSat: fundingSat, pushMsat })).channelId,
+    graph: () => client.graph(),
+    usableChannels: async () =>
+      (await client.channels()).channels.filter(isUsable).flatMap(({ shortChannelId }) => shortChannelId ?? []),
+    sentInto: async (channel) => (await client.payments({ channel, status: 'succeeded', limit: 1 })).total,
+  };
+}
