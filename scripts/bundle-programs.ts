@@ -6,7 +6,10 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { programSources } from '../src/devnet/cluster/programs.ts';
+import { leftOut } from './bundling/left-out.ts';
 import { licences } from './bundling/licences.ts';
+import { inAscii } from './bundling/one-byte.ts';
+import { oneCopyOf } from './bundling/one-copy.ts';
 
 const DIST = resolve('dist');
 const OUT = join(DIST, 'programs');
@@ -32,6 +35,9 @@ const COMMON_JS_ON_DEMAND = ['socks', 'yaml'];
 /** Only the build lays out charts, so an installed package has no ELK. */
 const BUILD_ONLY = ['elkjs'];
 
+/** esbuild keeps all of the object `z`, with the messages of sixty languages, but only the used parts of a namespace. */
+const withZodNamespace = (code: string): string => code.replace("import { z } from 'zod'", "import * as z from 'zod'");
+
 /** Gives each module the URL that it has in `dist`, since it finds pages and workers from there. */
 const ownUrls: Plugin = {
   name: 'own-urls',
@@ -39,7 +45,7 @@ const ownUrls: Plugin = {
     bundler.onLoad({ filter: /\.js$/ }, ({ path }) => {
       if (!path.startsWith(DIST + sep)) return undefined;
       const url = `new URL(${JSON.stringify(relative(OUT, path))}, import.meta.url).href`;
-      return { contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', url) };
+      return { contents: withZodNamespace(readFileSync(path, 'utf8')).replaceAll('import.meta.url', url) };
     });
   },
 };
@@ -77,7 +83,11 @@ const { metafile } = await build({
   banner: {
     js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
   },
-  plugins: [ownUrls, sharedErrors],
+  // V8 keeps the text of every module in memory. Names stay as they are, so that stack traces can be read.
+  minifyWhitespace: true,
+  lineLimit: 120,
+  legalComments: 'none',
+  plugins: [ownUrls, sharedErrors, leftOut, oneCopyOf(['protons-runtime', 'uint8arraylist'])],
   metafile: true,
   logLevel: 'warning',
 });
@@ -85,4 +95,5 @@ for (const { entryPoint = '' } of Object.values(metafile.outputs)) {
   if (metafile.inputs[entryPoint]?.format === 'cjs')
     throw new Error(`${entryPoint} would lose its named exports: add its package to COMMON_JS_ON_DEMAND`);
 }
+for (const path of Object.keys(metafile.outputs)) writeFileSync(path, inAscii(readFileSync(path, 'utf8')));
 writeFileSync(join(OUT, 'LICENSES.txt'), licences(Object.keys(metafile.inputs)));
