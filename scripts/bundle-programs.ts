@@ -9,7 +9,7 @@ import { programSources } from '../src/devnet/cluster/programs.ts';
 import { leftOut } from './bundling/left-out.ts';
 import { licences } from './bundling/licences.ts';
 import { inAscii } from './bundling/one-byte.ts';
-import { oneCopyOf } from './bundling/one-copy.ts';
+import { oneCopy } from './bundling/one-copy.ts';
 
 const DIST = resolve('dist');
 const OUT = join(DIST, 'programs');
@@ -66,34 +66,42 @@ const sharedErrors: Plugin = {
   },
 };
 
-rmSync(OUT, { recursive: true, force: true });
-const { metafile } = await build({
-  entryPoints: Object.entries({ ...programSources, ...TEST_LIBRARIES, ...THREADS }).map(([out, source]) => ({
-    out,
-    in: join(DIST, source),
-  })),
-  outdir: OUT,
-  bundle: true,
-  splitting: true,
-  platform: 'node',
-  target: 'node20.19',
-  format: 'esm',
-  external: [...WITH_BINARIES, ...ONCE_A_PROCESS, ...COMMON_JS_ON_DEMAND, ...BUILD_ONLY],
-  // Packages in CommonJS ask for the modules of Node.js with `require`.
-  banner: {
-    js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
-  },
-  // V8 keeps the text of every module in memory. Names stay as they are, so that stack traces can be read.
-  minifyWhitespace: true,
-  lineLimit: 120,
-  legalComments: 'none',
-  plugins: [ownUrls, sharedErrors, leftOut, oneCopyOf(['protons-runtime', 'uint8arraylist'])],
-  metafile: true,
-  logLevel: 'warning',
-});
-for (const { entryPoint = '' } of Object.values(metafile.outputs)) {
-  if (metafile.inputs[entryPoint]?.format === 'cjs')
-    throw new Error(`${entryPoint} would lose its named exports: add its package to COMMON_JS_ON_DEMAND`);
+/** Bundles the sources with shared chunks, and returns the files that went into them. */
+async function bundle(sources: Readonly<Record<string, string>>): Promise<string[]> {
+  const { metafile } = await build({
+    entryPoints: Object.entries(sources).map(([out, source]) => ({
+      out,
+      in: join(DIST, source),
+    })),
+    outdir: OUT,
+    bundle: true,
+    splitting: true,
+    platform: 'node',
+    target: 'node20.19',
+    format: 'esm',
+    external: [...WITH_BINARIES, ...ONCE_A_PROCESS, ...COMMON_JS_ON_DEMAND, ...BUILD_ONLY],
+    // Packages in CommonJS ask for the modules of Node.js with `require`.
+    banner: {
+      js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
+    },
+    // V8 keeps the text of every module in memory. Names stay as they are, so that stack traces can be read.
+    minifyWhitespace: true,
+    lineLimit: 120,
+    legalComments: 'none',
+    plugins: [ownUrls, sharedErrors, leftOut, oneCopy],
+    metafile: true,
+    logLevel: 'warning',
+  });
+  for (const { entryPoint = '' } of Object.values(metafile.outputs)) {
+    if (metafile.inputs[entryPoint]?.format === 'cjs')
+      throw new Error(`${entryPoint} would lose its named exports: add its package to COMMON_JS_ON_DEMAND`);
+  }
+  for (const path of Object.keys(metafile.outputs)) writeFileSync(path, inAscii(readFileSync(path, 'utf8')));
+  return Object.keys(metafile.inputs);
 }
-for (const path of Object.keys(metafile.outputs)) writeFileSync(path, inAscii(readFileSync(path, 'utf8')));
-writeFileSync(join(OUT, 'LICENSES.txt'), licences(Object.keys(metafile.inputs)));
+
+rmSync(OUT, { recursive: true, force: true });
+// Shared with the others, the daemon's code would be split into four times as many files, which take time and memory.
+const { runneld, ...otherPrograms } = programSources;
+const inputs = [await bundle({ runneld }), await bundle({ ...otherPrograms, ...TEST_LIBRARIES, ...THREADS })];
+writeFileSync(join(OUT, 'LICENSES.txt'), licences(inputs.flat()));

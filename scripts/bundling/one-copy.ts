@@ -1,30 +1,30 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { Plugin } from 'esbuild';
 
-/** Marks the question that the plugin asks esbuild itself. */
+/** npm installs these again below each part of libp2p, since noise has older versions at the top of `node_modules`. */
+const REPEATED = /^(protons-runtime|uint8arraylist)$/;
+/** This package needs both, and its copies stand for all of the same version. */
+const MODEL = resolve('node_modules/@libp2p/utils');
+/** Marks the questions that the plugin asks esbuild itself. */
 const ASKED = Symbol('asked');
 
-/**
- * Bundles each version of the named packages once. Where an older version has the top of `node_modules`, npm installs the
- * newer one again below each package that needs it.
- */
-export function oneCopyOf(packages: readonly string[]): Plugin {
-  return {
-    name: 'one-copy',
-    setup(bundler) {
-      const firstPaths = new Map<string, string>();
-      const filter = new RegExp(`^(${packages.join('|')})$`);
-      bundler.onResolve({ filter }, async ({ path: name, kind, resolveDir, pluginData }) => {
-        if (pluginData === ASKED) return undefined;
-        const found = await bundler.resolve(name, { kind, resolveDir, pluginData: ASKED });
-        if (found.errors.length > 0) return found;
-        const folder = found.path.slice(0, found.path.lastIndexOf(name) + name.length);
-        const { version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { version: string };
-        const key = `${name}@${version} ${kind}`;
-        if (!firstPaths.has(key)) firstPaths.set(key, found.path);
-        return { path: firstPaths.get(key) ?? found.path, sideEffects: found.sideEffects };
-      });
-    },
-  };
+/** Bundles one copy of the packages that npm installs many times. */
+export const oneCopy: Plugin = {
+  name: 'one-copy',
+  setup(bundler) {
+    bundler.onResolve({ filter: REPEATED }, async ({ path: name, kind, resolveDir, pluginData }) => {
+      if (pluginData === ASKED) return undefined;
+      const own = await bundler.resolve(name, { kind, resolveDir, pluginData: ASKED });
+      const model = await bundler.resolve(name, { kind, resolveDir: MODEL, pluginData: ASKED });
+      if (own.errors.length > 0 || model.errors.length > 0) return undefined;
+      const isSame = versionOf(name, own.path) === versionOf(name, model.path);
+      return isSame ? { path: model.path, sideEffects: model.sideEffects } : undefined;
+    });
+  },
+};
+
+function versionOf(name: string, file: string): string {
+  const folder = file.slice(0, file.lastIndexOf(name) + name.length);
+  return (JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { version: string }).version;
 }

@@ -165,8 +165,10 @@ const digits = (what: string, pattern: RegExp) =>
 export const paymentRef = digits('a payment hash', /^[0-9a-f]{4,64}$/).meta({
   description: 'Payment hash, or its first 4 or more digits',
 });
+/** In a literal, the bundle would escape the ellipsis, and not every reader of the OpenAPI description knows `\u`. */
+const TXID_REF = new RegExp('^[0-9a-f]{4,64}(…?:[0-9]{1,5})?$');
 /** The first digits of a txid. `runnel pending` shows outputs, such as `ec668281753d7419…:0`, which name it too. */
-export const txidRef = digits('a txid', /^[0-9a-f]{4,64}(…?:[0-9]{1,5})?$/).meta({
+export const txidRef = digits('a txid', TXID_REF).meta({
   description: 'Transaction id, or its first 4 or more digits',
 });
 
