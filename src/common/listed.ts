@@ -1,6 +1,8 @@
-/** The first format of a process takes 20 ms to make, so it waits for its first use. */
-let lists: Intl.ListFormat | undefined;
-
-/** Joins phrases as `a, b and c`, and leaves out those that do not apply. */
-export const listed = (phrases: readonly (string | false | undefined)[]): string =>
-  (lists ??= new Intl.ListFormat('en-GB')).format(phrases.filter((phrase) => typeof phrase === 'string'));
+/**
+ * Joins phrases as `a, b and c`, and leaves out those that do not apply. `Intl.ListFormat` would do the same, but its first
+ * use takes 20 ms and 5 MB.
+ */
+export function listed(phrases: readonly (string | false | undefined)[]): string {
+  const all = phrases.filter((phrase) => typeof phrase === 'string');
+  return all.length < 3 ? all.join(' and ') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`;
+}

@@ -1,6 +1,7 @@
 import { sumOf, toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import type { Output } from '../../api/contract.ts';
 import { ago } from '../../common/ago.ts';
+import { listed } from '../../common/listed.ts';
 import { localTime } from '../../common/local-time.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
@@ -81,7 +82,7 @@ function watchedBy(working: readonly TowerStanding[], exposed: readonly LiveChan
   const own = working.filter(({ isOwn }) => isOwn);
   const coversHtlcs = own.length > 0 && exposed.every((channel) => own.some(({ covers }) => covers(channel)));
   const covering = working.filter(({ covers }) => exposed.length === 0 || exposed.some(covers));
-  const names = new Intl.ListFormat('en').format(covering.map(({ name }) => name));
+  const names = listed(covering.map(({ name }) => name));
   const coveredAtMs = Math.max(...covering.map((tower) => tower.coveredAtMs ?? 0));
   const checkedAtMs = Math.max(...covering.map(({ lastCheck }) => lastCheck?.atMs ?? 0));
   const checked =

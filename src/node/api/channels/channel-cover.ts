@@ -1,4 +1,5 @@
 import type { Output } from '../../../api/contract.ts';
+import { listed } from '../../../common/listed.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { hasLostState } from '../../../services/watchtower/client/tower-link.ts';
 import type { TowerStanding } from '../../../services/watchtower/client/towers.ts';
@@ -16,7 +17,7 @@ export function channelCover(all: readonly TowerStanding[], channel: LiveChannel
 }
 
 function coveredText(towers: ChannelCover['towers']): string {
-  const names = new Intl.ListFormat('en').format(towers.map(({ name, own }) => (own ? `${name} (own)` : name)));
+  const names = listed(towers.map(({ name, own }) => (own ? `${name} (own)` : name)));
   return `Covered while you are away by ${names}${towers.some(({ own }) => own) ? '' : ', but for HTLCs'}`;
 }
 
