@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 /** Threads are started from compiled files, as in a daemon. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import type { SignatureClaim } from '../../protocols/gossip/gossip-message.ts';
 import {
@@ -87,6 +87,22 @@ it('checks by itself what a broken thread had, and says that it broke', async ()
   const pool = poolOf(UncompiledPool);
   expect(await Promise.all([pool.areValid([claim(1)]), pool.areValid([claim(2, false)])])).toEqual([true, false]);
   expect(problems[0]).toMatchObject({ code: 'signature_thread' });
+});
+
+it('starts a thread only for more signatures than it may check in place', async () => {
+  const tried: Error[] = [];
+  // Its thread's file is not there uncompiled, so each start of a thread shows as a problem.
+  const pool = new UncompiledPool({ onProblem: (problem) => tried.push(problem), inPlacePerSecond: 3 });
+  pools.push(pool);
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  expect(await pool.areValid([claim(1), claim(2)])).toBe(true);
+  expect(await pool.areValid([claim(3, false)])).toBe(false);
+  now.mockReturnValue(1_000);
+  expect(await pool.areValid([claim(1), claim(2), claim(3)])).toBe(true);
+  expect(tried).toEqual([]);
+  expect(await pool.areValid([claim(4)])).toBe(true);
+  expect(tried[0]).toMatchObject({ code: 'signature_thread' });
 });
 
 it('checks by itself in a process that may not start threads', () => {

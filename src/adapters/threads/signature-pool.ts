@@ -15,6 +15,8 @@ export interface SignaturePoolOptions {
    * the caller reads on.
    */
   readonly earlyQuestions?: number;
+  /** While no thread runs, up to so many signatures a second are checked in the calling thread. The default is none. */
+  readonly inPlacePerSecond?: number;
 }
 
 /** A batch has this many signatures. It takes some milliseconds, so that the next one does not wait long. */
@@ -43,8 +45,8 @@ interface Thread {
  * Questions from the same turn of the event loop go out together. While all threads are busy, questions gather into
  * fuller batches.
  *
- * The first question starts a thread. Another thread starts when the others have more than they can do. The callers
- * limit how many questions wait.
+ * The first question beyond `inPlacePerSecond` starts a thread. Another thread starts when the others have more than
+ * they can do. The callers limit how many questions wait.
  */
 export class SignaturePool implements SignatureChecker {
   readonly #options: SignaturePoolOptions;
@@ -53,6 +55,8 @@ export class SignaturePool implements SignatureChecker {
   #waiting: Question[] = [];
   #turn: NodeJS.Immediate | undefined;
   #isStopped = false;
+  /** Counts the signatures that were asked for while no thread ran, in the second that has begun at `sinceMs`. */
+  #trickle = { sinceMs: -Infinity, claims: 0 };
 
   constructor(options: SignaturePoolOptions) {
     this.#options = options;
@@ -61,6 +65,7 @@ export class SignaturePool implements SignatureChecker {
 
   areValid(claims: readonly SignatureClaim[]): Promise<boolean> {
     if (this.#isStopped) return Promise.reject(new CheckerStoppedError());
+    if (this.#isTrickle(claims.length)) return inlineSignatures.areValid(claims);
     return new Promise((resolve, reject) => {
       this.#waiting.push({ claims, resolve, reject });
       if (this.#waiting.length === this.#options.earlyQuestions) this.#handOut();
@@ -78,6 +83,16 @@ export class SignaturePool implements SignatureChecker {
     this.#waiting = [];
     for (const thread of this.#threads) this.#end(thread);
     for (const question of open) question.reject(new CheckerStoppedError());
+  }
+
+  /** Tells whether so few signatures come that a thread is not worth its memory. */
+  #isTrickle(claims: number): boolean {
+    const { inPlacePerSecond } = this.#options;
+    if (inPlacePerSecond === undefined || this.#threads.size > 0 || this.#waiting.length > 0) return false;
+    const nowMs = performance.now();
+    if (nowMs - this.#trickle.sinceMs >= 1_000) this.#trickle = { sinceMs: nowMs, claims: 0 };
+    this.#trickle.claims += claims;
+    return this.#trickle.claims <= inPlacePerSecond;
   }
 
   #handOut(): void {
