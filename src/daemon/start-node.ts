@@ -38,13 +38,11 @@ import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, PAGE_BYTES, towerFlagOf } from './data-files.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
-import { connectLightChain } from './light-connection.ts';
 import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
 import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { nostrOf } from './nostr.ts';
-import { openTower } from './open-tower.ts';
 import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
 import { noTowerApi } from './tower-api.ts';
@@ -85,7 +83,9 @@ async function startWith(
   };
   try {
     const database = lent?.database ?? openOwnDatabase(config, release);
-    const connection = bitcoind ?? connectLightChain(config, logger, () => node?.chainAlarms, dialer);
+    const connection =
+      bitcoind ??
+      (await import('./light-connection.ts')).connectLightChain(config, logger, () => node?.chainAlarms, dialer);
     release.push(() => connection.close());
     const backup = files.backup === undefined ? undefined : readBackupFile(files.backup);
     const loaded = lent?.loaded ?? (await loadSigner(config, files, logger, () => connection.checkBeforeSeed()));
@@ -149,6 +149,8 @@ async function startWith(
       clock: systemClock,
       signatures: new SignaturePool({
         onProblem: (error) => logger.warn({ err: error }, 'a thread that checks signatures failed'),
+        // That many take some 5 ms.
+        inPlacePerSecond: 100,
       }),
       randomBytes: pooledRandomBytes(),
       logger,
@@ -173,7 +175,7 @@ async function startWith(
     tor?.start(started.alarms);
     await started.load();
     const beside = config.tower.enabled
-      ? openTower(config, {
+      ? (await import('./open-tower.ts')).openTower(config, {
           chain: connection.chain,
           logger,
           alarms: started.alarms,
