@@ -12,7 +12,8 @@ import { SystemdNotices } from '../daemon/systemd-notices.ts';
 import { fatalLine } from './fatal.ts';
 import type { Flags } from './runneld-flags.ts';
 import { endSignal } from './signals.ts';
-import { letHeapGrow, optimizeWhenBusy } from './v8-settings.ts';
+import { optimizeWhenBusy } from './v8-settings.ts';
+import { fitYoungSpace } from './young-space.ts';
 
 /** The severity of an error in syslog. */
 const ERROR_SEVERITY = 3;
@@ -56,7 +57,7 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
     });
     const systemd = new SystemdNotices(process.env, (err) => logger.warn({ err }, 'systemd could not be told'));
     const start: typeof startNode = async (...args) => {
-      const node = await startNode(...args).finally(letHeapGrow);
+      const node = await startNode(...args).finally(fitYoungSpace);
       optimizeWhenBusy(node.events);
       return node;
     };

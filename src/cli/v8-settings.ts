@@ -1,22 +1,17 @@
 /** Fits V8 to a daemon. V8 reads these flags each time that it needs them, so they can be set while it runs. */
 import { setFlagsFromString } from 'node:v8';
 import type { NodeEvents } from '../api/events.ts';
+import { holdYoungSpace } from './young-space.ts';
 
 /** A node counts as busy after so many events, which are those of some hundred payments. */
 const BUSY_EVENTS = 1_000;
 
-/** Call this before the daemon's modules are loaded, and `letHeapGrow` once the node has started. */
+/** Call this before the daemon's modules are loaded, and `fitYoungSpace` once the node has started. */
 export function prepareV8(): void {
-  // V8 doubles its space for young objects whenever many of them stay alive, as all code does. A node would begin with
-  // 30 MB there that only a busy one needs.
-  setFlagsFromString('--semi-space-growth-factor=1');
+  // All code stays alive, so loading it would grow the space for young objects to a size that only a busy node needs.
+  holdYoungSpace();
   // On a machine with much memory, V8 lets the heap grow to four times what is alive before it collects garbage.
-  setFlagsFromString('--heap-growing-percent=50');
-}
-
-/** Lets the space for young objects grow with the node's work, as it does by default. */
-export function letHeapGrow(): void {
-  setFlagsFromString('--semi-space-growth-factor=2');
+  setFlagsFromString('--heap-growing-percent=25');
 }
 
 /**
