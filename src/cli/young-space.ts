@@ -21,6 +21,7 @@ export const holdYoungSpace = (): void => setGrowing(false);
 
 /** From now on, lets the space grow while the process is busy. V8 shrinks it again when the process is quiet. */
 export function fitYoungSpace(): void {
+  holdYoungSpace();
   let sinceMs = -Infinity;
   let count = 0;
   new PerformanceObserver((list) => {
@@ -28,7 +29,8 @@ export function fitYoungSpace(): void {
       if (startTime - sinceMs >= WINDOW_MS) [sinceMs, count] = [startTime, 0];
       count++;
     }
-    setGrowing(count >= MANY_COLLECTIONS && halfBytes() < ENOUGH_BYTES);
+    // Each doubling halves the count, so a growth that has begun goes on to the end.
+    setGrowing((isGrowing || count >= MANY_COLLECTIONS) && halfBytes() < ENOUGH_BYTES);
   }).observe({ entryTypes: ['gc'] });
 }
 

@@ -80,6 +80,6 @@ describe('the space for young objects', () => {
   });
 
   it('grows in a busy process, but not to the limit of V8', { timeout: 60_000 }, () => {
-    expect(after(600).half).toBeOneOf([2, 4, 8]);
+    expect(after(600).half).toBe(8);
   });
 });
