@@ -6,7 +6,10 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { programSources } from '../src/devnet/cluster/programs.ts';
+import { leftOut } from './bundling/left-out.ts';
 import { licences } from './bundling/licences.ts';
+import { inAscii } from './bundling/one-byte.ts';
+import { oneCopy } from './bundling/one-copy.ts';
 
 const DIST = resolve('dist');
 const OUT = join(DIST, 'programs');
@@ -32,6 +35,9 @@ const COMMON_JS_ON_DEMAND = ['socks', 'yaml'];
 /** Only the build lays out charts, so an installed package has no ELK. */
 const BUILD_ONLY = ['elkjs'];
 
+/** esbuild keeps all of the object `z`, with the messages of sixty languages, but only the used parts of a namespace. */
+const withZodNamespace = (code: string): string => code.replace("import { z } from 'zod'", "import * as z from 'zod'");
+
 /** Gives each module the URL that it has in `dist`, since it finds pages and workers from there. */
 const ownUrls: Plugin = {
   name: 'own-urls',
@@ -39,7 +45,7 @@ const ownUrls: Plugin = {
     bundler.onLoad({ filter: /\.js$/ }, ({ path }) => {
       if (!path.startsWith(DIST + sep)) return undefined;
       const url = `new URL(${JSON.stringify(relative(OUT, path))}, import.meta.url).href`;
-      return { contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', url) };
+      return { contents: withZodNamespace(readFileSync(path, 'utf8')).replaceAll('import.meta.url', url) };
     });
   },
 };
@@ -60,29 +66,42 @@ const sharedErrors: Plugin = {
   },
 };
 
-rmSync(OUT, { recursive: true, force: true });
-const { metafile } = await build({
-  entryPoints: Object.entries({ ...programSources, ...TEST_LIBRARIES, ...THREADS }).map(([out, source]) => ({
-    out,
-    in: join(DIST, source),
-  })),
-  outdir: OUT,
-  bundle: true,
-  splitting: true,
-  platform: 'node',
-  target: 'node20.19',
-  format: 'esm',
-  external: [...WITH_BINARIES, ...ONCE_A_PROCESS, ...COMMON_JS_ON_DEMAND, ...BUILD_ONLY],
-  // Packages in CommonJS ask for the modules of Node.js with `require`.
-  banner: {
-    js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
-  },
-  plugins: [ownUrls, sharedErrors],
-  metafile: true,
-  logLevel: 'warning',
-});
-for (const { entryPoint = '' } of Object.values(metafile.outputs)) {
-  if (metafile.inputs[entryPoint]?.format === 'cjs')
-    throw new Error(`${entryPoint} would lose its named exports: add its package to COMMON_JS_ON_DEMAND`);
+/** Bundles the sources with shared chunks, and returns the files that went into them. */
+async function bundle(sources: Readonly<Record<string, string>>): Promise<string[]> {
+  const { metafile } = await build({
+    entryPoints: Object.entries(sources).map(([out, source]) => ({
+      out,
+      in: join(DIST, source),
+    })),
+    outdir: OUT,
+    bundle: true,
+    splitting: true,
+    platform: 'node',
+    target: 'node20.19',
+    format: 'esm',
+    external: [...WITH_BINARIES, ...ONCE_A_PROCESS, ...COMMON_JS_ON_DEMAND, ...BUILD_ONLY],
+    // Packages in CommonJS ask for the modules of Node.js with `require`.
+    banner: {
+      js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
+    },
+    // V8 keeps the text of every module in memory. Names stay as they are, so that stack traces can be read.
+    minifyWhitespace: true,
+    lineLimit: 120,
+    legalComments: 'none',
+    plugins: [ownUrls, sharedErrors, leftOut, oneCopy],
+    metafile: true,
+    logLevel: 'warning',
+  });
+  for (const { entryPoint = '' } of Object.values(metafile.outputs)) {
+    if (metafile.inputs[entryPoint]?.format === 'cjs')
+      throw new Error(`${entryPoint} would lose its named exports: add its package to COMMON_JS_ON_DEMAND`);
+  }
+  for (const path of Object.keys(metafile.outputs)) writeFileSync(path, inAscii(readFileSync(path, 'utf8')));
+  return Object.keys(metafile.inputs);
 }
-writeFileSync(join(OUT, 'LICENSES.txt'), licences(Object.keys(metafile.inputs)));
+
+rmSync(OUT, { recursive: true, force: true });
+// Shared with the others, the daemon's code would be split into four times as many files, which take time and memory.
+const { runneld, ...otherPrograms } = programSources;
+const inputs = [await bundle({ runneld }), await bundle({ ...otherPrograms, ...TEST_LIBRARIES, ...THREADS })];
+writeFileSync(join(OUT, 'LICENSES.txt'), licences(inputs.flat()));

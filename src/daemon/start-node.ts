@@ -34,13 +34,11 @@ import { logCrypto } from './crypto-notice.ts';
 import { towerFlagOf } from './data-files.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
-import { connectLightChain } from './light-connection.ts';
 import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
 import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { nostrOf } from './nostr.ts';
-import { openTower } from './open-tower.ts';
 import { openOwnStorage } from './own-storage.ts';
 import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
@@ -88,7 +86,9 @@ async function startWith(
       lent === undefined
         ? openOwnStorage(config, release, fail)
         : { ...lent, backupFile: backupFileIn(config.dataDir) };
-    const connection = bitcoind ?? connectLightChain(config, logger, () => node?.chainAlarms, dialer);
+    const connection =
+      bitcoind ??
+      (await import('./light-connection.ts')).connectLightChain(config, logger, () => node?.chainAlarms, dialer);
     release.push(() => connection.close());
     const backup = files.backup === undefined ? undefined : readBackupFile(files.backup);
     const loaded = lent?.loaded ?? (await loadSigner(config, files, logger, () => connection.checkBeforeSeed()));
@@ -149,6 +149,8 @@ async function startWith(
       clock: systemClock,
       signatures: new SignaturePool({
         onProblem: (error) => logger.warn({ err: error }, 'a thread that checks signatures failed'),
+        // That many take some 5 ms.
+        inPlacePerSecond: 100,
       }),
       randomBytes: pooledRandomBytes(),
       logger,
@@ -174,7 +176,7 @@ async function startWith(
     tor?.start(started.alarms);
     await started.load();
     const beside = config.tower.enabled
-      ? openTower(config, {
+      ? (await import('./open-tower.ts')).openTower(config, {
           chain: connection.chain,
           logger,
           alarms: started.alarms,
