@@ -15,8 +15,17 @@ export function openOwnStorage(
 ): Required<Pick<NodeOptions, 'database' | 'gate' | 'backupFile'>> {
   const lock = lockDataFolder(dataDir);
   release.push(() => lock.release());
-  const database = openWithRedoLog({ path: join(dataDir, DATABASE_FILE), pageBytes: PAGE_BYTES }, onFailure);
-  release.push(() => database.close());
+  let report = onFailure;
+  const path = join(dataDir, DATABASE_FILE);
+  const database = openWithRedoLog({ path, pageBytes: PAGE_BYTES }, (error) => report(error));
+  release.push(() => {
+    // Nobody waits for `onFailure` any more, and a stop that leaves a redo log must not pass for a clean one.
+    const failures: unknown[] = [];
+    report = (error) => void failures.push(error);
+    database.close();
+    lock.release();
+    if (failures.length > 0) throw failures[0];
+  });
   // Another machine may have gone on with the channels, and an old commitment would lose them.
   if (WorkingCopy.of(database) !== undefined)
     throw new ConfigError([

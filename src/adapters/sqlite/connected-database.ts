@@ -142,7 +142,7 @@ export class ConnectedDatabase implements RewindableDatabase {
   #rollback(cause?: unknown): void {
     if (this.#state === 'closed') return;
     this.#state = 'idle';
-    if (this.#native.isTransaction) this.#native.exec(this.#bounds.rollback);
+    if (this.#native.isTransaction) this.#guarded('writing', () => this.#native.exec(this.#bounds.rollback));
     else if (this.#bounds === MARKED) {
       this.#bounds = UNMARKED;
       throw lostMark(cause);

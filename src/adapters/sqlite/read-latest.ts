@@ -25,10 +25,14 @@ function partsOf(path: string): { readonly image: DatabaseImage; readonly statem
   try {
     for (;;) {
       const salt = saltOf(file);
-      const statements = salt === 0 ? [] : readRedoLog(path, salt);
-      // If the node has committed meanwhile, it may have overwritten the log.
-      const image = file.reading(() => (saltOf(file) === salt ? imageOf(file) : undefined));
-      if (image !== undefined) return { image, statements };
+      // If the node commits meanwhile, it may overwrite or remove the log.
+      try {
+        const statements = salt === 0 ? [] : readRedoLog(path, salt);
+        const image = file.reading(() => (saltOf(file) === salt ? imageOf(file) : undefined));
+        if (image !== undefined) return { image, statements };
+      } catch (error) {
+        if (saltOf(file) === salt) throw error;
+      }
     }
   } finally {
     file.close();

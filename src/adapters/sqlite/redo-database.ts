@@ -4,6 +4,7 @@ import { Gate, GateClosedError } from '../../common/runtime/gate.ts';
 import { StorageError, type SqlParameter } from '../../common/storage/database.ts';
 import { toStorageError } from '../../common/storage/errors.ts';
 import { RecordingDatabase } from '../../common/storage/recording-database.ts';
+import type { Statement } from '../../common/storage/statements.ts';
 import type { ConnectedDatabase } from './connected-database.ts';
 import { RedoLog, saltOf } from './redo-log.ts';
 
@@ -23,17 +24,17 @@ export class RedoDatabase extends RecordingDatabase {
   readonly gate = new Gate();
   readonly #sqlite: ConnectedDatabase;
   readonly #log: RedoLog;
-  readonly #onFailure: (error: StorageError) => void;
+  readonly #onFailure: (error: unknown) => void;
   #salt = randomInt(MAX_SALT);
   /** Counts the transactions that wrote. */
   #position = 0;
   /** Runs while SQLite's transaction is open. */
   #batch: NodeJS.Timeout | undefined;
   #isSyncing = false;
-  #failure: StorageError | undefined;
+  #failure: unknown;
   #isClosed = false;
 
-  constructor(sqlite: ConnectedDatabase, onFailure: (error: StorageError) => void) {
+  constructor(sqlite: ConnectedDatabase, onFailure: (error: unknown) => void) {
     super(sqlite);
     this.#sqlite = sqlite;
     this.#onFailure = onFailure;
@@ -61,31 +62,36 @@ export class RedoDatabase extends RecordingDatabase {
   transaction<T>(work: () => T): T {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#batch === undefined) this.#beginBatch();
-    return this.#watched(() => {
-      let isLogged: boolean | undefined;
-      const result = this.recording(work, (statements) => {
-        if (statements.length > 0) isLogged = this.#log.append(statements);
-      });
-      if (isLogged === undefined) return result;
-      this.gate.wrote(++this.#position);
-      if (!isLogged) this.#commitBatch();
+    let written: readonly Statement[] = [];
+    const result = this.#watched(() => this.recording(work, (statements) => void (written = statements)));
+    if (written.length === 0) return result;
+    // A record cannot be taken back, so it is written only when the savepoint can no longer be.
+    this.gate.wrote(++this.#position);
+    this.#vital(() => {
+      if (!this.#log.append(written)) this.#commitBatch();
       // Also after a commit, since the gate must not open within the caller's work.
       this.#sync();
-      return result;
     });
+    return result;
   }
 
   /** Returns when all transactions are on the disk. Call it before another file is written that depends on them. */
   syncNow(): void {
     if (this.#failure !== undefined) throw this.#failure;
-    this.#watched(() => this.#log.syncNow());
+    const { path } = this;
+    if (this.#isClosed || this.inTransaction)
+      throw new StorageError('storage_misuse', `${path} is closed, or in a transaction`, { path });
+    // A second sync of the log could miss an error that the running one gets.
+    if (this.#batch !== undefined) this.#vital(() => this.#commitBatch());
   }
 
-  /** Leaves a database that needs no log, unless the disk has failed. */
+  /** Leaves a database that needs no log, unless the disk has failed or a transaction is open. */
   close(): void {
     if (this.#isClosed) return;
     try {
-      if (this.#failure === undefined) {
+      // A commit would keep half of an open transaction. The log has all that came before it.
+      if (this.inTransaction) this.gate.close(new GateClosedError('storage_failed', 'the database was closed'));
+      else if (this.#failure === undefined) {
         if (this.#batch === undefined) this.#beginBatch();
         this.#commit(0);
         rmSync(this.#log.path, { force: true });
@@ -94,9 +100,10 @@ export class RedoDatabase extends RecordingDatabase {
       this.#fail(toStorageError(error, this.path, 'closing'));
     }
     this.#isClosed = true;
+    clearTimeout(this.#batch);
     this.#sqlite.close();
     if (!this.#isSyncing) this.#log.close();
-    this.gate.acknowledge(this.#position);
+    this.#acknowledge(this.#position);
   }
 
   #beginBatch(): void {
@@ -135,8 +142,26 @@ export class RedoDatabase extends RecordingDatabase {
       if (this.#isClosed) return this.#log.close();
       if (error !== undefined) return void this.#fail(error);
       if (this.#position > position) this.#sync();
-      this.gate.acknowledge(position);
+      this.#acknowledge(position);
     });
+  }
+
+  /** An output that throws has not left, so none may leave after it. The next start repeats them. */
+  #acknowledge(position: number): void {
+    try {
+      this.gate.acknowledge(position);
+    } catch (error) {
+      this.#fail(error, 'an output failed');
+    }
+  }
+
+  /** Runs an operation after whose failure, of whatever kind, the log may lack something that the tables have. */
+  #vital(operation: () => void): void {
+    try {
+      operation();
+    } catch (error) {
+      throw this.#fail(toStorageError(error, this.path, 'writing'));
+    }
   }
 
   #watched<T>(operation: () => T): T {
@@ -148,11 +173,11 @@ export class RedoDatabase extends RecordingDatabase {
     }
   }
 
-  #fail(error: StorageError): StorageError {
+  #fail<Failure>(error: Failure, cause = 'the disk failed'): Failure {
     if (this.#failure !== undefined) return error;
     this.#failure = error;
     clearTimeout(this.#batch);
-    this.gate.close(new GateClosedError('storage_failed', 'the disk failed'));
+    this.gate.close(new GateClosedError('storage_failed', cause));
     this.#onFailure(error);
     return error;
   }

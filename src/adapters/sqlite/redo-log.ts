@@ -6,7 +6,7 @@
  * `user_version`. The first checksum begins from the salt and each further one from the one before, so the valid records
  * are exactly those that the database lacks. A salt of 0 says that the database has no log.
  */
-import { closeSync, fdatasync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, fdatasync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { StorageError, type Database } from '../../common/storage/database.ts';
@@ -43,7 +43,7 @@ export class RedoLog {
     try {
       const zeros = new Uint8Array(BLOCK_BYTES);
       for (let at = 0; at < LOG_BYTES; at += BLOCK_BYTES) this.#write(zeros, at);
-      this.syncNow();
+      this.#guarded(() => fdatasyncSync(this.#file));
       this.#guarded(() => syncFolder(dirname(this.path)));
     } catch (error) {
       this.close();
@@ -78,10 +78,6 @@ export class RedoLog {
   /** Calls back once the records up to now are on the disk. Another thread waits for that. */
   sync(done: (error: StorageError | undefined) => void): void {
     fdatasync(this.#file, (error) => done(error === null ? undefined : toStorageError(error, this.path, 'writing')));
-  }
-
-  syncNow(): void {
-    this.#guarded(() => fdatasyncSync(this.#file));
   }
 
   close(): void {
@@ -130,10 +126,13 @@ export function redo(database: Database, statements: readonly Statement[]): void
 
 /** Commits what a process that ended without warning has left in the log, and removes the log. */
 export function recover(database: Database): void {
-  const salt = saltOf(database);
-  if (salt === 0) return;
+  // A process that was killed within its last commit may have left a salt of 0 that is not on the disk yet. Its log may
+  // go only after another commit.
+  if (saltOf(database) === 0 && !existsSync(redoPathOf(database.path))) return;
   database.transaction(() => {
-    redo(database, readRedoLog(database.path, salt));
+    // Another process may have committed while this one waited for the lock.
+    const salt = saltOf(database);
+    if (salt !== 0) redo(database, readRedoLog(database.path, salt));
     storeSalt(database, 0);
   });
   rmSync(redoPathOf(database.path), { force: true });

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { Database, RewindableDatabase, StorageError } from '../../common/storage/database.ts';
+import type { Database, RewindableDatabase } from '../../common/storage/database.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { openFile, openMemory } from './database-file.ts';
 import { RedoDatabase } from './redo-database.ts';
@@ -25,7 +25,7 @@ export const openDatabase = (options: OpenOptions): Database =>
   options.path === ':memory:' ? openRewindable() : openWith(options, (database) => database);
 
 /** Opens a database as `openDatabase` does, whose transactions go to a redo log first. */
-export const openWithRedoLog = (options: OpenOptions, onFailure: (error: StorageError) => void): RedoDatabase =>
+export const openWithRedoLog = (options: OpenOptions, onFailure: (error: unknown) => void): RedoDatabase =>
   openWith(options, (database) => new RedoDatabase(database, onFailure));
 
 function openWith<T>(options: OpenOptions, wrap: (database: ConnectedDatabase) => T): T {

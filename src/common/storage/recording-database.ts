@@ -2,11 +2,16 @@ import { expectEnded, StorageError, type Database, type SqlParameter } from './d
 import { applyMigrations, type Migration } from './migrations.ts';
 import type { Statement } from './statements.ts';
 
+/** The caller may use the memory of a blob again before its transaction ends. */
+const copyOf = (value: SqlParameter): SqlParameter => (value instanceof Uint8Array ? new Uint8Array(value) : value);
+
 /** A database that notes the statements of each transaction, so that a log can repeat them. */
 export abstract class RecordingDatabase implements Database {
   readonly path: string;
   protected readonly inner: Database;
   #statements: Statement[] = [];
+  /** Tells whether a script of this transaction has failed. No log could repeat the part of it that ran. */
+  #isTorn = false;
 
   constructor(inner: Database) {
     this.inner = inner;
@@ -33,19 +38,24 @@ export abstract class RecordingDatabase implements Database {
     if (!this.inTransaction) return this.transaction(() => this.run(sql, ...parameters));
     try {
       const result = this.inner.run(sql, ...parameters);
-      this.#statements.push({ sql, parameters, outcome: result.changes });
+      this.#statements.push({ sql, parameters: parameters.map(copyOf), outcome: result.changes });
       return result;
     } catch (error) {
       // The caller may go on, and a statement with `OR FAIL` keeps what it did before it failed.
       if (error instanceof StorageError && error.code === 'storage_constraint')
-        this.#statements.push({ sql, parameters, outcome: 'refused' });
+        this.#statements.push({ sql, parameters: parameters.map(copyOf), outcome: 'refused' });
       throw error;
     }
   }
 
   execute(sql: string): void {
     if (!this.inTransaction) return this.transaction(() => this.execute(sql));
-    this.inner.execute(sql);
+    try {
+      this.inner.execute(sql);
+    } catch (error) {
+      this.#isTorn = true;
+      throw error;
+    }
     this.#statements.push({ sql, parameters: [], outcome: 'script' });
   }
 
@@ -63,10 +73,13 @@ export abstract class RecordingDatabase implements Database {
       try {
         const result = work();
         expectEnded(result, this.path);
+        if (this.#isTorn)
+          throw new StorageError('storage_misuse', 'a script of this transaction failed', { path: this.path });
         record(this.#statements);
         return result;
       } finally {
         this.#statements = [];
+        this.#isTorn = false;
       }
     });
   }
