@@ -31,7 +31,7 @@ export class RedoDatabase extends RecordingDatabase {
   /** Runs while SQLite's transaction is open. */
   #batch: NodeJS.Timeout | undefined;
   #isSyncing = false;
-  #failure: unknown;
+  #failure: StorageError | undefined;
   #isClosed = false;
 
   constructor(sqlite: ConnectedDatabase, onFailure: (error: unknown) => void) {
@@ -175,7 +175,7 @@ export class RedoDatabase extends RecordingDatabase {
 
   #fail<Failure>(error: Failure, cause = 'the disk failed'): Failure {
     if (this.#failure !== undefined) return error;
-    this.#failure = error;
+    this.#failure = toStorageError(error, this.path, 'writing');
     clearTimeout(this.#batch);
     this.gate.close(new GateClosedError('storage_failed', cause));
     this.#onFailure(error);

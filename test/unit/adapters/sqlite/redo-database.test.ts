@@ -147,6 +147,7 @@ describe('the gate', () => {
     const next = output(database);
     disk.endSync();
     expect([next.fate, failures]).toEqual(['dropped', [error]]);
+    expect(codeOf(() => add(database, 2))).toBe('storage_misuse');
     database.close();
     expect(read(path, idsOf)).toEqual([1]);
   });
