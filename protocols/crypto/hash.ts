@@ -1,11 +1,24 @@
 import { hmac } from '@noble/hashes/hmac.js';
 import { ripemd160 as nobleRipemd160 } from '@noble/hashes/legacy.js';
 import { sha256 as nobleSha256, sha512 as nobleSha512 } from '@noble/hashes/sha2.js';
-import { nodeCrypto } from '../platform.ts';
+import { concat } from 'uint8arrays/concat';
+import { fromString } from 'uint8arrays/from-string';
+import { NodeBuffer, nodeCrypto } from '../platform.ts';
 
 /** Returns the SHA-256 hash, 32 bytes. */
 export function sha256(data: Uint8Array): Uint8Array {
   return nodeCrypto === undefined ? nobleSha256(data) : digestOf(nodeCrypto.hash('sha256', data, 'binary'));
+}
+
+/** Texts of up to a third of this size are hashed without a buffer of their own. */
+const textRoom = NodeBuffer?.alloc(32_768);
+
+/** Returns the SHA-256 hash of some bytes followed by a text in UTF-8. */
+export function sha256OfText(before: Uint8Array, text: string): Uint8Array {
+  if (textRoom === undefined || before.length + 3 * text.length > textRoom.length)
+    return sha256(concat([before, fromString(text)]));
+  textRoom.set(before);
+  return sha256(new Uint8Array(textRoom.buffer, 0, before.length + textRoom.write(text, before.length)));
 }
 
 /** Returns SHA-256 applied twice, 32 bytes. Bitcoin hashes transactions and blocks so, and BOLT 7 its messages. */
@@ -25,7 +38,8 @@ export function hash160(data: Uint8Array): Uint8Array {
 
 const BLOCK_BYTES = 64;
 /** These hold what the two hashes of an HMAC cover. The first has room for an onion. */
-const inner = new Uint8Array(2_048);
+const innerRoom = new ArrayBuffer(2_048);
+const inner = new Uint8Array(innerRoom);
 const outer = new Uint8Array(BLOCK_BYTES + 32);
 
 /**
@@ -43,7 +57,7 @@ export function hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array {
     outer[index] = byte ^ 0x5c;
   }
   inner.set(message, BLOCK_BYTES);
-  const first = nodeCrypto.hash('sha256', inner.subarray(0, end), 'binary');
+  const first = nodeCrypto.hash('sha256', new Uint8Array(innerRoom, 0, end), 'binary');
   for (let index = 0; index < first.length; index++) outer[BLOCK_BYTES + index] = first.charCodeAt(index);
   return sha256(outer);
 }

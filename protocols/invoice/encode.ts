@@ -14,14 +14,14 @@ import { bytesToWords, numberToWords, signedHash } from './words.ts';
  */
 export function encodeInvoice(invoice: InvoiceFields, signRecoverable: (hash: Uint8Array) => Uint8Array): string {
   const prefix = encodePrefix(invoice.currency, invoice.amountMsat);
-  const words = [...timestampWords(invoice.timestamp), ...fieldWords(invoice)];
+  const words = timestampWords(invoice.timestamp).concat(fieldWords(invoice));
   const length = prefix.length + 1 + words.length + SIGNATURE_WORDS + 6;
   if (length > MAX_INVOICE_LENGTH) {
     const expected = `fields that fit into ${MAX_INVOICE_LENGTH} characters`;
     throw new InvoiceError('invoice_bad_field', { expected, actual: `${length}` });
   }
   const signature = bytesToWords(signRecoverable(signedHash(prefix, words)));
-  return bech32.encode(prefix, [...words, ...signature], MAX_INVOICE_LENGTH);
+  return bech32.encode(prefix, words.concat(signature), MAX_INVOICE_LENGTH);
 }
 
 /** Returns the tagged fields in the order of most of BOLT 11's examples. */
@@ -32,25 +32,25 @@ function fieldWords(invoice: InvoiceFields): number[] {
     value === undefined ? [] : tagged(letter, write(value));
   const { routeHints = [], blindedPaths = [], fallbackAddresses = [], features } = invoice;
   const featureWords = features === undefined ? [] : fields.features.write(features);
-  return [
-    ...optional('s', invoice.paymentSecret, fields.paymentSecret.write),
-    ...tagged('p', fields.paymentHash.write(invoice.paymentHash)),
-    ...optional('d', invoice.description, fields.description.write),
-    ...optional('h', invoice.descriptionHash, fields.descriptionHash.write),
-    ...optional('m', invoice.paymentMetadata, fields.paymentMetadata.write),
-    ...optional('x', invoice.expirySeconds, fields.expirySeconds.write),
-    ...optional('c', invoice.minFinalCltvExpiryDelta, fields.minFinalCltvExpiryDelta.write),
-    ...fallbackAddresses.flatMap((address) => tagged('f', encodeFallback(address, invoice.currency))),
-    ...routeHints.flatMap((hops) => tagged('r', fields.routeHint.write(hops))),
-    ...blindedPaths.flatMap((path) => tagged(BLINDED_PATH_LETTER, fields.blindedPath.write(path))),
+  return ([] as number[]).concat(
+    optional('s', invoice.paymentSecret, fields.paymentSecret.write),
+    tagged('p', fields.paymentHash.write(invoice.paymentHash)),
+    optional('d', invoice.description, fields.description.write),
+    optional('h', invoice.descriptionHash, fields.descriptionHash.write),
+    optional('m', invoice.paymentMetadata, fields.paymentMetadata.write),
+    optional('x', invoice.expirySeconds, fields.expirySeconds.write),
+    optional('c', invoice.minFinalCltvExpiryDelta, fields.minFinalCltvExpiryDelta.write),
+    fallbackAddresses.flatMap((address) => tagged('f', encodeFallback(address, invoice.currency))),
+    routeHints.flatMap((hops) => tagged('r', fields.routeHint.write(hops))),
+    blindedPaths.flatMap((path) => tagged(BLINDED_PATH_LETTER, fields.blindedPath.write(path))),
     // Without a bit the field is left out (BOLT 11, "Tagged Fields").
-    ...(featureWords.length === 0 ? [] : tagged('9', featureWords)),
-  ];
+    featureWords.length === 0 ? [] : tagged('9', featureWords),
+  );
 }
 
 /** Writes the type, the length in ten bits and the data (BOLT 11, "Tagged Fields"). */
 function tagged(letter: string, words: readonly number[]): number[] {
-  return [TAG_LETTERS.indexOf(letter), words.length >> 5, words.length & 31, ...words];
+  return [TAG_LETTERS.indexOf(letter), words.length >> 5, words.length & 31].concat(words);
 }
 
 function timestampWords(timestamp: number): number[] {

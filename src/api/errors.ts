@@ -259,8 +259,8 @@ const known: readonly {
   {
     code: /^backup_not_restored$/,
     hint:
-      'if the database is the wrong one, move runnel.db away and start with `runneld --restore-backup <file>`; if ' +
-      'the backup is the wrong one, move channel.backup away',
+      'if the database is the wrong one, move runnel.db away with all runnel.db-* files, and start with ' +
+      '`runneld --restore-backup <file>`; if the backup is the wrong one, move channel.backup away',
   },
   {
     code: /^stream_waiting$/,

@@ -11,7 +11,10 @@ export function prepareV8(): void {
   // All code stays alive, so loading it would grow the space for young objects to a size that only a busy node needs.
   holdYoungSpace();
   // On a machine with much memory, V8 lets the heap grow to four times what is alive before it collects garbage.
-  setFlagsFromString('--heap-growing-percent=25');
+  setFlagsFromString('--heap-growing-percent=50');
+  // These two jobs are short. Other threads need more processor time for them, and a busy machine makes the node wait.
+  setFlagsFromString('--no-parallel-scavenge');
+  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
 }
 
 /**

@@ -10,6 +10,8 @@ import { RedoLog, saltOf } from './redo-log.ts';
 
 /** SQLite commits at most this long after a write. Other programs that read the file see the write only then. */
 const BATCH_MS = 1_000;
+/** A local disk syncs within this time. On a slower one, turns go on meanwhile. */
+const QUICK_SYNC_MS = 2;
 /** A salt is a positive 32-bit integer. */
 const MAX_SALT = 2 ** 31 - 1;
 
@@ -21,7 +23,7 @@ const MAX_SALT = 2 ** 31 - 1;
  * that were acknowledged, which only the next opening brings back.
  */
 export class RedoDatabase extends RecordingDatabase {
-  readonly gate = new Gate();
+  readonly gate = new Gate(QUICK_SYNC_MS);
   readonly #sqlite: ConnectedDatabase;
   readonly #log: RedoLog;
   readonly #onFailure: (error: unknown) => void;

@@ -11,14 +11,15 @@ import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { toStorageError } from '../../common/storage/errors.ts';
-import { decodeStatements, encodeStatements, runAgain, type Statement } from '../../common/storage/statements.ts';
+import { decodeStatements, encodedParts, runAgain, type Statement } from '../../common/storage/statements.ts';
 import { syncFolder } from '../files/files.ts';
 import { TextChanges } from './text-changes.ts';
 
 /** The pages that so many bytes of statements change fit SQLite's cache. */
 const LOG_BYTES = 2 * 1_024 * 1_024;
 const HEAD_BYTES = 8;
-/** Linux caches a file in pieces as large as the writes that made it, and writes a whole piece for each change. */
+const EMPTY_HEAD = new Uint8Array(HEAD_BYTES);
+/** No write is larger. Linux caches a file in pieces as large as the writes, and a later change dirties a whole piece. */
 const BLOCK_BYTES = 4_096;
 
 export const redoPathOf = (databasePath: string): string => `${databasePath}-redo`;
@@ -63,13 +64,11 @@ export class RedoLog {
   /** Returns false if the log has no room. After that or an error, it takes no record before `restart`. */
   append(statements: readonly Statement[]): boolean {
     const shortened = statements.map((statement) => this.#changes.shorten(statement));
-    const bytes = encodeStatements(shortened, this.#texts);
-    if (this.#end + HEAD_BYTES + bytes.length > LOG_BYTES) return false;
-    const record = Buffer.allocUnsafe(HEAD_BYTES + bytes.length);
-    this.#checksum = crc32(bytes, this.#checksum);
-    record.writeUInt32BE(bytes.length, 0);
+    const record = Buffer.concat([EMPTY_HEAD, ...encodedParts(shortened, this.#texts)]);
+    if (this.#end + record.length > LOG_BYTES) return false;
+    this.#checksum = crc32(record.subarray(HEAD_BYTES), this.#checksum);
+    record.writeUInt32BE(record.length - HEAD_BYTES, 0);
     record.writeUInt32BE(this.#checksum, 4);
-    record.set(bytes, HEAD_BYTES);
     this.#write(record, this.#end);
     this.#end += record.length;
     return true;
@@ -87,7 +86,10 @@ export class RedoLog {
   #write(bytes: Uint8Array, at: number): void {
     // On a full disk `writeSync` writes a part and reports no error, until it is called for the rest.
     this.#guarded(() => {
-      for (let done = 0; done < bytes.length;) done += writeSync(this.#file, bytes, done, undefined, at + done);
+      for (let done = 0; done < bytes.length;) {
+        const length = Math.min(bytes.length - done, BLOCK_BYTES - ((at + done) % BLOCK_BYTES));
+        done += writeSync(this.#file, bytes, done, length, at + done);
+      }
     });
   }
 

@@ -18,6 +18,8 @@ interface Held {
  * tells anybody what its successor would not know. A sync of the redo log acknowledges commits, or PostgreSQL does.
  */
 export class Gate {
+  /** A turn waits at most this long for the acknowledgement of the one before. */
+  readonly patienceMs: number;
   #written = 0;
   #acknowledged = 0;
   #held: Held[] = [];
@@ -25,6 +27,10 @@ export class Gate {
   #next = 0;
   /** Says why the gate has closed. */
   #closed: GateClosedError | undefined;
+
+  constructor(patienceMs = 10) {
+    this.patienceMs = patienceMs;
+  }
 
   /** Whether an output would leave at once. */
   get isOpen(): boolean {

@@ -19,8 +19,11 @@ type JsonStatement = [text: number, outcome: Statement['outcome'], parameters: J
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
+export const encodeStatements = (statements: readonly Statement[]): Uint8Array =>
+  concat(encodedParts(statements, new Map()));
+
 /** `texts` holds those that the reader knows from earlier records, by their indexes. The new ones are added to it. */
-export function encodeStatements(statements: readonly Statement[], texts = new Map<string, number>()): Uint8Array {
+export function encodedParts(statements: readonly Statement[], texts: Map<string, number>): Uint8Array[] {
   const newTexts: string[] = [];
   const blobs: Uint8Array[] = [];
   const toJson = (value: SqlParameter): JsonParameter => {
@@ -37,9 +40,8 @@ export function encodeStatements(statements: readonly Statement[], texts = new M
     return [texts.get(sql) ?? 0, outcome, parameters.map(toJson)];
   });
   const json = encoder.encode(JSON.stringify([newTexts, list]));
-  const length = new Uint8Array(4);
-  new DataView(length.buffer).setUint32(0, json.length);
-  return concat([length, json, ...blobs]);
+  const { length } = json;
+  return [Uint8Array.of(length >>> 24, length >>> 16, length >>> 8, length), json, ...blobs];
 }
 
 /** `texts` holds those of the earlier records that shared them. The new ones are added to it. */

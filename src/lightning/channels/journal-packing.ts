@@ -62,10 +62,10 @@ export interface PackedEntries {
 
 /** Returns entries as they are stored, in less than half the space of their text. */
 export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[]): Uint8Array {
-  const raw: Uint8Array[] = [];
+  const raw: (string | Uint8Array)[] = [];
   const lines = entries.map(({ text, hash }) => {
     const line = replaceHex(text, (hex) => {
-      raw.push(NodeBuffer?.from(hex, 'hex') ?? bytesOf(hex));
+      raw.push(hex);
       return String(hex.length / 2);
     });
     raw.push(hash);
@@ -74,7 +74,23 @@ export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[])
   const deflated = deflateText(lines.join('\n'), OPTIONS);
   const { length } = deflated;
   const header = Uint8Array.of(SEVERAL, length >>> 24, length >>> 16, length >>> 8, length);
-  return concat([header, deflated, ...raw]);
+  return joined([header, deflated, ...raw]);
+}
+
+/** Joins bytes, of which some are given as hex. */
+function joined(parts: readonly (string | Uint8Array)[]): Uint8Array {
+  const size = parts.reduce((sum, part) => sum + (typeof part === 'string' ? part.length / 2 : part.length), 0);
+  const bytes = NodeBuffer?.allocUnsafe(size);
+  if (bytes === undefined) return concat(parts.map((part) => (typeof part === 'string' ? bytesOf(part) : part)));
+  let at = 0;
+  for (const part of parts) {
+    if (typeof part === 'string') at += bytes.write(part, at, 'hex');
+    else {
+      bytes.set(part, at);
+      at += part.length;
+    }
+  }
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, size);
 }
 
 /** Returns the entries of a row that any version wrote. Throws `StorageError` if the row is damaged. */

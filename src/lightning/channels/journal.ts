@@ -1,11 +1,10 @@
-import { concat, fromString } from 'uint8arrays';
 import { storedValue, type ChannelSnapshot, type ChannelStateValue } from '../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { SecretStore } from '../../../machines/commitment/secrets.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
-import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { sha256OfText } from '../../../protocols/crypto/hash.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 
 /** The event of an entry: one that the chart received, or one that only the journal has. */
@@ -124,11 +123,11 @@ export const entryText = (entry: JournalEntry): string => encodeJson(entry);
 
 /** Hashes an entry by its text, which the caller may already have. */
 export function hashEntry(previous: Uint8Array, text: string): Uint8Array {
-  return sha256(concat([previous, fromString(text)]));
+  return sha256OfText(previous, text);
 }
 
 /** Returns the text of a channel's row: its chart's state and its data. The journal holds the hash of this text. */
 export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>): string =>
   encodeJson({ value: storedValue(snapshot.value), data: snapshot.data });
 
-export const hashState = (row: string): Uint8Array => sha256(fromString(row));
+export const hashState = (row: string): Uint8Array => sha256OfText(new Uint8Array(), row);

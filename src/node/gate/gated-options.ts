@@ -12,9 +12,6 @@ import type { NostrTransport } from '../nwc/transport.ts';
 import { gatedNetwork } from './gated-network.ts';
 import { overriding } from './overriding.ts';
 
-/** A turn waits at most this long for the acknowledgement of the one before. */
-const TURN_PATIENCE_MS = 10;
-
 /** Tells whether a transaction must not be broadcast now. */
 type Withheld = (transaction: Transaction) => boolean;
 
@@ -57,7 +54,7 @@ function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): Nod
   return (run) => {
     if (gate.isOpen) return schedule(run);
     const scheduleRun = (): void => schedule(run);
-    answerWithin(clock, TURN_PATIENCE_MS, gate.passed()).then(scheduleRun, scheduleRun);
+    answerWithin(clock, gate.patienceMs, gate.passed()).then(scheduleRun, scheduleRun);
   };
 }
 
