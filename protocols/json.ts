@@ -7,6 +7,9 @@ const MAX_DEPTH = 256;
 /** No amount has more digits, and to read millions of them takes a minute. */
 const MAX_DIGITS = 80;
 const FEW_KEYS = 16;
+/** The names of fields come again and again, so their texts are kept. */
+const keyTexts = new Map<string, string>();
+const MAX_KEY_TEXTS = 1_000;
 const TOO_LARGE = 10n ** BigInt(MAX_DIGITS);
 const NUMBER = new RegExp(`^(?:0|-?[1-9]\\d{0,${MAX_DIGITS - 1}})$`);
 
@@ -15,14 +18,19 @@ export class JsonError extends RunnelError {
   declare readonly code: 'json_unsupported' | 'json_malformed';
 }
 
+/** Holds the texts of objects that were written before. */
+export type KnownTexts = WeakMap<object, string>;
+
 /**
  * Writes plain data as JSON. It differs from `JSON.stringify` in that a bigint becomes `{"$n":"123"}` and a Uint8Array
  * `{"$x":"hex"}`, and that keys are sorted. So equal values give equal texts. Throws `JsonError` for a value that would
  * not come back the same: Map, Set, Date and other instances, NaN, Infinity, functions, symbols, keys that begin with
  * `$`, and undefined. Only a property may be undefined, and is left out.
+ *
+ * With `known`, an object is written only once, and must not be changed afterwards.
  */
-export function encodeJson(value: unknown): string {
-  return write(value, 0);
+export function encodeJson(value: unknown, known?: KnownTexts): string {
+  return write(value, 0, known);
 }
 
 /** Reads what `encodeJson` wrote. Throws `JsonError` for anything that is not JSON, or uses `$` keys in another way. */
@@ -36,7 +44,7 @@ export function decodeJson(text: string): unknown {
   return revive(parsed, 0);
 }
 
-function write(value: unknown, depth: number): string {
+function write(value: unknown, depth: number, known: KnownTexts | undefined): string {
   switch (typeof value) {
     case 'string':
       return writeString(value);
@@ -48,8 +56,12 @@ function write(value: unknown, depth: number): string {
     case 'bigint':
       if (value <= -TOO_LARGE || value >= TOO_LARGE) throw unsupported(`a number of more than ${MAX_DIGITS} digits`);
       return `{"$n":"${value}"}`;
-    case 'object':
-      return value === null ? 'null' : writeObject(value, depth);
+    case 'object': {
+      if (value === null) return 'null';
+      const text = known?.get(value) ?? writeObject(value, depth, known);
+      known?.set(value, text);
+      return text;
+    }
     default:
       throw unsupported(typeof value);
   }
@@ -60,10 +72,10 @@ function writeString(value: string): string {
   return /^[\w ./:-]*$/.test(value) ? `"${value}"` : JSON.stringify(value);
 }
 
-function writeObject(value: object, depth: number): string {
+function writeObject(value: object, depth: number, known: KnownTexts | undefined): string {
   if (depth === MAX_DEPTH) throw unsupported(`nesting deeper than ${MAX_DEPTH}`);
   if (value instanceof Uint8Array) return `{"$x":"${hexOf(value)}"}`;
-  if (Array.isArray(value)) return writeArray(value, depth);
+  if (Array.isArray(value)) return writeArray(value, depth, known);
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype !== Object.prototype && prototype !== null) {
     throw unsupported(`an instance of ${value.constructor?.name ?? 'a class'}`);
@@ -72,10 +84,18 @@ function writeObject(value: object, depth: number): string {
   for (const key of sortedKeys(value)) {
     const item = (value as Record<string, unknown>)[key];
     if (item === undefined) continue;
-    if (key.startsWith('$')) throw unsupported(`key ${JSON.stringify(key)}`);
-    text += `${text === '' ? '' : ','}${writeString(key)}:${write(item, depth + 1)}`;
+    text += `${text === '' ? '' : ','}${writeKey(key)}${write(item, depth + 1, known)}`;
   }
   return `{${text}}`;
+}
+
+function writeKey(key: string): string {
+  const known = keyTexts.get(key);
+  if (known !== undefined) return known;
+  if (key.startsWith('$')) throw unsupported(`key ${JSON.stringify(key)}`);
+  const text = `${writeString(key)}:`;
+  if (keyTexts.size < MAX_KEY_TEXTS && /^[a-z]{1,40}$/i.test(key)) keyTexts.set(key, text);
+  return text;
 }
 
 /** Most objects have few keys, which are sorted by insertion before `sort` has even begun. */
@@ -91,9 +111,9 @@ function sortedKeys(value: object): string[] {
   return keys;
 }
 
-function writeArray(items: readonly unknown[], depth: number): string {
+function writeArray(items: readonly unknown[], depth: number, known: KnownTexts | undefined): string {
   let text = '';
-  for (let i = 0; i < items.length; i++) text += `${i === 0 ? '' : ','}${write(items[i], depth + 1)}`;
+  for (let i = 0; i < items.length; i++) text += `${i === 0 ? '' : ','}${write(items[i], depth + 1, known)}`;
   return `[${text}]`;
 }
 

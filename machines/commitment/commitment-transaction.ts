@@ -216,14 +216,31 @@ function toRemoteOutput(format: CommitmentFormat, { remotePubkey }: CommitmentKe
   if (format !== 'anchors') {
     return { kind: 'to_remote', amountSat, scriptPubkey: p2wpkh(remotePubkey), witnessScript: undefined } as const;
   }
-  const witnessScript = toRemoteAnchorsScript(remotePubkey);
-  return { kind: 'to_remote', amountSat, scriptPubkey: p2wsh(witnessScript), witnessScript } as const;
+  const { scriptPubkey, witnessScript } = toRemoteScripts(remotePubkey);
+  return { kind: 'to_remote', amountSat, scriptPubkey, witnessScript } as const;
 }
 
 function anchor(kind: 'local_anchor' | 'remote_anchor', fundingPubkey: Uint8Array) {
-  const witnessScript = anchorScript(fundingPubkey);
-  return { kind, amountSat: ANCHOR_SAT, scriptPubkey: p2wsh(witnessScript), witnessScript };
+  const { scriptPubkey, witnessScript } = anchorScripts(fundingPubkey);
+  return { kind, amountSat: ANCHOR_SAT, scriptPubkey, witnessScript };
 }
+
+type Scripts = Readonly<Record<'scriptPubkey' | 'witnessScript', Uint8Array>>;
+
+/** These outputs have the same scripts in all commitments of a channel, so they are kept for as long as their key is. */
+function scriptsByKey(scriptOf: (pubkey: Uint8Array) => Uint8Array): (pubkey: Uint8Array) => Scripts {
+  const known = new WeakMap<Uint8Array, Scripts>();
+  return (pubkey) => {
+    let scripts = known.get(pubkey);
+    if (scripts !== undefined) return scripts;
+    const witnessScript = scriptOf(pubkey);
+    known.set(pubkey, (scripts = { scriptPubkey: p2wsh(witnessScript), witnessScript }));
+    return scripts;
+  };
+}
+
+const toRemoteScripts = scriptsByKey(toRemoteAnchorsScript);
+const anchorScripts = scriptsByKey(anchorScript);
 
 /**
  * Outputs are ordered by amount, then by script, then by expiry (BOLT 3, "Transaction Output Ordering"). HTLCs with the

@@ -15,6 +15,7 @@ export const LDK = 'LDK';
 
 /** A program that is compiled already only fills its caches. WebAssembly is compiled sooner than JavaScript. */
 const [COMPILED_WARM_UP, LDK_WARM_UP] = [200, 800];
+const WARM_UP_PARTS = 8;
 /** Nodes that are warm need few payments for another kind of load. */
 const changeOfLoad = ({ atOnce }: Load) => ({ payments: Math.max(30, 2 * atOnce) });
 
@@ -76,9 +77,13 @@ async function measureRows(
   console.error('warming up');
   const warming = chosen.find(({ load }) => load.atOnce > 1 && load.atOnce <= SMALL.atOnce)?.load ?? SMALL;
   const warmUp = { ...warming, amountMsat: SMALL.amountMsat };
-  for (const { line, contenders } of lines) {
-    const isJitCompiled = contenders.some((contender) => contender.isJitCompiled);
-    await line.run(warmUp, { payments: isJitCompiled ? pace.warmUpPayments : COMPILED_WARM_UP });
+  const isJitCompiled = ({ contenders }: StartedLine): boolean => contenders.some((each) => each.isJitCompiled);
+  for (const { line } of lines.filter((each) => !isJitCompiled(each)))
+    await line.run(warmUp, { payments: COMPILED_WARM_UP });
+  // They warm up by turns. A node that rests for long loses compiled code, so the first one would be measured cold.
+  for (let part = 0; part < WARM_UP_PARTS; part++) {
+    for (const { line } of lines.filter(isJitCompiled))
+      await line.run(warmUp, { payments: pace.warmUpPayments / WARM_UP_PARTS });
   }
   for (const entrant of ldk) await entrant.run(warmUp, { payments: LDK_WARM_UP });
   for (const row of chosen) {

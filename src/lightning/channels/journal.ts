@@ -5,7 +5,7 @@ import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { SecretStore } from '../../../machines/commitment/secrets.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import { sha256OfText } from '../../../protocols/crypto/hash.ts';
-import { encodeJson } from '../../../protocols/json.ts';
+import { encodeJson, type KnownTexts } from '../../../protocols/json.ts';
 
 /** The event of an entry: one that the chart received, or one that only the journal has. */
 export type JournalEvent =
@@ -127,7 +127,7 @@ export function hashEntry(previous: Uint8Array, text: string): Uint8Array {
 }
 
 /** Returns the text of a channel's row: its chart's state and its data. The journal holds the hash of this text. */
-export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>): string =>
-  encodeJson({ value: storedValue(snapshot.value), data: snapshot.data });
+export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>, known?: KnownTexts): string =>
+  encodeJson({ value: storedValue(snapshot.value), data: snapshot.data }, known);
 
 export const hashState = (row: string): Uint8Array => sha256OfText(new Uint8Array(), row);

@@ -1,4 +1,5 @@
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
+import type { KnownTexts } from '../../../protocols/json.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type ChannelStore } from './channel-store.ts';
 import { rowText, defaultJournalLimits, hashState, htlcChanges, type JournalLimits } from './journal.ts';
@@ -10,13 +11,16 @@ export interface ChannelWriting {
   readonly journalLimits?: JournalLimits;
 }
 
+/** A turn replaces a few parts of a channel's data, and changes none in place. A replay checks that without these. */
+const partsOfRows: KnownTexts = new WeakMap();
+
 /**
  * Writes the channel's row, the HTLCs that changed, and the turn's journal entries. Returns those HTLCs.
  */
 export function writeChannel(options: ChannelWriting, channel: LiveChannel): readonly HtlcChange[] {
   const { store } = options;
   const { data, value } = channel;
-  const row = rowText({ value, data });
+  const row = rowText({ value, data }, partsOfRows);
   const stateHash = hashState(row);
   const changes = channel.htlcs.takeChanges();
   store.save(data, row, channel.isEnded);

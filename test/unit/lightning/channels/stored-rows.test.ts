@@ -12,7 +12,9 @@ import { channelMigrations } from '../../../../src/lightning/channels/schema.ts'
 
 const hash = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const words = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('{"$x":"00"}', '{', 'a\nb', '\\', '\ud800'));
-const text = fc.record({ reason: words, signed: fc.array(fc.uint8Array()), wire: fc.uint8Array() }).map(encodeJson);
+const text = fc
+  .record({ reason: words, signed: fc.array(fc.uint8Array()), wire: fc.uint8Array() })
+  .map((value) => encodeJson(value));
 const entries = fc.array(fc.record({ text, hash }), { minLength: 1 });
 const unpack = (entry: Uint8Array) => unpackEntries({ entry, hash: new Uint8Array(), wire: null });
 
