@@ -13,9 +13,9 @@ import { ApiError } from '../../src/sdk/client/client.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
 
-/** `POWER_LOSSES=…` for more, `POWER_SEED=…` for other moments. With `POWER_SYNCS=lie`, the first test must fail. */
-const LOSSES = effort('POWER_LOSSES', { quick: 3, thorough: 16 });
-const seed = process.env.POWER_SEED ?? '1';
+/** `RUNNEL_POWER_LOSSES=…` for more, `RUNNEL_POWER_SEED=…` for other moments. With `RUNNEL_POWER_SYNCS=lie`, the first test must fail. */
+const LOSSES = effort('RUNNEL_POWER_LOSSES', { quick: 3, thorough: 16 });
+const seed = process.env.RUNNEL_POWER_SEED ?? '1';
 const PAYERS_A_SIDE = 5;
 /** A payer waits this long after a call that has failed. */
 const RETRY_MS = 200;
@@ -159,7 +159,7 @@ async function ifKnown<Answer>(answer: Promise<Answer>): Promise<Answer | undefi
 
 describe('three nodes in a line, on disks that forget what was not synced', { timeout: TIMEOUT_MS }, () => {
   it(`keep every answer, every msat and every channel through ${LOSSES} losses of power under load`, async () => {
-    if (process.env.POWER_SYNCS === 'lie') for (const node of cluster.nodes) breakDisk(node, 'lies');
+    if (process.env.RUNNEL_POWER_SYNCS === 'lie') for (const node of cluster.nodes) breakDisk(node, 'lies');
     const random = new HashSeeded(`${seed} losses`);
     await expectNothingLost(async (traffic) => {
       for (const loss of range(0, LOSSES)) {

@@ -30,6 +30,19 @@ describe('encodeJson and decodeJson', () => {
     );
   });
 
+  test('write the same text with the texts of parts that were written before', () => {
+    fc.assert(
+      fc.property(value, value, value, (kept, before, after) => {
+        const known = new WeakMap<object, string>();
+        for (const whole of [
+          { kept, part: before },
+          { kept, part: after },
+        ])
+          expect(encodeJson(whole, known)).toBe(encodeJson(whole));
+      }),
+    );
+  });
+
   test('write the same text for the same value, whatever the order of its keys', () => {
     fc.assert(
       fc.property(fc.uniqueArray(fc.tuple(key, value), { selector: ([name]) => name }), (entries) => {

@@ -229,7 +229,7 @@ describe('after a loss of power', () => {
         expect(failures).toEqual([]);
       },
     );
-    fc.assert(property, { numRuns: effort('REDO_RUNS', { quick: 25, thorough: 500 }) });
+    fc.assert(property, { numRuns: effort('RUNNEL_REDO_RUNS', { quick: 25, thorough: 500 }) });
   }, 600_000);
 
   it('a record that is cut at any byte is left out whole', () => {
