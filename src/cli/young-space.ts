@@ -19,18 +19,20 @@ let isGrowing = true;
 /** Keeps the space at its size. */
 export const holdYoungSpace = (): void => setGrowing(false);
 
-/** From now on, lets the space grow while the process is busy. V8 shrinks it again when the process is quiet. */
+/** From now on, lets the space grow once the process has been busy. V8 shrinks it again when the process is quiet. */
 export function fitYoungSpace(): void {
   holdYoungSpace();
   let sinceMs = -Infinity;
   let count = 0;
+  let wasBusy = false;
   new PerformanceObserver((list) => {
     for (const { startTime } of list.getEntries().filter(isOfYoung)) {
       if (startTime - sinceMs >= WINDOW_MS) [sinceMs, count] = [startTime, 0];
       count++;
     }
-    // Each doubling halves the count, so a growth that has begun goes on to the end.
-    setGrowing((isGrowing || count >= MANY_COLLECTIONS) && halfBytes() < ENOUGH_BYTES);
+    // V8 shrinks the space within seconds of a pause, and the next burst must not wait for this count again.
+    wasBusy ||= count >= MANY_COLLECTIONS;
+    setGrowing(wasBusy && halfBytes() < ENOUGH_BYTES);
   }).observe({ entryTypes: ['gc'] });
 }
 

@@ -25,9 +25,10 @@ const MAX_SALT = 2 ** 31 - 1;
 export class RedoDatabase extends RecordingDatabase {
   readonly gate = new Gate(QUICK_SYNC_MS);
   readonly #sqlite: ConnectedDatabase;
-  readonly #log: RedoLog;
   readonly #onFailure: (error: unknown) => void;
-  #salt = randomInt(MAX_SALT);
+  /** The first transaction makes the log, so a start that is refused before it changes no file. */
+  #log: RedoLog | undefined;
+  #salt = 0;
   /** Counts the transactions that wrote. */
   #position = 0;
   /** Runs while SQLite's transaction is open. */
@@ -40,16 +41,8 @@ export class RedoDatabase extends RecordingDatabase {
     super(sqlite);
     this.#sqlite = sqlite;
     this.#onFailure = onFailure;
-    this.#log = new RedoLog(sqlite.path);
-    try {
-      // A savepoint keeps a copy of each page that it changes.
-      sqlite.execute('PRAGMA temp_store = MEMORY');
-      sqlite.mark();
-      this.#commit(this.#salt + 1);
-    } catch (error) {
-      this.#log.close();
-      throw error;
-    }
+    // A savepoint keeps a copy of each page that it changes.
+    sqlite.execute('PRAGMA temp_store = MEMORY');
   }
 
   // A read may have to write pages to make room in the cache, and SQLite may roll back if that fails.
@@ -63,6 +56,9 @@ export class RedoDatabase extends RecordingDatabase {
 
   transaction<T>(work: () => T): T {
     if (this.#failure !== undefined) throw this.#failure;
+    // SQLite refuses this, which is no failure of the disk.
+    if (this.#isClosed) return this.inner.transaction(work);
+    const log = this.#log ?? this.#vital(() => this.#makeLog());
     if (this.#batch === undefined) this.#beginBatch();
     let written: readonly Statement[] = [];
     const result = this.#watched(() => this.recording(work, (statements) => void (written = statements)));
@@ -70,9 +66,9 @@ export class RedoDatabase extends RecordingDatabase {
     // A record cannot be taken back, so it is written only when the savepoint can no longer be.
     this.gate.wrote(++this.#position);
     this.#vital(() => {
-      if (!this.#log.append(written)) this.#commitBatch();
+      if (!log.append(written)) this.#commitBatch();
       // Also after a commit, since the gate must not open within the caller's work.
-      this.#sync();
+      this.#sync(log);
     });
     return result;
   }
@@ -93,7 +89,7 @@ export class RedoDatabase extends RecordingDatabase {
     try {
       // A commit would keep half of an open transaction. The log has all that came before it.
       if (this.inTransaction) this.gate.close(new GateClosedError('storage_failed', 'the database was closed'));
-      else if (this.#failure === undefined) {
+      else if (this.#failure === undefined && this.#log !== undefined) {
         if (this.#batch === undefined) this.#beginBatch();
         this.#commit(0);
         rmSync(this.#log.path, { force: true });
@@ -104,8 +100,16 @@ export class RedoDatabase extends RecordingDatabase {
     this.#isClosed = true;
     clearTimeout(this.#batch);
     this.#sqlite.close();
-    if (!this.#isSyncing) this.#log.close();
+    if (!this.#isSyncing) this.#log?.close();
     this.#acknowledge(this.#position);
+  }
+
+  #makeLog(): RedoLog {
+    this.#sqlite.mark();
+    this.#expectOwnSalt();
+    this.#log = new RedoLog(this.path);
+    this.#commit(1 + randomInt(MAX_SALT));
+    return this.#log;
   }
 
   #beginBatch(): void {
@@ -117,6 +121,10 @@ export class RedoDatabase extends RecordingDatabase {
         this.#fail(toStorageError(error, this.path, 'writing'));
       }
     }, BATCH_MS).unref();
+    this.#expectOwnSalt();
+  }
+
+  #expectOwnSalt(): void {
     if (saltOf(this) === this.#salt) return;
     const { path } = this;
     throw this.#fail(new StorageError('storage_locked', `another program has written to ${path}`, { path }));
@@ -130,20 +138,20 @@ export class RedoDatabase extends RecordingDatabase {
     clearTimeout(this.#batch);
     this.#batch = undefined;
     this.#sqlite.keep(`PRAGMA user_version = ${salt}`);
-    this.#log.restart(salt);
+    this.#log?.restart(salt);
     this.#salt = salt;
   }
 
   /** One sync runs at a time, since Linux reports a failed write to only one of several. */
-  #sync(): void {
+  #sync(log: RedoLog): void {
     if (this.#isSyncing) return;
     this.#isSyncing = true;
     const position = this.#position;
-    this.#log.sync((error) => {
+    log.sync((error) => {
       this.#isSyncing = false;
-      if (this.#isClosed) return this.#log.close();
+      if (this.#isClosed) return log.close();
       if (error !== undefined) return void this.#fail(error);
-      if (this.#position > position) this.#sync();
+      if (this.#position > position) this.#sync(log);
       this.#acknowledge(position);
     });
   }
@@ -158,9 +166,9 @@ export class RedoDatabase extends RecordingDatabase {
   }
 
   /** Runs an operation after whose failure, of whatever kind, the log may lack something that the tables have. */
-  #vital(operation: () => void): void {
+  #vital<T>(operation: () => T): T {
     try {
-      operation();
+      return operation();
     } catch (error) {
       throw this.#fail(toStorageError(error, this.path, 'writing'));
     }
