@@ -111,7 +111,7 @@ export interface NodeOptions {
   readonly recovery?: Recovery;
   /** Calls back soon, but never at once. A daemon uses `setImmediate`. */
   readonly schedule: (run: () => void) => void;
-  /** Calls back when the outputs so far have left. Work that only saves time later is not done without it. */
+  /** Calls back when the outputs so far have left. If it is missing, the node prepares no keys ahead. */
   readonly whenIdle?: (run: () => void) => void;
   /** Called when the node cannot go on, for example because its store fails. */
   readonly onFatal: (error: unknown) => void;

@@ -92,7 +92,8 @@ export class Dispatcher {
   }
 
   /**
-   * Runs `work` in a turn, and resolves with its result once the turn is on disk. Rejects with `TurnDiscardedError` if
+   * Runs `work` in a turn, and resolves with its result once the turn is written. It may not be durable yet, so only
+   * outputs that pass the `Gate` may tell of it. Rejects with `TurnDiscardedError` if
    * the turn is discarded, or with the `RunnelError` that `work` threw. In the second case the turn continues, so
    * `work` must throw before it changes anything.
    *
@@ -213,7 +214,7 @@ export class Dispatcher {
       handlers.onDiscarded(error);
       return false;
     }
-    // An action that fails must not stop the others, since all of them belong to a turn that is on disk.
+    // An action that fails must not stop the others, since all of them belong to a turn that is written.
     const release = (action: () => void): void => {
       try {
         action();
