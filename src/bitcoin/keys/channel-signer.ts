@@ -6,8 +6,8 @@ import { KeysError } from './errors.ts';
 import type { ChannelPublicKeys, ChannelSigner, OutputSigner, RemoteCommitmentToSign } from './signer-api.ts';
 
 /**
- * A signer keeps this many per-commitment points. An exchange of signatures needs the points of the current and the
- * next commitment, and a retransmission needs the one before.
+ * A signer keeps the per-commitment points that it was asked for last. An exchange of signatures needs the points of the
+ * current commitment and the next two, and a retransmission needs the one before.
  */
 const CACHED_POINTS = 4;
 
@@ -33,11 +33,11 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
   }
 
   perCommitmentPoint(commitmentNumber: number): Uint8Array {
-    const cached = this.#points.get(commitmentNumber);
-    if (cached !== undefined) return cached;
-    const point = secp256k1.publicKey(this.#secretOf(commitmentNumber));
-    if (this.#points.size >= CACHED_POINTS) this.#points.delete(Math.min(...this.#points.keys()));
+    const point = this.#points.get(commitmentNumber) ?? secp256k1.publicKey(this.#secretOf(commitmentNumber));
+    this.#points.delete(commitmentNumber);
     this.#points.set(commitmentNumber, point);
+    const [leastRecent] = this.#points.keys();
+    if (leastRecent !== undefined && this.#points.size > CACHED_POINTS) this.#points.delete(leastRecent);
     return point;
   }
 
