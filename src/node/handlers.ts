@@ -59,7 +59,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
   };
 }
 
-/** Tells the other parts about a channel that a turn has changed, once that turn is on disk. */
+/** Tells the other parts about a channel that a turn has changed, once that turn is written. */
 function channelChanged(
   parts: NodeParts,
   channel: LiveChannel,
@@ -103,7 +103,7 @@ export function releasePeer({ channels, peerStreams, buyer, peers }: NodeParts, 
     peers.unwant(nodeId);
 }
 
-/** Tells the other parts about a stream channel that a turn has changed, once that turn is on disk. */
+/** Tells the other parts about a stream channel that a turn has changed, once that turn is written. */
 export function streamListener({ endings, backups, peerStreams, options }: NodeParts): StreamListener {
   const { clock, events } = options;
   return (stream, before) => {
@@ -157,7 +157,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
   };
 }
 
-/** Passes a block on to the parts that it concerns, once the turn that took it is on disk. */
+/** Passes a block on to the parts that it concerns, once the turn that took it is written. */
 export function blockHandlers(parts: NodeParts): BlockHandlers {
   const { funding, streamAlarms, streamFunder, peerStreams, backups, gossip, endings, reserve, fees, feed, options } =
     parts;

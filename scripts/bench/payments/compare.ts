@@ -74,7 +74,6 @@ async function measureRows(
   pace: Pace,
   results: Results,
 ): Promise<void> {
-  console.error('warming up');
   const warming = chosen.find(({ load }) => load.atOnce > 1 && load.atOnce <= SMALL.atOnce)?.load ?? SMALL;
   const warmUp = { ...warming, amountMsat: SMALL.amountMsat };
   const isJitCompiled = ({ contenders }: StartedLine): boolean => contenders.some((each) => each.isJitCompiled);
@@ -82,6 +81,7 @@ async function measureRows(
     await line.run(warmUp, { payments: COMPILED_WARM_UP });
   // They warm up by turns. A node that rests for long loses compiled code, so the first one would be measured cold.
   for (let part = 0; part < WARM_UP_PARTS; part++) {
+    console.error(`warming up, part ${part + 1} of ${WARM_UP_PARTS}`);
     for (const { line } of lines.filter(isJitCompiled))
       await line.run(warmUp, { payments: pace.warmUpPayments / WARM_UP_PARTS });
   }

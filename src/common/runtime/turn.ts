@@ -28,7 +28,7 @@ export interface Turn {
   /** Queues an event for this same turn, behind those that already wait. */
   dispatch(event: TurnEvent): void;
   /**
-   * Runs `action` once the turn is on disk, in the order of the calls. If the turn is discarded, it never runs. It must
+   * Runs `action` once the turn is written, in the order of the calls. If the turn is discarded, it never runs. It must
    * not throw.
    */
   afterCommit(action: () => void): void;
@@ -41,7 +41,7 @@ export interface TurnParticipant<E> {
   endTurn?(turn: Turn): void;
   /** Writes what changed in this turn. Called inside the turn's transaction. */
   persist(): void;
-  /** Called when the turn is on disk, before anything leaves. It must not throw. */
+  /** Called when the turn is written, before anything leaves. It must not throw. */
   committed?(): void;
   /** Called when the turn was discarded: drops the state in memory and loads it from disk. */
   reset(): void;

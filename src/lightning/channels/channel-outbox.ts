@@ -8,7 +8,7 @@ import type { Turn } from '../../common/runtime/turn.ts';
 import { signedClosing, signedCommitment, signedSimpleClose } from './channel-wire.ts';
 import type { LiveChannel } from './live-channel.ts';
 
-/** Performs the effects of channels once the turn is on disk. These functions must not throw. */
+/** Performs the effects of channels once the turn is written. These functions must not throw. */
 export interface ChannelWorld {
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void;
   disconnect(nodeId: NodeId, reason: string): void;
@@ -43,7 +43,7 @@ type Done = Extract<ChannelEffect, { readonly type: `send${string}` }> | Channel
 
 const isNotice = (effect: ChannelEffect): effect is HtlcNotice => notices.has(effect.type);
 
-/** Takes the effects of all channels in a turn, and performs them once the turn is on disk. */
+/** Takes the effects of all channels in a turn, and performs them once the turn is written. */
 export class ChannelOutbox {
   readonly world: ChannelWorld;
   /** The messages to each peer, which leave together at the end of the turn. */
