@@ -35,7 +35,7 @@ export function awaitedAnswers(
   const takesUpdates = lifecycle === 'normal' || (typeof lifecycle === 'object' && 'shuttingDown' in lifecycle);
   return {
     ...(takesUpdates && typeof remoteCommitment === 'object' && { revoke_and_ack: data.remoteRevocations }),
-    ...(localCommitment === 'outdated' && { commitment_signed: data.localCommitmentNumber }),
+    ...(localCommitment !== 'current' && { commitment_signed: data.localCommitmentNumber }),
     // lnd before 0.18 drops a shutdown that comes while HTLCs are pending, and waits for another.
     ...(((isShutdownSent && !hasHtlcs) || signing === 'resuming') && { shutdown: 0 }),
     ...(signing === 'ready' && data.isOpener && data.simpleClose?.pays !== true && { closing_complete: 0 }),

@@ -1,4 +1,4 @@
-import { toMsat, type Msat } from '../../protocols/units.ts';
+import { minOf, toMsat, type Msat } from '../../protocols/units.ts';
 import { openerCost } from '../commitment/fees.ts';
 import type { CommitmentHtlc, CommitmentSpec } from '../commitment/spec.ts';
 import { signingStep, stageOf, stateAfter, stateBefore, type Side } from '../htlc/htlc-states.ts';
@@ -6,6 +6,7 @@ import { HtlcTable, type HtlcRows } from '../htlc/htlc-table.ts';
 import { HtlcTally, type StateSums } from '../htlc/htlc-tally.ts';
 import type { HtlcState } from '../htlc/htlc.machine.ts';
 import type { ChannelData, NegotiatedChannel } from './data.ts';
+import { onEachFunding } from './splice/fundings.ts';
 
 /** All channels have this format (see `channelTypeViolation`). */
 export const FORMAT = 'anchors';
@@ -205,9 +206,14 @@ export function isFull(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side):
 /**
  * Returns the largest HTLC that `side` can offer if the channel is not full, in msat, or 0. That is its balance less the
  * reserve and, for the opener, the cost with one more output at twice the feerate, as `offerViolation` demands. The
- * limit on the amount in flight applies as well.
+ * limit on the amount in flight applies as well. While a splice is pending, the least of all fundings counts.
  */
-export function affordableMsat(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat {
+export const affordableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
+  onEachFunding(channel)
+    .map((each) => affordableOn(each, htlcs, side))
+    .reduce(minOf);
+
+function affordableOn(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat {
   const other: Side = side === 'local' ? 'remote' : 'local';
   const limits = channel[other];
   const isOpener = (side === 'local') === channel.isOpener;

@@ -3,6 +3,7 @@ import { announcement } from './chart-announcement.ts';
 import { localCommitment, remoteCommitment } from './chart-commitments.ts';
 import { connection } from './chart-connection.ts';
 import { abandoned, closed, closing, failed, fallenBehind } from './chart-ending.ts';
+import { funding } from './chart-funding.ts';
 import { confirming, opening } from './chart-opening.ts';
 import { negotiatingClose, normal, shuttingDown } from './chart-operation.ts';
 import { online, wrongFunding } from './chart-parts.ts';
@@ -12,13 +13,13 @@ import { channelContext, channelSetup } from './implementations.ts';
 
 /**
  * This chart follows a payment channel from open_channel to the last confirmation. Each channel has an actor of its
- * own. Its six regions are independent of each other, as in the BOLTs: the channel's life, the connection, either
- * side's commitment, the announcement, and quiescence.
+ * own. Its seven regions are independent of each other, as in the BOLTs: the channel's life, the connection, either
+ * side's commitment, the announcement, quiescence, and the funding.
  */
 export const channelMachine = channelSetup.createMachine({
   id: 'channel',
   description:
-    'A payment channel, from open_channel until its last output is resolved on chain. Its six regions are active ' +
+    'A payment channel, from open_channel until its last output is resolved on chain. Its seven regions are active ' +
     'side by side.',
   context: channelContext,
   type: 'parallel',
@@ -97,5 +98,6 @@ export const channelMachine = channelSetup.createMachine({
     localCommitment,
     announcement,
     quiescence,
+    funding,
   },
 });

@@ -1,30 +1,33 @@
 import { createActor, type ActorRefFrom, type AnyStateNode, type StateValue, type StateValueFrom } from 'xstate';
-import type { Sat } from '../../protocols/units.ts';
+import { MAX_MSAT, type Msat, type Sat } from '../../protocols/units.ts';
 import { HtlcTable, type HtlcRow } from '../htlc/htlc-table.ts';
 import { cachedLogic } from '../stepping/cached-logic.ts';
 import { channelMachine } from './channel.machine.ts';
 import type { ChannelEnvironment } from './context.ts';
 import type { ChannelData, SideParameters } from './data.ts';
+import { hasNegotiated } from './features.ts';
 import { channelReserve, minimumDepthFor, type ChannelPolicy } from './policy.ts';
 
 export type ChannelActor = ActorRefFrom<typeof channelMachine>;
 type Regions = Required<Exclude<StateValueFrom<typeof channelMachine>, string>>;
-/** Each region of the chart has one of its states. A value without `quiescence` is `active` there. */
-export type ChannelStateValue = Omit<Regions, 'quiescence'> & Partial<Pick<Regions, 'quiescence'>>;
+type LaterRegion = 'quiescence' | 'funding';
+/** Each region of the chart has one of its states. A value may leave out `quiescence` and `funding` in their first ones. */
+export type ChannelStateValue = Omit<Regions, LaterRegion> & Partial<Pick<Regions, LaterRegion>>;
 
 /**
- * Returns the state as rows and checkpoints hold it. An active `quiescence` is left out, so that they have the same
- * hashes as those that were written before the chart had this region.
+ * Returns the state as rows and checkpoints hold it. An active `quiescence` and a single `funding` are left out, so
+ * that they have the same hashes as those that were written before the chart had these regions.
  */
 export function storedValue(value: ChannelStateValue): ChannelStateValue {
-  const { quiescence, ...others } = value;
-  return quiescence === 'active' ? others : value;
+  const { quiescence = 'active', funding = 'single', ...others } = value;
+  return { ...others, ...(quiescence !== 'active' && { quiescence }), ...(funding !== 'single' && { funding }) };
 }
 
 /** Returns the state with all regions, as the API shows it. */
 export const wholeValue = (value: ChannelStateValue): Regions => ({
   ...value,
   quiescence: value.quiescence ?? 'active',
+  funding: value.funding ?? 'single',
 });
 
 /** Returns how far a paused channel has come towards quiescence, or undefined if it is not paused. */
@@ -118,6 +121,14 @@ export interface NewChannel extends Pick<
   readonly policy: ChannelPolicy;
 }
 
+/** No splice can raise this limit, so a channel that may be spliced has none unless the policy sets one. */
+function limitInFlight(channel: Pick<NewChannel, 'fundingSatoshis' | 'features'>, policy: ChannelPolicy): Msat {
+  const { maxHtlcValueInFlightPpm: ppm } = policy;
+  return ppm >= 1_000_000n && hasNegotiated(channel, 'option_splice')
+    ? MAX_MSAT
+    : (channel.fundingSatoshis * ppm) / 1000n;
+}
+
 /**
  * Returns the data of a channel that is about to be opened. It holds what this node will ask of the peer, and nothing
  * from the peer yet.
@@ -136,7 +147,7 @@ export function newChannelData({
     local: {
       ...publicKeys,
       dustLimitSatoshis: policy.dustLimitSatoshis,
-      maxHtlcValueInFlightMsat: (channel.fundingSatoshis * policy.maxHtlcValueInFlightPpm) / 1000n,
+      maxHtlcValueInFlightMsat: limitInFlight(channel, policy),
       channelReserveSatoshis: channelReserve(channel.fundingSatoshis, policy),
       htlcMinimumMsat: policy.htlcMinimumMsat,
       toSelfDelay: policy.toSelfDelay,

@@ -1,5 +1,5 @@
-import { and, not } from 'xstate';
-import { online, refuse } from './chart-parts.ts';
+import { and, not, stateIn } from 'xstate';
+import { online, reestablishing, refuse } from './chart-parts.ts';
 import { channelSetup } from './implementations.ts';
 
 /**
@@ -11,8 +11,14 @@ const answerOnce = {
   actions: ['keepAnnouncement', 'sendAnnouncement'],
 } as const;
 
+/** Signatures for another funding than the locked one are kept for their splice, or ignored. */
+const otherFunding = { guard: 'announcesOtherFunding', actions: 'deferAnnouncement' } as const;
+
+/** Each splice has a short channel id and an announcement of its own (BOLT 7, "The announcement_signatures Message"). */
+const spliced = { guard: stateIn({ funding: 'locked' }), target: 'shallow' } as const;
+
 /** The peer may see the confirmations before this node does (BOLT 7, "The announcement_signatures Message"). */
-const earlySignatures = { announcement_signatures: { actions: 'keepAnnouncement' } } as const;
+const earlySignatures = { announcement_signatures: [otherFunding, { actions: 'keepAnnouncement' }] } as const;
 
 const confirmed = { guard: not('isUnconfirmed'), target: 'shallow' } as const;
 
@@ -30,7 +36,7 @@ export const announcement = channelSetup.createStateConfig({
       always: [
         { guard: and(['isZeroConf', 'isUnconfirmed']), target: 'trusted' },
         {
-          guard: and(['isAnnounced', 'mayAnnounce', 'isNormal', online]),
+          guard: and(['isAnnounced', 'mayAnnounce', 'isNormal', online, not(spliced.guard)]),
           target: 'exchanging',
           actions: ['forgetBadAnnouncement', 'sendAnnouncement'],
         },
@@ -59,16 +65,21 @@ export const announcement = channelSetup.createStateConfig({
         '(BOLT 7, "The announcement_signatures Message")',
       on: {
         reestablished: { guard: 'isNormal', actions: 'sendAnnouncement' },
-        announcement_signatures: [refuse, answerOnce, { actions: 'keepAnnouncement' }],
+        announcement_signatures: [otherFunding, refuse, answerOnce, { actions: 'keepAnnouncement' }],
       },
-      always: { guard: 'hasTheirSignatures', target: 'announced', actions: 'announce' },
+      always: [spliced, { guard: 'hasTheirSignatures', target: 'announced', actions: 'announce' }],
     },
     announced: {
       description:
         'Both sides signed the announcement. A peer that lost the signatures gets them again. ' +
         '(BOLT 7, "The channel_announcement Message")',
+      always: spliced,
       on: {
-        announcement_signatures: [refuse, answerOnce, {}],
+        announcement_signatures: [otherFunding, refuse, answerOnce, {}],
+        channel_reestablish: {
+          guard: and([reestablishing, 'isNormal', 'asksForAnnouncement']),
+          actions: 'sendAnnouncement',
+        },
       },
     },
   },

@@ -1,5 +1,5 @@
-import { and } from 'xstate';
-import { answerViolation, online, refuse } from './chart-parts.ts';
+import { and, not, stateIn } from 'xstate';
+import { answerViolation, isSigningSplice, online, refuse } from './chart-parts.ts';
 import { channelSetup } from './implementations.ts';
 
 export const remoteCommitment = channelSetup.createStateConfig({
@@ -45,14 +45,23 @@ export const remoteCommitment = channelSetup.createStateConfig({
   },
 });
 
+/** While a splice is signed or aborted, a commitment_signed belongs to the region `funding`. */
+const takesSignatures = and(['takesUpdates', not(isSigningSplice), not(stateIn({ funding: 'aborting' }))]);
+const receive = ['receiveCommitment', 'tellRevocationSent'] as const;
+
 export const localCommitment = channelSetup.createStateConfig({
   description:
     'Who has to act next on the commitment of this node? (BOLT 2, "Committing Updates So Far: commitment_signed")',
   initial: 'current',
   on: {
     commitment_signed: [
-      { guard: and(['takesUpdates', 'breaksRule']), actions: answerViolation },
-      { guard: 'takesUpdates', actions: ['receiveCommitment', 'tellRevocationSent'] },
+      { guard: and([takesSignatures, 'breaksRule']), actions: answerViolation },
+      { guard: takesSignatures, actions: receive },
+    ],
+    start_batch: [
+      refuse,
+      { guard: and([takesSignatures, 'startsBatch']), target: '.collecting', actions: 'startBatch' },
+      {},
     ],
   },
   states: {
@@ -67,6 +76,19 @@ export const localCommitment = channelSetup.createStateConfig({
         'Updates wait for the peer, which has to sign them with commitment_signed. ' +
         '(BOLT 2, "Committing Updates So Far: commitment_signed")',
       always: { guard: 'hasNothingToReceive', target: 'current' },
+    },
+    collecting: {
+      description:
+        'The peer sends one commitment_signed for each funding. This node revokes nothing until it has them all. ' +
+        '(BOLT 2, "Batching channel messages")',
+      always: { guard: not(and([online, 'takesUpdates'])), target: 'current', actions: 'dropBatch' },
+      on: {
+        commitment_signed: [
+          refuse,
+          { guard: 'isBatchIncomplete', actions: 'collectCommitment' },
+          { target: 'current', actions: receive },
+        ],
+      },
     },
   },
 });

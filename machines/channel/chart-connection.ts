@@ -1,4 +1,4 @@
-import { and, not, stateIn } from 'xstate';
+import { and, not, or, stateIn } from 'xstate';
 import { refuse } from './chart-parts.ts';
 import { channelSetup } from './implementations.ts';
 
@@ -19,6 +19,9 @@ const refusals = {
  */
 const overdue = { answerOverdue: { guard: not('isProposalOverdue'), actions: ['hangUp', 'dropConnection'] } } as const;
 
+/** Nothing may come between the messages of a batch (BOLT 2, "Batching channel messages"). */
+const interruptsBatch = and([stateIn({ localCommitment: 'collecting' }), 'isNoSignature']);
+
 export const connection = channelSetup.createStateConfig({
   description:
     'Is the peer connected, and do both sides agree on the state of the channel? (BOLT 2, "Message Retransmission")',
@@ -31,7 +34,7 @@ export const connection = channelSetup.createStateConfig({
         '(BOLT 2, "Message Retransmission")',
       on: {
         message: [
-          { guard: 'isUpdateAfterStfu', actions: ['warnOfUnexpected', 'dropConnection'] },
+          { guard: or(['isUpdateAfterStfu', interruptsBatch]), actions: ['warnOfUnexpected', 'dropConnection'] },
           { actions: 'deliver' },
         ],
         disconnected: { target: 'offline', actions: 'rollBackUnsigned' },
@@ -84,8 +87,8 @@ export const connection = channelSetup.createStateConfig({
           { guard: 'hasFallenBehind', actions: 'tellFallenBehind' },
           refuse,
           { guard: 'isPastUpdates', actions: ['resumeRevocation', 'tellReestablished'] },
-          { guard: 'revokedLast', actions: ['resumeCommitmentFirst', 'tellReestablished'] },
-          { actions: ['resumeRevocationFirst', 'tellReestablished'] },
+          { guard: 'revokedLast', actions: ['resumeSplice', 'resumeCommitmentFirst', 'tellReestablished'] },
+          { actions: ['resumeSplice', 'resumeRevocationFirst', 'tellReestablished'] },
         ],
         // The state changes only now: messages that wait for the connection must not overtake those that are sent
         // again.

@@ -1,4 +1,4 @@
-import { and, not } from 'xstate';
+import { and, not, stateIn } from 'xstate';
 import {
   closingEstimate,
   earlyClosing,
@@ -39,6 +39,9 @@ export const normal = channelSetup.createStateConfig({
   },
 });
 
+/** A splice must be locked first (BOLT 2, "Closing Initiation: shutdown"). */
+const mayShutDown = and([online, 'hasNothingToSign', stateIn({ funding: 'single' })]);
+
 /** HTLCs may still be removed, but this node adds none. */
 export const shuttingDown = channelSetup.createStateConfig({
   description:
@@ -56,16 +59,17 @@ export const shuttingDown = channelSetup.createStateConfig({
   states: {
     requested: {
       description:
-        'This node wants to close. It has to sign all its updates before it may send shutdown. ' +
+        'This node wants to close. It has to sign all its updates, and to lock a pending splice, before it may ' +
+        'send shutdown. ' +
         '(BOLT 2, "Closing Initiation: shutdown")',
-      always: { guard: and([online, 'hasNothingToSign']), target: 'sent', actions: 'sendShutdown' },
+      always: { guard: mayShutDown, target: 'sent', actions: 'sendShutdown' },
       on: { ...receiveAdds, shutdown: [refuse, { target: 'replying', actions: 'receiveShutdown' }] },
     },
     replying: {
       description:
         'The peer sent shutdown. This node has to sign all its updates before it may answer with its own. ' +
         '(BOLT 2, "Closing Initiation: shutdown")',
-      always: { guard: and([online, 'hasNothingToSign']), target: 'draining', actions: 'sendShutdown' },
+      always: { guard: mayShutDown, target: 'draining', actions: 'sendShutdown' },
       on: repeatedShutdown,
     },
     sent: {

@@ -66,6 +66,12 @@ export const lateReady = {
 /** The peer is connected, and both sides have reestablished the channel. */
 export const online = stateIn({ connection: 'online' });
 
+/** The peer is connected, and this node waits for its channel_reestablish. */
+export const reestablishing = stateIn({ connection: 'reestablishing' });
+
+/** Both sides sign a splice, and may change no commitment until they are done. */
+export const isSigningSplice = stateIn({ funding: 'signing' });
+
 /** A channel of an earlier version gets its alias while the peer can hear of it (BOLT 2, "Message Retransmission"). */
 export const lateAlias = { giveAlias: { guard: and([online, 'hasNoAlias']), actions: 'giveAlias' } } as const;
 

@@ -1,8 +1,9 @@
 import { and, not } from 'xstate';
-import { online, refuse } from './chart-parts.ts';
+import { isSigningSplice, online, refuse } from './chart-parts.ts';
 import { channelSetup } from './implementations.ts';
 
 const hangUp = ['hangUpOnQuiescence', 'dropConnection'] as const;
+const resumed = { resumed: { target: '#channel.quiescence.active', actions: 'sendHeldRemovals' } } as const;
 
 /**
  * No state takes a second stfu, or an answer to one that was never sent, so the chart's root refuses them. Rows and
@@ -24,18 +25,18 @@ export const quiescence = channelSetup.createStateConfig({
     },
     paused: {
       description:
-        'This node sends no update: it offers no HTLC, and holds back those that it would fulfill or fail. Only the ' +
-        'end of the connection ends this, after a minute at the latest. ' +
+        'This node sends no update: it offers no HTLC, and holds back those that it would fulfill or fail. A splice ' +
+        'ends this when it is signed or aborted. Otherwise the connection ends, after a minute at the latest. ' +
         '(BOLT 2, "Channel Quiescence")',
       initial: 'requested',
       exit: 'releaseRemovals',
       always: [
-        { guard: not(online), target: 'active' },
-        { guard: not('isNormal'), target: 'active', actions: hangUp },
+        { guard: and([not(online), not(isSigningSplice)]), target: 'active' },
+        { guard: and([not('isNormal'), not(isSigningSplice)]), target: 'active', actions: hangUp },
       ],
       on: {
         removeHtlc: { actions: 'holdRemoval' },
-        quiescenceTimedOut: { actions: hangUp },
+        quiescenceTimedOut: { guard: online, actions: hangUp },
         // The held preimages must be with their HTLCs before the outputs of the commitment are followed.
         fundingSpent: { guard: 'isUnilateralClose', target: 'active' },
       },
@@ -71,11 +72,13 @@ export const quiescence = channelSetup.createStateConfig({
           },
         },
         initiator: {
+          on: resumed,
           description:
             'The channel is quiescent: both commitments have the same updates. This node may begin what needs that. ' +
             '(BOLT 2, "Channel Quiescence")',
         },
         responder: {
+          on: resumed,
           description:
             'The channel is quiescent: both commitments have the same updates. The peer may begin what needs that. ' +
             '(BOLT 2, "Channel Quiescence")',

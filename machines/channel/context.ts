@@ -1,5 +1,5 @@
 import type { HtlcTable } from '../htlc/htlc-table.ts';
-import type { ChannelData, NegotiatedChannel } from './data.ts';
+import type { ChannelData, Funding, NegotiatedChannel } from './data.ts';
 import type { ChannelEffect } from './effects.ts';
 import type { ChannelPolicy } from './policy.ts';
 import type { PerCommitmentPoint } from './reestablish.ts';
@@ -37,6 +37,13 @@ export function negotiated(data: ChannelData): NegotiatedChannel {
   if (data.remote === undefined)
     throw new ChannelViolation('channel_not_negotiated', 'expected the peer to have declared its parameters');
   return data as NegotiatedChannel;
+}
+
+/** Returns the funding outpoint, which is known from funding_created on. */
+export function fundingOf(channel: NegotiatedChannel): Funding {
+  if (channel.funding === undefined)
+    throw new ChannelViolation('funding_unknown', 'expected the funding outpoint to be known');
+  return channel.funding;
 }
 
 /** Returns the channel's id, or its temporary id until the funding is known. */

@@ -2,11 +2,11 @@ import type { MessageOf } from '../../protocols/wire/messages.ts';
 import { insertSecret, secretIndex } from '../commitment/secrets.ts';
 import { isUncommitted, isUnsigned, stateAfter, type DanceStep } from '../htlc/htlc-states.ts';
 import type { HtlcRow } from '../htlc/htlc-table.ts';
-import { negotiated, type ChannelContext, type Step } from './context.ts';
+import type { ChannelContext, Step } from './context.ts';
 import type { ChannelData } from './data.ts';
 import type { ChannelEffect } from './effects.ts';
 import { isAwaitingRevocation } from './reestablish.ts';
-import { remoteCommitment } from './requests.ts';
+import { commitmentMessages, withSignatures } from './splice/batches.ts';
 
 /** Tells whether an update waits for our next commitment_signed. */
 export const hasUpdatesToSign = ({ data, htlcs }: ChannelContext): boolean =>
@@ -37,12 +37,7 @@ export function signCommitment({ data, htlcs }: ChannelContext): Step {
     remoteCommitmentNumber: data.remoteCommitmentNumber + 1,
     feeUpdates: danceFees(data, 'commitSent').feeUpdates,
   };
-  return {
-    data: next,
-    effects: [
-      { type: 'sendSigned', message: 'commitment_signed', commitment: remoteCommitment(negotiated(next), htlcs) },
-    ],
-  };
+  return { data: next, effects: commitmentMessages(next, htlcs) };
 }
 
 /**
@@ -57,7 +52,7 @@ export function receiveCommitment({ data, htlcs }: ChannelContext, message: Mess
     data: {
       ...settled.data,
       localCommitmentNumber: data.localCommitmentNumber + 1,
-      localSignatures: { signature: message.signature, htlcSignatures: message.htlcSignatures },
+      ...withSignatures(data, message),
     },
     effects: [{ type: 'sendRevocation', revokedCommitmentNumber: data.localCommitmentNumber }, ...settled.effects],
   };

@@ -5,6 +5,7 @@ import type { Side } from '../htlc/htlc-states.ts';
 import type { HtlcRemoval, HtlcState } from '../htlc/htlc.machine.ts';
 import type { OutputRow } from '../onchain/output.ts';
 import type { ChannelFeature } from './features.ts';
+import type { SpliceData } from './splice/splice-data.ts';
 
 /**
  * A side declares these values in open_channel or accept_channel: limits for the other side, and its own public keys
@@ -106,7 +107,7 @@ export interface ChannelFailure {
  * A channel remembers this beside its chart's state and its HTLCs. It is immutable plain data and is kept on disk as
  * one row. "Local" is this node, "remote" the peer.
  */
-export interface ChannelData {
+export interface ChannelData extends SpliceData {
   /** This node numbers its channels and derives their keys from the number. It exists before any channel id does. */
   readonly channelIndex: number;
   readonly isOpener: boolean;
@@ -137,7 +138,7 @@ export interface ChannelData {
   readonly remote: SideParameters | undefined;
   readonly minimumDepth: number;
   readonly funding: Funding | undefined;
-  /** Only the opener has the funding transaction. It broadcasts it again after a restart, until it confirms. */
+  /** Only the opener has the first funding transaction. It broadcasts it again after a restart, until it confirms. */
   readonly fundingTransaction: Uint8Array | undefined;
   readonly confirmation: Confirmation | undefined;
   /** Our channel_ready was sent, or will be when the peer is connected. */

@@ -4,6 +4,7 @@ import type { CloseTerms, ClosingVariant } from '../commitment/simple-closing-tr
 import type { HtlcDetails, HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { AnnouncementSignatures, ChannelFailure, SignedClose } from './data.ts';
 import type { ClosingRequest, CommitmentRequest } from './requests.ts';
+import type { SpliceSigning } from './splice/transaction.ts';
 
 /**
  * A channel puts these effects into the turn's outbox, as plain data. The runtime writes the turn to disk first, and
@@ -24,6 +25,7 @@ export type ChannelEffect =
   /** The closer's signatures go into closing_complete, the closee's into closing_sig. */
   | { readonly type: 'sendCloseSignatures'; readonly terms: CloseTerms; readonly variants: readonly ClosingVariant[] }
   | { readonly type: 'sendAnnouncementSignatures'; readonly shortChannelId: bigint }
+  | { readonly type: 'sendSpliceSignatures'; readonly signing: SpliceSigning }
   | { readonly type: 'disconnect'; readonly reason: string }
   | {
       readonly type: 'fundChannel';
@@ -41,6 +43,10 @@ export type ChannelEffect =
       readonly commitment: CommitmentRequest;
       readonly remoteSignature: Uint8Array;
     }
+  /** The peer signed the splice. The signer adds our signatures. */
+  | { readonly type: 'broadcastSplice'; readonly signing: SpliceSigning }
+  /** An attempt to splice has ended before this node signed its transaction. */
+  | { readonly type: 'spliceFailed'; readonly reason: string }
   /** The transaction is complete, whoever made it. */
   | { readonly type: 'broadcastTransaction'; readonly transaction: Uint8Array }
   | { readonly type: 'announceChannel'; readonly shortChannelId: bigint; readonly remote: AnnouncementSignatures }

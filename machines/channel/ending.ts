@@ -7,6 +7,7 @@ import type { ChannelEffect } from './effects.ts';
 import type { FundingSpent } from './events.ts';
 import { localCommitment } from './requests.ts';
 import { kindOfSpend } from './spending.ts';
+import { confirmedSplice } from './splice/fundings.ts';
 import type { ChannelViolation } from './violation.ts';
 
 /** Sends our `shutdown` (BOLT 2, "Closing Initiation: shutdown"). */
@@ -31,7 +32,9 @@ export function receiveShutdown({ data }: ChannelContext, message: MessageOf<'sh
  */
 export function errorMessage({ data }: ChannelContext, failure: ChannelFailure): Step {
   return {
-    effects: [{ type: 'send', message: { type: 'error', channelId: channelIdOf(data), data: text(failure.reason) } }],
+    effects: [
+      { type: 'send', message: { type: 'error', channelId: channelIdOf(data), data: printable(failure.reason) } },
+    ],
   };
 }
 
@@ -46,12 +49,15 @@ export function warn({ data }: ChannelContext, violation: ChannelViolation): Ste
  */
 export const warning = (data: ChannelData, reason: string): ChannelEffect => ({
   type: 'send',
-  message: { type: 'warning', channelId: channelIdOf(data), data: text(reason) },
+  message: { type: 'warning', channelId: channelIdOf(data), data: printable(reason) },
 });
 
-/** Broadcasts our latest commitment, if the peer ever signed one (BOLT 5, "Failing a Channel"). */
+/**
+ * Broadcasts our latest commitment, if the peer ever signed one (BOLT 5, "Failing a Channel"). If a block holds a splice,
+ * the region `funding` has to make it the channel's funding first.
+ */
 export function broadcastCommitment({ data, htlcs, environment }: ChannelContext): Step {
-  if (data.localSignatures === undefined) return {};
+  if (data.localSignatures === undefined || confirmedSplice(data) !== undefined) return {};
   const commitment = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
   return { effects: [{ type: 'broadcastCommitment', commitment, remoteSignature: data.localSignatures.signature }] };
 }
@@ -77,6 +83,6 @@ export function noteUnilateralClose(context: ChannelContext, event: FundingSpent
 const MAX_TEXT_BYTES = 1_000;
 
 /** Returns printable ASCII of limited length, as BOLT 1 wants it in errors and warnings. */
-function text(reason: string): Uint8Array {
+export function printable(reason: string): Uint8Array {
   return fromString(reason.replace(/[^\x20-\x7e]/g, '?').slice(0, MAX_TEXT_BYTES), 'ascii');
 }

@@ -5,6 +5,7 @@ import type { OutputHtlc } from '../onchain/output.ts';
 import type { PromptAnswer } from './awaited-answers.ts';
 import type { ChannelFailure } from './data.ts';
 import type { ChannelFeature } from './features.ts';
+import type { SpliceRequest } from './splice/splice-data.ts';
 
 /**
  * These events come to a channel from outside. Its journal holds them and no others, since the rest follows from them.
@@ -66,6 +67,8 @@ export type ExternalChannelEvent =
   | { readonly type: 'quiesce' }
   /** The channel has been paused for a minute. */
   | { readonly type: 'quiescenceTimedOut' }
+  | SpliceCommand
+  | SpliceDepth
   | CloseCommand
   /** This is today's estimate for the mutual close of a channel that we opened. */
   | { readonly type: 'closingFeerate'; readonly feeratePerKw: number }
@@ -82,6 +85,20 @@ export interface CloseCommand {
   readonly feeratePerKw: number;
   /** The user named the feerate. Otherwise it is an estimate. */
   readonly isChosen?: boolean;
+}
+
+/** The user wants a splice, or a replacement of the pending one (BOLT 2, "Channel Splicing"). */
+export interface SpliceCommand extends SpliceRequest {
+  readonly type: 'splice';
+}
+
+/** A pending splice has this place in the chain. The depth is 0 after a reorg removed it. */
+export interface SpliceDepth {
+  readonly type: 'spliceDepth';
+  readonly txid: Txid;
+  readonly depth: number;
+  readonly blockHeight: number;
+  readonly transactionIndex: number;
 }
 
 export interface OpenCommand {
@@ -148,6 +165,8 @@ export type InternalChannelEvent =
   | { readonly type: 'fallBehind'; readonly failure: ChannelFailure }
   /** Everything that the peer missed was sent again. Other messages at the start of a connection may follow. */
   | { readonly type: 'reestablished' }
+  /** A splice is signed or aborted, which ends the quiescence. */
+  | { readonly type: 'resumed' }
   | { readonly type: 'revocationSent' };
 
 export type ChannelEvent = ExternalChannelEvent | InternalChannelEvent | Message;

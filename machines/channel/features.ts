@@ -11,6 +11,7 @@ export const channelFeatures = [
   'option_zeroconf',
   'option_simple_close',
   'option_route_blinding',
+  'option_splice',
 ] as const satisfies readonly FeatureName[];
 
 export type ChannelFeature = (typeof channelFeatures)[number];

@@ -31,6 +31,8 @@ import { hasFallenBehind, isAwaitingRevocation } from './reestablish.ts';
 import { refusesFeerate } from './refused-feerate.ts';
 import * as resolving from './resolving.ts';
 import * as simple from './simple-closing.ts';
+import { onEachFunding } from './splice/fundings.ts';
+import { spliceActions, spliceGuards } from './splice/splice-implementations.ts';
 import { mayProposeFeerate, offerViolation, repeatsAdd } from './update-rules.ts';
 
 export interface ChannelInput {
@@ -51,6 +53,7 @@ export const channelSetup = setup({
     input: {} as ChannelInput,
   },
   guards: {
+    ...spliceGuards,
     breaksRule: ({ context, event }) => violationIn(context, event) !== undefined,
     isPeerMessage: ({ event }) => isPeerMessage(event),
     isUnexpected: ({ event }) => isPeerMessage(event) && event.type !== 'error' && event.type !== 'warning',
@@ -121,7 +124,9 @@ export const channelSetup = setup({
       context.data.isOpener &&
       context.data.feeUpdates.length === 0 &&
       event.feeratePerKw !== context.data.feeratePerKw &&
-      mayProposeFeerate(negotiated(context.data), context.environment.policy, context.htlcs, event.feeratePerKw),
+      onEachFunding(negotiated(context.data)).every((channel) =>
+        mayProposeFeerate(channel, context.environment.policy, context.htlcs, event.feeratePerKw),
+      ),
     isOpener: ({ context }) => context.data.isOpener,
     isPaused: stateIn({ quiescence: 'paused' }),
     mayQuiesce: ({ context }) => hasNegotiated(context.data, 'option_quiesce'),
@@ -178,7 +183,7 @@ export const channelSetup = setup({
     isIrrevocablyResolved: ({ context, event }) =>
       event.type === 'blockConnected' && resolving.isIrrevocablyResolved(context, event),
   },
-  actions: channelActions,
+  actions: { ...channelActions, ...spliceActions },
 });
 
 /** Makes the context of a new channel's machine. The live HTLC actors are children of the channel's own actor. */

@@ -2,6 +2,7 @@ import { channelIdOfFunding } from './channel-id.ts';
 import { newChannelData } from './channel.ts';
 import type { ChannelData, ChannelFailure, Funding, SideParameters } from './data.ts';
 import type { ChannelPolicy } from './policy.ts';
+import { onFirstFunding } from './splice/fundings.ts';
 
 /**
  * These facts about a funded channel never change and are no secret. With the seed they are enough to find the peer's
@@ -23,8 +24,9 @@ export interface StaticChannel extends Pick<
   readonly remote: SideParameters;
 }
 
-/** Returns undefined for a channel without a funding outpoint. */
-export function staticChannelOf(data: ChannelData): StaticChannel | undefined {
+/** Returns undefined for a channel without a funding outpoint. A splice changes nothing here. */
+export function staticChannelOf(channel: ChannelData): StaticChannel | undefined {
+  const data = onFirstFunding(channel);
   const { funding, remote } = data;
   if (funding === undefined || remote === undefined) return undefined;
   return {

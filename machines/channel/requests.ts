@@ -6,7 +6,8 @@ import type { CommitmentSpec } from '../commitment/spec.ts';
 import type { Side } from '../htlc/htlc-states.ts';
 import type { HtlcRows } from '../htlc/htlc-table.ts';
 import { commitmentSpec, FORMAT, type Version } from './balances.ts';
-import type { ChannelData, Funding, NegotiatedChannel } from './data.ts';
+import { fundingOf } from './context.ts';
+import type { ChannelData, NegotiatedChannel } from './data.ts';
 import type { PerCommitmentPoint } from './reestablish.ts';
 import { ChannelViolation } from './violation.ts';
 
@@ -56,13 +57,6 @@ export function localCommitment(
   return request(channel, htlcs, 'local', number, localPoint(number), version);
 }
 
-/** Returns the funding outpoint, which is known from funding_created on. */
-export function fundingOf(channel: NegotiatedChannel): Funding {
-  if (channel.funding === undefined)
-    throw new ChannelViolation('funding_unknown', 'expected the funding outpoint to be known');
-  return channel.funding;
-}
-
 /** Derives the keys of the next commitment of each side, so that signing and verifying it need not wait for that. */
 export function prepareKeys(channel: ChannelData, localPoint: PerCommitmentPoint): void {
   const { local, remote } = channel;
@@ -78,7 +72,12 @@ const derived = new WeakMap<Uint8Array, { owner: Basepoints; counterparty: Basep
 
 function keysAt(point: Uint8Array, owner: Basepoints, counterparty: Basepoints): CommitmentKeys {
   const known = derived.get(point);
-  if (known?.owner === owner && known.counterparty === counterparty) return known.keys;
+  // The fundings of a channel have parameters of their own, and share the basepoints in them.
+  if (
+    known?.owner.htlcBasepoint === owner.htlcBasepoint &&
+    known.counterparty.htlcBasepoint === counterparty.htlcBasepoint
+  )
+    return known.keys;
   const keys = deriveCommitmentKeys(FORMAT, point, owner, counterparty);
   derived.set(point, { owner, counterparty, keys });
   return keys;

@@ -1,10 +1,11 @@
 import type { MessageOf } from '../../protocols/wire/messages.ts';
-import { channelIdOf, negotiated, type ChannelContext, type Step } from './context.ts';
+import { channelIdOf, type ChannelContext, type Step } from './context.ts';
 import type { ChannelData } from './data.ts';
 import type { ChannelEffect } from './effects.ts';
 import { missesCommitment, missesRevocation, reestablishMessage } from './reestablish.ts';
 import { withoutRefusedFeerate } from './refused-feerate.ts';
-import { remoteCommitment } from './requests.ts';
+import { commitmentMessages } from './splice/batches.ts';
+import { fundingRecords, namesUnknownSplice } from './splice/reestablishing.ts';
 import { signedUpdates, waitingRemovals } from './updates.ts';
 
 type Reestablish = MessageOf<'channel_reestablish'>;
@@ -14,7 +15,7 @@ type Reestablish = MessageOf<'channel_reestablish'>;
  */
 export function sendReestablish({ data, environment }: ChannelContext): Step {
   const message = reestablishMessage(data, channelIdOf(data), environment.localPoint);
-  return { effects: [{ type: 'sendReestablish', message }] };
+  return { effects: [{ type: 'sendReestablish', message: { ...message, ...fundingRecords(data) } }] };
 }
 
 /**
@@ -45,10 +46,7 @@ export function resume(
     : [];
   const commitment: ChannelEffect[] =
     order !== 'revocationOnly' && missesCommitment(data, message)
-      ? [
-          ...signedUpdates(context),
-          { type: 'sendSigned', message: 'commitment_signed', commitment: remoteCommitment(negotiated(data), htlcs) },
-        ]
+      ? [...signedUpdates(context), ...commitmentMessages(data, htlcs)]
       : [];
   const again = order === 'commitmentFirst' ? [...commitment, ...revocation] : [...revocation, ...commitment];
   return {
@@ -58,11 +56,15 @@ export function resume(
 }
 
 /**
- * Tells whether neither side has a second commitment yet. Until then channel_ready is sent again (BOLT 2, "Message
- * Retransmission").
+ * Tells whether neither side has a second commitment or a splice yet. Until then channel_ready is sent again (BOLT 2,
+ * "Message Retransmission").
  */
 const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
-  data.localCommitmentNumber === 0 && message.nextCommitmentNumber === 1;
+  data.localCommitmentNumber === 0 &&
+  message.nextCommitmentNumber === 1 &&
+  data.splices === undefined &&
+  data.formerFundings === undefined &&
+  !namesUnknownSplice(data, message);
 
 /**
  * Repeats notices after a restart, since the actors that forward and get paid may not have heard them. To hear one

@@ -18,6 +18,12 @@ import { stfuViolation } from './quiescence.ts';
 import { reestablishViolation } from './reestablish.ts';
 import { localCommitment, type CommitmentRequest } from './requests.ts';
 import { closingCompleteViolation, closingSigViolation } from './simple-close-rules.ts';
+import { batchViolation, isBatchIncomplete, signaturesFor } from './splice/batches.ts';
+import { onSplice, violationOnAnyFunding } from './splice/fundings.ts';
+import { lockViolation } from './splice/locking.ts';
+import { termsViolation } from './splice/negotiation-rules.ts';
+import { nextFundingViolation } from './splice/reestablishing.ts';
+import { signaturesViolation } from './splice/signing.ts';
 import { addViolation, feeUpdateViolation, removalViolation, revocationViolation } from './update-rules.ts';
 import { ChannelViolation, must, type Verdict } from './violation.ts';
 
@@ -34,21 +40,36 @@ const rules: Rules = {
   funding_signed: fundingSignedViolation,
   channel_ready: () => undefined,
   update_add_htlc: ({ data, htlcs, environment }, message) =>
-    addViolation(negotiated(data), environment.policy, htlcs, message),
+    violationOnAnyFunding(data, (channel) => addViolation(channel, environment.policy, htlcs, message)),
   update_fulfill_htlc: ({ htlcs }, message) => removalViolation(htlcs, message),
   update_fail_htlc: ({ htlcs }, message) => removalViolation(htlcs, message),
   update_fail_malformed_htlc: ({ htlcs }, message) => removalViolation(htlcs, message),
   update_fee: ({ data, htlcs, environment }, message) =>
-    feeUpdateViolation(negotiated(data), environment.policy, htlcs, message),
+    violationOnAnyFunding(data, (channel) => feeUpdateViolation(channel, environment.policy, htlcs, message)),
   commitment_signed: commitmentViolation,
   revoke_and_ack: ({ data }, message) =>
     revocationViolation(negotiated(data), message) ?? secretChainViolation(data, message),
   stfu: stfuViolation,
+  splice_init: termsViolation,
+  splice_ack: termsViolation,
+  tx_init_rbf: termsViolation,
+  tx_ack_rbf: termsViolation,
+  // The chart of the interactive transaction checks these. Their faults end only the attempt.
+  tx_add_input: () => undefined,
+  tx_add_output: () => undefined,
+  tx_remove_input: () => undefined,
+  tx_remove_output: () => undefined,
+  tx_complete: () => undefined,
+  tx_abort: () => undefined,
+  tx_signatures: signaturesViolation,
+  splice_locked: lockViolation,
+  start_batch: (_context, message) => batchViolation(message),
   shutdown: ({ data }, message) => remoteScriptViolation(negotiated(data), message.scriptpubkey),
   closing_signed: closingViolation,
   closing_complete: ({ data }, message) => closingCompleteViolation(negotiated(data), message),
   closing_sig: ({ data }, message) => closingSigViolation(negotiated(data), message),
-  channel_reestablish: ({ data, environment }, message) => reestablishViolation(data, message, environment.localPoint),
+  channel_reestablish: ({ data, environment }, message) =>
+    reestablishViolation(data, message, environment.localPoint) ?? nextFundingViolation(data, message),
   announcement_signatures: ({ data }, message) => announcementViolation(negotiated(data), message),
 };
 
@@ -100,9 +121,22 @@ function commitmentViolation(
   if (data.remoteNextPoint === undefined) {
     return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
   }
-  const channel = negotiated(data);
-  const request = localCommitment(channel, htlcs, environment.localPoint, 'next');
-  return signatureViolation(request, message.signature, message.htlcSignatures, 'warning');
+  const splice = data.splices?.at(-1);
+  if (splice !== undefined && splice.localSignatures === undefined) {
+    // The first signature on a splice is for our present commitment (BOLT 2, "The commitment_signed Message").
+    const request = localCommitment(onSplice(data, splice), htlcs, environment.localPoint, 'latest');
+    return signatureViolation(request, message.signature, message.htlcSignatures, 'warning');
+  }
+  if (data.commitmentBatch !== undefined && message.fundingTxid === undefined)
+    return new ChannelViolation('batch_funding_txid', 'expected funding_txid in each message of a batch', 'error');
+  if (isBatchIncomplete(data)) return undefined;
+  return violationOnAnyFunding(data, (channel) => {
+    const signed = signaturesFor(data, message, channel.funding);
+    if (signed === undefined)
+      return new ChannelViolation('batch_incomplete', 'expected a commitment_signed for each funding', 'error');
+    const request = localCommitment(channel, htlcs, environment.localPoint, 'next');
+    return signatureViolation(request, signed.signature, signed.htlcSignatures, 'warning');
+  });
 }
 
 function signatureViolation(

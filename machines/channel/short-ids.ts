@@ -8,7 +8,7 @@ import type { ChannelData } from './data.ts';
 
 type Ids = Pick<
   ChannelData,
-  'shortChannelId' | 'localAlias' | 'remoteAlias' | 'channelType' | 'isZeroConf' | 'confirmation'
+  'shortChannelId' | 'localAlias' | 'remoteAlias' | 'channelType' | 'isZeroConf' | 'confirmation' | 'formerFundings'
 >;
 
 /**
@@ -23,8 +23,15 @@ function openId(data: Ids): bigint | undefined {
 /** Returns the id under which this node routes over the channel. No other channel of this node has it. */
 export const ownIdOf = (data: Ids): bigint | undefined => openId(data) ?? data.localAlias;
 
+/** Returns the real ids from before the channel's splices, which payers and invoices may still have. */
+export const formerIdsOf = ({ formerFundings = [] }: Pick<Ids, 'formerFundings'>): bigint[] =>
+  formerFundings.flatMap(({ shortChannelId }) => shortChannelId ?? []);
+
 /** Tells whether an onion may name the channel by this id. */
-export const answersTo = (data: Ids, id: bigint): boolean => id === data.localAlias || id === openId(data);
+export const answersTo = (data: Ids, id: bigint): boolean =>
+  id === data.localAlias ||
+  id === openId(data) ||
+  (data.formerFundings !== undefined && openId(data) !== undefined && formerIdsOf(data).includes(id));
 
 /**
  * Returns the id under which the peer knows the channel, if it knows one. Its alias comes first, since the peer may not
@@ -40,8 +47,8 @@ export const inboundIdOf = (channel: {
   channel.value.announcement === 'announced' ? channel.data.shortChannelId : peersIdOf(channel.data);
 
 /**
- * Returns the real id and our alias, which no other channel has. The peer's alias is not among them: the peer may
+ * Returns the real ids and our alias, which no other channel has. The peer's alias is not among them: the peer may
  * choose any number, also the id of another channel.
  */
-export const uniqueIdsOf = ({ shortChannelId, localAlias }: Ids): bigint[] =>
-  [shortChannelId, localAlias].filter((id) => id !== undefined);
+export const uniqueIdsOf = (data: Ids): bigint[] =>
+  [data.shortChannelId, data.localAlias, ...formerIdsOf(data)].filter((id) => id !== undefined);

@@ -12,6 +12,7 @@ import type { AddHtlcCommand } from './events.ts';
 import { exposureViolation, feeShareViolation, highestFeerate, standingFeerate } from './fee-exposure.ts';
 import { feerateViolation } from './opening-rules.ts';
 import type { ChannelPolicy } from './policy.ts';
+import { violationOnAnyFunding } from './splice/fundings.ts';
 import { ChannelViolation, firstViolation, must, type Verdict } from './violation.ts';
 
 /**
@@ -22,8 +23,15 @@ const CLTV_LIMIT = 500_000_000;
 /** This bit is set in a failure code if the onion itself was bad (BOLT 4, "Failure Messages"). */
 const BADONION = 0x8000;
 
-/** Checks an HTLC that we want to offer, on both commitments (BOLT 2, "Adding an HTLC: update_add_htlc"). */
-export function offerViolation(
+/** Checks an HTLC that we want to offer, on both commitments of each funding (BOLT 2, "Adding an HTLC: update_add_htlc"). */
+export const offerViolation = (
+  channel: NegotiatedChannel,
+  policy: ChannelPolicy,
+  htlcs: HtlcTable,
+  add: AddHtlcCommand,
+): Verdict => violationOnAnyFunding(channel, (each) => offerViolationOn(each, policy, htlcs, add));
+
+function offerViolationOn(
   channel: NegotiatedChannel,
   policy: ChannelPolicy,
   htlcs: HtlcTable,

@@ -49,7 +49,7 @@ export const isOpenOffer = ({ kind, state, htlc }: OutputRow): boolean =>
   kind === 'htlc' && htlc?.direction === 'offered' && (state === 'waiting' || state === 'claimable');
 
 /** Returns the index of the input that spends the output, or undefined. */
-export function inputSpending({ outpoint }: OutputRow, { ins }: Transaction): number | undefined {
+export function inputSpending({ outpoint }: Pick<OutputRow, 'outpoint'>, { ins }: Transaction): number | undefined {
   if (outpoint === undefined) return undefined;
   const at = ins.findIndex(({ hash, index }) => index === outpoint.outputIndex && equals(hash, outpoint.txid));
   return at === -1 ? undefined : at;

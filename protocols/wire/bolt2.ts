@@ -11,6 +11,7 @@ import {
   satoshis,
   shortChannelId,
   signature,
+  signedSatoshis,
   txid,
   u16,
   u32,
@@ -43,7 +44,12 @@ const closeSignatures = {
   closerAndCloseeOutputs: record(3, signature),
 };
 
-/** BOLT 2 has these messages for the life of a channel, with establishment v1 and the legacy closing negotiation. */
+/** The record has no value. The sender wants only inputs that a block holds. */
+const requireConfirmedInputs = record(2, bytes(0));
+
+const replacementRecords = { fundingOutputContribution: record(0, signedSatoshis), requireConfirmedInputs };
+
+/** BOLT 2 has these messages for the life of a channel. Those that open a dual-funded channel are left out. */
 export const bolt2Messages = {
   open_channel: message(
     32,
@@ -112,6 +118,41 @@ export const bolt2Messages = {
   ),
   closing_complete: message(40, closeTerms, closeSignatures),
   closing_sig: message(41, closeTerms, closeSignatures),
+  tx_add_input: message(
+    66,
+    { channelId: bytes32, serialId: u64, prevtx: u16Bytes, prevtxVout: u32, sequence: u32 },
+    { sharedInputTxid: record(0, txid) },
+  ),
+  tx_add_output: message(67, { channelId: bytes32, serialId: u64, sats: limitSatoshis, script: u16Bytes }),
+  tx_remove_input: message(68, { channelId: bytes32, serialId: u64 }),
+  tx_remove_output: message(69, { channelId: bytes32, serialId: u64 }),
+  tx_complete: message(70, { channelId: bytes32 }),
+  tx_signatures: message(
+    71,
+    { channelId: bytes32, txid, witnesses: u16Array(u16Bytes) },
+    { sharedInputSignature: record(0, signature) },
+  ),
+  tx_init_rbf: message(72, { channelId: bytes32, locktime: u32, feerate: u32 }, replacementRecords),
+  tx_ack_rbf: message(73, { channelId: bytes32 }, replacementRecords),
+  tx_abort: message(74, { channelId: bytes32, data: u16Bytes }),
+  splice_locked: message(77, { channelId: bytes32, spliceTxid: txid }),
+  splice_init: message(
+    80,
+    {
+      channelId: bytes32,
+      fundingContributionSatoshis: signedSatoshis,
+      fundingFeeratePerkw: u32,
+      locktime: u32,
+      fundingPubkey: curvePoint,
+    },
+    { requireConfirmedInputs },
+  ),
+  splice_ack: message(
+    81,
+    { channelId: bytes32, fundingContributionSatoshis: signedSatoshis, fundingPubkey: curvePoint },
+    { requireConfirmedInputs },
+  ),
+  start_batch: message(127, { channelId: bytes32, batchSize: u16 }, { messageType: record(1, u16) }),
   update_add_htlc: message(
     128,
     {

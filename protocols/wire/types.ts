@@ -29,6 +29,10 @@ export const s64: Codec<bigint> = {
 
 /** An amount that is transferred is at most 21 million bitcoin. */
 export const satoshis: Codec<Sat> = checked(u64, (value) => requireAtMost(value, MAX_SATOSHIS, 'satoshis'));
+/** A contribution to a splice is negative if it takes money out of the channel. */
+export const signedSatoshis: Codec<Sat> = checked(s64, (value) =>
+  requireAtMost(value < 0n ? -value : value, MAX_SATOSHIS, 'satoshis'),
+);
 export const msat: Codec<Msat> = checked(u64, (value) => requireAtMost(value, MAX_MSAT, 'millisatoshis'));
 
 /** Reads and writes an amount that has at most 32 bits on the wire. */

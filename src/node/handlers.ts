@@ -46,6 +46,11 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     },
     broadcastFunding: (transaction) => funding.broadcastFunding(transaction),
     broadcastEnding: (transaction) => funding.broadcastEnding(transaction),
+    broadcastSplice: (transaction) => funding.broadcastSplice(transaction),
+    spliceFailed(channel, reason) {
+      parts.peerLog(channel.nodeId)?.info({ peer: channel.nodeId }, `a splice has failed: ${reason}`);
+      parts.splicer.failed(channel, reason);
+    },
     fundChannel: (channelIndex, request) => opener.fund(channelIndex, request),
     releaseFunding: (channelIndex) => funding.release(channelIndex),
     announce: (channel, shortChannelId, theirs) => announcements.publish(channel, shortChannelId, theirs),
@@ -72,6 +77,7 @@ function channelChanged(
   const nodeId = hexOf(channel.data.remoteNodeId);
   opener.changed(channel);
   accepter.changed(channel);
+  parts.splicer.changed(channel, before);
   if (channel.data.failure?.code === 'feerate_out_of_bounds' && channel.isEnded) parts.feeEstimate.refresh();
   parts.doubts.changed(channel);
   endings.changed(channel);

@@ -90,6 +90,7 @@ export class NodeLifecycle {
     parts.provider.stop();
     parts.opener.abortAll('the node is stopping');
     parts.accepter.stop();
+    parts.splicer.stop();
     parts.peerStreams.stop(reason);
     parts.messenger.stop(reason);
     parts.mail.stop();

@@ -17,6 +17,7 @@ import type { PeerStorage } from './backup/peer-storage.ts';
 import type { ChainParts } from './chain/create-chain.ts';
 import type { ChannelParts } from './channels/create-channels.ts';
 import type { Doubts } from './channels/doubts.ts';
+import type { Splicer } from './channels/splicer.ts';
 import type { Buyer } from './liquidity/buying/buyer.ts';
 import type { Provider } from './liquidity/selling/provider.ts';
 import type { NetworkParts } from './network/create-network.ts';
@@ -31,6 +32,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly dispatcher: Dispatcher;
   readonly gate: Gate;
   readonly doubts: Doubts;
+  readonly splicer: Splicer;
   readonly messenger: Messenger;
   readonly lsps: LspsLink;
   readonly buyer: Buyer;

@@ -12,6 +12,7 @@ import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { Doubts } from './channels/doubts.ts';
+import { Splicer } from './channels/splicer.ts';
 import { createWebhooks } from './feed/create-webhooks.ts';
 import { gatedOptions } from './gate/gated-options.ts';
 import { channelWorld, peerHandlers, releasePeer, streamListener, turnHandlers } from './handlers.ts';
@@ -76,6 +77,7 @@ export function createNode(given: NodeOptions): Node {
     dispatcher,
     gate,
     doubts: new Doubts(options, { dispatcher, ...channels, ...chain }),
+    splicer: new Splicer({ ...channels, ...chain, dispatcher, chain: options.chain, policy: options.channelPolicy }),
     ...channels,
     ...chain,
     ...network,

@@ -31,7 +31,11 @@ interface Revoked {
   readonly htlcSignatures: readonly Uint8Array[];
 }
 
-const keysOfAlice = { node: signerOf('alice').node, channel: signerOf('alice').channel(0) };
+const keysOfAlice = {
+  node: signerOf('alice').node,
+  channel: signerOf('alice').channel(0),
+  onchain: signerOf('alice').onchain,
+};
 
 /** What alice could broadcast now. */
 function commitmentOf({ context: { data, htlcs, environment } }: Remote): Revoked {

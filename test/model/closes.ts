@@ -13,7 +13,7 @@ const P2WPKH_DUST_SAT = 294n;
  * close by both sides. A simple close must take its fee from the closer alone.
  */
 export function expectCloses(party: Party, peer: Party): Transaction[] {
-  const keys = { node: party.signer.node, channel: party.signer.channel(0) };
+  const keys = party.keys;
   const simple = party.told('broadcastSimpleClose').map(({ close }) => {
     const transaction = signedSimpleClose(party.data, close, keys);
     const closer = close.terms.closer === 'local' ? party : peer;

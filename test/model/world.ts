@@ -238,10 +238,7 @@ export class World {
       const party = this.pair[name];
       assert.equal(party.state('lifecycle'), 'closing.mutual');
       const closing = party.told('broadcastClosing').at(-1)!;
-      const transaction = signedClosing(closing.closing, closing.remoteSignature, {
-        node: party.signer.node,
-        channel: party.signer.channel(0),
-      });
+      const transaction = signedClosing(closing.closing, closing.remoteSignature, party.keys);
       for (const owner of [this.pair.alice, this.pair.bob]) {
         const paid =
           transaction.outs.find(({ script }) => Buffer.from(script).equals(owner.data.localShutdownScript))?.value ??

@@ -30,6 +30,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   u16: 2,
   u32: 4,
   u64: 8,
+  s64: 8,
   short_channel_id: 8,
   chain_hash: 32,
   channel_id: 32,
@@ -51,6 +52,7 @@ function bigSize(value: number | bigint): number[] {
 /** One value of a type that the BOLTs name, or a list of those. */
 function write(type: string, value: unknown): number[] {
   if (value instanceof Uint8Array) {
+    if (type === 'witness') return [...bigEndian(value.length, 2), ...value];
     const length = LENGTHS[type] ?? /^(\d+)\*byte$/.exec(type)?.[1];
     if (length !== undefined) expect(value).toHaveLength(Number(length));
     return [...value];

@@ -149,6 +149,8 @@ export class ChannelEnd {
         }),
       broadcastFunding: nothing,
       broadcastEnding: nothing,
+      broadcastSplice: nothing,
+      spliceFailed: nothing,
       releaseFunding: nothing,
       announce: nothing,
       revoking: nothing,

@@ -70,6 +70,10 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
     return secp256k1.sign(sighash, this.#secrets.funding);
   }
 
+  signSplice(sighash: Uint8Array): Uint8Array {
+    return secp256k1.sign(sighash, this.#secrets.funding);
+  }
+
   signDelayedOutput(sighash: Uint8Array, perCommitmentPoint: Uint8Array): Uint8Array {
     return secp256k1.sign(sighash, derivePrivateKey(this.#secrets.delayedPayment, perCommitmentPoint));
   }

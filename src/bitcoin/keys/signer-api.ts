@@ -119,6 +119,8 @@ export interface ChannelSigner {
    */
   signLocalCommitment(sighash: Uint8Array, commitmentNumber: number, lowestUnrevoked: number): Uint8Array;
   signMutualClose(sighash: Uint8Array): Uint8Array;
+  /** Signs the input of a splice that spends the funding output. */
+  signSplice(sighash: Uint8Array): Uint8Array;
   /** Signs an audit file with the funding key. `hash` is the same as for the node's `signAudit`. */
   signAudit(hash: Uint8Array): Uint8Array;
   /** Returns the `bitcoin_signature` of BOLT 7's `announcement_signatures`. */

@@ -4,6 +4,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Block, BlockRef, ChainEvent } from '../chain/chain.ts';
 import type { AddressBook } from './address-book.ts';
 import { WalletError } from './errors.ts';
+import type { Parents } from './parents.ts';
 import type { Outpoint, StoredTransaction } from './records.ts';
 import type { ReservationStore } from './reservation-store.ts';
 import type { WalletStore } from './store.ts';
@@ -16,8 +17,10 @@ export class Ledger {
   readonly #store: WalletStore;
   readonly #reservations: ReservationStore;
   readonly #addresses: AddressBook;
+  readonly #parents: Parents;
 
-  constructor(store: WalletStore, reservations: ReservationStore, addresses: AddressBook) {
+  constructor(store: WalletStore, reservations: ReservationStore, addresses: AddressBook, parents: Parents) {
+    this.#parents = parents;
     this.#store = store;
     this.#reservations = reservations;
     this.#addresses = addresses;
@@ -139,6 +142,7 @@ export class Ledger {
       inputs,
       outputs,
     });
+    if (feeSat === undefined && outputs.length > 0) this.#parents.keep(transaction);
     for (const input of inputs) this.#reservations.unreserve(input);
     return outputs.map((output) => this.#addresses.markUsed(output)).includes(true);
   }

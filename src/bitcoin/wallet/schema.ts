@@ -194,4 +194,14 @@ export const walletMigrations: readonly Migration[] = [
       CREATE TABLE wallet_spending_keys (key TEXT PRIMARY KEY, terms TEXT NOT NULL, answer TEXT, failure TEXT) STRICT;
     `,
   },
+  {
+    name: 'transactions that a splice shows',
+    sql: `
+      -- The transactions of others that pay the wallet, without their witnesses.
+      CREATE TABLE wallet_parents (
+        txid TEXT PRIMARY KEY REFERENCES wallet_transactions ON DELETE CASCADE,
+        raw BLOB NOT NULL
+      ) STRICT;
+    `,
+  },
 ];

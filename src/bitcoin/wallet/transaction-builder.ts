@@ -60,7 +60,7 @@ export function unsignedTransaction(
 export function signInputs(
   transaction: Transaction,
   coins: readonly (SigningCoin | undefined)[],
-  signer: OnchainSigner,
+  signer: Pick<OnchainSigner, 'signInput'>,
 ): void {
   const sighashes = inputSighashes(transaction);
   for (const [index, coin] of coins.entries()) {

@@ -15,12 +15,13 @@ import { worthForFees } from './fee-reserve.ts';
 import { withFunds } from './funds.ts';
 import { WalletHistory } from './history.ts';
 import { Ledger } from './ledger.ts';
+import { Parents } from './parents.ts';
 import type { Coin, HistoryEntry, Outpoint, Replaceable } from './records.ts';
 import { ReservationStore } from './reservation-store.ts';
 import { checkFeerate, Spender } from './spender.ts';
 import { SpendingKeys } from './spending-keys.ts';
 import { WalletStore } from './store.ts';
-import { signInputs } from './transaction-builder.ts';
+import { signInputs, type SigningCoin } from './transaction-builder.ts';
 import type {
   BlockMovement,
   FeeBump,
@@ -71,6 +72,7 @@ export class Wallet implements SweepWallet {
   #available: { readonly feeratePerKw: number; readonly amountSat: Sat } | undefined;
   readonly #waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
   readonly history: WalletHistory;
+  readonly parents: Parents;
   readonly spendingKeys: SpendingKeys;
 
   constructor({
@@ -85,13 +87,14 @@ export class Wallet implements SweepWallet {
     this.#database = database;
     this.#store = new WalletStore(database);
     this.history = new WalletHistory(database);
+    this.parents = new Parents(database);
     this.spendingKeys = new SpendingKeys(database);
     this.#reservations = new ReservationStore(database);
     this.#bumps = new BumpStore(database);
     this.#signer = signer;
     this.#network = bitcoinNetwork(network);
     this.#addresses = new AddressBook(new AddressStore(database), signer, this.#network, gapLimit);
-    this.#ledger = new Ledger(this.#store, this.#reservations, this.#addresses);
+    this.#ledger = new Ledger(this.#store, this.#reservations, this.#addresses, this.parents);
     this.#coins = new Coins(this.#store);
     this.#reserveSat = reserveSat;
     this.#reserveFeeratePerKw = reserveFeeratePerKw;
@@ -316,11 +319,15 @@ export class Wallet implements SweepWallet {
   }
 
   signInputs(transaction: Transaction): void {
-    const coins = transaction.ins.map(({ hash, index }) => {
+    signInputs(transaction, this.coinsSpentBy(transaction), this.#signer);
+  }
+
+  /** Returns the wallet's coin for each input, or undefined where the input belongs to others. */
+  coinsSpentBy({ ins }: Transaction): (SigningCoin | undefined)[] {
+    return ins.map(({ hash, index }) => {
       const output = this.#store.output({ txid: displayTxid(hash), outputIndex: index });
       return output && { ...output, script: this.#addresses.scriptAt(output) };
     });
-    signInputs(transaction, coins, this.#signer);
   }
 
   /**

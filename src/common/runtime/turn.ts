@@ -17,7 +17,7 @@ export type ChannelTurnEvent = Extract<TurnEvent, { readonly to: 'channel' }>;
 export type PaymentsEvent =
   | { readonly type: 'htlcNotice'; readonly channelIndex: number; readonly notice: HtlcNotice }
   | { readonly type: 'blockHeight'; readonly height: number }
-  /** The turn's other events are done, so channels that were full may take queued payments. */
+  /** The turn's other events are done, so channels that were full or paused may take queued payments. */
   | { readonly type: 'continueQueued' };
 
 /**

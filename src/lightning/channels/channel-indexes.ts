@@ -49,7 +49,7 @@ export class ChannelIndexes {
   keysOf(index: number): ChannelKeys {
     const { signer } = this.#options;
     if (this.#spareKeys?.channel.channelIndex === index) return this.#spareKeys;
-    return { node: signer.node, channel: signer.channel(index) };
+    return { node: signer.node, channel: signer.channel(index), onchain: signer.onchain };
   }
 
   /** Writes the next index. Called inside the turn's transaction. */

@@ -7,6 +7,7 @@ import type { NodeId } from '../../../protocols/units.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import { signedClosing, signedCommitment, signedSimpleClose } from './channel-wire.ts';
 import type { LiveChannel } from './live-channel.ts';
+import { signedSplice } from './splice-wire.ts';
 
 /** Performs the effects of channels once the turn is written. These functions must not throw. */
 export interface ChannelWorld {
@@ -16,6 +17,9 @@ export interface ChannelWorld {
   broadcastFunding(transaction: Uint8Array): void;
   /** Broadcasts a mutual close or our commitment. */
   broadcastEnding(transaction: Transaction): void;
+  /** Broadcasts a splice, whichever side began it. */
+  broadcastSplice(transaction: Transaction): void;
+  spliceFailed(channel: LiveChannel, reason: string): void;
   /** Has the wallet make the funding transaction, which answers with `fundingReady` or `fundingUnavailable`. */
   fundChannel(channelIndex: number, request: Extract<ChannelEffect, { type: 'fundChannel' }>): void;
   releaseFunding(channelIndex: number): void;
@@ -102,6 +106,14 @@ export class ChannelOutbox {
         turn.afterCommit(() => world.broadcastEnding(transaction));
         return;
       }
+      case 'broadcastSplice': {
+        const transaction = signedSplice(effect.signing, keys);
+        turn.afterCommit(() => world.broadcastSplice(transaction));
+        return;
+      }
+      case 'spliceFailed':
+        turn.afterCommit(() => world.spliceFailed(channel, effect.reason));
+        return;
       case 'broadcastTransaction': {
         const transaction = Transaction.fromBuffer(effect.transaction);
         turn.afterCommit(() => world.broadcastEnding(transaction));

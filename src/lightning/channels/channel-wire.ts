@@ -1,10 +1,10 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { unsignedAnnouncement } from '../../../machines/channel/announcing.ts';
 import { closingRequest } from '../../../machines/channel/closing.ts';
-import { channelIdOf, negotiated } from '../../../machines/channel/context.ts';
+import { channelIdOf, fundingOf, negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, SignedClose } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
-import { fundingOf, type ClosingRequest, type CommitmentRequest } from '../../../machines/channel/requests.ts';
+import type { ClosingRequest, CommitmentRequest } from '../../../machines/channel/requests.ts';
 import { leadingClose, simpleClosing } from '../../../machines/channel/simple-closes.ts';
 import {
   closingSighash,
@@ -17,16 +17,19 @@ import { commitmentSighash, completeCommitment, htlcSighash } from '../../../mac
 import { channelAnnouncementHash } from '../../../protocols/gossip/channel-announcement.ts';
 import type { Message } from '../../../protocols/wire/messages.ts';
 import type { ChannelSigner, NodeSigner, OutputSigner } from '../../bitcoin/keys/signer-api.ts';
+import { spliceSignaturesMessage, type SpliceKeys } from './splice-wire.ts';
 
 export interface ChannelKeys {
   readonly node: NodeSigner;
   readonly channel: ChannelSigner & Pick<OutputSigner, 'signRevokedOutput'>;
+  readonly onchain: SpliceKeys['onchain'];
 }
 
 /** The part of a channel's keys that its messages need. A replay answers from the journal instead of the signer. */
 export interface WireKeys {
   readonly node: Pick<NodeSigner, 'signGossip'>;
   readonly channel: Omit<ChannelSigner, 'channelIndex' | 'publicKeys' | 'signLocalCommitment' | 'signAudit'>;
+  readonly onchain: SpliceKeys['onchain'];
 }
 
 /**
@@ -90,6 +93,8 @@ export function wireMessage(effect: ChannelEffect, data: ChannelData, keys: Wire
         bitcoinSignature: keys.channel.signChannelAnnouncement(hash),
       };
     }
+    case 'sendSpliceSignatures':
+      return spliceSignaturesMessage(effect.signing, channelId, keys);
     default:
       return undefined;
   }

@@ -2,6 +2,7 @@ import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import { localCommitment, remoteCommitment } from '../../../machines/channel/requests.ts';
+import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { secretStoreOf, type SecretStore } from '../../../machines/commitment/secrets.ts';
 import { verifyCommitmentSignatures } from '../../../machines/commitment/signatures.ts';
@@ -62,12 +63,12 @@ export function expectLatestSigned(
     if (known === undefined) throw new ReplayError(`the checkpoint lacks the point of commitment ${number}`);
     return known;
   };
-  const { parameters, commitmentNumber, keys, spec } = localCommitment(negotiated(data), htlcs, point, 'latest');
-  const { signature, htlcSignatures } = data.localSignatures;
-  const wrong = verifyCommitmentSignatures(
-    buildCommitment(parameters, commitmentNumber, keys, spec),
-    signature,
-    htlcSignatures,
-  );
-  if (wrong !== undefined) throw wrong;
+  for (const channel of onEachFunding(negotiated(data))) {
+    if (channel.localSignatures === undefined) continue;
+    const { parameters, commitmentNumber, keys, spec } = localCommitment(channel, htlcs, point, 'latest');
+    const { signature, htlcSignatures } = channel.localSignatures;
+    const built = buildCommitment(parameters, commitmentNumber, keys, spec);
+    const wrong = verifyCommitmentSignatures(built, signature, htlcSignatures);
+    if (wrong !== undefined) throw wrong;
+  }
 }

@@ -1,3 +1,4 @@
+import { script } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
@@ -11,6 +12,7 @@ import {
   type SecretStore,
 } from '../../../machines/commitment/secrets.ts';
 import { closingVariants } from '../../../machines/commitment/simple-closing-transaction.ts';
+import { decodeWitness } from '../../../machines/interactive/witnesses.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { decodeMessage, type Message, type MessageOf } from '../../../protocols/wire/messages.ts';
@@ -35,6 +37,7 @@ export class JournalKeys {
   readonly #points = new Map<number, Uint8Array>();
   #revoked: SecretStore;
   #message: Message | undefined;
+  #inputsSigned = 0;
 
   constructor(data: () => ChannelData, revoked: SecretStore = EMPTY_SECRET_STORE) {
     this.#data = data;
@@ -77,6 +80,7 @@ export class JournalKeys {
    */
   forMessage(bytes: Uint8Array): WireKeys {
     this.#message = decodeMessage(bytes);
+    this.#inputsSigned = 0;
     const announcement = () => this.#sent('announcement_signatures');
     return {
       node: { signGossip: (hash) => this.#signed(announcement().nodeSignature, hash, this.#data().localNodeId) },
@@ -85,8 +89,10 @@ export class JournalKeys {
         perCommitmentSecret: (number) => this.#secretSent(number),
         signRemoteCommitment: (commitment) => this.#commitmentSigned(commitment),
         signMutualClose: (hash) => this.#closeSigned(hash),
+        signSplice: (hash) => this.#signed(this.#sent('tx_signatures').sharedInputSignature, hash, this.#fundingPubkey),
         signChannelAnnouncement: (hash) => this.#signed(announcement().bitcoinSignature, hash, this.#fundingPubkey),
       },
+      onchain: { signInput: (hash) => this.#inputSigned(hash) },
     };
   }
 
@@ -135,6 +141,15 @@ export class JournalKeys {
             .map((variant) => sent[variant])
             .find((each) => each !== undefined && secp256k1.verify(each, hash, this.#fundingPubkey));
     return this.#signed(signature, hash, this.#fundingPubkey);
+  }
+
+  /** Our inputs are signed in the order of their witnesses. The caller checks that the key is that of the coin. */
+  #inputSigned(hash: Uint8Array): { signature: Uint8Array; publicKey: Uint8Array } {
+    const witness = this.#sent('tx_signatures').witnesses[this.#inputsSigned++];
+    const [encoded, publicKey = new Uint8Array()] = (witness && decodeWitness(witness)) ?? [];
+    const isSignature = encoded !== undefined && script.isCanonicalScriptSignature(encoded);
+    const signature = isSignature ? script.signature.decode(encoded).signature : undefined;
+    return { signature: this.#signed(signature, hash, publicKey), publicKey };
   }
 
   #signed(signature: Uint8Array | undefined, hash: Uint8Array, publicKey: Uint8Array | undefined): Uint8Array {

@@ -17,6 +17,7 @@ import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { localCommitment, prepareKeys } from '../../../machines/channel/requests.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
 import { remoteCommitmentTxids } from '../../../machines/channel/spending.ts';
+import { knowsSplicing } from '../../../machines/channel/splice/fundings.ts';
 import { secretStoreOf } from '../../../machines/commitment/secrets.ts';
 import type { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
@@ -77,6 +78,7 @@ export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
   'sendClosingSigned',
   'sendCloseSignatures',
   'sendAnnouncementSignatures',
+  'sendSpliceSignatures',
 ]);
 
 /** The top states of the chart's lifecycle, without the states inside them. */
@@ -94,6 +96,9 @@ export const lifecycleOf = ({ lifecycle }: ChannelStateValue): Lifecycle =>
  */
 export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
   confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
+
+/** Tells whether a splice is being negotiated, signed or aborted. */
+const isSplicing = ({ funding }: ChannelStateValue): boolean => funding === 'aborting' || typeof funding === 'object';
 
 type UnionToIntersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void
   ? I
@@ -187,6 +192,23 @@ export class LiveChannel {
   /** The channel is quiescent, or on its way there. It is for a minute at most. */
   get isPaused(): boolean {
     return quiescenceOf(this.value) !== undefined;
+  }
+
+  /**
+   * The channel is paused for what may be a splice, which takes moments. Payments wait for that, but not for a pause
+   * that this node's owner asked for by itself.
+   */
+  get isPausedBriefly(): boolean {
+    const { value } = this;
+    const pause = quiescenceOf(value);
+    if (pause === undefined || this.lifecycle !== 'normal' || value.connection !== 'online') return false;
+    const isByPeer = pause === 'replying' || pause === 'responder';
+    return (isByPeer || isSplicing(value)) && knowsSplicing(this.data);
+  }
+
+  /** Payments may choose the channel: it accepts HTLCs now, or will in a moment. */
+  get takesPayments(): boolean {
+    return this.isUsable || (this.isPausedBriefly && this.isFunded);
   }
 
   /** The channel has updates to sign, which it does at the end of the turn. */

@@ -144,12 +144,17 @@ export class Announcer {
     this.#consider(entry);
   }
 
+  /** Publishes nothing more under an id. Payers may go on using it, as they do after a splice. */
+  forgetChannel(shortChannelId: bigint): void {
+    this.#channels.get(shortChannelId)?.cancelTimer();
+    this.#channels.delete(shortChannelId);
+  }
+
   /** Publishes at once that a closing channel takes no more HTLCs. */
   removeChannel(shortChannelId: bigint): void {
     const entry = this.#channels.get(shortChannelId);
     if (entry === undefined) return;
-    entry.cancelTimer();
-    this.#channels.delete(shortChannelId);
+    this.forgetChannel(shortChannelId);
     entry.channel = { ...entry.channel, online: false };
     if (entry.toldTheWorld && entry.told?.disabled === false) this.#tell(entry);
   }

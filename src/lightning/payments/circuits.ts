@@ -45,18 +45,18 @@ const LOSSES: Partial<Record<CircuitState, string>> = {
 /** The forwarding circuits that are not finished. There are at most as many as HTLCs in our channels. */
 export class Circuits {
   readonly held: HeldForwards;
+  readonly queue: ForwardQueue;
   readonly #options: CircuitsOptions;
   readonly #byIncoming = new Map<string, LiveCircuit>();
   readonly #byOutgoing = new Map<string, LiveCircuit>();
   readonly #touched = new Set<LiveCircuit>();
   /** The circuits that asked a channel for an HTLC. The channel answers within the turn. */
   readonly #asking = new Set<LiveCircuit>();
-  readonly #queue: ForwardQueue;
 
   constructor(options: CircuitsOptions) {
     this.#options = options;
-    this.#queue = new ForwardQueue(options, (key) => this.#resume(key));
-    this.held = new HeldForwards(options, this.#queue, (circuit, event) => this.#send(circuit, event));
+    this.queue = new ForwardQueue(options, (key) => this.#resume(key));
+    this.held = new HeldForwards(options, this.queue, (circuit, event) => this.#send(circuit, event));
     this.#load();
   }
 
@@ -65,7 +65,7 @@ export class Circuits {
   }
 
   get laneCounts(): LaneCounts {
-    return this.#queue.lanes.counts;
+    return this.queue.lanes.counts;
   }
 
   /** Returns the expiry of the incoming HTLC for which this outgoing one was offered, also if that was given up. */
@@ -78,7 +78,7 @@ export class Circuits {
   forward(request: ForwardRequest): void {
     const { directory, clock } = this.#options;
     const outgoing = outgoingChannel(directory, request.next);
-    const lane = this.#queue.laneOf(request.channelIndex, outgoing.channel?.channelIndex);
+    const lane = this.queue.laneOf(request.channelIndex, outgoing.channel?.channelIndex);
     const circuit = newCircuit(request, outgoing, lane, clock.now());
     this.#byIncoming.set(circuit.key, circuit);
     if (outgoing.channel === undefined && this.held.wants(request.next)) this.#send(circuit, { type: 'hold' });
@@ -191,7 +191,7 @@ export class Circuits {
     this.#byOutgoing.clear();
     this.#touched.clear();
     this.#asking.clear();
-    this.#queue.lanes.clear();
+    this.queue.lanes.clear();
     this.stop();
     this.#load();
     for (const [key, circuit] of this.#byIncoming) if (this.held.has(key)) circuit.request = before.get(key)?.request;
@@ -199,17 +199,17 @@ export class Circuits {
 
   /** Stops all timers. */
   stop(): void {
-    this.#queue.stop();
+    this.queue.stop();
     this.held.clear();
   }
 
   #load(): void {
     for (const row of this.#options.store.live()) {
       const { incoming, outgoing } = row.data;
-      const circuit = restoredCircuit(row, this.#queue.laneOf(incoming.channelIndex, outgoing.channelIndex));
+      const circuit = restoredCircuit(row, this.queue.laneOf(incoming.channelIndex, outgoing.channelIndex));
       this.#byIncoming.set(circuit.key, circuit);
       this.#index(circuit);
-      this.#queue.moved(circuit, undefined);
+      this.queue.moved(circuit, undefined);
       this.held.moved(circuit, undefined);
     }
   }
@@ -232,7 +232,7 @@ export class Circuits {
         named: typeof to === 'bigint' ? named : undefined,
         toPeer: () => directory.toPeer(named.peer).filter((each) => !isUnpaid(each)),
         refusedBy,
-        admissionTo: (channelIndex) => this.#queue.admission(circuit, channelIndex),
+        admissionTo: (channelIndex) => this.queue.admission(circuit, channelIndex),
       });
     if (choice === undefined && refusedBy.length > 0) return this.#refuse(circuit);
     if (actor.state === 'offering') this.#send(circuit, { type: 'channelRefused' });
@@ -290,7 +290,7 @@ export class Circuits {
     if (outgoing.id !== circuit.actor.data.outgoing.id) this.#forgetOutgoing(outgoing);
     this.#index(circuit);
     this.held.moved(circuit, state);
-    this.#queue.moved(circuit, state);
+    this.queue.moved(circuit, state);
   }
 
   #publish(circuit: LiveCircuit, before: CircuitState): void {
@@ -298,8 +298,8 @@ export class Circuits {
     const forward = forwardRecord(storedCircuit(circuit));
     publish({ type: 'forward', forward });
     if (circuit.lane !== undefined) {
-      if (forward.limit === undefined) this.#queue.lanes.eased(circuit.lane);
-      else if (before !== 'failing') this.#queue.lanes.refused(circuit.lane, forward.limit);
+      if (forward.limit === undefined) this.queue.lanes.eased(circuit.lane);
+      else if (before !== 'failing') this.queue.lanes.refused(circuit.lane, forward.limit);
     }
     this.#warn(circuit);
     if (before === 'stranded' && circuit.actor.state === 'failed')

@@ -13,7 +13,7 @@ export interface OwnChannel {
   readonly olderFees: readonly Fees[];
   /** Our own `channel_update` says that the channel forwards nothing. */
   readonly isDisabled: boolean;
-  /** The channel takes HTLCs now: the peer is connected, and the channel is in normal operation. */
+  /** The peer is connected, and the channel takes HTLCs now or after the pause for a splice. */
   readonly isUsable: boolean;
   /** Other nodes know the channel from gossip. */
   readonly isAnnounced: boolean;
@@ -60,11 +60,13 @@ export interface ChannelDirectory {
   channels(): Iterable<OwnChannel>;
   /** Returns the peer of a channel, unless the channel is over. */
   peerOf(channelIndex: number): NodeId | undefined;
+  /** Tells whether a channel is paused for a splice. HTLCs wait for that to end. */
+  isPaused(channelIndex: number): boolean;
   /** Returns how many HTLCs the channel's peer accepts at once. */
   slots(channelIndex: number): number;
   /** Returns what the channel could send now if it had a free slot. */
   freeMsat(channelIndex: number): Msat;
-  /** Returns the short channel ids of the usable channels that take no HTLC of ours until another one has ended. */
+  /** Returns the ids of the usable channels that take no HTLC of ours until another one, or a pause, has ended. */
   fullChannels(): readonly bigint[];
   /**
    * Returns our latest `channel_update` of a channel, under the short channel id that the onion used (BOLT 4). The two

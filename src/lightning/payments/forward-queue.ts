@@ -25,13 +25,17 @@ export interface ForwardQueueOptions extends LanesOptions {
 export class ForwardQueue {
   readonly lanes: Lanes<LiveCircuit>;
   readonly #directory: ChannelDirectory;
+  readonly #clock: ForwardQueueOptions['clock'];
   readonly #timers: Timers;
+  /** Circuits wait in these lanes because a splice has paused the channel. */
+  readonly #paused = new Set<Lane<LiveCircuit>>();
   readonly #resume: (key: string) => void;
 
   /** `resume` gets the key of a waiting circuit once its lane has room, or it has waited for too long. */
   constructor(options: ForwardQueueOptions, resume: (key: string) => void) {
     this.lanes = new Lanes(options);
     this.#directory = options.directory;
+    this.#clock = options.clock;
     this.#timers = new Timers(options.clock, options.later);
     this.#resume = resume;
   }
@@ -41,10 +45,29 @@ export class ForwardQueue {
     return peer === undefined || outgoingIndex === undefined ? undefined : this.lanes.of(peer, outgoingIndex);
   }
 
-  /** Returns what the incoming peer's share of a channel allows the circuit. */
+  /** Returns what the incoming peer's share of a channel allows the circuit. It waits while a splice pauses the channel. */
   admission(circuit: LiveCircuit, channelIndex: number): Admission {
     const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
-    return lane === undefined ? 'pass' : this.lanes.admission(lane, circuit);
+    if (lane === undefined) return 'pass';
+    const admission = this.lanes.admission(lane, circuit);
+    if (admission !== 'pass' && admission !== 'wait') return admission;
+    if (!this.#directory.isPaused(channelIndex) || this.#clock.now() - circuit.createdAtMs >= MAX_WAIT_MS)
+      return admission;
+    this.#paused.add(lane);
+    return 'wait';
+  }
+
+  get waitsForPause(): boolean {
+    return this.#paused.size > 0;
+  }
+
+  /** Resumes the circuits that have waited for a pause which is over. */
+  continuePaused(): void {
+    for (const lane of this.#paused) {
+      if (this.#directory.isPaused(lane.channelIndex)) continue;
+      this.#paused.delete(lane);
+      this.#resumeWaiting(lane);
+    }
   }
 
   /** Tells the lanes of a circuit's new state and channel. The room that it leaves goes to those that wait. */
@@ -59,9 +82,12 @@ export class ForwardQueue {
     this.lanes.move(lane, circuit, from, undefined);
     this.lanes.move(circuit.lane ?? lane, circuit, undefined, to);
     if (from === 'waiting' && to !== 'waiting') this.#timers.cancel(key);
-    if (from !== 'passing') return;
+    if (from === 'passing') this.#resumeWaiting(lane);
+  }
+
+  #resumeWaiting(lane: Lane<LiveCircuit>): void {
     for (const next of lane.waiting) {
-      if (this.lanes.admission(lane, next) === 'wait') break;
+      if (this.admission(next, lane.channelIndex) === 'wait') break;
       this.#resume(next.key);
     }
   }
@@ -69,5 +95,6 @@ export class ForwardQueue {
   /** Stops all timers. */
   stop(): void {
     this.#timers.clear();
+    this.#paused.clear();
   }
 }

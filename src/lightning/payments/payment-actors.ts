@@ -148,6 +148,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
           this.#notice(event.channelIndex, event.notice);
           return;
         case 'continueQueued':
+          this.#circuits.queue.continuePaused();
           // The event comes again behind this payment's HTLC, so the next payment sees the channel with it.
           if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
           return;
@@ -161,7 +162,8 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   }
 
   endTurn(turn: Turn): void {
-    if (this.payments.hasQueued) turn.dispatch({ to: 'payments', event: { type: 'continueQueued' } });
+    if (this.payments.hasQueued || this.#circuits.queue.waitsForPause)
+      turn.dispatch({ to: 'payments', event: { type: 'continueQueued' } });
   }
 
   persist(): void {

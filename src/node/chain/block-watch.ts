@@ -2,6 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { fundingsToWatch, isOwnSplice } from './splice-feed.ts';
 
 /**
  * Finds the transactions of one block that concern channels: those that make or spend a funding output, and those that
@@ -14,6 +15,8 @@ export class BlockWatch {
    * them is told.
    */
   readonly #fundings = new Map<string, LiveChannel[]>();
+  /** These are the same outputs, and those of pending splices. */
+  readonly #spendable = new Map<string, LiveChannel[]>();
   readonly #outputs = new Map<string, LiveChannel[]>();
   readonly #relevant = new Map<LiveChannel, Uint8Array[]>();
 
@@ -21,23 +24,25 @@ export class BlockWatch {
     for (const channel of channels) {
       const { funding, outputs } = channel.data;
       if (funding !== undefined) add(this.#fundings, keyOf(funding.txid, funding.outputIndex), channel);
+      for (const { txid, outputIndex } of fundingsToWatch(channel.data))
+        add(this.#spendable, keyOf(txid, outputIndex), channel);
       for (const { outpoint } of outputs) {
         if (outpoint !== undefined) add(this.#outputs, keyOf(outpoint.txid, outpoint.outputIndex), channel);
       }
     }
   }
 
-  /** The channels whose funding output the transaction makes. */
+  /** The channels whose funding output the transaction spends. */
   fundingsSpentBy({ ins }: Transaction): LiveChannel[] {
     if (this.#fundings.size === 0) return [];
-    return ins.flatMap(({ hash, index }) => this.#fundings.get(keyOf(hash, index)) ?? []);
+    return ins.flatMap(({ hash, index }) => this.#spendable.get(keyOf(hash, index)) ?? []);
   }
 
   /**
    * Notes the transaction for the channels that watch an output which it spends, and watches its own outputs for them.
    */
   noteSpends(transaction: Transaction): void {
-    const ending = this.fundingsSpentBy(transaction);
+    const ending = this.fundingsSpentBy(transaction).filter(({ data }) => !isOwnSplice(data, transaction));
     for (const channel of ending) {
       this.#watchOutputsOf(transaction, channel);
       if (!this.#relevant.has(channel)) this.#relevant.set(channel, []);

@@ -13,6 +13,7 @@ import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
 import { walletEntry } from '../feed/feed-events.ts';
 import { BlockWatch } from './block-watch.ts';
+import { isOwnSplice, spliceAt, spliceConfirmed } from './splice-feed.ts';
 
 export const chainMigrations: readonly Migration[] = [
   {
@@ -137,7 +138,11 @@ export class ChainFeed {
     const watch = new BlockWatch(channels);
     const confirmed = new Set<LiveChannel>();
     for (const [transactionIndex, transaction] of placed) {
-      for (const channel of watch.fundingsSpentBy(transaction)) this.#fundingSpent(channel, transaction, height, turn);
+      for (const channel of watch.fundingsSpentBy(transaction)) {
+        const splice = spliceConfirmed(channel.data, transaction, { blockHeight: height, transactionIndex });
+        if (splice !== undefined) tell(channel, splice, turn);
+        else if (!isOwnSplice(channel.data, transaction)) this.#fundingSpent(channel, transaction, height, turn);
+      }
       watch.noteSpends(transaction);
       for (const { channel, output } of watch.fundingsMadeBy(transaction)) {
         const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
@@ -224,19 +229,25 @@ export class ChainFeed {
     for (const channel of this.#channels.all()) {
       const { confirmation, fundingSpend } = channel.data;
       if (channel.lifecycle === 'closing') tell(channel, { type: 'blockDisconnected', height }, turn);
+      // The spend is undone first, since the channel may go back to an earlier funding when it loses this one.
+      if (fundingSpend !== undefined && fundingSpend.blockHeight >= height) {
+        tell(channel, { type: 'fundingSpent', ...fundingSpend, depth: 0 }, turn);
+      }
       if (confirmation !== undefined && confirmation.blockHeight >= height) {
         const { blockHeight, transactionIndex, amountSat, script } = confirmation;
         tell(channel, { type: 'fundingDepth', depth: 0, blockHeight, transactionIndex, amountSat, script }, turn);
       }
-      if (fundingSpend !== undefined && fundingSpend.blockHeight >= height) {
-        tell(channel, { type: 'fundingSpent', ...fundingSpend, depth: 0 }, turn);
-      }
+      const splice = spliceAt(channel.data, below.height);
+      if (splice !== undefined) tell(channel, splice, turn);
     }
   }
 
   /** Tells a channel how deep its funding is now, as long as the channel waits for depth. */
   #deepen(channel: LiveChannel, height: number, turn: Turn): void {
     const { confirmation } = channel.data;
+    // A block that is read a second time must not be taken for a reorg.
+    const splice = spliceAt(channel.data, height);
+    if (splice !== undefined && splice.depth > 1) tell(channel, splice, turn);
     if (confirmation === undefined) {
       this.#timeOut(channel, height, turn);
       return;

@@ -10,6 +10,7 @@ import { WalletError, type Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import { isSigningSplice, spliceReference } from '../channels/splicer.ts';
 import { UnconfirmedWatch } from './unconfirmed.ts';
 import { UnrelayedWatch } from './unrelayed.ts';
 
@@ -29,7 +30,7 @@ export interface FundingOptions {
  */
 const MAX_OFFERS = 144;
 
-/** A mutual close or a commitment that waits for a block. */
+/** A mutual close, a commitment or a splice that waits for a block. */
 interface Ending {
   readonly transaction: Transaction;
   offersLeft: number;
@@ -103,11 +104,14 @@ export class Funding {
 
   /**
    * Frees coins after a restart. Attempts to open a channel and unfinished withdrawals do not survive a restart, so
-   * their coins are free again.
+   * their coins are free again. A splice that is being signed goes on.
    */
   releaseAllBut(isLive: (channelIndex: number) => boolean): void {
+    const signing = [...this.#options.channels.all()]
+      .filter(isSigningSplice)
+      .map(({ index }) => spliceReference(index));
     for (const reference of this.#options.wallet.reservations()) {
-      if (!channelsOf(reference).some(isLive)) this.#options.wallet.release(reference);
+      if (!channelsOf(reference).some(isLive) && !signing.includes(reference)) this.#options.wallet.release(reference);
     }
   }
 
@@ -135,6 +139,12 @@ export class Funding {
   broadcastEnding(transaction: Transaction): void {
     this.#endings.set(transaction.getId(), { transaction, offersLeft: MAX_OFFERS, isPayable: false });
     this.#offer([transaction], 'warn', () => this.#forgetReplaced(transaction));
+  }
+
+  /** Records a splice in the wallet, if it concerns the wallet, and broadcasts it as an ending is broadcast. */
+  broadcastSplice(transaction: Transaction): void {
+    this.#options.wallet.recordTransaction(transaction);
+    this.broadcastEnding(transaction);
   }
 
   /** The chain has taken this ending. Earlier ones that spend the same funding are neither offered nor alarmed of. */

@@ -30,11 +30,13 @@ export function watchedScripts({ wallet, channels, streams }: WatchedScriptsOpti
     );
 }
 
-/** Returns the scripts of all outputs for which `BlockWatch` looks: the funding, and those of the channel's ending. */
-function scriptsOfChannel({ local, remote, outputs }: ChannelData): Uint8Array[] {
+/** Returns the scripts of all outputs for which `BlockWatch` looks: the fundings, and those of the channel's ending. */
+function scriptsOfChannel({ local, remote, outputs, splices = [], formerFundings = [] }: ChannelData): Uint8Array[] {
   if (remote === undefined) return [];
+  const others = [...formerFundings.slice(-1), ...splices];
+  const keys = [remote.fundingPubkey, ...others.map(({ remoteFundingPubkey }) => remoteFundingPubkey)];
   return [
-    fundingOutput(local.fundingPubkey, remote.fundingPubkey).scriptPubkey,
+    ...keys.map((key) => fundingOutput(local.fundingPubkey, key).scriptPubkey),
     ...outputs.flatMap(({ outpoint, witnessScript }) => (outpoint === undefined ? [] : [p2wsh(witnessScript)])),
   ];
 }

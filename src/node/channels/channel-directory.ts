@@ -58,7 +58,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         // The `channel_update` of a closing channel disables it too, so the failure must name the channel as disabled
         // and not as unknown.
         isDisabled: lifecycle !== 'normal',
-        isUsable: channel.isUsable && !channels.isFrozen(channel.index),
+        isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
         isAnnounced: channel.value.announcement === 'announced',
         receivableMsat:
           lifecycle === 'normal' && channel.isFunded ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n,
@@ -78,7 +78,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
   const usableTo = (peer: NodeId): LiveChannel[] =>
     channels
       .ofPeer(peer)
-      .filter(({ isUsable }) => isUsable)
+      .filter(({ takesPayments }) => takesPayments)
       .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
   return {
     blockHeight,
@@ -94,6 +94,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     channelsInto: (nodeId) => channelsInto(options.graph, nodeId),
     channels: () => [...channels.all()].flatMap(view),
     peerOf: (channelIndex) => channels.get(channelIndex)?.nodeId,
+    isPaused: (channelIndex) => channels.get(channelIndex)?.isPausedBriefly === true,
     slots: (channelIndex) => channels.get(channelIndex)?.data.remote?.maxAcceptedHtlcs ?? 0,
     freeMsat(channelIndex) {
       const channel = channels.get(channelIndex);
@@ -101,7 +102,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     },
     fullChannels: () =>
       [...channels.all()]
-        .filter(({ isUsable, data, htlcs }) => isUsable && isFull(negotiated(data), htlcs, 'local'))
+        .filter((each) => (each.isUsable ? isFull(negotiated(each.data), each.htlcs, 'local') : each.takesPayments))
         .flatMap(({ data }) => ownIdOf(data) ?? []),
     channelUpdate(channelIndex, scid) {
       const own = channels.get(channelIndex);

@@ -5,13 +5,13 @@ import type { ChannelManager } from '../../lightning/channels/channel-manager.ts
 import type { LocalChannel } from '../../lightning/routing/route-request.ts';
 
 /**
- * The node's own channels as the router sees them, with the amount that each can send. A full channel counts too,
- * since payments wait for it.
+ * The node's own channels as the router sees them, with the amount that each can send. A channel that is full or
+ * being spliced counts too, since payments wait for it.
  */
 export function localChannels(channels: Pick<ChannelManager, 'all' | 'isFrozen'>): LocalChannel[] {
   return [...channels.all()].flatMap((channel) => {
     const { data, htlcs } = channel;
-    const online = channel.isUsable && !channels.isFrozen(channel.index);
+    const online = channel.takesPayments && !channels.isFrozen(channel.index);
     const shortChannelId = ownIdOf(data);
     if (channel.lifecycle !== 'normal' || data.remote === undefined || shortChannelId === undefined) return [];
     return {

@@ -168,8 +168,9 @@ export class ChannelUpdates {
   /** Returns the peer's newest policy for the channel, whether it came directly or by gossip. */
   theirs({ data, nodeId }: Channel): EdgePolicy | undefined {
     const direction = directionOf(nodeId, this.#self);
-    const { shortChannelId } = data;
-    let newest = shortChannelId === undefined ? undefined : this.#gossip.graph.policy(shortChannelId, direction);
+    const inGraph = (id: bigint | undefined): EdgePolicy | undefined =>
+      id === undefined ? undefined : this.#gossip.graph.policy(id, direction);
+    let newest = inGraph(data.shortChannelId) ?? inGraph(data.formerFundings?.at(-1)?.shortChannelId);
     for (const id of uniqueIdsOf(data)) {
       const policy = this.#theirs.get(id);
       if (policy !== undefined && this.#timeOf(policy) >= this.#timeOf(newest)) newest = policy;

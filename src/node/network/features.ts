@@ -32,6 +32,7 @@ const spoken = {
   option_scid_alias: 'optional',
   option_zeroconf: 'optional',
   option_simple_close: 'optional',
+  option_splice: 'optional',
 } as const;
 
 /** Adds option_support_large_channel if the owner allows such channels, since the feature invites peers to open one. */

@@ -1,7 +1,7 @@
 import { unsignedAnnouncement } from '../../../machines/channel/announcing.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { AnnouncementSignatures, NegotiatedChannel } from '../../../machines/channel/data.ts';
-import { ownIdOf } from '../../../machines/channel/short-ids.ts';
+import { formerIdsOf, ownIdOf } from '../../../machines/channel/short-ids.ts';
 import { signChannelAnnouncement } from '../../../protocols/gossip/channel-announcement.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toMsat } from '../../../protocols/units.ts';
@@ -27,7 +27,11 @@ export class OwnAnnouncements {
     const id = lifecycle === 'normal' ? ownIdOf(data) : undefined;
     const before = this.#told.get(index);
     // The id changes when the funding of a zero-conf channel confirms, and when a reorg moves a funding.
-    if (before !== undefined && before !== id) this.#announcer.removeChannel(before);
+    if (before !== undefined && before !== id) {
+      // The id from before a splice still forwards, and payers know no other until the new one is announced.
+      if (id !== undefined && formerIdsOf(data).includes(before)) this.#announcer.forgetChannel(before);
+      else this.#announcer.removeChannel(before);
+    }
     if (id === undefined) {
       this.#told.delete(index);
       return;
@@ -66,7 +70,7 @@ export class OwnAnnouncements {
       announced: channel.value.announcement === 'announced',
       isPublic: data.announce,
       // A pause is over before the network would have heard of it.
-      online: channel.isUsable || channel.isPaused,
+      online: channel.isUsable || (channel.isPaused && channel.value.connection === 'online'),
       capacityMsat: toMsat(data.fundingSatoshis),
       maxHtlcValueInFlightMsat: remote.maxHtlcValueInFlightMsat,
       policy: { ...this.#policies.of(channel.index), htlcMinimumMsat: remote.htlcMinimumMsat },

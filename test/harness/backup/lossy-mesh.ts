@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { fundingOf } from '../../../machines/channel/requests.ts';
+import { fundingOf } from '../../../machines/channel/context.ts';
 import { anchorScript, p2wsh, toRemoteAnchorsScript } from '../../../machines/commitment/scripts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';

@@ -98,6 +98,10 @@ export class Party {
     return new Party(this.name, this.#options, this);
   }
 
+  get keys() {
+    return { node: this.signer.node, channel: this.signer.channel(0), onchain: this.signer.onchain };
+  }
+
   get data(): ChannelData {
     return this.actor.getSnapshot().context.data;
   }
@@ -122,7 +126,7 @@ export class Party {
     subscription.unsubscribe();
     if (fault !== undefined) throw fault.error;
     for (const effect of this.effects.slice(before)) {
-      const message = wireMessage(effect, this.data, { node: this.signer.node, channel: this.signer.channel(0) });
+      const message = wireMessage(effect, this.data, this.keys);
       if (message !== undefined) this.outbox.push(encodeMessage(message));
     }
   }

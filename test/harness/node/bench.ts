@@ -278,6 +278,8 @@ export class Bench {
         this.#leave('broadcast ending');
         this.broadcasts.push(transaction);
       },
+      broadcastSplice: () => this.#leave('broadcast splice'),
+      spliceFailed: () => {},
       fundChannel: (channelIndex, request) => this.opener.fund(channelIndex, request),
       releaseFunding: (channelIndex) => void this.left.push(`release ${channelIndex}`),
       announce: () => this.#leave('announce'),

@@ -87,8 +87,8 @@ export class Remote {
   send(event: ExternalChannelEvent): void {
     this.#effects = [];
     this.#actor.send(event);
-    const { node, channel } = signerOf(this.name);
-    const keys = { node, channel: channel(this.#options.channelIndex ?? 0) };
+    const { node, channel, onchain } = signerOf(this.name);
+    const keys = { node, onchain, channel: channel(this.#options.channelIndex ?? 0) };
     for (const effect of this.#effects) {
       const message = wireMessage(effect, this.data, keys);
       if (message !== undefined) this.outbox.push(message);

@@ -235,6 +235,7 @@ export class FakeNode {
         const end = this.channels.ends.get(index);
         return end && this.net.node(end.peer).nodeId;
       },
+      isPaused: () => false,
       slots: () => 483,
       freeMsat: () => 1_000_000_000n,
       channelsInto: (nodeId) => channelsInto(this.net.graph, nodeId),

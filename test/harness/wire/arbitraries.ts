@@ -80,6 +80,11 @@ const closeTerms = {
 };
 const closeSignatures = { closerOutputOnly: signature, closeeOutputOnly: signature, closerAndCloseeOutputs: signature };
 
+const contribution = fc.bigInt({ min: -MAX_SATOSHIS, max: MAX_SATOSHIS });
+const requireConfirmedInputs = bytes(0);
+const replacementRecords = { fundingOutputContribution: contribution, requireConfirmedInputs };
+const numbered = { channelId: bytes32, serialId: u64 };
+
 /** Any value of each message. */
 export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
   warning: message('warning', { channelId: bytes32, data }, {}),
@@ -156,6 +161,41 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
     {},
   ),
   stfu: message('stfu', { channelId: bytes32, initiator: u8 }, {}),
+  tx_add_input: message(
+    'tx_add_input',
+    { ...numbered, prevtx: data, prevtxVout: u32, sequence: u32 },
+    { sharedInputTxid: bytes32 },
+  ),
+  tx_add_output: message('tx_add_output', { ...numbered, sats: u64, script: data }, {}),
+  tx_remove_input: message('tx_remove_input', numbered, {}),
+  tx_remove_output: message('tx_remove_output', numbered, {}),
+  tx_complete: message('tx_complete', { channelId: bytes32 }, {}),
+  tx_signatures: message(
+    'tx_signatures',
+    { channelId: bytes32, txid: bytes32, witnesses: few(data) },
+    { sharedInputSignature: signature },
+  ),
+  tx_init_rbf: message('tx_init_rbf', { channelId: bytes32, locktime: u32, feerate: u32 }, replacementRecords),
+  tx_ack_rbf: message('tx_ack_rbf', { channelId: bytes32 }, replacementRecords),
+  tx_abort: message('tx_abort', { channelId: bytes32, data }, {}),
+  splice_locked: message('splice_locked', { channelId: bytes32, spliceTxid: bytes32 }, {}),
+  splice_init: message(
+    'splice_init',
+    {
+      channelId: bytes32,
+      fundingContributionSatoshis: contribution,
+      fundingFeeratePerkw: u32,
+      locktime: u32,
+      fundingPubkey: point,
+    },
+    { requireConfirmedInputs },
+  ),
+  splice_ack: message(
+    'splice_ack',
+    { channelId: bytes32, fundingContributionSatoshis: contribution, fundingPubkey: point },
+    { requireConfirmedInputs },
+  ),
+  start_batch: message('start_batch', { channelId: bytes32, batchSize: u16 }, { messageType: u16 }),
   update_fee: message('update_fee', { channelId: bytes32, feeratePerKw: u32 }, {}),
   update_fail_malformed_htlc: message(
     'update_fail_malformed_htlc',

@@ -28,7 +28,7 @@ export function signLatestCommitment(database: Database, signer: Signer, channel
   const { channelIndex = 0, funding, localSignatures } = snapshot?.data ?? {};
   if (snapshot === undefined || funding === undefined || localSignatures === undefined)
     throw new RunnelError('cheat_failed', `the cheater has no signed commitment of channel ${channelId}`);
-  const keys = { node: signer.node, channel: signer.channel(channelIndex) };
+  const keys = { node: signer.node, channel: signer.channel(channelIndex), onchain: signer.onchain };
   const { data, htlcs } = LiveChannel.restore(snapshot, keys, defaultPolicy, mustHaveJournal(store, channelIndex));
   const pointOf = (number: number): Uint8Array => keys.channel.perCommitmentPoint(number);
   const request = localCommitment(negotiated(data), htlcs, pointOf, 'latest');

@@ -5,11 +5,12 @@
 import { affordableMsat, FORMAT } from '../../../../machines/channel/balances.ts';
 import { restoreChannel, type ChannelActor, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { negotiated, type ChannelContext } from '../../../../machines/channel/context.ts';
+import { fundingOf } from '../../../../machines/channel/context.ts';
 import type { ChannelEffect, HtlcNotice } from '../../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { negotiatedFeatures } from '../../../../machines/channel/features.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
-import { fundingOf, localCommitment, remoteCommitment } from '../../../../machines/channel/requests.ts';
+import { localCommitment, remoteCommitment } from '../../../../machines/channel/requests.ts';
 import { commitmentWeight } from '../../../../machines/commitment/fees.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
@@ -72,7 +73,11 @@ export class Neighbour {
     this.isHonest = isHonest;
     this.signer = signerOf(name);
     this.nodeId = hexOf(this.signer.node.nodeId);
-    this.keys = { node: this.signer.node, channel: this.signer.channel(snapshot.data.channelIndex) };
+    this.keys = {
+      node: this.signer.node,
+      channel: this.signer.channel(snapshot.data.channelIndex),
+      onchain: this.signer.onchain,
+    };
     this.#mesh = mesh;
     this.#victimId = hexOf(snapshot.data.remoteNodeId);
     this.#network = mesh.hub.network(this.nodeId);

@@ -33,7 +33,7 @@ function closingOf(party: Party) {
   const [{ closing, remoteSignature }] = party.told('broadcastClosing') as [
     ReturnType<typeof party.told<'broadcastClosing'>>[number],
   ];
-  return signedClosing(closing, remoteSignature, { node: party.signer.node, channel: party.signer.channel(0) });
+  return signedClosing(closing, remoteSignature, party.keys);
 }
 
 const paidTo = (party: Party, owner: Party): bigint | undefined =>

@@ -42,11 +42,7 @@ function shutDown(asker: 'alice' | 'bob', pushMsat?: bigint, feeratePerKw?: numb
 }
 
 const broadcasts = (party: Party): Transaction[] =>
-  party
-    .told('broadcastSimpleClose')
-    .map(({ close }) =>
-      signedSimpleClose(party.data, close, { node: party.signer.node, channel: party.signer.channel(0) }),
-    );
+  party.told('broadcastSimpleClose').map(({ close }) => signedSimpleClose(party.data, close, party.keys));
 const amounts = (party: Party): bigint[][] => broadcasts(party).map(({ outs }) => outs.map(({ value }) => value));
 
 /** Makes a closing_complete of `closer` with any terms. */

@@ -139,9 +139,9 @@ class Hostile {
 
   #note(): void {
     const { data, htlcs, environment } = this.alice.context;
-    const { node, channel } = signerOf('alice');
+    const { node, channel, onchain } = signerOf('alice');
     const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
-    const made = signedCommitment(request, data.localSignatures!.signature, { node, channel: channel(0) });
+    const made = signedCommitment(request, data.localSignatures!.signature, { node, channel: channel(0), onchain });
     if (this.candidates.every((each) => each.getId() !== made.getId())) this.candidates.push(made);
   }
 

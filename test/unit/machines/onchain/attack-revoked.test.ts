@@ -23,9 +23,9 @@ afterEach(() => {
 
 /** What alice could broadcast now. */
 function commitmentOf({ context: { data, htlcs, environment } }: Remote): Transaction {
-  const { node, channel } = signerOf('alice');
+  const { node, channel, onchain } = signerOf('alice');
   const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
-  return signedCommitment(request, data.localSignatures!.signature, { node, channel: channel(0) });
+  return signedCommitment(request, data.localSignatures!.signature, { node, channel: channel(0), onchain });
 }
 
 const claimedSat = (bench: Bench): bigint =>

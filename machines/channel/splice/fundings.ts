@@ -1,0 +1,147 @@
+/**
+ * While a splice is pending, a channel has several fundings, and any one of them may become final. `onSplice` returns
+ * the channel as it would be on one of them. Rules, signatures and the judging of spends work on such views, and need
+ * not know of splices.
+ */
+import { equals } from 'uint8arrays/equals';
+import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
+import { maxOf, minOf, toMsat, type Sat, type Txid } from '../../../protocols/units.ts';
+import { totalSat } from '../../interactive/construction.ts';
+import { fundingOf, negotiated } from '../context.ts';
+import type { ChannelData, NegotiatedChannel } from '../data.ts';
+import { hasNegotiated } from '../features.ts';
+import type { Verdict } from '../violation.ts';
+import type { Contribution, FormerFunding, Splice } from './splice-data.ts';
+
+export const splicesOf = ({ splices = [] }: Pick<ChannelData, 'splices'>): readonly Splice[] => splices;
+
+export const spliceNamed = (data: ChannelData, txid: Txid): Splice | undefined =>
+  data.splices?.find(({ funding }) => equals(funding.txid, txid));
+
+export const confirmedSplice = (data: ChannelData): Splice | undefined =>
+  data.splices?.find(({ confirmation }) => confirmation !== undefined);
+
+/** Returns the splice that both sides have locked (BOLT 2, "The splice_locked Message"). */
+export const lockedSplice = (data: ChannelData): Splice | undefined =>
+  data.splices?.find(({ isLockedLocally, isLockedRemotely }) => isLockedLocally && isLockedRemotely);
+
+/** Returns the change of a row in which one splice has these fields. */
+export const withSplice = (data: ChannelData, splice: Splice, fields: Partial<Splice>): Partial<ChannelData> => ({
+  splices: splicesOf(data).map((each) => (each === splice ? { ...each, ...fields } : each)),
+});
+
+/** Tells whether the peer knows of splicing. One that has spliced does, whatever its last `init` said. */
+export const knowsSplicing = (data: ChannelData): boolean =>
+  hasNegotiated(data, 'option_splice') || data.splices !== undefined || data.formerFundings !== undefined;
+
+export const feeOf = ({ amountSat, inputs, outputs }: Contribution): Sat =>
+  totalSat(inputs) - totalSat(outputs) - amountSat;
+
+export const capacityAfter = (data: ChannelData, { contribution, remoteContributionSat }: Splice): Sat =>
+  data.fundingSatoshis + contribution.amountSat + remoteContributionSat;
+
+/** Returns the reserve that matches a capacity: 1%, and no less than the dust limits. */
+export const reserveFor = (capacitySat: Sat, { local, remote }: NegotiatedChannel): Sat =>
+  maxOf(capacitySat / 100n, maxOf(local.dustLimitSatoshis, remote.dustLimitSatoshis));
+
+/** Returns the channel as it would be if the splice were locked. */
+export function onSplice(data: ChannelData, splice: Splice): NegotiatedChannel {
+  const channel = negotiated(data);
+  const { funding, confirmation, contribution, remoteContributionSat } = splice;
+  const former = asFormer(channel, splice);
+  const first = data.formerFundings?.[0] ?? former;
+  const fundingSatoshis = capacityAfter(data, splice);
+  const reserveSat = reserveFor(fundingSatoshis, channel);
+  return {
+    ...channel,
+    funding,
+    fundingSatoshis,
+    confirmation,
+    shortChannelId: shortChannelIdOf(splice) ?? data.shortChannelId,
+    toLocalMsat: data.toLocalMsat + toMsat(contribution.amountSat),
+    toRemoteMsat: data.toRemoteMsat + toMsat(remoteContributionSat),
+    // eclair and LDK set both reserves by the new capacity, and Core Lightning keeps those of the opening. So this node
+    // demands the lower of the two, and keeps the higher.
+    local: { ...channel.local, channelReserveSatoshis: minOf(first.localReserveSatoshis, reserveSat) },
+    remote: {
+      ...channel.remote,
+      channelReserveSatoshis: maxOf(first.remoteReserveSatoshis, reserveSat),
+      fundingPubkey: splice.remoteFundingPubkey,
+    },
+    localSignatures: splice.localSignatures,
+    remoteAnnouncement: splice.remoteAnnouncement,
+    saidAnnouncement: false,
+    splices: undefined,
+    formerFundings: [...(data.formerFundings ?? []), former],
+  };
+}
+
+export const shortChannelIdOf = ({ confirmation, funding }: Splice): bigint | undefined =>
+  confirmation && scidFromParts({ ...confirmation, outputIndex: funding.outputIndex });
+
+function asFormer(channel: NegotiatedChannel, { contribution, remoteContributionSat }: Splice): FormerFunding {
+  return {
+    funding: fundingOf(channel),
+    fundingSatoshis: channel.fundingSatoshis,
+    remoteFundingPubkey: channel.remote.fundingPubkey,
+    shortChannelId: channel.shortChannelId,
+    localReserveSatoshis: channel.local.channelReserveSatoshis,
+    remoteReserveSatoshis: channel.remote.channelReserveSatoshis,
+    localContributionSat: contribution.amountSat,
+    remoteContributionSat,
+    localFeeSat: feeOf(contribution),
+  };
+}
+
+/**
+ * Returns the channel as it would be without its last splice, or undefined if it had none. The peer has signed no
+ * current commitment of ours on that funding, unless the splice was never locked.
+ */
+export function beforeLastSplice(data: ChannelData): NegotiatedChannel | undefined {
+  const { formerFundings = [], unlockedSplice } = data;
+  const former = formerFundings.at(-1);
+  if (former === undefined) return undefined;
+  const channel = negotiated(data);
+  return {
+    ...channel,
+    funding: former.funding,
+    fundingSatoshis: former.fundingSatoshis,
+    shortChannelId: former.shortChannelId,
+    toLocalMsat: data.toLocalMsat - toMsat(former.localContributionSat),
+    toRemoteMsat: data.toRemoteMsat - toMsat(former.remoteContributionSat),
+    local: { ...channel.local, channelReserveSatoshis: former.localReserveSatoshis },
+    remote: {
+      ...channel.remote,
+      channelReserveSatoshis: former.remoteReserveSatoshis,
+      fundingPubkey: former.remoteFundingPubkey,
+    },
+    confirmation: unlockedSplice?.confirmation,
+    localSignatures: unlockedSplice?.localSignatures,
+    splices: unlockedSplice?.splices,
+    unlockedSplice: undefined,
+    formerFundings: formerFundings.length === 1 ? undefined : formerFundings.slice(0, -1),
+  };
+}
+
+/** Returns the channel on the funding that opened it. Its id and its backup come from that one. */
+export function onFirstFunding(data: ChannelData): ChannelData {
+  const before = beforeLastSplice(data);
+  return before === undefined ? data : onFirstFunding(before);
+}
+
+/** Returns the channel on each funding that needs signatures, with the locked one first. */
+export function onEachFunding(channel: NegotiatedChannel): readonly NegotiatedChannel[] {
+  if (channel.splices === undefined) return [channel];
+  const locked = lockedSplice(channel);
+  if (locked !== undefined) return [onSplice(channel, locked)];
+  return [channel, ...channel.splices.map((splice) => onSplice(channel, splice))];
+}
+
+/** An update must be valid on every funding (BOLT 2, "Splice Completion"). */
+export function violationOnAnyFunding(data: ChannelData, rule: (channel: NegotiatedChannel) => Verdict): Verdict {
+  for (const channel of onEachFunding(negotiated(data))) {
+    const violation = rule(channel);
+    if (violation !== undefined) return violation;
+  }
+  return undefined;
+}

@@ -1,0 +1,118 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays/equals';
+import type { Txid } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { fundingOutput } from '../../commitment/funding.ts';
+import { inputSpending } from '../../onchain/spend.ts';
+import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
+import type { ChannelData, Funding } from '../data.ts';
+import type { FundingSpent, SpliceDepth } from '../events.ts';
+import { minimumDepthFor } from '../policy.ts';
+import { must, type Verdict } from '../violation.ts';
+import {
+  beforeLastSplice,
+  capacityAfter,
+  confirmedSplice,
+  lockedSplice,
+  onSplice,
+  shortChannelIdOf,
+  spliceNamed,
+  splicesOf,
+  withSplice,
+} from './fundings.ts';
+import type { Splice } from './splice-data.ts';
+
+/** Notes the place of a splice in the chain, or that a reorg has removed it. */
+export function noteSpliceDepth({ data }: ChannelContext, event: SpliceDepth): Step {
+  const { txid, depth, blockHeight, transactionIndex } = event;
+  const splice = spliceNamed(data, txid);
+  if (splice === undefined) return {};
+  const { scriptPubkey: script } = fundingOutput(data.local.fundingPubkey, splice.remoteFundingPubkey);
+  const confirmation = { depth, blockHeight, transactionIndex, amountSat: capacityAfter(data, splice), script };
+  return { data: withSplice(data, splice, { confirmation: depth === 0 ? undefined : confirmation }) };
+}
+
+/**
+ * Returns the splice that is deep enough and that this node has not locked yet. It needs the depth that a peer's new
+ * channel of that capacity would, also in a zero-conf channel (BOLT 2, "The splice_locked Message").
+ */
+export function spliceToLock({ data, environment: { policy } }: ChannelContext): Splice | undefined {
+  const splice = confirmedSplice(data);
+  if (splice === undefined || splice.isLockedLocally === true) return undefined;
+  return (splice.confirmation?.depth ?? 0) >= minimumDepthFor(capacityAfter(data, splice), policy) ? splice : undefined;
+}
+
+/** A side's lock is for one splice. After a reorg it may lock another. */
+const withLock = (data: ChannelData, txid: Txid, lock: 'isLockedLocally' | 'isLockedRemotely'): Step => ({
+  data: { splices: splicesOf(data).map((each) => ({ ...each, [lock]: equals(each.funding.txid, txid) || undefined })) },
+});
+
+/** Locks the splice that is deep enough. A peer that is away learns of it from our next channel_reestablish. */
+export function lockSplice(context: ChannelContext, isOnline: boolean): Step {
+  const { data } = context;
+  const spliceTxid = spliceToLock(context)?.funding.txid;
+  if (spliceTxid === undefined) return {};
+  const message = { type: 'splice_locked', channelId: channelIdOf(data), spliceTxid } as const;
+  return { ...withLock(data, spliceTxid, 'isLockedLocally'), effects: isOnline ? [{ type: 'send', message }] : [] };
+}
+
+/** Notes the peer's lock. One that it repeats, or that names the present funding, changes nothing. */
+export function receiveLock(data: ChannelData, txid: Txid): Step {
+  const splice = spliceNamed(data, txid);
+  return splice === undefined || splice.isLockedRemotely === true ? {} : withLock(data, txid, 'isLockedRemotely');
+}
+
+export function lockViolation({ data }: ChannelContext, { spliceTxid }: MessageOf<'splice_locked'>): Verdict {
+  const isKnown =
+    spliceNamed(data, spliceTxid)?.localSignatures !== undefined ||
+    (data.funding !== undefined && equals(data.funding.txid, spliceTxid));
+  return must(isKnown, 'splice_unknown', 'splice_locked for a pending splice', 'one for another transaction');
+}
+
+/** Makes the splice that both have locked the channel's funding. The other attempts can never confirm. */
+export function completeSplice({ data }: ChannelContext): Step {
+  const splice = lockedSplice(data);
+  return splice === undefined ? {} : { data: onSplice(data, splice) };
+}
+
+/**
+ * Makes the splice that a block holds the funding of a channel that is ending, and so will never lock it. Its
+ * commitments are the only ones that can follow.
+ */
+export function takeUpSplice({ data }: ChannelContext): Step {
+  const splice = confirmedSplice(data);
+  if (splice === undefined) return {};
+  const splices = splicesOf(data).map((each) => ({ ...each, confirmation: undefined }));
+  const { localSignatures, confirmation } = data;
+  return { data: { ...onSplice(data, splice), unlockedSplice: { splices, localSignatures, confirmation } } };
+}
+
+/** Goes back to the funding before the last splice, which a reorg has removed. */
+export function undoSplice({ data }: ChannelContext): Step {
+  const before = beforeLastSplice(data);
+  return before === undefined ? {} : { data: before };
+}
+
+/** Tells whether a block spends the output of a splice that is not locked yet. */
+export const spendsSplice = (data: ChannelData, event: FundingSpent): boolean =>
+  spends(event, confirmedSplice(data)?.funding);
+
+/** Tells whether, after a reorg that was deeper than the lock, another transaction has taken the place of the splice. */
+export const spendsFormerFunding = (data: ChannelData, event: FundingSpent): boolean =>
+  data.confirmation === undefined && spends(event, data.formerFundings?.at(-1)?.funding);
+
+const spends = ({ transaction, depth }: FundingSpent, outpoint: Funding | undefined): boolean =>
+  depth > 0 && outpoint !== undefined && inputSpending({ outpoint }, Transaction.fromBuffer(transaction)) !== undefined;
+
+/** Tells whether the peer's signatures are for the announcement of a former funding, or of a splice that is not locked. */
+export const announcesOtherFunding = (data: ChannelData, shortChannelId: bigint): boolean =>
+  shortChannelId !== data.shortChannelId &&
+  (data.splices !== undefined || data.formerFundings?.some((each) => each.shortChannelId === shortChannelId) === true);
+
+/** Keeps the signatures for a splice until it is locked (BOLT 7, "The announcement_signatures Message"). */
+export function deferAnnouncement({ data }: ChannelContext, message: MessageOf<'announcement_signatures'>): Step {
+  const { shortChannelId, nodeSignature, bitcoinSignature } = message;
+  const splice = splicesOf(data).find((each) => shortChannelIdOf(each) === shortChannelId);
+  const remoteAnnouncement = { shortChannelId, nodeSignature, bitcoinSignature };
+  return splice === undefined ? {} : { data: withSplice(data, splice, { remoteAnnouncement }) };
+}

@@ -1,0 +1,163 @@
+/**
+ * A *violation* costs the peer its connection. A *fault* is a sentence for `tx_abort`, which ends only the attempt
+ * (BOLT 2, "Channel Splicing").
+ */
+import { maxOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import type { Side } from '../../htlc/htlc-states.ts';
+import { addedBy, totalSat } from '../../interactive/construction.ts';
+import type { Fault } from '../../interactive/rules.ts';
+import { affordability, balancesBeside } from '../balances.ts';
+import { negotiated, type ChannelContext } from '../context.ts';
+import type { ChannelData } from '../data.ts';
+import { hasNegotiated } from '../features.ts';
+import { LARGE_CHANNEL_SATOSHIS } from '../policy.ts';
+import { must, type Verdict } from '../violation.ts';
+import { confirmedSplice, reserveFor, splicesOf } from './fundings.ts';
+import type { SpliceRequest } from './splice-data.ts';
+
+/** The rules need this of a channel. The API asks them too, before it reserves coins. */
+export type SplicedChannel = Pick<ChannelContext, 'data' | 'htlcs'> & {
+  readonly environment: Pick<ChannelContext['environment'], 'policy'>;
+};
+
+export type Proposal = MessageOf<'splice_init' | 'tx_init_rbf'>;
+export type Acceptance = MessageOf<'splice_ack' | 'tx_ack_rbf'>;
+
+/** Each attempt needs its own signatures for every commitment. BOLT 2, "The tx_init_rbf Message", names this number. */
+export const MAX_REPLACEMENTS = 10;
+
+export const contributionIn = (message: Proposal | Acceptance): Sat =>
+  'fundingContributionSatoshis' in message
+    ? message.fundingContributionSatoshis
+    : (message.fundingOutputContribution ?? 0n);
+
+export const feerateIn = (message: Proposal): number =>
+  message.type === 'splice_init' ? message.fundingFeeratePerkw : message.feerate;
+
+/** A replacement raises the feerate by 1/24 or by 25 sat/kw, whichever is more (BOLT 2, "The tx_init_rbf Message"). */
+export const leastReplacementFeerate = (feeratePerKw: number): number =>
+  Math.max(Math.floor((feeratePerKw * 25) / 24), feeratePerKw + 25);
+
+/** BOLT 2, "The splice_init Message", "The splice_ack Message", "The tx_init_rbf Message", "The tx_ack_rbf Message". */
+export function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acceptance): Verdict {
+  const isReplacement = message.type === 'tx_init_rbf' || message.type === 'tx_ack_rbf';
+  const splices = splicesOf(data);
+  const { remoteMsat } = balancesBeside(data, htlcs);
+  const amountSat = contributionIn(message);
+  const expected = isReplacement ? 'a pending splice' : 'no pending splice';
+  return (
+    must(hasNegotiated(data, 'option_splice'), 'splice_not_negotiated', 'option_splice in init', message.type) ??
+    must(isReplacement === splices.length > 0, 'splice_out_of_order', expected, message.type) ??
+    must(!isReplacement || data.isZeroConf !== true, 'splice_zero_conf', 'no replacement', message.type) ??
+    must(!splices.some((each) => each.isLockedRemotely), 'splice_locked', 'no replacement of a lock', message.type) ??
+    must(
+      toMsat(-amountSat) <= remoteMsat,
+      'splice_unaffordable',
+      `a contribution of at least ${-toSatFloor(remoteMsat)} sat`,
+      amountSat,
+    )
+  );
+}
+
+/** Returns why this node declines the peer's proposal. */
+export function proposalFault(channel: SplicedChannel, message: Proposal): Fault {
+  // This node could only leave the peer's replacement, which would silently undo what its owner has asked for.
+  if (splicesOf(channel.data).some(({ isInitiator }) => isInitiator))
+    return 'the pending splice was begun by this node, which replaces it itself';
+  return (
+    attemptFault(channel, feerateIn(message)) ?? capacityFault(channel, { local: 0n, remote: contributionIn(message) })
+  );
+}
+
+/** Returns why this node cannot ask for the splice. */
+export function requestFault(
+  channel: SplicedChannel,
+  { contribution: { amountSat, outputs }, feeratePerKw }: Pick<SpliceRequest, 'contribution' | 'feeratePerKw'>,
+): Fault {
+  const { data } = channel;
+  const amounts = { local: amountSat, remote: 0n };
+  if (!hasNegotiated(data, 'option_splice') || !hasNegotiated(data, 'option_quiesce'))
+    return 'the peer does not offer splicing';
+  if (data.splices !== undefined && data.isZeroConf === true)
+    return 'a splice of a zero-conf channel cannot be replaced';
+  return (
+    attemptFault(channel, feeratePerKw) ??
+    capacityFault(channel, amounts) ??
+    balanceFault(channel, amounts, 'local', outputs.length > 0)
+  );
+}
+
+function attemptFault({ data, environment: { policy } }: SplicedChannel, feeratePerKw: number): Fault {
+  const splices = splicesOf(data);
+  const last = splices.at(-1);
+  const least = last === undefined ? policy.minFeeratePerKw : leastReplacementFeerate(last.feeratePerKw);
+  if (data.confirmation === undefined) return "no block holds the channel's funding yet";
+  if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
+    return 'a block holds the pending splice already';
+  if (splices.length > MAX_REPLACEMENTS) return `a splice can be replaced at most ${MAX_REPLACEMENTS} times`;
+  return feeratePerKw < least ? `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}` : undefined;
+}
+
+type Amounts = Readonly<Record<Side, Sat>>;
+
+function capacityFault({ data, environment: { policy } }: SplicedChannel, { local, remote }: Amounts): Fault {
+  const capacitySat = data.fundingSatoshis + local + remote;
+  const isLargeRefused = capacitySat >= LARGE_CHANNEL_SATOSHIS && !hasNegotiated(data, 'option_support_large_channel');
+  const mostSat = maxOf(isLargeRefused ? LARGE_CHANNEL_SATOSHIS - 1n : policy.maxFundingSatoshis, data.fundingSatoshis);
+  return capacitySat > mostSat ? `expected a capacity of at most ${mostSat} sat, got ${capacitySat}` : undefined;
+}
+
+/**
+ * A side that takes money out, or adds an output, must keep the reserve of the new capacity (BOLT 2, "The tx_complete
+ * Message", in "Channel Splicing"). The opener must also be able to pay for the commitments.
+ */
+function balanceFault(channel: SplicedChannel, amounts: Amounts, side: Side, hasOutputs: boolean): Fault {
+  if (amounts[side] >= 0n && !hasOutputs) return undefined;
+  const { balanceMsat, keptMsat } = standing(channel, side, amounts.local + amounts.remote);
+  const leftMsat = balanceMsat + toMsat(amounts[side]);
+  if (leftMsat >= keptMsat) return undefined;
+  const whose = side === 'local' ? 'this node' : 'you';
+  return `expected ${whose} to keep at least ${keptMsat} msat as the reserve and for fees, got ${leftMsat}`;
+}
+
+/** Returns a side's balance, and what it must keep if the capacity changes by `changeSat`. */
+function standing({ data, htlcs }: SplicedChannel, side: Side, changeSat: Sat): { balanceMsat: Msat; keptMsat: Msat } {
+  const channel = negotiated(data);
+  const { localMsat, remoteMsat } = balancesBeside(data, htlcs);
+  const matchingSat = reserveFor(data.fundingSatoshis + changeSat, channel);
+  const agreedSat = data.formerFundings?.[0]?.remoteReserveSatoshis ?? channel.remote.channelReserveSatoshis;
+  const costs = (['local', 'remote'] as const).map(
+    (owner) => affordability(channel, htlcs, owner, 'all', side, 0n).openerCostMsat,
+  );
+  const costMsat = (side === 'local') === data.isOpener ? costs.reduce(maxOf) : 0n;
+  return {
+    balanceMsat: side === 'local' ? localMsat : remoteMsat,
+    keptMsat: toMsat(side === 'local' ? maxOf(matchingSat, agreedSat) : matchingSat) + costMsat,
+  };
+}
+
+/** Returns the most by which a splice may lower our balance now. The fee of the splice is part of that. */
+export function withdrawableSat(channel: SplicedChannel): Sat {
+  const { balanceMsat, keptMsat } = standing(channel, 'local', 0n);
+  return maxOf(toSatFloor(balanceMsat - keptMsat), 0n);
+}
+
+/** Returns why the transaction that both have built must not be signed. */
+export function constructionFault(channel: SplicedChannel): Fault {
+  const { spliceConstruction, spliceRequest, splices }: ChannelData = channel.data;
+  if (spliceConstruction === undefined) return undefined;
+  const { state, data: built } = spliceConstruction;
+  if (state !== 'complete') return built.failure;
+  const amounts = { local: spliceRequest?.contribution.amountSat ?? 0n, remote: built.remoteContributionSat };
+  const hasOutputs = (side: Side): boolean =>
+    addedBy(built, side).outputs.length > ((side === 'local') === built.isInitiator ? 1 : 0);
+  const feeSat = totalSat(built.inputs) - totalSat(built.outputs);
+  const lastFeeSat = splices?.at(-1)?.feeSat ?? 0n;
+  if (feeSat < lastFeeSat) return `expected a fee of at least the ${lastFeeSat} sat of the last attempt, got ${feeSat}`;
+  return (
+    capacityFault(channel, amounts) ??
+    balanceFault(channel, amounts, 'remote', hasOutputs('remote')) ??
+    balanceFault(channel, amounts, 'local', hasOutputs('local'))
+  );
+}

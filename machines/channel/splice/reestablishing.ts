@@ -1,0 +1,83 @@
+/** These are the rules for splices in BOLT 2, "Message Retransmission". */
+import { equals } from 'uint8arrays/equals';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import type { ChannelContext, Step } from '../context.ts';
+import type { ChannelData } from '../data.ts';
+import { must, type Verdict } from '../violation.ts';
+import { knowsSplicing, spliceNamed, splicesOf } from './fundings.ts';
+import { receiveLock } from './locking.ts';
+import { abortMessage } from './negotiating.ts';
+import { signedOnSplice, spliceSignatures } from './signing.ts';
+import type { Splice } from './splice-data.ts';
+
+type Reestablish = MessageOf<'channel_reestablish'>;
+
+/** Bit 0 of `retransmit_flags` asks for commitment_signed in one record, and for announcement_signatures in the other. */
+const RETRANSMIT = 1;
+
+/** Returns the splice for which this node has signed a commitment, and still waits for the peer's tx_signatures. */
+function unfinishedSplice({ splices }: ChannelData): Splice | undefined {
+  const last = splices?.at(-1);
+  return last?.remoteSignatures === undefined && last?.confirmation === undefined ? last : undefined;
+}
+
+/** Returns the records of our channel_reestablish that say which fundings this node has. */
+export function fundingRecords(data: ChannelData): Pick<Reestablish, 'nextFunding' | 'myCurrentFundingLocked'> {
+  if (!knowsSplicing(data) || data.isRecovered) return {};
+  const next = unfinishedSplice(data);
+  const { funding, remoteAnnouncement } = splicesOf(data).find(({ isLockedLocally }) => isLockedLocally) ?? data;
+  const retransmitFlags = data.announce && remoteAnnouncement === undefined ? RETRANSMIT : 0;
+  return {
+    ...(next && {
+      nextFunding: { nextFundingTxid: next.funding.txid, retransmitFlags: next.localSignatures ? 0 : RETRANSMIT },
+    }),
+    ...(data.localReady &&
+      funding && { myCurrentFundingLocked: { myCurrentFundingLockedTxid: funding.txid, retransmitFlags } }),
+  };
+}
+
+/** Both sides cannot be in the middle of signing different transactions. */
+export function nextFundingViolation(data: ChannelData, { nextFunding }: Reestablish): Verdict {
+  const ours = unfinishedSplice(data);
+  if (ours === undefined || nextFunding === undefined) return undefined;
+  const isSame = equals(ours.funding.txid, nextFunding.nextFundingTxid);
+  return must(isSame, 'reestablish_next_funding', 'the next_funding that this node named', 'another', 'error');
+}
+
+/** Tells whether the peer waits for the signatures of a splice that this node has forgotten, or never completed. */
+export function namesUnknownSplice(data: ChannelData, { nextFunding }: Reestablish): boolean {
+  if (nextFunding === undefined || !knowsSplicing(data) || data.funding === undefined) return false;
+  const { nextFundingTxid: txid } = nextFunding;
+  return spliceNamed(data, txid) === undefined && !equals(data.funding.txid, txid);
+}
+
+/** Tells whether the peer lacks our announcement_signatures for the present funding. */
+export const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked: locked }: Reestablish): boolean =>
+  knowsSplicing(data) &&
+  locked !== undefined &&
+  data.funding !== undefined &&
+  (locked.retransmitFlags & RETRANSMIT) !== 0 &&
+  equals(locked.myCurrentFundingLockedTxid, data.funding.txid);
+
+/**
+ * Takes the peer's lock, and sends again what it lacks of a splice. This comes before all other retransmissions: the
+ * peer takes no update without our tx_signatures, and a lock makes the batch of signatures smaller.
+ */
+export function resumeSplice({ data, htlcs }: ChannelContext, message: Reestablish): Step {
+  const { nextFunding, myCurrentFundingLocked: locked } = message;
+  const lock = locked === undefined ? {} : receiveLock(data, locked.myCurrentFundingLockedTxid);
+  const splice = nextFunding && spliceNamed(data, nextFunding.nextFundingTxid);
+  if (namesUnknownSplice(data, message))
+    return { ...lock, effects: [abortMessage(data, 'this node does not know the transaction of next_funding')] };
+  if (nextFunding === undefined || splice === undefined) return lock;
+  const lacksCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0 && splice === unfinishedSplice(data);
+  const hasSigned =
+    splice.remoteSignatures !== undefined || (splice.signsFirst && splice.localSignatures !== undefined);
+  return {
+    ...lock,
+    effects: [
+      ...(lacksCommitment ? [signedOnSplice(data, htlcs, splice)] : []),
+      ...(hasSigned ? [spliceSignatures(data, splice)] : []),
+    ],
+  };
+}

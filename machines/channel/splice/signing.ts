@@ -1,0 +1,81 @@
+import { equals } from 'uint8arrays/equals';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import type { HtlcRows } from '../../htlc/htlc-table.ts';
+import type { Fault } from '../../interactive/rules.ts';
+import { decodeWitness, signsAll } from '../../interactive/witnesses.ts';
+import type { ChannelContext, Step } from '../context.ts';
+import type { ChannelData } from '../data.ts';
+import type { ChannelEffect } from '../effects.ts';
+import { remoteCommitment } from '../requests.ts';
+import { ChannelViolation, type Verdict } from '../violation.ts';
+import { confirmedSplice, onSplice, spliceNamed, withSplice } from './fundings.ts';
+import type { Splice } from './splice-data.ts';
+import { inputsOf, signingOf } from './transaction.ts';
+
+/** Returns the attempt whose signatures are being exchanged. */
+export function lastSplice({ splices }: ChannelData): Splice {
+  const last = splices?.at(-1);
+  if (last === undefined) throw new RangeError('expected a splice');
+  return last;
+}
+
+/** Our signature for the peer's commitment on a new splice has the number of its present one, and revokes nothing. */
+export const signedOnSplice = (data: ChannelData, htlcs: HtlcRows, splice: Splice): ChannelEffect => ({
+  type: 'sendSigned',
+  message: 'commitment_signed',
+  commitment: remoteCommitment(onSplice(data, splice), htlcs),
+});
+
+export const spliceSignatures = (data: ChannelData, splice: Splice): ChannelEffect => ({
+  type: 'sendSpliceSignatures',
+  signing: signingOf(data, splice),
+});
+
+/** Takes the peer's signatures for our commitment on the splice, which a guard has checked. */
+export const receiveSpliceCommitment = (
+  { data }: ChannelContext,
+  { signature, htlcSignatures }: MessageOf<'commitment_signed'>,
+): Step => ({ data: withSplice(data, lastSplice(data), { localSignatures: { signature, htlcSignatures } }) });
+
+/** Takes the peer's tx_signatures, which a guard has checked. */
+export function receiveSignatures({ data }: ChannelContext, message: MessageOf<'tx_signatures'>): Step {
+  const { witnesses, sharedInputSignature: sharedInput = new Uint8Array() } = message;
+  return { data: withSplice(data, lastSplice(data), { remoteSignatures: { witnesses, sharedInput } }) };
+}
+
+/** Broadcasts the latest splice that both sides have signed, unless a block has decided. */
+export function broadcastSplice({ data }: ChannelContext): Step {
+  const splice = data.splices?.findLast(({ remoteSignatures }) => remoteSignatures !== undefined);
+  const isDecided = confirmedSplice(data) !== undefined || data.fundingSpend !== undefined;
+  return splice === undefined || isDecided
+    ? {}
+    : { effects: [{ type: 'broadcastSplice', signing: signingOf(data, splice) }] };
+}
+
+/** Tells whether the peer signs again what is pending or locked, as it may after a lost connection. */
+export const repeatsSignatures = (data: ChannelData, { txid }: MessageOf<'tx_signatures'>): boolean =>
+  spliceNamed(data, txid) !== undefined ||
+  (data.formerFundings !== undefined && data.funding !== undefined && equals(data.funding.txid, txid));
+
+/** Checks the witnesses of the peer's own inputs (BOLT 2, "The tx_signatures Message"). */
+export function witnessesFault(data: ChannelData, { txid, witnesses }: MessageOf<'tx_signatures'>): Fault {
+  const splice = lastSplice(data);
+  if (!equals(txid, splice.funding.txid)) return 'tx_signatures names another transaction';
+  const { length } = inputsOf(signingOf(data, splice)).remoteIndexes;
+  if (witnesses.length !== length) return `expected ${length} witnesses, got ${witnesses.length}`;
+  const stacks = witnesses.map(decodeWitness);
+  if (!stacks.every((items) => items !== undefined)) return 'a witness is empty or malformed';
+  return stacks.every(signsAll) ? undefined : 'expected SIGHASH_ALL in each signature';
+}
+
+/** A wrong signature for the shared input fails the channel (BOLT 2, "The tx_signatures Message", in "Channel Splicing"). */
+export function signaturesViolation({ data }: ChannelContext, message: MessageOf<'tx_signatures'>): Verdict {
+  const fault = witnessesFault(data, message);
+  if (fault !== undefined) return new ChannelViolation('splice_witnesses', fault);
+  const signing = signingOf(data, lastSplice(data));
+  const { sharedInputSignature: signature } = message;
+  if (signature && secp256k1.verify(signature, inputsOf(signing).sharedSighash, signing.remoteFundingPubkey))
+    return undefined;
+  return new ChannelViolation('splice_signature', 'expected a valid signature for the shared input', 'error');
+}

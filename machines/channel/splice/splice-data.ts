@@ -1,0 +1,105 @@
+import type { Sat } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import type { Construction, Output, SpentOutput } from '../../interactive/construction.ts';
+import type { InteractiveState } from '../../interactive/interactive.machine.ts';
+import type { AnnouncementSignatures, CommitmentSignatures, Confirmation, Funding } from '../data.ts';
+
+/** This node brings a coin of its wallet. The signer finds the coin's key by `path` (BIP 84). */
+export interface OwnInput extends SpentOutput {
+  readonly path: { readonly chain: 0 | 1; readonly index: number };
+}
+
+/** This is our part of a splice. What is left of the inputs after `amountSat` and the outputs is our fee. */
+export interface Contribution {
+  /** Our balance grows by this amount, or shrinks if it is negative. */
+  readonly amountSat: Sat;
+  readonly inputs: readonly OwnInput[];
+  readonly outputs: readonly Output[];
+}
+
+/** The owner asks for a splice, or for the replacement of a pending one. */
+export interface SpliceRequest {
+  readonly contribution: Contribution;
+  /** These are the transactions that made the contribution's inputs, in their order. */
+  readonly previousTransactions: readonly Uint8Array[];
+  readonly feeratePerKw: number;
+  readonly locktime: number;
+}
+
+/** Both sides have agreed on the terms of a splice, and build its transaction. */
+export interface SpliceConstruction {
+  readonly remoteFundingPubkey: Uint8Array;
+  readonly state: InteractiveState;
+  readonly data: Construction;
+}
+
+/** The peer has sent these in tx_signatures: one witness for each of its inputs, and its signature for the shared one. */
+export interface SpliceSignatures {
+  readonly witnesses: readonly Uint8Array[];
+  readonly sharedInput: Uint8Array;
+}
+
+/** This transaction spends the channel's funding output and makes a new one. It is not locked yet. */
+export interface Splice {
+  readonly funding: Funding;
+  /** The transaction has no witnesses. */
+  readonly transaction: Uint8Array;
+  readonly isInitiator: boolean;
+  readonly feeratePerKw: number;
+  /** Both sides together pay this. */
+  readonly feeSat: Sat;
+  readonly contribution: Contribution;
+  readonly remoteContributionSat: Sat;
+  readonly remoteFundingPubkey: Uint8Array;
+  /** This node sends tx_signatures before the peer does. */
+  readonly signsFirst: boolean;
+  /** The peer signed our latest commitment on this funding with these. */
+  readonly localSignatures: CommitmentSignatures | undefined;
+  readonly remoteSignatures: SpliceSignatures | undefined;
+  readonly confirmation: Confirmation | undefined;
+  /** The last splice_locked of this node, or of the peer, names this splice. */
+  readonly isLockedLocally?: true | undefined;
+  readonly isLockedRemotely?: true | undefined;
+  /** The peer sent these before this node had locked the splice. */
+  readonly remoteAnnouncement?: AnnouncementSignatures;
+}
+
+/** A splice has replaced this funding. */
+export interface FormerFunding {
+  readonly funding: Funding;
+  readonly fundingSatoshis: Sat;
+  readonly remoteFundingPubkey: Uint8Array;
+  readonly shortChannelId: bigint | undefined;
+  /** Each side demanded this reserve of the other. */
+  readonly localReserveSatoshis: Sat;
+  readonly remoteReserveSatoshis: Sat;
+  /** The splice changed the balances by these amounts, and this node paid this part of its fee. */
+  readonly localContributionSat: Sat;
+  readonly remoteContributionSat: Sat;
+  readonly localFeeSat: Sat;
+}
+
+/** A row has this after it took up a splice that was not locked, so that it can go back after a reorg. */
+export interface UnlockedSplice {
+  readonly splices: readonly Splice[];
+  readonly localSignatures: CommitmentSignatures | undefined;
+  readonly confirmation: Confirmation | undefined;
+}
+
+/** The peer has announced `size` signatures for our next commitment, one for each funding, and has sent these. */
+export interface CommitmentBatch {
+  readonly size: number;
+  readonly received: readonly MessageOf<'commitment_signed'>[];
+}
+
+/** A channel's row has these fields only while they are in use. Its other fields describe the locked funding. */
+export interface SpliceData {
+  readonly spliceRequest?: SpliceRequest | undefined;
+  readonly spliceConstruction?: SpliceConstruction | undefined;
+  /** Any one of these may confirm. Each replaces those before it, and only the last can lack signatures. */
+  readonly splices?: readonly Splice[] | undefined;
+  /** The funding that opened the channel comes first. */
+  readonly formerFundings?: readonly FormerFunding[] | undefined;
+  readonly unlockedSplice?: UnlockedSplice | undefined;
+  readonly commitmentBatch?: CommitmentBatch | undefined;
+}

@@ -1,0 +1,157 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { concat } from 'uint8arrays/concat';
+import { equals } from 'uint8arrays/equals';
+import { sha256 } from '../../protocols/crypto/hash.ts';
+import { sumOf, type Sat, type Txid } from '../../protocols/units.ts';
+import type { MessageOf } from '../../protocols/wire/messages.ts';
+import type { Side } from '../htlc/htlc-states.ts';
+import { REPLACEABLE } from '../onchain/claim.ts';
+
+/** An input spends this output of an earlier transaction. */
+export interface SpentOutput {
+  readonly txid: Txid;
+  readonly outputIndex: number;
+  readonly amountSat: Sat;
+  readonly script: Uint8Array;
+}
+
+export interface Output {
+  readonly amountSat: Sat;
+  readonly script: Uint8Array;
+}
+
+/** The transaction lists its inputs and outputs in the order of their serial ids. The initiator's ids are even. */
+export interface Numbered {
+  readonly serialId: bigint;
+}
+
+export type AddedInput = SpentOutput & Numbered & { readonly sequence: number };
+export type AddedOutput = Output & Numbered;
+export type Addition = MessageOf<'tx_add_input' | 'tx_add_output'>;
+export type Change = Addition | MessageOf<'tx_remove_input' | 'tx_remove_output'>;
+
+/** Both sides know these terms before they begin (BOLT 2, "Set-Up and Vocabulary"). */
+export interface ConstructionTerms {
+  readonly channelId: Uint8Array;
+  readonly isInitiator: boolean;
+  readonly feeratePerKw: number;
+  readonly locktime: number;
+  readonly dustLimitSatoshis: Sat;
+  /** A splice spends the channel's funding output, which belongs to both sides. */
+  readonly sharedInput: SpentOutput | undefined;
+  readonly sharedOutput: Output;
+  /** The peer adds this much to the shared output. A negative amount is taken out of it. */
+  readonly remoteContributionSat: Sat;
+}
+
+/** A transaction that two nodes build together has come this far. */
+export interface Construction extends ConstructionTerms {
+  /** This node has still to send these. */
+  readonly unsent: readonly Addition[];
+  readonly inputs: readonly AddedInput[];
+  readonly outputs: readonly AddedOutput[];
+  /** The peer has sent so many messages of each kind, and so many bytes of earlier transactions. */
+  readonly received: { readonly inputs: number; readonly outputs: number; readonly prevtxBytes: number };
+  readonly failure: string | undefined;
+}
+
+/** This node brings an input with the whole transaction whose output it spends. */
+export interface OfferedInput {
+  readonly prevtx: Uint8Array;
+  readonly outputIndex: number;
+}
+
+/** Returns a construction in which nothing has been sent. The initiator also adds what both sides share. */
+export function newConstruction(
+  terms: ConstructionTerms,
+  inputs: readonly OfferedInput[],
+  outputs: readonly Output[],
+): Construction {
+  const { channelId, isInitiator, sharedInput, sharedOutput } = terms;
+  const shared =
+    isInitiator && sharedInput !== undefined
+      ? [{ prevtx: new Uint8Array(), prevtxVout: sharedInput.outputIndex, sharedInputTxid: sharedInput.txid }]
+      : [];
+  const spent = [...shared, ...inputs.map(({ prevtx, outputIndex }) => ({ prevtx, prevtxVout: outputIndex }))];
+  const unsent = [
+    ...spent.map((input) => ({ type: 'tx_add_input', sequence: REPLACEABLE, ...input }) as const),
+    ...[...(isInitiator ? [sharedOutput] : []), ...outputs].map(
+      ({ amountSat, script }) => ({ type: 'tx_add_output', sats: amountSat, script }) as const,
+    ),
+  ].map((addition, place) => ({ ...addition, channelId, serialId: serialIdAt(terms, place) }));
+  const received = { inputs: 0, outputs: 0, prevtxBytes: 0 };
+  return { ...terms, unsent, inputs: [], outputs: [], received, failure: undefined };
+}
+
+/**
+ * Returns a serial id that looks random, so that the order in the transaction does not tell which output is the change
+ * (BOLT 2, "The tx_add_input Message"). It follows from the terms, since a chart has no chance.
+ */
+function serialIdAt({ channelId, sharedOutput, isInitiator }: ConstructionTerms, place: number): bigint {
+  const hash = sha256(concat([channelId, new TextEncoder().encode(`${sharedOutput.amountSat}/${place}`)]));
+  const shuffled = BigInt(new DataView(hash.buffer, hash.byteOffset).getUint32(0));
+  return (shuffled << 17n) | (BigInt(place) << 1n) | (isInitiator ? 0n : 1n);
+}
+
+export const senderOf = ({ isInitiator }: ConstructionTerms, { serialId }: Numbered): Side =>
+  (serialId % 2n === 0n) === isInitiator ? 'local' : 'remote';
+
+export const isSameOutpoint = (a: Pick<SpentOutput, 'txid' | 'outputIndex'>, b: typeof a | undefined): boolean =>
+  a.outputIndex === b?.outputIndex && equals(a.txid, b.txid);
+
+/** Returns the output that a `tx_add_input` spends, or undefined if it names none. */
+export function spentBy(
+  { sharedInput }: ConstructionTerms,
+  { prevtx, prevtxVout: outputIndex, sharedInputTxid }: MessageOf<'tx_add_input'>,
+): SpentOutput | undefined {
+  if (sharedInputTxid !== undefined)
+    return isSameOutpoint({ txid: sharedInputTxid, outputIndex }, sharedInput) ? sharedInput : undefined;
+  try {
+    const earlier = Transaction.fromBuffer(prevtx);
+    const output = earlier.outs[outputIndex];
+    return output && { txid: earlier.getHash(), outputIndex, amountSat: output.value, script: output.script };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Applies a message of either side. The peer's must have passed `changeFault`. */
+export function changed(construction: Construction, message: Change): Partial<Construction> {
+  const { inputs, outputs } = construction;
+  const { serialId } = message;
+  const isKept = (each: Numbered): boolean => each.serialId !== serialId;
+  switch (message.type) {
+    case 'tx_add_input': {
+      const spent = spentBy(construction, message);
+      if (spent === undefined) throw new RangeError(`expected input ${serialId} to spend an output`);
+      return { inputs: inOrder([...inputs, { ...spent, serialId, sequence: message.sequence }]) };
+    }
+    case 'tx_add_output':
+      return { outputs: inOrder([...outputs, { serialId, amountSat: message.sats, script: message.script }]) };
+    case 'tx_remove_input':
+      return { inputs: inputs.filter(isKept) };
+    case 'tx_remove_output':
+      return { outputs: outputs.filter(isKept) };
+  }
+}
+
+const inOrder = <T extends Numbered>(all: T[]): T[] => all.sort((a, b) => (a.serialId < b.serialId ? -1 : 1));
+
+/** Returns the transaction without witnesses. Its txid is final, since all inputs are segwit. */
+export function unsignedTransaction({ inputs, outputs, locktime }: Construction): Transaction {
+  const transaction = new Transaction();
+  transaction.version = 2;
+  transaction.locktime = locktime;
+  for (const { txid, outputIndex, sequence } of inputs) transaction.addInput(txid, outputIndex, sequence);
+  for (const { script, amountSat } of outputs) transaction.addOutput(script, amountSat);
+  return transaction;
+}
+
+export const totalSat = (all: readonly { readonly amountSat: Sat }[]): Sat =>
+  sumOf(all.map(({ amountSat }) => amountSat));
+
+/** Returns the inputs and outputs that a side has added. The shared ones count for the initiator. */
+export function addedBy(construction: Construction, side: Side): Pick<Construction, 'inputs' | 'outputs'> {
+  const isIts = (each: Numbered): boolean => senderOf(construction, each) === side;
+  return { inputs: construction.inputs.filter(isIts), outputs: construction.outputs.filter(isIts) };
+}

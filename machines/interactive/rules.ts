@@ -1,0 +1,123 @@
+/** A fault is a sentence for `tx_abort`. It ends the construction, and never the channel. */
+import { equals } from 'uint8arrays/equals';
+import { MAX_SATOSHIS, maxOf } from '../../protocols/units.ts';
+import type { MessageOf } from '../../protocols/wire/messages.ts';
+import { REPLACEABLE } from '../onchain/claim.ts';
+import {
+  addedBy,
+  isSameOutpoint,
+  senderOf,
+  spentBy,
+  totalSat,
+  type AddedInput,
+  type Change,
+  type Construction,
+  type Numbered,
+} from './construction.ts';
+import { BARE_INPUT_WEIGHT, COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from './weights.ts';
+
+export type Fault = string | undefined;
+
+/** BOLT 2, "The tx_complete Message". So many inputs and outputs stay far below the limit on the weight. */
+export const MAX_COUNT = 252;
+/** BOLT 2, "The tx_add_input Message" and "The tx_add_output Message". */
+const MAX_MESSAGES = 4_096;
+/** The journal keeps each earlier transaction. This limit leaves 4 kB for each of 252 inputs. */
+const MAX_PREVTX_BYTES = 1_000_000;
+/** BOLT 3, "Dust Limits": no output of this amount is dust, whatever its script. */
+export const LEGACY_DUST_SAT = 546n;
+
+/** Tells whether a script is a version byte and one push of 2 to 40 bytes (BIP 141). */
+export function isWitnessProgram(script: Uint8Array): boolean {
+  const [version = -1, length = 0] = script;
+  const isVersion = version === 0 || (version >= 0x51 && version <= 0x60);
+  return isVersion && length >= 2 && length <= 40 && script.length === length + 2;
+}
+
+/** Tells whether Bitcoin Core relays a payment to the script. */
+function isStandard(script: Uint8Array): boolean {
+  const isFramed = (head: readonly number[], tail: readonly number[]): boolean =>
+    equals(script, Uint8Array.of(...head, ...script.subarray(head.length, head.length + 20), ...tail)) &&
+    script.length === head.length + 20 + tail.length;
+  if (isWitnessProgram(script)) return script[0] !== 0 || script.length === 22 || script.length === 34;
+  return isFramed([0x76, 0xa9, 20], [0x88, 0xac]) || isFramed([0xa9, 20], [0x87]);
+}
+
+/** Checks a message by which the peer adds or removes something. */
+export function changeFault(construction: Construction, message: Change): Fault {
+  const { type, serialId } = message;
+  if (senderOf(construction, message) === 'local') return `the serial_id ${serialId} of ${type} has the wrong parity`;
+  const isInput = type === 'tx_add_input' || type === 'tx_remove_input';
+  const present: readonly Numbered[] = isInput ? construction.inputs : construction.outputs;
+  const isPresent = present.some((each) => each.serialId === serialId);
+  // BOLT 2, "The tx_remove_input and tx_remove_output Messages".
+  if (message.type === 'tx_remove_input' || message.type === 'tx_remove_output')
+    return isPresent ? undefined : `${type} names the serial_id ${serialId}, which is not in the transaction`;
+  const kind = isInput ? 'inputs' : 'outputs';
+  if (isPresent) return `${type} repeats the serial_id ${serialId}`;
+  if (construction.received[kind] + 1 >= MAX_MESSAGES) return `expected fewer than ${MAX_MESSAGES} of ${type}`;
+  if (present.length >= MAX_COUNT) return `expected at most ${MAX_COUNT} ${kind}`;
+  return message.type === 'tx_add_input' ? inputFault(construction, message) : outputFault(construction, message);
+}
+
+/** BOLT 2, "The tx_add_input Message", in "Interactive Transaction Construction" and in "Channel Splicing". */
+function inputFault(construction: Construction, message: MessageOf<'tx_add_input'>): Fault {
+  const { isInitiator, sharedInput, inputs, received } = construction;
+  const { sequence, prevtx, sharedInputTxid } = message;
+  const isShared = sharedInputTxid !== undefined;
+  if (sequence > REPLACEABLE) return `expected an input that signals replaceability, got the sequence ${sequence}`;
+  if (isShared && (isInitiator || prevtx.length > 0))
+    return 'expected the shared input from the initiator only, and without prevtx';
+  if (received.prevtxBytes + prevtx.length > MAX_PREVTX_BYTES)
+    return `expected at most ${MAX_PREVTX_BYTES} bytes of earlier transactions`;
+  const spent = spentBy(construction, message);
+  if (spent === undefined)
+    return isShared ? 'the shared input is not the funding output' : 'prevtx is no transaction with that output';
+  // The peer would otherwise count the whole channel as money that it brings.
+  if (!isShared && isSameOutpoint(spent, sharedInput)) return 'expected the funding output as the shared input only';
+  if (inputs.some((each) => isSameOutpoint(each, spent))) return 'the transaction has that input already';
+  if (spent.amountSat < 0n || spent.amountSat > MAX_SATOSHIS) return `no output can hold ${spent.amountSat} sat`;
+  return isWitnessProgram(spent.script) ? undefined : 'expected a segwit input, since any other can change the txid';
+}
+
+/** BOLT 2, "The tx_add_output Message". */
+function outputFault({ dustLimitSatoshis }: Construction, { sats, script }: MessageOf<'tx_add_output'>): Fault {
+  if (!isStandard(script)) return 'expected an output with a standard script';
+  const leastSat = isWitnessProgram(script) ? dustLimitSatoshis : maxOf(dustLimitSatoshis, LEGACY_DUST_SAT);
+  if (sats < leastSat) return `expected an output of at least ${leastSat} sat, got ${sats}`;
+  return sats > MAX_SATOSHIS ? `no output can hold ${sats} sat` : undefined;
+}
+
+/** Checks the whole transaction (BOLT 2, "The tx_complete Message", in both sections). */
+export function completionFault(construction: Construction): Fault {
+  const { isInitiator, sharedInput, sharedOutput, inputs, outputs } = construction;
+  if (Math.max(inputs.length, outputs.length) > MAX_COUNT) return `expected at most ${MAX_COUNT} inputs and outputs`;
+  if (sharedInput !== undefined && !inputs.some((each) => isSameOutpoint(each, sharedInput)))
+    return 'the transaction does not spend the funding output';
+  if (inputs.some((each, place) => inputs.findIndex((other) => isSameOutpoint(other, each)) < place))
+    return 'both sides have added the same input';
+  const [funding, second] = outputs.filter(({ script }) => equals(script, sharedOutput.script));
+  if (funding === undefined || second !== undefined || (senderOf(construction, funding) === 'local') !== isInitiator)
+    return 'expected exactly one funding output, added by the initiator';
+  if (funding.amountSat !== sharedOutput.amountSat)
+    return `expected a funding output of ${sharedOutput.amountSat} sat, got ${funding.amountSat}`;
+  return feeFault(construction);
+}
+
+/** The peer must bring what it contributes, and pay the feerate for the least weight that its part can have. */
+function feeFault(construction: Construction): Fault {
+  const { isInitiator, sharedInput, sharedOutput, remoteContributionSat, feeratePerKw } = construction;
+  const { inputs, outputs } = addedBy(construction, 'remote');
+  const sharedSat = isInitiator ? 0n : sharedOutput.amountSat - (sharedInput?.amountSat ?? 0n);
+  const paidSat = totalSat(inputs) - totalSat(outputs) + sharedSat - remoteContributionSat;
+  const weights = [...inputs.map((input) => leastWeight(construction, input)), ...outputs.map(outputWeight)];
+  const weight = weights.reduce((sum, each) => sum + each, isInitiator ? 0 : COMMON_WEIGHT);
+  const dueSat = (BigInt(weight) * BigInt(feeratePerKw)) / 1000n;
+  return paidSat < dueSat ? `expected a fee of at least ${dueSat} sat for your part, got ${paidSat}` : undefined;
+}
+
+/** Signatures vary in length, and the witness of a script may be nearly empty. */
+function leastWeight({ sharedInput }: Construction, input: AddedInput): number {
+  if (isSameOutpoint(input, sharedInput)) return SHARED_INPUT_WEIGHT - 4;
+  return BARE_INPUT_WEIGHT + (input.script.length === 22 ? 107 : 0);
+}

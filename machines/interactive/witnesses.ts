@@ -1,0 +1,34 @@
+/** `tx_signatures` carries each witness as Bitcoin's transactions do (BOLT 2, "The tx_signatures Message"). */
+import { script, Transaction } from 'bitcoinjs-lib';
+import { concat } from 'uint8arrays/concat';
+import { SIGHASH_ALL } from '../../protocols/crypto/witness-signature.ts';
+
+/**
+ * bitcoinjs-lib reads and writes witnesses only within a transaction. These bytes stand around the witness of a
+ * transaction with one input and no output.
+ */
+const HEAD = Uint8Array.of(2, 0, 0, 0, 0, 1, 1, ...new Uint8Array(41), 0);
+const TAIL = new Uint8Array(4);
+
+export function encodeWitness(items: readonly Uint8Array[]): Uint8Array {
+  const carrier = new Transaction();
+  carrier.addInput(new Uint8Array(32), 0);
+  carrier.setWitness(0, [...items]);
+  return carrier.toBuffer().slice(HEAD.length, -TAIL.length);
+}
+
+/** Returns undefined for bytes that are no witness, or an empty one. */
+export function decodeWitness(bytes: Uint8Array): Uint8Array[] | undefined {
+  try {
+    return Transaction.fromBuffer(concat([HEAD, bytes, TAIL])).ins[0]?.witness;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Tells whether each signature in a witness covers the whole transaction. A Schnorr signature of 64 bytes does. */
+export function signsAll(items: readonly Uint8Array[]): boolean {
+  const isSignature = (item: Uint8Array): boolean =>
+    (items.length === 1 && item.length === 65) || script.isCanonicalScriptSignature(item);
+  return items.every((item) => !isSignature(item) || item.at(-1) === SIGHASH_ALL);
+}

@@ -1,0 +1,75 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { DisplayTxid, Txid } from '../../../protocols/units.ts';
+import type { Database } from '../../common/storage/database.ts';
+import type { Chain } from '../chain/chain.ts';
+import { WalletError } from './errors.ts';
+
+/** `tx_add_input` has room for a transaction of this size beside its other fields (BOLT 1, "Lightning Message Format"). */
+const MAX_BYTES = 65_000;
+
+/**
+ * Keeps the transactions that made the wallet's coins. A peer with whom this node builds a transaction wants to see them
+ * (BOLT 2, "The tx_add_input Message").
+ */
+export class Parents {
+  readonly #database: Database;
+
+  /** `WalletStore` makes the tables. */
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** Keeps a transaction of others that pays the wallet. The wallet has its own ones anyway. */
+  keep(transaction: Transaction): void {
+    const raw = withoutWitnesses(transaction);
+    if (raw.length > MAX_BYTES) return;
+    this.#database.run('INSERT OR IGNORE INTO wallet_parents (txid, raw) VALUES (?, ?)', transaction.getId(), raw);
+  }
+
+  /**
+   * Returns the transaction of one of the wallet's coins. One that an earlier version did not keep is read from its
+   * block. Rejects with `WalletError` `transaction_too_large`, or as the chain does.
+   */
+  async find(hash: Txid, chain: Pick<Chain, 'blockAt' | 'follow'>): Promise<Uint8Array> {
+    const txid = displayTxid(hash);
+    const row = this.#database.get<{ raw: Uint8Array | null; block_height: number | null }>(
+      `SELECT COALESCE(p.raw, t.raw) AS raw, t.block_height
+       FROM wallet_transactions t LEFT JOIN wallet_parents p ON p.txid = t.txid WHERE t.txid = ?`,
+      txid,
+    );
+    const kept = row?.raw ? Transaction.fromBuffer(row.raw) : undefined;
+    const transaction = kept ?? (row?.block_height ? await fromBlock(txid, row.block_height, chain) : undefined);
+    if (transaction === undefined)
+      throw new WalletError('unknown_transaction', `no block holds the transaction ${txid} any more`, { txid });
+    const raw = withoutWitnesses(transaction);
+    if (raw.length <= MAX_BYTES) return raw;
+    const advice = 'send that coin to an address of this wallet first';
+    throw new WalletError('transaction_too_large', `the transaction ${txid} is too large for a splice: ${advice}`);
+  }
+}
+
+async function fromBlock(
+  txid: DisplayTxid,
+  height: number,
+  chain: Pick<Chain, 'blockAt' | 'follow'>,
+): Promise<Transaction | undefined> {
+  const below = await chain.blockAt(height - 1);
+  return new Promise((resolve, reject) => {
+    const stop = chain.follow(
+      below,
+      async (event) => {
+        stop();
+        const transactions = event.type === 'blockConnected' ? event.block.transactions : [];
+        resolve(transactions.find((each) => each.getId() === txid));
+      },
+      reject,
+    );
+  });
+}
+
+function withoutWitnesses(transaction: Transaction): Uint8Array {
+  const bare = transaction.clone();
+  bare.stripWitnesses();
+  return bare.toBuffer();
+}

@@ -1,0 +1,51 @@
+import { feeOf } from '../../../machines/channel/splice/fundings.ts';
+import { leastReplacementFeerate } from '../../../machines/channel/splice/negotiation-rules.ts';
+/** These functions work out our part of a splice: what it adds to the channel, and how it pays its fee. */
+import type { Contribution, OwnInput, Splice } from '../../../machines/channel/splice/splice-data.ts';
+import type { Output } from '../../../machines/interactive/construction.ts';
+import { COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from '../../../machines/interactive/weights.ts';
+import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import type { Sat } from '../../../protocols/units.ts';
+import { feeFor, INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
+
+const FUNDING_OUTPUT_WEIGHT = outputWeight({ script: new Uint8Array(34) });
+
+/** Returns the largest weight for which the initiator of a splice pays. */
+export const weightOf = ({ inputs, outputs }: Pick<Contribution, 'inputs' | 'outputs'>): number =>
+  outputs.reduce(
+    (sum, output) => sum + outputWeight(output),
+    COMMON_WEIGHT + SHARED_INPUT_WEIGHT + FUNDING_OUTPUT_WEIGHT + inputs.length * INPUT_WEIGHT,
+  );
+
+/** Pays an output from the channel's balance, which also pays the fee. */
+export function spliceOut(output: Output, feeratePerKw: number): Contribution {
+  const parts = { inputs: [], outputs: [output] };
+  return { ...parts, amountSat: -output.amountSat - feeFor(weightOf(parts), feeratePerKw) };
+}
+
+/** Adds the amount from these coins. Change that the peer would refuse as dust goes to the fee. */
+export const spliceIn = (
+  amountSat: Sat,
+  inputs: readonly OwnInput[],
+  change: readonly Output[],
+  dustLimitSat: Sat,
+): Contribution => ({ amountSat, inputs, outputs: change.filter((output) => output.amountSat >= dustLimitSat) });
+
+/** A replacement must satisfy the peer (BOLT 2, "The tx_init_rbf Message") and the mempools (BIP 125, rule 4). */
+export const leastFeerateAfter = ({ feeratePerKw }: Splice): number =>
+  Math.max(leastReplacementFeerate(feeratePerKw), feeratePerKw + INCREMENTAL_FEERATE_PER_KW);
+
+/**
+ * Returns the same contribution at a higher feerate. The change of a splice in pays the difference. Without enough
+ * change, and in a splice out, the channel's balance pays it, so a replacement needs no further coins.
+ */
+export function replacementOf(before: Contribution, feeratePerKw: number, dustLimitSat: Sat): Contribution {
+  const weight = weightOf(before);
+  const leastSat = feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
+  const dueSat = feeFor(weight, feeratePerKw) - feeOf(before);
+  const moreSat = dueSat > leastSat ? dueSat : leastSat;
+  const [change, ...others] = before.outputs.toSorted((a, b) => Number(b.amountSat - a.amountSat));
+  if (before.inputs.length === 0 || change === undefined || change.amountSat - moreSat < dustLimitSat)
+    return { ...before, amountSat: before.amountSat - moreSat };
+  return { ...before, outputs: [{ ...change, amountSat: change.amountSat - moreSat }, ...others] };
+}

@@ -1,0 +1,120 @@
+import { describe, expect, it } from 'vitest';
+import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { SpliceOrder } from '../../../src/node/channels/splicer.ts';
+import { channelsOf } from '../../harness/backup/lossy-mesh.ts';
+import { ELSEWHERE } from '../../harness/channel/splices.ts';
+
+/** Alice, Bob and Carol stand in a line. */
+async function setUp() {
+  const mesh = await Mesh.create({ seed: 'splicing', nodes: ['alice', 'bob', 'carol'] });
+  const [alice, bob, carol] = mesh.nodes as [MeshNode, MeshNode, MeshNode];
+  await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n, { pushMsat: 300_000_000n }));
+  await mesh.outcome(mesh.openChannel(bob, carol, 1_000_000n, { pushMsat: 300_000_000n }));
+  await mesh.settle();
+  await mesh.mine(6);
+  await mesh.runFor(120_000);
+  return { mesh, alice, bob, carol };
+}
+
+const lastOf = (node: MeshNode) => channelsOf(node).at(-1)!;
+const splice = (node: MeshNode, order: SpliceOrder) => node.node.splicer.splice(lastOf(node), order);
+const IN = { kind: 'in', amountSat: 500_000n, feeratePerKw: 1_000 } as const;
+const OUT = { kind: 'out', output: { script: ELSEWHERE, amountSat: 100_000n }, feeratePerKw: 1_000 } as const;
+
+async function lock(mesh: Mesh) {
+  await mesh.runFor(1_000);
+  await mesh.mine(1);
+  await mesh.runFor(1_000);
+}
+
+describe('a node that splices', () => {
+  it('adds coins of its wallet, and pays the fee of the preview', async () => {
+    const { mesh, carol, bob } = await setUp();
+    const { confirmedSat } = carol.node.wallet.balance();
+    const { feeSat } = carol.node.splicer.preview(lastOf(carol), IN);
+    expect(carol.node.wallet.reservations()).toEqual([]);
+    expect(await mesh.outcome(splice(carol, IN))).toMatchObject({ isBroadcast: true, splice: { feeSat } });
+    await lock(mesh);
+    expect(lastOf(bob).data).toMatchObject({ fundingSatoshis: 1_500_000n, toRemoteMsat: 800_000_000n });
+    expect(carol.node.wallet.balance()).toMatchObject({
+      confirmedSat: confirmedSat - 500_000n - feeSat,
+      reservedSat: 0n,
+    });
+    expect([mesh.problems, journalFaults(mesh)]).toEqual([[], []]);
+  });
+
+  it('reads the transaction of a coin from its block if an earlier version did not keep it', async () => {
+    const { mesh, carol } = await setUp();
+    carol.database.run('DELETE FROM wallet_parents');
+    expect(await mesh.outcome(splice(carol, IN))).toMatchObject({ isBroadcast: true });
+  });
+
+  it('loses no payment of its own or of others across a splice, its replacement and its announcement', async () => {
+    const { mesh, alice, bob, carol } = await setUp();
+    const sent: [MeshNode, Promise<Uint8Array>][] = [];
+    const traffic = async (rounds: number) => {
+      for (let round = 0; round < rounds; round++) {
+        for (const [payer, payee] of [
+          [alice, carol],
+          [carol, alice],
+          [bob, carol],
+        ] as const)
+          sent.push([payer, mesh.pay(payer, payee, 1_000_000n)]);
+        await mesh.runFor(60);
+      }
+    };
+    await traffic(2);
+    const first = splice(bob, OUT);
+    await traffic(8);
+    await mesh.outcome(first);
+    const second = splice(bob, { kind: 'replace', feeratePerKw: 2_000 });
+    await traffic(8);
+    const { splice: replacement } = await mesh.outcome(second);
+    for (let block = 0; block < 7; block++) {
+      await mesh.mine(1);
+      await traffic(2);
+    }
+    await mesh.runFor(120_000);
+    await traffic(1);
+    await mesh.settle();
+    const statuses = await Promise.all(sent.map(async ([payer, hash]) => payer.node.payments.getPayment(await hash)));
+    expect(statuses.filter(({ status, attempts }) => status !== 'succeeded' || attempts.length > 1)).toEqual([]);
+    const { data } = lastOf(carol);
+    expect(data.funding).toEqual(replacement.funding);
+    expect(alice.node.graph.policy(data.shortChannelId!, 0)).toBeDefined();
+    expect([mesh.problems, journalFaults(mesh)]).toEqual([[], []]);
+  });
+
+  it('does not take a splice that confirmed while it was down for a close', async () => {
+    const { mesh, bob, carol } = await setUp();
+    await mesh.outcome(splice(bob, OUT));
+    await mesh.runFor(1_000);
+    carol.crash();
+    await mesh.mine(10);
+    await mesh.settle();
+    expect([lastOf(carol).lifecycle, lastOf(carol).data.formerFundings?.length]).toEqual(['normal', 1]);
+  });
+
+  it('frees its coins after a minute if the peer falls silent', async () => {
+    const { mesh, bob, carol } = await setUp();
+    bob.loses = (type) => type === 'tx_complete';
+    await expect(mesh.outcome(splice(carol, IN))).rejects.toMatchObject({ code: 'splice_failed' });
+    expect(carol.node.wallet.reservations()).toEqual([]);
+  });
+
+  it('keeps its coins through a restart while the splice is being signed, and completes it', async () => {
+    const { mesh, bob, carol } = await setUp();
+    bob.loses = (type) => type === 'tx_signatures';
+    expect(await mesh.outcome(splice(carol, IN))).toMatchObject({ isBroadcast: false });
+    carol.crash();
+    carol.start();
+    await mesh.runFor(100);
+    expect(carol.node.wallet.balance().reservedSat).toBeGreaterThan(0n);
+    bob.loses = () => false;
+    await mesh.runFor(130_000);
+    await lock(mesh);
+    expect([lastOf(bob).data.fundingSatoshis, carol.node.wallet.reservations()]).toEqual([1_500_000n, []]);
+  });
+});
