@@ -11,7 +11,7 @@ import { onEachFunding } from './fundings.ts';
 
 type CommitmentSigned = MessageOf<'commitment_signed'>;
 
-const MAX_BATCH_SIZE = 20;
+export const MAX_BATCH_SIZE = 20;
 
 /** Returns our signatures for the peer's latest commitment on each funding. */
 export function commitmentMessages(data: ChannelData, htlcs: HtlcRows): ChannelEffect[] {
