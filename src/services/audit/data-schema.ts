@@ -7,15 +7,11 @@ import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { MAX_FORMER_SCRIPTS } from '../../../machines/channel/closing.ts';
 import type {
   AgreedClosing,
-  AnnouncementSignatures,
   ChannelData,
   ChannelFailure,
   ClosingNegotiation,
-  CommitmentSignatures,
-  Confirmation,
   EndingCommitment,
   FeeUpdate,
-  Funding,
   FundingSpend,
   HeldRemoval,
   ReplacedCommitment,
@@ -34,46 +30,29 @@ import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import type { OutputHtlc, OutputKind, OutputRow, OutputSpend, OutputState } from '../../../machines/onchain/output.ts';
+import {
+  added,
+  amount,
+  announcementSignatures,
+  bytes,
+  bytesUpTo,
+  commitmentSignatures,
+  confirmation,
+  count,
+  funding,
+  hash,
+  MAX_HTLCS,
+  message,
+  object,
+  ownTransaction,
+  point,
+  script,
+  signature,
+  text,
+  transaction,
+} from './field-schema.ts';
+import { spliceFields } from './splice-schema.ts';
 
-/** Accepts an object with exactly the fields of the type. */
-export const object = <T extends object>(shape: { readonly [K in keyof T]-?: z.ZodType<T[K]> }): z.ZodType<T> =>
-  z.strictObject(shape) as unknown as z.ZodType<T>;
-
-export const bytes = (length: number): z.ZodType<Uint8Array> =>
-  z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length === length, {
-    error: `expected ${length} bytes`,
-  });
-
-/**
- * Accepts bytes up to a limit. Data that is hashed again with every line must be short, or a small file would keep its
- * reader busy for days.
- */
-const bytesUpTo = (most: number): z.ZodType<Uint8Array> =>
-  z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= most, {
-    error: `expected at most ${most} bytes`,
-  });
-
-/** BOLT 1: a message has at most 65535 bytes after its type. */
-export const message = bytesUpTo(65_537);
-/**
- * This is Bitcoin's own limit. A peer that mines may use all of it; this node's own transactions are no larger than
- * Bitcoin Core relays.
- */
-export const transaction = bytesUpTo(4_000_000);
-const ownTransaction = bytesUpTo(400_000);
-/** A reason may quote the peer's message. */
-export const text = z.string().max(70_000);
-
-/** Accepts a field that earlier versions did not write. */
-const added = <T>(schema: z.ZodType<T>): z.ZodType<T> => schema.optional() as unknown as z.ZodType<T>;
-
-/** Accepts a number as on the wire, with at most 64 bits and never negative. */
-export const amount = z.bigint().min(0n).max(0xffff_ffff_ffff_ffffn);
-export const count = z.int().min(0);
-/** Milliseconds since 1970, up to the largest possible date. */
-export const timeMs = z.int().min(0).max(8_640_000_000_000_000);
-/** BOLT 2, max_accepted_htlcs: each side may have 483. */
-const MAX_HTLCS = 966;
 /**
  * Each HTLC may have an output and the output of an HTLC transaction on it. Four more are for the rest of a commitment.
  */
@@ -81,11 +60,6 @@ const MAX_OUTPUTS = 2 * MAX_HTLCS + 4;
 /** One feerate waits, and each signed one is at another step of the exchange of signatures. */
 const MAX_FEE_UPDATES = 20;
 const commitmentNumber = z.int().min(0).max(MAX_COMMITMENT_NUMBER);
-const hash = bytes(32);
-const point = bytes(33);
-const signature = bytes(64);
-/** This is Bitcoin's own limit. */
-export const script = bytesUpTo(10_000);
 
 export const features = z.array(z.enum(channelFeatures)).max(channelFeatures.length).optional();
 
@@ -103,9 +77,6 @@ export const sideParameters = object<SideParameters>({
   htlcBasepoint: point,
   upfrontShutdownScript: script,
 });
-
-/** The output's index has 16 bits, as in BOLT 2's `funding_created`. */
-export const funding = object<Funding>({ txid: hash, outputIndex: z.int().min(0).max(0xffff) });
 
 export const policy = object<ChannelPolicy>({
   edition: count.optional(),
@@ -252,13 +223,7 @@ export const channelData = object<ChannelData>({
   minimumDepth: count,
   funding: funding.optional(),
   fundingTransaction: ownTransaction.optional(),
-  confirmation: object<Confirmation>({
-    depth: count,
-    blockHeight: count,
-    transactionIndex: count,
-    amountSat: amount,
-    script,
-  }).optional(),
+  confirmation: confirmation.optional(),
   localReady: z.boolean(),
   shortChannelId: amount.optional(),
   localAlias: amount.optional(),
@@ -288,15 +253,8 @@ export const channelData = object<ChannelData>({
   remoteCurrentPoint: point.optional(),
   remoteNextPoint: point.optional(),
   remoteSecrets: secretStore,
-  localSignatures: object<CommitmentSignatures>({
-    signature,
-    htlcSignatures: z.array(signature).max(MAX_HTLCS),
-  }).optional(),
-  remoteAnnouncement: object<AnnouncementSignatures>({
-    shortChannelId: amount,
-    nodeSignature: signature,
-    bitcoinSignature: signature,
-  }).optional(),
+  localSignatures: commitmentSignatures.optional(),
+  remoteAnnouncement: announcementSignatures.optional(),
   saidAnnouncement: z.boolean(),
   localShutdownScript: script,
   remoteShutdownScript: script.optional(),
@@ -319,6 +277,7 @@ export const channelData = object<ChannelData>({
   }).optional(),
   outputs: added(z.array(outputRow).max(MAX_OUTPUTS)),
   failure: object<ChannelFailure>({ code: text, reason: text, by: side }).optional(),
+  ...spliceFields,
 });
 
 /** The chart itself checks its state. */

@@ -1,8 +1,8 @@
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { JournalEntry } from '../../lightning/channels/journal.ts';
-import { bytes } from './data-schema.ts';
 import { checked, readEntry } from './entry-schema.ts';
 import { AuditError } from './errors.ts';
+import { bytes } from './field-schema.ts';
 
 const BEGIN = '{"entry":';
 const MIDDLE = ',"hash":';

@@ -2,25 +2,10 @@
 import { z } from 'zod';
 import { promptAnswers } from '../../../machines/channel/awaited-answers.ts';
 import type { JournalEntry, JournalEvent } from '../../lightning/channels/journal.ts';
-import {
-  amount,
-  bytes,
-  channelData,
-  channelSnapshot,
-  count,
-  features,
-  htlcRemoval,
-  message,
-  object,
-  outputHtlc,
-  policy,
-  script,
-  secretStore,
-  text,
-  timeMs,
-  transaction,
-} from './data-schema.ts';
+import { channelData, channelSnapshot, features, htlcRemoval, outputHtlc, policy, secretStore } from './data-schema.ts';
 import { AuditError } from './errors.ts';
+import { amount, bytes, count, message, object, script, text, timeMs, transaction } from './field-schema.ts';
+import { requestFields } from './splice-schema.ts';
 
 type Type = JournalEvent['type'];
 type EventOf<T extends Type> = Extract<JournalEvent, { readonly type: T }>;
@@ -90,6 +75,8 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   closingFeerate: event('closingFeerate', { feeratePerKw: count }),
   quiesce: event('quiesce', {}),
   quiescenceTimedOut: event('quiescenceTimedOut', {}),
+  splice: event('splice', requestFields),
+  spliceDepth: event('spliceDepth', { txid: bytes(32), depth: count, blockHeight: count, transactionIndex: count }),
   outdated: event('outdated', {}),
   forceClose: event('forceClose', {}),
   turnEnded: event('turnEnded', {}),

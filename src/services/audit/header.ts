@@ -5,9 +5,10 @@ import { hash256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { Sat } from '../../../protocols/units.ts';
-import { amount, bytes, count, funding, message, object, sideParameters, text, timeMs } from './data-schema.ts';
+import { sideParameters } from './data-schema.ts';
 import { checked } from './entry-schema.ts';
 import { AuditError } from './errors.ts';
+import { amount, bytes, count, funding, message, object, text, timeMs } from './field-schema.ts';
 
 export const AUDIT_FORMAT = 'runnel-audit';
 export const AUDIT_VERSION = 1;

@@ -1,0 +1,179 @@
+/** Describes the form of a channel's splices in an audit file. */
+import { z } from 'zod';
+import { MAX_BATCH_SIZE } from '../../../machines/channel/splice/batches.ts';
+import { MAX_REPLACEMENTS } from '../../../machines/channel/splice/negotiation-rules.ts';
+import type {
+  CommitmentBatch,
+  Contribution,
+  FormerFunding,
+  OwnInput,
+  Splice,
+  SpliceConstruction,
+  SpliceRequest,
+  SpliceSignatures,
+  UnlockedSplice,
+} from '../../../machines/channel/splice/splice-data.ts';
+import type {
+  AddedInput,
+  AddedOutput,
+  Construction,
+  Output,
+  SpentOutput,
+} from '../../../machines/interactive/construction.ts';
+import { MAX_COUNT } from '../../../machines/interactive/rules.ts';
+import { MAX_SATOSHIS } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import {
+  amount,
+  announcementSignatures,
+  commitmentSignatures,
+  confirmation,
+  count,
+  funding,
+  hash,
+  message,
+  object,
+  ownTransaction,
+  point,
+  script,
+  signature,
+  text,
+} from './field-schema.ts';
+
+/**
+ * An attempt may have more inputs than BOLT 2 allows, and then fails at its end. The wallet chooses no more than fit
+ * into a transaction that Bitcoin Core relays.
+ */
+const MAX_PARTS = 2_500;
+/** A splice a day reaches this number after 27 years. */
+const MAX_FORMER_FUNDINGS = 10_000;
+/** The signatures of a batch are kept before they are checked, and a message has room for this many. */
+const MAX_SIGNATURES = 1_023;
+
+/** A contribution is negative if it takes money out of the channel. */
+const signedAmount = z.bigint().min(-MAX_SATOSHIS).max(MAX_SATOSHIS);
+const u32 = z.int().min(0).max(0xffff_ffff);
+
+const outputFields = { amountSat: amount, script };
+const spentFields = { txid: hash, outputIndex: u32, ...outputFields };
+const output = object<Output>(outputFields);
+
+const ownInput = object<OwnInput>({
+  ...spentFields,
+  path: object<OwnInput['path']>({ chain: z.literal([0, 1]), index: count }),
+});
+
+const contribution = object<Contribution>({
+  amountSat: signedAmount,
+  inputs: z.array(ownInput).max(MAX_PARTS),
+  outputs: z.array(output).max(MAX_PARTS),
+});
+
+export const requestFields = {
+  contribution,
+  previousTransactions: z.array(message).max(MAX_PARTS),
+  feeratePerKw: count,
+  locktime: u32,
+};
+
+const addition = z.union([
+  object<MessageOf<'tx_add_input'>>({
+    type: z.literal('tx_add_input'),
+    channelId: hash,
+    serialId: amount,
+    prevtx: message,
+    prevtxVout: u32,
+    sequence: u32,
+    sharedInputTxid: hash.optional(),
+  }),
+  object<MessageOf<'tx_add_output'>>({
+    type: z.literal('tx_add_output'),
+    channelId: hash,
+    serialId: amount,
+    sats: amount,
+    script,
+  }),
+]);
+
+const construction = object<Construction>({
+  channelId: hash,
+  isInitiator: z.boolean(),
+  feeratePerKw: count,
+  locktime: u32,
+  dustLimitSatoshis: amount,
+  sharedInput: object<SpentOutput>(spentFields).optional(),
+  sharedOutput: output,
+  remoteContributionSat: signedAmount,
+  unsent: z.array(addition).max(MAX_PARTS),
+  inputs: z.array(object<AddedInput>({ ...spentFields, serialId: amount, sequence: u32 })).max(MAX_PARTS),
+  outputs: z.array(object<AddedOutput>({ ...outputFields, serialId: amount })).max(MAX_PARTS),
+  received: object<Construction['received']>({ inputs: count, outputs: count, prevtxBytes: count }),
+  failure: text.optional(),
+});
+
+const splice = object<Splice>({
+  funding,
+  transaction: ownTransaction,
+  isInitiator: z.boolean(),
+  feeratePerKw: count,
+  feeSat: amount,
+  contribution,
+  remoteContributionSat: signedAmount,
+  remoteFundingPubkey: point,
+  signsFirst: z.boolean(),
+  localSignatures: commitmentSignatures.optional(),
+  remoteSignatures: object<SpliceSignatures>({
+    witnesses: z.array(message).max(MAX_COUNT),
+    sharedInput: signature,
+  }).optional(),
+  confirmation: confirmation.optional(),
+  isLockedLocally: z.literal(true).optional(),
+  isLockedRemotely: z.literal(true).optional(),
+  remoteAnnouncement: announcementSignatures.optional(),
+});
+
+const splices = z
+  .array(splice)
+  .min(1)
+  .max(MAX_REPLACEMENTS + 1);
+
+const formerFunding = object<FormerFunding>({
+  funding,
+  fundingSatoshis: amount,
+  remoteFundingPubkey: point,
+  shortChannelId: amount.optional(),
+  localReserveSatoshis: amount,
+  remoteReserveSatoshis: amount,
+  localContributionSat: signedAmount,
+  remoteContributionSat: signedAmount,
+  localFeeSat: amount,
+});
+
+const commitmentSigned = object<MessageOf<'commitment_signed'>>({
+  type: z.literal('commitment_signed'),
+  channelId: hash,
+  signature,
+  htlcSignatures: z.array(signature).max(MAX_SIGNATURES),
+  fundingTxid: hash.optional(),
+});
+
+/** A channel's data has these fields while they are in use. */
+export const spliceFields = {
+  spliceRequest: object<SpliceRequest>(requestFields).optional(),
+  spliceConstruction: object<SpliceConstruction>({
+    remoteFundingPubkey: point,
+    state: z.enum(['agreed', 'theirTurn', 'theirLastTurn', 'complete', 'failed']),
+    data: construction,
+  }).optional(),
+  splices: splices.optional(),
+  formerFundings: z.array(formerFunding).min(1).max(MAX_FORMER_FUNDINGS).optional(),
+  unlockedSplice: object<UnlockedSplice>({
+    splices,
+    localSignatures: commitmentSignatures.optional(),
+    confirmation: confirmation.optional(),
+  }).optional(),
+  commitmentBatch: object<CommitmentBatch>({
+    size: count.max(MAX_BATCH_SIZE),
+    received: z.array(commitmentSigned).max(MAX_BATCH_SIZE),
+  }).optional(),
+};
