@@ -9,12 +9,17 @@ import type { Sat } from '../../../protocols/units.ts';
 import { feeFor, INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
 
 const FUNDING_OUTPUT_WEIGHT = outputWeight({ script: new Uint8Array(34) });
+/**
+ * Core Lightning counts the number of witness items of the shared input twice, and refuses a fee that does not cover
+ * that (`psbt_input_get_weight` in bitcoin/psbt.c).
+ */
+const SPARE_WEIGHT = 1;
 
 /** Returns the largest weight for which the initiator of a splice pays. */
 export const weightOf = ({ inputs, outputs }: Pick<Contribution, 'inputs' | 'outputs'>): number =>
   outputs.reduce(
     (sum, output) => sum + outputWeight(output),
-    COMMON_WEIGHT + SHARED_INPUT_WEIGHT + FUNDING_OUTPUT_WEIGHT + inputs.length * INPUT_WEIGHT,
+    COMMON_WEIGHT + SHARED_INPUT_WEIGHT + SPARE_WEIGHT + FUNDING_OUTPUT_WEIGHT + inputs.length * INPUT_WEIGHT,
   );
 
 /** Pays an output from the channel's balance, which also pays the fee. */

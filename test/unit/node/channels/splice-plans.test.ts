@@ -1,0 +1,12 @@
+import { expect, it } from 'vitest';
+import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
+import { replacementOf, spliceOut } from '../../../../src/node/channels/splice-plans.ts';
+import { ELSEWHERE } from '../../../harness/channel/splices.ts';
+
+it.each([1_000, 7_500, 100_000])('pays what Core Lightning demands for a splice out at %i sat/kw', (feeratePerKw) => {
+  // These are its weights for the common fields, the shared input, the funding output and a P2WPKH output.
+  const leastSat = BigInt(Math.floor(((42 + 387 + 172 + 124) * feeratePerKw) / 1_000));
+  const output = { script: ELSEWHERE, amountSat: 50_000n };
+  expect(feeOf(spliceOut(output, feeratePerKw))).toBeGreaterThanOrEqual(leastSat);
+  expect(feeOf(replacementOf(spliceOut(output, 253), feeratePerKw, 354n))).toBeGreaterThanOrEqual(leastSat);
+});
