@@ -85,6 +85,7 @@ function asFormer(channel: NegotiatedChannel, { contribution, remoteContribution
     fundingSatoshis: channel.fundingSatoshis,
     remoteFundingPubkey: channel.remote.fundingPubkey,
     shortChannelId: channel.shortChannelId,
+    lastRemoteCommitmentNumber: channel.remoteCommitmentNumber,
     localReserveSatoshis: channel.local.channelReserveSatoshis,
     remoteReserveSatoshis: channel.remote.channelReserveSatoshis,
     localContributionSat: contribution.amountSat,

@@ -70,6 +70,8 @@ export interface FormerFunding {
   readonly fundingSatoshis: Sat;
   readonly remoteFundingPubkey: Uint8Array;
   readonly shortChannelId: bigint | undefined;
+  /** The peer has no later commitment than this one on the funding. Towers need a penalty for it once it is revoked. */
+  readonly lastRemoteCommitmentNumber: number;
   /** Each side demanded this reserve of the other. */
   readonly localReserveSatoshis: Sat;
   readonly remoteReserveSatoshis: Sat;

@@ -142,6 +142,7 @@ const formerFunding = object<FormerFunding>({
   fundingSatoshis: amount,
   remoteFundingPubkey: point,
   shortChannelId: amount.optional(),
+  lastRemoteCommitmentNumber: count,
   localReserveSatoshis: amount,
   remoteReserveSatoshis: amount,
   localContributionSat: signedAmount,
