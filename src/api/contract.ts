@@ -48,6 +48,7 @@ import { routesMethods } from './contract/routes.ts';
 import { salesMethods } from './contract/sales.ts';
 import { searchMethods } from './contract/search.ts';
 import { sequenceMethods } from './contract/sequence.ts';
+import { splicesMethods } from './contract/splices.ts';
 import { streamsMethods } from './contract/streams.ts';
 import { tipsMethods } from './contract/tips.ts';
 import { tokensMethods } from './contract/tokens.ts';
@@ -67,6 +68,7 @@ export const contract = {
   ...peersMethods,
   ...channelsMethods,
   ...openingsMethods,
+  ...splicesMethods,
   ...liquidityMethods,
   ...quiescenceMethods,
   ...feeEstimatesMethods,

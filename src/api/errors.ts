@@ -131,6 +131,38 @@ const known: readonly {
     hint: '`runnel balance` shows what the wallet has; deposit more at an address of `runnel newaddress`',
   },
   { code: /^transaction_too_large$/, hint: 'send less, or merge coins with `runnel consolidate` and wait for a block' },
+  {
+    code: /^splice_refused$/,
+    message: /is pending, and|being negotiated/,
+    kind: 'conflict',
+    hint: 'wait until `runnel pending` no longer lists it; `runnel bumpfee <txid>` raises the fee of a splice of yours',
+  },
+  {
+    code: /^splice_refused$/,
+    message: /is (offline|reestablishing|paused)/,
+    kind: 'unavailable',
+    hint: 'try again once `runnel channels` shows the link as online; `runnel connect` dials the peer',
+  },
+  {
+    code: /^splice_refused$/,
+    message: /does not offer splicing/,
+    hint: 'open a second channel with this peer, or close this one and open another',
+  },
+  {
+    code: /^splice_refused$/,
+    message: /a capacity of at most/,
+    hint: 'add less, or raise channel.max_funding_sat; the peer must allow that capacity too',
+  },
+  {
+    code: /^splice_refused$/,
+    message: /to keep at least/,
+    hint: "our balance in the channel must pay the fee and keep the channel's reserve: name a lower feerate",
+  },
+  { code: /^splice_refused$/, hint: 'nothing was spliced; `runnel channel <channel>` shows the state of the channel' },
+  {
+    code: /^splice_failed$/,
+    hint: 'this attempt has moved no money, and you can try again; `runnel journal <channel>` shows its messages',
+  },
   { code: /^nothing_to_merge$/, hint: '`runnel utxos` shows the coins' },
   {
     code: /^invoice_bad_field$/,

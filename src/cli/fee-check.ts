@@ -30,6 +30,11 @@ function estimateFor({ name, input }: VerbCall): Input<'estimatefee'> | undefine
       const amountSat = channels.reduce((sum, channel) => sum + channel.amountSat, 0n);
       return { action: 'open', amountSat, numChannels: channels.length, feeratePerKw };
     }
+    case 'spliceIn':
+    case 'spliceOut': {
+      const { channel, amountSat, address, all, feeratePerKw } = input as Input<'spliceOut'>;
+      return { action: name, channel, amountSat, address, all, feeratePerKw };
+    }
     case 'close': {
       const { channel, force, feeratePerKw } = input as Input<'close'>;
       return { action: 'close', channel, force, feeratePerKw };

@@ -15,6 +15,8 @@ export const isInvoice = (code: string): boolean => ['bolt11', 'bolt12Invoice'].
 interface Doubt {
   readonly what: string;
   readonly hint: string;
+  /** What the node has begun goes on after its next start. */
+  readonly survivesStop?: true;
 }
 
 const PAID = 'the payment was made';
@@ -23,6 +25,8 @@ const lookAt = (what: string, verb: string): Doubt => ({
   what,
   hint: `do not repeat the command before \`runnel ${verb}\` shows that it was not done`,
 });
+
+const SPLICED: Doubt = { ...lookAt('the channel was spliced', 'channel <channel>'), survivesStop: true };
 
 /** Beside `pay`, these methods spend money or promise it. */
 const SPENDING: Readonly<Partial<Record<MethodName, Doubt>>> = {
@@ -34,6 +38,8 @@ const SPENDING: Readonly<Partial<Record<MethodName, Doubt>>> = {
   withdraw: lookAt('the transaction was sent', 'transactions'),
   open: lookAt('the channel was funded', 'channels'),
   openmany: lookAt('the channels were funded', 'channels'),
+  spliceIn: SPLICED,
+  spliceOut: SPLICED,
   liquidityBuy: lookAt('the channel was ordered', 'liquidity list'),
   openstream: lookAt('the stream channel was funded', 'streams'),
   fundstream: lookAt('the stream channel was funded', 'streams'),
@@ -61,7 +67,7 @@ export function spendingOnce(client: Client): Client {
   return { ...client, ...Object.fromEntries(guarded), pay } as Client;
 }
 
-async function unlessInDoubt(call: Call, input: unknown, { what, hint }: Doubt): Promise<unknown> {
+async function unlessInDoubt(call: Call, input: unknown, { what, hint, survivesStop }: Doubt): Promise<unknown> {
   const inDoubt = (why: string): NotDoneError =>
     new NotDoneError(exitStatus.inFlight, 'payment_in_doubt', `it is not known whether ${what}: ${why}`, hint);
   const waiting = new AbortController();
@@ -71,7 +77,8 @@ async function unlessInDoubt(call: Call, input: unknown, { what, hint }: Doubt):
     return await call(input, waiting.signal);
   } catch (error) {
     if (waiting.signal.aborted) throw inDoubt('Ctrl-C does not stop the node');
-    throw error instanceof ApiError && mayBeDone(error) ? inDoubt(error.message) : error;
+    if (!(error instanceof ApiError)) throw error;
+    throw mayBeDone(error) || (survivesStop && error.code === 'node_stopping') ? inDoubt(error.message) : error;
   } finally {
     process.off('SIGINT', interrupt);
   }

@@ -16,6 +16,7 @@ import { namesCurrency } from '../common/input/prices.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';
 import { addToList } from './list-option.ts';
+import { readSplice } from './splice-words.ts';
 import { parseTimeMs, TIME_FORMS } from './times.ts';
 import { topics } from './topics.ts';
 
@@ -44,7 +45,16 @@ const waitingVerbs: Partial<Record<VerbName, readonly { flag: string; waiting: W
 /** These verbs can show the evidence for a failure: what was reported, and how many channels were ruled out. */
 const explainingVerbs: ReadonlySet<VerbName> = new Set(['pay', 'keysend', 'refund', 'rebalance', 'payment', 'probe']);
 /** These verbs make a transaction whose fee may be out of proportion. */
-const payingVerbs: ReadonlySet<VerbName> = new Set(['withdraw', 'consolidate', 'open', 'openmany', 'close', 'bumpfee']);
+const payingVerbs: ReadonlySet<VerbName> = new Set([
+  'withdraw',
+  'consolidate',
+  'open',
+  'openmany',
+  'spliceIn',
+  'spliceOut',
+  'close',
+  'bumpfee',
+]);
 
 const groupSummaries: Readonly<Record<string, string>> = {
   audit: 'Export a channel as a file that proves its history, and check such files',
@@ -53,6 +63,7 @@ const groupSummaries: Readonly<Record<string, string>> = {
   liquidity: 'Buy and sell inbound liquidity',
   nwc: 'Connect wallet apps by Nostr Wallet Connect, each with its own budget',
   paywall: "Move a paywall's credit to PostgreSQL",
+  splice: 'Resize a channel while it stays open',
   stream: 'Open and close stream channels, through which a payment is one signature',
   token: 'Make, list and revoke tokens with limits, for shops, apps and Prometheus',
   tower: 'Use watchtowers that punish cheaters while this node is away, or be one (`runneld --tower`)',
@@ -152,7 +163,7 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
       describeArgument(field, spec.cli.flags?.[key], takesPrice(key)),
     );
     if (field.choices !== undefined) argument.choices(field.choices);
-    else if (field.type !== 'list') argument.argParser(read(key, field));
+    else if (field.type !== 'list' && !isSplice(name)) argument.argParser(read(key, field));
     command.addArgument(argument);
     names.set(key, `<${title}>`);
   }
@@ -240,6 +251,8 @@ function pictureFile(path: string): string {
 /** Turns what a user writes into the input of a method whose fields are not words of their own. */
 const arrangers: Partial<Record<VerbName, (given: Record<string, unknown>) => Record<string, unknown>>> = {
   connect: splitAddress,
+  spliceIn: (given) => spliceInput(given, contract.spliceIn),
+  spliceOut: (given) => spliceInput(given, contract.spliceOut),
   withdraw: (given) =>
     given.all === true
       ? given
@@ -249,6 +262,14 @@ const arrangers: Partial<Record<VerbName, (given: Record<string, unknown>) => Re
     channels: readChannels(given.channels as string[], (text) => fromText(fieldOf(sat), '', text)),
   }),
 };
+
+/** The words of a splice are read together, since either of them may be the amount. */
+const isSplice = (name: VerbName): boolean => name === 'spliceIn' || name === 'spliceOut';
+
+function spliceInput(given: Record<string, unknown>, { cli }: VerbSpec): Record<string, unknown> {
+  const readSat = (text: string): unknown => fromText(fieldOf(sat), '', text);
+  return readSplice(given, readSat, (message) => new UsageError(message, cli.example));
+}
 
 /** Splits `<node id>@<address>`, the usual way to write a node. */
 function splitAddress(given: Record<string, unknown>): Record<string, unknown> {

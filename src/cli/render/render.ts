@@ -42,6 +42,7 @@ import { renderRate } from './rates.ts';
 import { renderDnsRecord, renderReceive } from './receive.ts';
 import { renderMatches } from './search.ts';
 import { renderSequence } from './sequence.ts';
+import { renderBegunSplice } from './splices.ts';
 import { renderStreamPayment, renderStreams } from './streams.ts';
 import { renderTips } from './tips.ts';
 import { renderRevoked, renderTokens } from './tokens.ts';
@@ -178,6 +179,8 @@ const renderers: Renderers = {
       ]),
       'No channels. New ones take the [policy] of runneld.toml.',
     ),
+  spliceIn: renderBegunSplice,
+  spliceOut: renderBegunSplice,
   quiesce: renderQuiescent,
   close: renderClose,
   pending: renderPending,

@@ -1,15 +1,19 @@
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { termsAt } from '../../../machines/channel/simple-closes.ts';
 import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
+import { SHARED_INPUT_WEIGHT } from '../../../machines/interactive/weights.ts';
 import { minOf, toSatFloor, type DisplayTxid } from '../../../protocols/units.ts';
 import type { Input, NodeApi, Output } from '../../api/contract.ts';
 import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
+import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../bitcoin/wallet/spender.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { Splicer } from '../channels/splicer.ts';
 import { closingFeerate } from '../fees/feerates.ts';
 import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
+import { FUNDING_SCRIPT, planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-orders.ts';
 import { waitingTxid, type CloseParts } from './closing/close-api.ts';
 import { forcedCost, ownCommitment } from './closing/pending-api.ts';
 import { BUMP_TARGET_BLOCKS } from './closing/raise-fee.ts';
@@ -22,17 +26,23 @@ import { WITHDRAW_TARGET_BLOCKS } from './wallet-api.ts';
 /** The parts of a node that this method uses. */
 export interface FeeEstimatesParts extends CloseParts {
   readonly sweeper: CloseParts['sweeper'] & Pick<Sweeper, 'estimateRaise'>;
+  readonly splicer: Pick<Splicer, 'preview' | 'mostOutSat'>;
   readonly wallet: CloseParts['wallet'] &
     Pick<
       Wallet,
-      'rehearse' | 'buildSend' | 'buildMerge' | 'fundTransaction' | 'bumpTransaction' | 'amountOf' | 'recordTransaction'
+      | 'rehearse'
+      | 'buildSend'
+      | 'buildMerge'
+      | 'fundTransaction'
+      | 'bumpTransaction'
+      | 'amountOf'
+      | 'recordTransaction'
+      | 'payoutScript'
     >;
 }
 
 type Estimate = Output<'estimatefee'>;
 
-/** An example of the script of a funding output (P2WSH), for its length. */
-const FUNDING_SCRIPT = Uint8Array.of(0, 32, ...new Uint8Array(32));
 const REFERENCE = 'estimate';
 
 /** The API's method that says what a transaction would cost. Nothing of what it tries is kept. */
@@ -85,6 +95,25 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     });
   };
 
+  const splice = async (input: Input<'estimatefee'>): Promise<Estimate> => {
+    const feerate = await spliceFeerate(node, input.feeratePerKw);
+    const chosen = input.feeratePerKw === undefined && { feeratePerKw: feerate };
+    const channel = findLiveChannel(node, input.channel ?? '');
+    if (input.action === 'spliceIn') {
+      const { feeSat, amountSat } = planIn(node, channel, input.amountSat, feerate);
+      // The wallet chooses the same coins as for a channel that takes as much from it.
+      return rehearsed(() => {
+        const outputs = [{ script: FUNDING_SCRIPT, amountSat: amountSat + feeFor(SHARED_INPUT_WEIGHT, feerate) }];
+        wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE });
+        return { feeSat, amountSat, ...chosen };
+      });
+    }
+    const script = wallet.rehearse(() => scriptOut(node, input.address));
+    const { feeSat, amountSat } = planOut(node, channel, input.amountSat, script, feerate);
+    const leaseWarning = node.provider.leaseWarning(channel);
+    return { feeSat, amountSat, ...chosen, ...(leaseWarning !== undefined && { leaseWarning }) };
+  };
+
   const raise = async (txid: DisplayTxid, feeratePerKw: number | undefined): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(BUMP_TARGET_BLOCKS));
     checkFeerate(feerate);
@@ -132,6 +161,9 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
           return merge(input);
         case 'open':
           return opening(input);
+        case 'spliceIn':
+        case 'spliceOut':
+          return splice(input);
         case 'close': {
           const channel = findLiveChannel(node, input.channel ?? '');
           const leaseWarning = node.provider.leaseWarning(channel);

@@ -9,6 +9,7 @@ import { journalSurveyApi } from './channels/journal-survey-api.ts';
 import { momentsApi } from './channels/moments-api.ts';
 import { openApi } from './channels/open-api.ts';
 import { quiescenceApi } from './channels/quiescence-api.ts';
+import { spliceApi } from './channels/splice-api.ts';
 import { pendingApi } from './closing/pending-api.ts';
 import { failoverApi } from './failover-api.ts';
 import { feeEstimatesApi } from './fee-estimates-api.ts';
@@ -58,7 +59,12 @@ export function nodeApi(node: Node): NodeApi {
   const api: NodeApi = withReserveWarnings(node, {
     ...infoApi(node),
     ...overviewApi(node),
-    ...withSpendingKeys(node.wallet.spendingKeys, { ...walletApi(node), ...openApi(node), ...liquidityApi(node) }),
+    ...withSpendingKeys(node.wallet.spendingKeys, {
+      ...walletApi(node),
+      ...openApi(node),
+      ...spliceApi(node),
+      ...liquidityApi(node),
+    }),
     ...transactionsApi(node),
     ...peersApi(node),
     ...channelsApi(node),

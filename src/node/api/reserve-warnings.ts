@@ -73,6 +73,7 @@ export function withReserveWarnings(node: ReserveParts & InboundParts, api: Node
     bumpfee: spending(api.bumpfee),
     open: spending(api.open),
     openmany: spending(api.openmany),
+    spliceIn: spending(api.spliceIn),
     // A token with limits may open a stream channel, and must not learn what the wallet holds.
     openstream: (input, caller, hangup) =>
       (caller === undefined ? spending(api.openstream) : api.openstream)(input, caller, hangup),

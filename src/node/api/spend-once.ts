@@ -1,4 +1,4 @@
-/** Lets a caller whose answer was lost repeat a withdrawal, an opening or an order, without spending twice. */
+/** Lets a caller whose answer was lost repeat a withdrawal, an opening, a splice or an order, without spending twice. */
 import { z } from 'zod';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { contract, type NodeApi } from '../../api/contract.ts';
@@ -6,7 +6,7 @@ import { ApiError } from '../../api/errors.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import type { KeyedCall, SpendingKeys } from '../../bitcoin/wallet/spending-keys.ts';
 
-type Spending = Pick<NodeApi, 'withdraw' | 'open' | 'liquidityBuy'>;
+type Spending = Pick<NodeApi, 'withdraw' | 'open' | 'spliceIn' | 'spliceOut' | 'liquidityBuy'>;
 
 /** Writes a call's idempotency key before the call begins, so that no crash lets a key spend a second time. */
 export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, api: Methods): Methods {
@@ -16,13 +16,15 @@ export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, a
     <Input extends { readonly idempotencyKey?: string | undefined }, Output>(
       spend: (input: Input, caller?: Token) => Promise<Output>,
       output: z.ZodType<Output>,
+      /** Tells methods apart that can have the same fields. */
+      direction?: 'in' | 'out',
     ) =>
     async (input: Input, caller?: Token): Promise<Output> => {
       const { idempotencyKey } = input;
       if (idempotencyKey === undefined) return spend(input, caller);
       // Each token has keys of its own.
       const key = caller === undefined ? idempotencyKey : `${caller.id}\n${idempotencyKey}`;
-      const terms = termsOf(input);
+      const terms = termsOf({ direction, ...input });
       const earlier = keys.get(key);
       if (earlier !== undefined) {
         if (earlier.terms !== terms) {
@@ -38,7 +40,8 @@ export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, a
           return answer;
         },
         (error: unknown) => {
-          if (error instanceof RunnelError) keys.end(key, { failure: error.message });
+          // A splice that is being signed goes on after the next start, so a stop is no failure.
+          if (error instanceof RunnelError && error.code !== 'node_stopping') keys.end(key, { failure: error.message });
           throw error;
         },
       );
@@ -50,6 +53,8 @@ export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, a
     ...api,
     withdraw: once(api.withdraw, contract.withdraw.output),
     open: once(api.open, contract.open.output),
+    spliceIn: once(api.spliceIn, contract.spliceIn.output, 'in'),
+    spliceOut: once(api.spliceOut, contract.spliceOut.output, 'out'),
     liquidityBuy: once(api.liquidityBuy, contract.liquidityBuy.output),
   };
 }
@@ -69,6 +74,6 @@ function answerOf({ answer, failure }: KeyedCall): unknown {
     });
   }
   throw new ApiError('conflict', 'first_call_interrupted', 'the first call with this key was interrupted', {
-    hint: '`runnel transactions`, or `runnel liquidity list` for an order, shows whether it spent anything; another try needs a new idempotency key',
+    hint: '`runnel transactions`, or `runnel channel <channel>` for a splice and `runnel liquidity list` for an order, shows whether it spent anything; another try needs a new idempotency key',
   });
 }

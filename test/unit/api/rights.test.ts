@@ -68,6 +68,8 @@ describe('a token with limits', () => {
       'consolidate',
       'bumpfee',
       'open',
+      'spliceIn',
+      'spliceOut',
       'close',
       'setpolicy',
       'stop',

@@ -22,7 +22,7 @@ function person(reply: string) {
 const names = (): string[] => fake.calls.map(({ name }) => name);
 
 describe('a fee of more than a tenth of the amount', () => {
-  it.each(['withdraw', 'consolidate', 'open', 'openmany', 'close', 'bumpfee'] as const)(
+  it.each(['withdraw', 'consolidate', 'open', 'openmany', 'spliceIn', 'spliceOut', 'close', 'bumpfee'] as const)(
     'is asked about before anything is sent: %s',
     async (name) => {
       const args = contract[name].cli.example.split(' ').slice(1);

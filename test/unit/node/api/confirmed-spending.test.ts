@@ -75,6 +75,8 @@ describe('an idempotency key', () => {
       withSpendingKeys<Parameters<typeof withSpendingKeys>[1]>(new SpendingKeys(database), {
         withdraw: hang,
         open: hang,
+        spliceIn: hang,
+        spliceOut: hang,
         liquidityBuy: hang,
       });
     const input = { address, amountSat: 1_000n, idempotencyKey: 'w' };

@@ -1,0 +1,28 @@
+/** Reads the words of `runnel splice`. */
+import { InvalidArgumentError } from 'commander';
+import { amountIn } from '../common/input/bitcoin-address.ts';
+
+/** No amount is written like this. */
+const ADDRESS = /bitcoin:|[a-z0-9]{26}/i;
+
+/**
+ * Returns the input for the words after the channel. The amount may be `all`. The address may also stand first, as in
+ * `runnel withdraw`, or alone with `--all` or as a link with an amount. `refuse` makes the error for a malformed amount.
+ */
+export function readSplice(
+  given: Readonly<Record<string, unknown>>,
+  readSat: (text: string) => unknown,
+  refuse: (message: string) => Error,
+): Record<string, unknown> {
+  const { amountSat: first, address: second, ...options } = given as Record<string, string | undefined>;
+  const [amount, address] = first !== undefined && ADDRESS.test(first) ? [second, first] : [first, second];
+  const input = { ...options, ...(address !== undefined && { address }) };
+  if (amount === undefined)
+    return given.all === true ? input : { ...input, amountSat: amountIn(address ?? '')?.toString() };
+  if (/^all$/i.test(amount.trim())) return { ...input, all: true };
+  try {
+    return { ...input, amountSat: readSat(amount) };
+  } catch (error) {
+    throw error instanceof InvalidArgumentError ? refuse(`<amount>: ${error.message}`) : error;
+  }
+}
