@@ -12,6 +12,7 @@ import { probeStatus } from './contract/probes.ts';
 import { bought } from './contract/purchases.ts';
 import { records } from './contract/records.ts';
 import { shop, sold } from './contract/sales.ts';
+import { spliceProgress } from './contract/splice-types.ts';
 import { streamState } from './contract/streams.ts';
 import {
   blockHeight,
@@ -64,7 +65,7 @@ export const eventSchemas = {
     connected: z.boolean(),
     reason: z.string().optional(),
   }),
-  channel: event('channel', 'The state, the connection or the balance of a channel changed', {
+  channel: event('channel', 'The state, the connection, the balance or a splice of a channel changed', {
     channelId,
     nodeId,
     shortChannelId: shortChannelId.optional(),
@@ -73,6 +74,7 @@ export const eventSchemas = {
     connection: connectionState,
     localMsat: msat.meta({ description: 'Our balance, without HTLCs in flight' }),
     remoteMsat: msat.meta({ description: "The peer's balance, without HTLCs in flight" }),
+    splice: spliceProgress.optional().meta({ description: 'Present while a splice is pending' }),
     error: z.string().optional(),
   }),
   htlc: event('htlc', 'An HTLC changed its state', {

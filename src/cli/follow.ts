@@ -78,7 +78,7 @@ export async function followChannel(
       if (reached(channel)) return channel;
       const failure = failed(channel);
       if (failure !== undefined) throw new NotDoneError(exitStatus.failed, 'channel_failed', failure);
-      progress.show(`${channel.pending?.text ?? channel.state} …`);
+      progress.show(`${channel.pending?.text ?? channel.splice?.text ?? channel.state} …`);
       return undefined;
     };
     const concerns = (event: NodeEvent): boolean =>
@@ -94,6 +94,22 @@ export async function followChannel(
     events.close();
     progress.clear();
   }
+}
+
+/** Waits until a splice, or one of its replacements, has become the channel's funding. */
+export function followSplice(
+  client: Client,
+  progress: Progress,
+  { channelId, spentOutpoint }: Output<'spliceIn'>,
+): Promise<Channel> {
+  return followChannel(
+    client,
+    progress,
+    async () => channelId,
+    ({ formerFundings = [] }) => formerFundings.some(({ fundingOutpoint }) => fundingOutpoint === spentOutpoint),
+    ({ splice, error }) =>
+      splice === undefined ? `the splice has ended without a block: ${error ?? 'it was given up'}` : undefined,
+  );
 }
 
 type Invoices = Output<'invoices'>;

@@ -10,7 +10,7 @@ import { exitStatus, NotDoneError } from './exit.ts';
 import { checkFee } from './fee-check.ts';
 import { followFeed } from './feed.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
-import { createProgress, followChannel, followInvoice, followPayment, showing, type Progress } from './follow.ts';
+import { createProgress, followChannel, followInvoice, followPayment, followSplice, showing, type Progress } from './follow.ts';
 import { checkDelivery, followInbox, NOT_HIDDEN } from './mail.ts';
 import type { Surroundings } from './main.ts';
 import { jitNote } from './render/liquidity.ts';
@@ -91,6 +91,11 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
     const opened = new Set(channels.map(({ channelId }) => channelId));
     const all = await whileFunded(client.channels());
     print('channels', { channels: all.channels.filter(({ channelId }) => opened.has(channelId)) });
+  } else if (call.waiting !== undefined && (call.name === 'spliceIn' || call.name === 'spliceOut')) {
+    const begun = warned(await client[call.name](call.input as Input<'spliceIn'>));
+    const channel = await whileFunded(followSplice(client, progress, begun), 'splice');
+    if (settings.json) print('channel', channel);
+    else print('channels', { channels: [channel] });
   } else if (call.waiting !== undefined && call.name === 'close') {
     print('channel', await closeAndWait(client, progress, call.input as Input<'close'>, call.waiting, warned));
   } else if (call.waiting !== undefined && call.name === 'invoices') {

@@ -90,13 +90,13 @@ function mayBeDone(error: ApiError): boolean {
   return error.kind === 'internal' || ['leadership_lost', 'storage_failed'].includes(error.code);
 }
 
-/** Waits for channels that are funded. If the node is lost meanwhile, the error says that they exist. */
-export async function whileFunded<T>(wait: Promise<T>): Promise<T> {
+/** Waits for channels that are funded or spliced. If the node is lost meanwhile, the error says that this is done. */
+export async function whileFunded<T>(wait: Promise<T>, by: 'funding' | 'splice' = 'funding'): Promise<T> {
   try {
     return await wait;
   } catch (error) {
     if (!(error instanceof ConnectionError)) throw error;
-    const hint = 'do not repeat the command: `runnel channels` shows how the opening goes on';
-    throw new NotDoneError(exitStatus.unreachable, error.code, `the funding is sent, but ${error.message}`, hint);
+    const hint = `do not repeat the command: \`runnel channels\` shows how the ${by === 'funding' ? 'opening' : by} goes on`;
+    throw new NotDoneError(exitStatus.unreachable, error.code, `the ${by} is sent, but ${error.message}`, hint);
   }
 }

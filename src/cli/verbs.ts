@@ -27,6 +27,8 @@ export type Waiting = 'reached' | 'resolved';
 const waitingVerbs: Partial<Record<VerbName, readonly { flag: string; waiting: Waiting; help: string }[]>> = {
   open: [{ flag: '--wait', waiting: 'reached', help: 'Wait until the channel can be used' }],
   openmany: [{ flag: '--wait', waiting: 'reached', help: 'Wait until all channels can be used' }],
+  spliceIn: [{ flag: '--wait', waiting: 'reached', help: 'Wait until the channel has its new size' }],
+  spliceOut: [{ flag: '--wait', waiting: 'reached', help: 'Wait until the channel has its new size' }],
   close: [
     { flag: '--wait', waiting: 'reached', help: 'Wait until the closing transaction is in a block' },
     { flag: '--wait-resolved', waiting: 'resolved', help: 'Wait until all money is back and 100 blocks confirm it' },

@@ -1,4 +1,5 @@
 import { channelState } from '../api/contract/channel-state.ts';
+import { spliceState } from '../api/contract/splice-types.ts';
 /** The numbers that Prometheus reads of a node. */
 import { alarmAdvice } from '../common/alarms/alarm-advice.ts';
 import type { ChannelStore } from '../lightning/channels/channel-store.ts';
@@ -9,6 +10,7 @@ import type { Sales } from '../lightning/payments/http-records/sales.ts';
 import type { PaymentHub } from '../lightning/payments/hub.ts';
 import type { ChannelGraph } from '../lightning/routing/graph/channel-graph.ts';
 import { overviewOf, type OverviewApiParts } from '../node/api/overview-api.ts';
+import { spliceProgress } from '../node/channels/splice-progress.ts';
 import { streamTotals } from '../services/stream-channels/money.ts';
 import { countEach, type Metric } from './metrics.ts';
 
@@ -35,6 +37,8 @@ export function factsOf(node: Measurable) {
   return {
     overview: overviewOf(node),
     numHtlcs: { offered: count('offered'), received: count('received') },
+    spliceStates: live.flatMap((channel) => spliceProgress(channel)?.state ?? []),
+    numFormerFundings: live.reduce((sum, { data }) => sum + (data.formerFundings?.length ?? 0), 0),
     journalEntries: all.reduce((sum, index) => sum + (node.channelStore.journalHead(index)?.length ?? 0), 0),
     graph: { nodes: node.graph.nodeCount, channels: node.graph.channelCount },
     reachability: node.options.network.reachability?.(),
@@ -190,6 +194,19 @@ export const metrics: readonly Metric<Facts>[] = [
     help: 'Our balance in channels that are closing, not yet in the wallet',
     type: 'gauge',
     read: ({ overview }) => overview.pending.closingMsat,
+  },
+  {
+    name: 'runnel_splices_pending',
+    help: 'Splices that are not locked yet, by state',
+    type: 'gauge',
+    label: 'state',
+    read: ({ spliceStates }) => countEach(spliceState.options, spliceStates),
+  },
+  {
+    name: 'runnel_splices_locked',
+    help: 'Splices that the channels which are not closed have completed',
+    type: 'gauge',
+    read: ({ numFormerFundings }) => numFormerFundings,
   },
   {
     name: 'runnel_pending_limbo_sat',

@@ -82,6 +82,7 @@ function channelChanged(
   parts.doubts.changed(channel);
   endings.changed(channel);
   parts.trustedFundings.changed(channel);
+  parts.spliceAlarms.changed(channel);
   backups.changed(channel);
   parts.peerStorage.channelChanged(channel, before);
   parts.towers.changed(channel);
@@ -186,6 +187,7 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
       endings.update();
       reserve.update().catch((error: unknown) => logger.warn({ err: error }, 'the fee reserve was not looked at'));
       funding.watch(feed.height);
+      parts.spliceAlarms.watch(feed.height);
       parts.trustedFundings
         .watch(feed.height)
         .catch((error: unknown) =>

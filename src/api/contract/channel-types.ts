@@ -29,6 +29,7 @@ import { closingNode, why } from './closing-types.ts';
 import { commitments } from './commitment-types.ts';
 import { decoded } from './decoded-types.ts';
 import { pendingChannel, pendingClosing } from './pending-types.ts';
+import { formerFunding, pendingSplice } from './splice-types.ts';
 
 export const policy = z
   .object({
@@ -100,7 +101,7 @@ export const channelSummary = z
     connection: connectionState,
     paused: z.boolean().optional().meta({
       description:
-        'True while the channel waits for its funding, or for a minute at most while it is quiescent; else absent',
+        'True while the channel waits for its funding, or while it is quiescent, as for a splice; else absent',
     }),
     waitsForFunding: z.boolean().optional().meta({
       description:
@@ -116,6 +117,7 @@ export const channelSummary = z
     }),
     receivableMsat: msat.meta({ description: 'Inbound liquidity: the amount that the peer can send now' }),
     numHtlcs: count,
+    splice: pendingSplice.optional(),
     error: z.string().optional().meta({ description: 'Why the channel failed or is frozen' }),
     closing: pendingClosing.optional().meta({ description: 'Transaction that closes the channel, once it exists' }),
     limboSat: sat
@@ -128,7 +130,7 @@ const limits = z
   .object({
     dustLimitSat: limitSat,
     channelReserveSat: limitSat.meta({ description: 'Balance that the other side must always keep' }),
-    maxHtlcValueInFlightMsat: limitMsat,
+    maxHtlcValueInFlightMsat: limitMsat.meta({ description: '21 million bitcoin or more means that there is no limit' }),
     htlcMinimumMsat: limitMsat,
     maxAcceptedHtlcs: u16,
     toSelfDelay: u16.meta({
@@ -178,6 +180,10 @@ export const channelDetail = channelSummary
   .extend({
     feeratePerKw: integer(0, 0xffff_ffff),
     fundingConfirmations: count,
+    formerFundings: z
+      .array(formerFunding)
+      .optional()
+      .meta({ description: 'Fundings that splices have replaced, oldest first; absent if there are none' }),
     channelType: z
       .array(z.string())
       .optional()

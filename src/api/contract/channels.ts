@@ -333,6 +333,7 @@ export const channelsMethods = {
     description:
       'Starts a cooperative close and returns. The close completes once the peer is online and no HTLC is in flight; ' +
       'our money is then in the wallet at once. --wait returns once the closing transaction is in a block.\n\n' +
+      'A pending splice must be locked before the close goes on.\n\n' +
       'If the peer has option_simple_close, the side that asks for the close pays its fee. Otherwise the side that ' +
       'opened the channel does.\n\n' +
       'With --force the node closes the channel without the peer, by its own commitment transaction. This costs ' +

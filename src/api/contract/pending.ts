@@ -1,6 +1,6 @@
 /** Lists channels that open, close or have failed, with the outputs that they left on chain. */
 import { z } from 'zod';
-import { blockHeight } from '../fields.ts';
+import { blockHeight, channelId, nodeId, shortChannelId } from '../fields.ts';
 import { method } from '../method.ts';
 import { BOB, CHANNEL, FUNDING_TXID, HASH, SCID, SECRET } from './examples.ts';
 import {
@@ -11,6 +11,7 @@ import {
   waitingHtlcs,
   waitingTransaction,
 } from './pending-types.ts';
+import { pendingSplice } from './splice-types.ts';
 import { stream } from './streams.ts';
 
 const exampleTotals = { limboSat: '98745', recoveredSat: '0', lostSat: '0', feesSat: '2810' };
@@ -71,7 +72,7 @@ export const pendingMethods = {
     description:
       'Lists each channel that is opening, closing or has failed, with what each of its outputs on chain waits ' +
       'for. Also lists open channels with HTLCs, each HTLC that expires within 24 blocks, and alarms: problems that the node ' +
-      'cannot solve by itself. Withdrawals and deposits that wait for a block are listed too.',
+      'cannot solve by itself. Splices that are not locked, and withdrawals and deposits that wait for a block, are listed too.',
     http: { method: 'GET', path: '/v1/pending' },
     needs: ['read'],
     input: z.strictObject({}),
@@ -79,6 +80,17 @@ export const pendingMethods = {
       .object({
         blockHeight,
         channels: z.array(pendingChannel),
+        splices: z
+          .array(
+            pendingSplice.extend({
+              channelId,
+              shortChannelId: shortChannelId.optional(),
+              nodeId,
+              alias: z.string().optional(),
+            }),
+          )
+          .optional()
+          .meta({ description: 'Splices that are not locked yet, each with its channel and peer' }),
         deadlines: z.array(htlcDeadline),
         waitingHtlcs: z.array(waitingHtlcs).optional(),
         transactions: z

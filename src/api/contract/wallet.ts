@@ -263,6 +263,8 @@ export const walletMethods = {
     description:
       'A withdrawal is replaced by one that pays a higher fee, taken from its change (or, after --all, from the ' +
       'amount sent). So are transactions that merge coins, or collect money from a closed channel.\n\n' +
+      'A splice that this node began is replaced together with the peer, which must be online. Its change pays the ' +
+      'higher fee, or else our balance in the channel.\n\n' +
       'A cooperative close is replaced by one whose whole fee this node pays, if the peer has option_simple_close and ' +
       'signs it. For other transactions that fund or close a channel the node makes a second transaction, which ' +
       'spends an output of the first and pays for both (CPFP).',

@@ -1,4 +1,4 @@
-import type { Msat } from '../../../protocols/units.ts';
+import { MAX_MSAT, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { entryTitle } from '../../common/entry-title.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
@@ -9,6 +9,7 @@ import type { Output } from '../../sdk/client/client.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
 import { renderPendingBody } from './pending.ts';
+import { renderFormerFundings, renderSplice, spliceNote } from './splices.ts';
 
 type Channel = Output<'channel'>;
 type JournalEntry = Output<'journal'>['entries'][number];
@@ -39,10 +40,12 @@ const linkOf = ({ paused, connection }: Output<'channels'>['channels'][number], 
  * Returns the state of a channel. If the channel is closing, the text also says how, and how far this has come. `(!)`
  * marks a channel that failed or is frozen.
  */
-function stateOf({ state, closing, error, zeroConf, waitsForFunding }: Output<'channels'>['channels'][number]): string {
+function stateOf(channel: Output<'channels'>['channels'][number]): string {
+  const { state, closing, error, zeroConf, waitsForFunding, splice } = channel;
   if (state === 'normal' && error === undefined && zeroConf !== undefined && zeroConf !== 'confirmed')
     return `${state} (funding ${zeroConf})`;
   if (waitsForFunding === true && error === undefined) return `${state} (funding unconfirmed)`;
+  if (splice !== undefined && closing === undefined && error === undefined) return `${state} (${spliceNote(splice)})`;
   if (closing === undefined) return error === undefined ? state : `${state} (!)`;
   const { kind, confirmations, confirmationsNeeded } = closing;
   if (confirmations >= confirmationsNeeded) return `${state} (${kind})`;
@@ -50,7 +53,7 @@ function stateOf({ state, closing, error, zeroConf, waitsForFunding }: Output<'c
 }
 
 /** Says what a call of `close` did, and what happens next. */
-export function renderClose({ channelId, state, closingTxid, raisedBy, ifForced }: Output<'close'>): string {
+export function renderClose({ channelId, state, closingTxid, raisedBy, ifForced, splice }: Output<'close'>): string {
   const isForced = closingTxid !== undefined && raisedBy === undefined;
   const facts = list({
     channel: channelId,
@@ -62,10 +65,15 @@ export function renderClose({ channelId, state, closingTxid, raisedBy, ifForced 
   if (raisedBy !== undefined) return facts;
   if (isForced)
     return `${facts}\n\nThe closing transaction is broadcast. \`runnel pending\` shows when our money is back.`;
-  if (ifForced === undefined) return facts;
+  const waiting =
+    splice === undefined
+      ? facts
+      : `${facts}\n\nThe close waits until both sides have locked the pending splice: ${splice.text}.\n` +
+        'The channel takes no new payments meanwhile, and the splice can no longer be replaced.';
+  if (ifForced === undefined) return waiting;
   const { delayBlocks, feeSat } = ifForced;
   return (
-    `${facts}\n\nThe peer is offline. The channel closes when the peer is back.\n` +
+    `${waiting}\n\nThe peer is offline. The channel closes when the peer is back.\n` +
     `To close without the peer, run \`runnel close --force ${channelId.slice(0, 16)}\`. Our money is then locked for ` +
     `${delayBlocks} blocks,\nand the closing transaction costs ${feeSat} sat, plus a fee to collect our money.`
   );
@@ -102,6 +110,9 @@ export function renderChannel(channel: Channel): string {
       'closing transaction': channel.closingTxid,
     }),
   ];
+  if (channel.splice !== undefined) parts.push(section('pending splice', renderSplice(channel.splice)));
+  if (channel.formerFundings !== undefined)
+    parts.push(section('former fundings, and the splices that replaced them (sat)', renderFormerFundings(channel.formerFundings)));
   if (channel.why !== undefined) parts.push(section('why', renderWhy(channel.why)));
   if (channel.pending !== undefined) parts.push(section('pending', renderPendingBody(channel.pending)));
   if (channel.closingTree !== undefined) parts.push(section('transactions', renderClosingTree(channel.closingTree)));
@@ -114,8 +125,8 @@ export function renderChannel(channel: Channel): string {
         ['reserve (sat)', limits.local.channelReserveSat, limits.remote?.channelReserveSat],
         [
           'most in flight (sat)',
-          formatMsat(limits.local.maxHtlcValueInFlightMsat),
-          msatOf(limits.remote?.maxHtlcValueInFlightMsat),
+          limitOf(limits.local.maxHtlcValueInFlightMsat),
+          limitOf(limits.remote?.maxHtlcValueInFlightMsat),
         ],
         ['smallest HTLC (sat)', formatMsat(limits.local.htlcMinimumMsat), msatOf(limits.remote?.htlcMinimumMsat)],
         ['most HTLCs', limits.local.maxAcceptedHtlcs, limits.remote?.maxAcceptedHtlcs],
@@ -223,6 +234,10 @@ function renderEntries(entries: readonly JournalEntry[]): string {
 
 const msatOf = (amountMsat: Msat | undefined): string | undefined =>
   amountMsat === undefined ? undefined : formatMsat(amountMsat);
+
+/** Nodes declare all bitcoin, or the largest number, where they set no limit. */
+const limitOf = (limitMsat: Msat | undefined): string | undefined =>
+  limitMsat !== undefined && limitMsat >= MAX_MSAT ? 'no limit' : msatOf(limitMsat);
 
 export const renderQuiescent = ({ initiator }: Output<'quiesce'>): string =>
   `The channel is quiescent, and ${initiator === 'local' ? 'this node' : 'the peer'} is the initiator.\n` +

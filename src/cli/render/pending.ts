@@ -5,6 +5,7 @@ import { perVbyte } from '../../common/feerates.ts';
 import { localTime } from '../../common/local-time.ts';
 import { list, paragraph, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import { renderPendingSplices } from './splices.ts';
 import { renderStreams } from './streams.ts';
 
 type Pending = Output<'pending'>;
@@ -13,6 +14,7 @@ type Alarm = Pending['alarms'][number];
 
 export function renderPending({
   channels,
+  splices = [],
   deadlines,
   waitingHtlcs = [],
   transactions,
@@ -24,6 +26,7 @@ export function renderPending({
   const parts = [
     ...(alarms.length > 0 ? [section('ALARMS', renderAlarms(alarms))] : []),
     ...channels.map(renderPendingChannel),
+    ...renderPendingSplices(splices),
     ...(transactions.length > 0 ? [section('on chain, waiting for a block', renderTransactions(transactions))] : []),
     ...(streams.length > 0 ? [section('stream channels', renderStreams({ streams }))] : []),
     ...(waitingHtlcs.length > 0 ? [section('HTLCs in open channels', renderWaiting(waitingHtlcs))] : []),

@@ -1,6 +1,11 @@
 /** Renders splices for people. */
-import { list } from '../../common/text.ts';
+import type { Sat } from '../../../protocols/units.ts';
+import { perVbyte } from '../../common/feerates.ts';
+import { list, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
+
+type Channel = Output<'channel'>;
+type PendingSplice = NonNullable<Channel['splice']>;
 
 export function renderBegunSplice(splice: Output<'spliceIn'>): string {
   const facts = list({
@@ -14,3 +19,55 @@ export function renderBegunSplice(splice: Output<'spliceIn'>): string {
   });
   return `${facts}\n\nThe channel has its new size once the splice is locked. \`runnel pending\` shows how far it is.`;
 }
+
+/** Says in a few words, for a column, what a splice does and how far it is. */
+export function spliceNote(splice: PendingSplice): string {
+  const { state, localChangeSat, remoteChangeSat, confirmations, confirmationsNeeded } = splice;
+  const progress = state === 'signing' || state === 'locking' ? state : `${confirmations}/${confirmationsNeeded}`;
+  return `splice ${withSign(localChangeSat + remoteChangeSat)}, ${progress}`;
+}
+
+const withSign = (changeSat: Sat): string => `${changeSat > 0n ? '+' : ''}${changeSat}`;
+
+const unlessZero = (changeSat: Sat): string | undefined => (changeSat === 0n ? undefined : withSign(changeSat));
+
+export function renderSplice(splice: PendingSplice): string {
+  const { txid, attempts, leastFeeratePerKw, confirmations } = splice;
+  const facts = list({
+    now: splice.text,
+    'our balance (sat)': unlessZero(splice.localChangeSat),
+    "peer's balance (sat)": unlessZero(splice.remoteChangeSat),
+    'our fee (sat)': splice.ownFeeSat,
+    'to pay more':
+      leastFeeratePerKw && `runnel bumpfee ${txid.slice(0, 16)} --feerate <${leastFeeratePerKw} sat/kw or more>`,
+  });
+  const rows = attempts.map((attempt) => [
+    attempt.txid,
+    perVbyte(attempt.feeratePerKw),
+    attempt.feeSat,
+    attempt.txid === txid ? confirmations : undefined,
+  ]);
+  return `${facts}\n\n${table(['ATTEMPT', 'FEERATE', 'FEE (SAT)', 'CONFIRMATIONS'], rows, '')}`;
+}
+
+export const renderPendingSplices = (splices: NonNullable<Output<'pending'>['splices']>): string[] =>
+  splices.map((splice) => {
+    const { shortChannelId, channelId, alias, nodeId } = splice;
+    const title = `channel ${shortChannelId ?? channelId.slice(0, 16)} with ${alias ?? nodeId.slice(0, 12)}: splice`;
+    return section(title, renderSplice(splice));
+  });
+
+/** Each row also says what the splice did that replaced the funding. */
+export const renderFormerFundings = (fundings: NonNullable<Channel['formerFundings']>): string =>
+  table(
+    ['SHORT ID', 'CAPACITY', 'OUR CHANGE', "PEER'S CHANGE", 'OUR FEE', 'FUNDING'],
+    fundings.map((each) => [
+      each.shortChannelId,
+      each.capacitySat,
+      each.localChangeSat,
+      each.remoteChangeSat,
+      each.ownFeeSat,
+      each.fundingOutpoint,
+    ]),
+    'none',
+  );

@@ -10,6 +10,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `feerate_refused`: a peer refuses the feerate that the commitments of a channel need;
  * - `closing_fee_refused`: a peer refuses the fee of a mutual close;
  * - `close_stuck`: a peer has signed only mutual closes that no block can hold;
+ * - `splice_stalled`: a channel has been paused for minutes, because its peer does not finish signing a splice;
  * - `deadline_missed`: a peer can already take an output that we have not taken yet;
  * - `peer_cheated`: a peer broadcast a commitment that it had revoked;
  * - `log_unusable`: PostgreSQL is away or unsafe, or its log lacks records, so this daemon cannot run the node;
@@ -48,6 +49,7 @@ export type AlarmCode =
   | 'feerate_refused'
   | 'closing_fee_refused'
   | 'close_stuck'
+  | 'splice_stalled'
   | 'deadline_missed'
   | 'peer_cheated'
   | 'log_unusable'

@@ -13,6 +13,7 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { Splicer } from '../channels/splicer.ts';
 import { closingFeerate } from '../fees/feerates.ts';
 import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
+import { channelSplicedBy, estimateReplacement } from './channels/replace-splice.ts';
 import { FUNDING_SCRIPT, planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-orders.ts';
 import { waitingTxid, type CloseParts } from './closing/close-api.ts';
 import { forcedCost, ownCommitment } from './closing/pending-api.ts';
@@ -117,6 +118,11 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
   const raise = async (txid: DisplayTxid, feeratePerKw: number | undefined): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(BUMP_TARGET_BLOCKS));
     checkFeerate(feerate);
+    const spliced = channelSplicedBy(node, txid);
+    if (spliced !== undefined) {
+      const estimate = estimateReplacement(node.splicer, spliced, txid, feerate);
+      return { ...estimate, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
+    }
     const sweep = await sweeper.estimateRaise(txid, feerate);
     if (sweep !== undefined) {
       return rehearsed(() => {

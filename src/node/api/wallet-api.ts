@@ -4,6 +4,7 @@ import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { channelBalances } from './channels/channel-balances.ts';
+import { channelSplicedBy, replaceSplice, type ReplaceSpliceParts } from './channels/replace-splice.ts';
 import { broadcastBooked } from './closing/broadcast-booked.ts';
 import { raiseFee, type RaiseFeeParts } from './closing/raise-fee.ts';
 import { onchainBalance } from './overview-api.ts';
@@ -15,6 +16,7 @@ export const WITHDRAW_TARGET_BLOCKS = 6;
 /** The parts of a node that these methods use. */
 export interface WalletApiParts extends RaiseFeeParts {
   readonly wallet: Wallet;
+  readonly splicer: ReplaceSpliceParts['splicer'];
   readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'clock'>;
 }
 
@@ -74,8 +76,12 @@ export function walletApi(
       const numMerged = transaction.ins.length;
       return { txid, numMerged, numLeft, amountSat, feeSat, rawTransaction: transaction.toHex(), ...more };
     },
-    bumpfee: async ({ txid, feeratePerKw }) => {
-      const bumped = await raiseFee(node, findWaitingTransaction(node, txid), feeratePerKw);
+    bumpfee: async ({ txid: ref, feeratePerKw }) => {
+      const txid = findWaitingTransaction(node, ref);
+      const channel = channelSplicedBy(node, txid);
+      const bumped = await (channel === undefined
+        ? raiseFee(node, txid, feeratePerKw)
+        : replaceSplice(node, channel, txid, feeratePerKw));
       if (bumped.kind === 'replacement') node.wallet.history.copyLabel(bumped.bumpedTxid, bumped.txid);
       return bumped;
     },

@@ -21,6 +21,7 @@ import { ChainFollower } from './chain-follower.ts';
 import { Endings } from './endings.ts';
 import { Funding } from './funding.ts';
 import { penaltyScript } from './penalty-script.ts';
+import { SpliceAlarms } from './splice-alarms.ts';
 import { TrustedFundings } from './trusted-fundings.ts';
 import { watchedScripts } from './watched-scripts.ts';
 
@@ -40,6 +41,7 @@ export interface ChainParts {
   readonly follower: ChainFollower;
   readonly funding: Funding;
   readonly trustedFundings: TrustedFundings;
+  readonly spliceAlarms: SpliceAlarms;
   readonly sweeper: Sweeper;
   readonly endings: Endings;
   readonly fees: FeeUpdater;
@@ -120,6 +122,7 @@ export function createChain(
     follower,
     funding: new Funding({ wallet, chain, channels, alarms, logger, submit }),
     trustedFundings: new TrustedFundings({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
+    spliceAlarms: new SpliceAlarms({ channels, alarms, clock, blockHeight: () => feed.height }),
     sweeper,
     endings: new Endings({
       chain,

@@ -39,6 +39,8 @@ interface Ending {
    * fundings that will never exist, and nothing helps a transaction that spends one.
    */
   isPayable: boolean;
+  /** `SpliceAlarms` watches a splice, since its advice depends on the channel. */
+  readonly isSplice: boolean;
 }
 
 /** The coins of a funding transaction are reserved under the indexes of its channels: `channel-3`, `channel-4-5`. */
@@ -136,15 +138,15 @@ export class Funding {
    * Broadcasts a mutual close or a commitment, and again with each block until one holds it. The wallet learns of it
    * only from that block: a peer may have named any output as the funding, even one of this wallet.
    */
-  broadcastEnding(transaction: Transaction): void {
-    this.#endings.set(transaction.getId(), { transaction, offersLeft: MAX_OFFERS, isPayable: false });
+  broadcastEnding(transaction: Transaction, isSplice = false): void {
+    this.#endings.set(transaction.getId(), { transaction, offersLeft: MAX_OFFERS, isPayable: false, isSplice });
     this.#offer([transaction], 'warn', () => this.#forgetReplaced(transaction));
   }
 
   /** Records a splice in the wallet, if it concerns the wallet, and broadcasts it as an ending is broadcast. */
   broadcastSplice(transaction: Transaction): void {
     this.#options.wallet.recordTransaction(transaction);
-    this.broadcastEnding(transaction);
+    this.broadcastEnding(transaction, true);
   }
 
   /** The chain has taken this ending. Earlier ones that spend the same funding are neither offered nor alarmed of. */
@@ -193,8 +195,8 @@ export class Funding {
   watch(height: number): void {
     // A light node may never learn which of a channel's endings the mempools hold. The newest one stands for them all.
     const newest = new Map<string, Transaction>();
-    for (const { transaction, isPayable } of this.#endings.values())
-      if (isPayable) newest.set(transaction.ins.map(outpointOf).join(), transaction);
+    for (const { transaction, isPayable, isSplice } of this.#endings.values())
+      if (isPayable && !isSplice) newest.set(transaction.ins.map(outpointOf).join(), transaction);
     this.#unconfirmed.update([...newest.values(), ...this.#options.wallet.unconfirmedTransactions()], height);
     this.#watchedHeight = height;
   }

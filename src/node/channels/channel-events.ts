@@ -11,6 +11,7 @@ import { failureWords } from '../../lightning/channels/entry-words.ts';
 import { changedRegions } from '../../lightning/channels/journal.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { settlementOf, type Settlement } from '../../lightning/channels/settlement.ts';
+import { spliceProgress, type SpliceProgress } from './splice-progress.ts';
 
 /** The parts of a channel from which events are made. */
 export type EventfulChannel = Pick<LiveChannel, 'index' | 'data' | 'value' | 'lifecycle' | 'isEnded' | 'htlcs'>;
@@ -19,7 +20,7 @@ export type EventfulChannel = Pick<LiveChannel, 'index' | 'data' | 'value' | 'li
  * The regions of the chart whose changes are events. The two commitment regions are left out: they move with every
  * HTLC, which has events of its own.
  */
-const TOLD = ['lifecycle', 'connection', 'announcement', 'quiescence'] as const;
+const TOLD = ['lifecycle', 'connection', 'announcement', 'quiescence', 'funding'] as const;
 
 type Balances = Pick<Settlement, 'localMsat' | 'remoteMsat'>;
 
@@ -29,6 +30,8 @@ export class ChannelEvents {
   readonly #outputs = new Map<number, readonly OutputRow[]>();
   /** The balances in the last event of each channel, by channel index. */
   readonly #balances = new Map<number, Balances>();
+  /** How far the pending splice was in the last event of each channel that has one, by channel index. */
+  readonly #splices = new Map<number, string>();
 
   /** `channels` are those that came back from disk. Their present state makes no events. */
   constructor(channels: Iterable<EventfulChannel>) {
@@ -55,9 +58,21 @@ export class ChannelEvents {
     const now = settlementOf(channel, htlcs);
     if (isEnded) this.#balances.delete(index);
     else this.#balances.set(index, now);
-    const isSame = last?.localMsat === now.localMsat && last.remoteMsat === now.remoteMsat;
+    const splice = spliceProgress(channel);
+    const hasSpliceMoved = this.#noteSplice(index, splice);
+    const isSame = last?.localMsat === now.localMsat && last.remoteMsat === now.remoteMsat && !hasSpliceMoved;
     const changed = changedRegions(before, value);
-    return isSame && !TOLD.some((region) => region in changed) ? [] : [channelEvent(channel, channelId, now, timeMs)];
+    if (isSame && !TOLD.some((region) => region in changed)) return [];
+    return [channelEvent(channel, channelId, now, splice, timeMs)];
+  }
+
+  /** Returns whether the splice has come further, or gone back, since the last event. */
+  #noteSplice(index: number, splice: SpliceProgress | undefined): boolean {
+    if (splice === undefined) return this.#splices.delete(index);
+    const last = this.#splices.get(index);
+    const now = `${splice.txid} ${splice.state} ${splice.confirmations}`;
+    this.#splices.set(index, now);
+    return now !== last;
   }
 
   #outputEvents({ index, data, isEnded }: EventfulChannel, channelId: string, timeMs: number): NodeEvent[] {
@@ -86,6 +101,7 @@ function channelEvent(
   { data, value, lifecycle }: EventfulChannel,
   channelId: string,
   { localMsat, remoteMsat }: Balances,
+  splice: SpliceProgress | undefined,
   timeMs: number,
 ): NodeEvent {
   return {
@@ -99,6 +115,7 @@ function channelEvent(
     connection: value.connection,
     localMsat,
     remoteMsat,
+    ...(splice && { splice }),
     ...(data.failure && { error: failureWords(data.failure) }),
   };
 }

@@ -56,7 +56,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   unconfirmed: {
     topic: 'Fees and transactions',
     meaning: 'A transaction has waited 36 blocks for its first confirmation.',
-    see: closingFees,
+    see: `${closingFees} and [a splice that does not end](../operating/splicing.md#if-a-splice-does-not-end)`,
   },
   deadline_missed: {
     topic: 'Fees and transactions',
@@ -83,6 +83,12 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     meaning:
       'A peer has signed only cooperative closes that no block can hold, because they are time-locked or pay too little to be relayed.',
     see: '[how a channel closes](../operating/closing.md)',
+  },
+  splice_stalled: {
+    topic: 'Channels',
+    meaning:
+      'A peer has not finished signing a splice for 5 minutes. The channel takes no payments meanwhile, and the coins of the splice stay reserved.',
+    see: '[a splice that does not end](../operating/splicing.md#if-a-splice-does-not-end)',
   },
   peer_cheated: {
     topic: 'Channels',

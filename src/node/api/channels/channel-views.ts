@@ -28,6 +28,7 @@ import { commitmentsOf } from './commitment-views.ts';
 import { aliasesView, termsView } from './opening-views.ts';
 import { confirmationsOf, htlcViews, isPendingIn } from './part-views.ts';
 import { aliasOf, type ShownChannel } from './shown-channel.ts';
+import { formerFundingsView, spliceView } from './splice-views.ts';
 
 export type ChannelSummary = Output<'channels'>['channels'][number];
 export type ChannelDetail = Output<'channel'>;
@@ -68,6 +69,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   const lacksFunding = isNormal && !isFunded(snapshot);
   const { localMsat, remoteMsat, pending: unsettled } = settlementOf(snapshot, committed);
   const alias = aliasOf(node, nodeId);
+  const splice = spliceView(node, snapshot);
   const reason = data.failure === undefined ? error : failureWords(data.failure);
   return {
     channelId: hexOf(channelIdOf(data)),
@@ -89,6 +91,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
     spendableMsat: isNormal && !lacksFunding ? spendableMsat(negotiated(data), htlcs, 'local') : 0n,
     receivableMsat: isNormal && !lacksFunding ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n,
     numHtlcs: unsettled.length,
+    ...(splice && { splice }),
     ...(reason !== undefined && { error: reason }),
     ...(pending && { ...(pending.closing && { closing: pending.closing }), limboSat: pending.totals.limboSat }),
   };
@@ -112,6 +115,7 @@ export function detailOf(
     ...summaryOf(node, shown, here),
     feeratePerKw: data.feeratePerKw,
     fundingConfirmations: confirmationsOf(data, node.height),
+    ...formerFundingsView(data),
     minimumDepth: depthNeeded(data),
     ...termsView(data, node.options.chainName),
     ...(commitments && { commitments }),

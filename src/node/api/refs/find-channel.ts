@@ -71,10 +71,8 @@ function isNamed(data: ChannelData, ref: ChannelRef): boolean {
     case 'shortChannelId':
       return uniqueIdsOf(data).map(formatScid).includes(ref.shortChannelId);
     case 'outpoint':
-      return (
-        data.funding !== undefined &&
-        displayTxid(data.funding.txid) === ref.txid &&
-        data.funding.outputIndex === ref.outputIndex
+      return [data, ...(data.formerFundings ?? []), ...(data.splices ?? [])].some(
+        ({ funding }) => funding?.outputIndex === ref.outputIndex && displayTxid(funding.txid) === ref.txid,
       );
     case 'channelId':
       return hexOf(channelIdOf(data)).startsWith(ref.prefix);

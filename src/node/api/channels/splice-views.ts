@@ -1,0 +1,86 @@
+/** Shows a channel's pending splice, and the fundings that earlier splices have replaced. */
+import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import { channelIdOf } from '../../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { minimumDepthFor } from '../../../../machines/channel/policy.ts';
+import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { Output } from '../../../api/contract.ts';
+import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { leastFeerateAfter } from '../../channels/splice-plans.ts';
+import { leadingSplice, spliceProgress, whyNotReplaceable } from '../../channels/splice-progress.ts';
+import type { EndingParts } from '../reads.ts';
+import { aliasOf } from './shown-channel.ts';
+
+type PendingSplice = NonNullable<Output<'channel'>['splice']>;
+type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
+
+export function spliceView(node: Pick<EndingParts, 'height' | 'options'>, channel: Channel): PendingSplice | undefined {
+  const splice = leadingSplice(channel.data);
+  const progress = spliceProgress(channel);
+  if (splice === undefined || progress === undefined) return undefined;
+  const { confirmation } = splice;
+  const facts = {
+    ...progress,
+    // The channel stops counting once it has seen enough.
+    confirmations: confirmation === undefined ? 0 : Math.max(0, node.height - confirmation.blockHeight + 1),
+    confirmationsNeeded: minimumDepthFor(progress.capacitySat, node.options.channelPolicy),
+    attempts: splicesOf(channel.data).map(({ funding, feeratePerKw, feeSat }) => ({
+      txid: displayTxid(funding.txid),
+      feeratePerKw,
+      feeSat,
+    })),
+    ...(whyNotReplaceable(channel, splice) === undefined && { leastFeeratePerKw: leastFeerateAfter(splice) }),
+  };
+  const whose = splice.isInitiator ? 'our' : "the peer's";
+  return { ...facts, text: `${whose} splice to ${facts.capacitySat} sat ${waitOf(channel, facts)}` };
+}
+
+function waitOf({ value }: Channel, { state, confirmations, confirmationsNeeded }: Omit<PendingSplice, 'text'>): string {
+  const away = value.connection === 'offline' ? '; the peer is offline' : '';
+  switch (state) {
+    case 'signing':
+      return `waits for the peer's signatures, and payments are paused${away}`;
+    case 'unconfirmed':
+      return lifecycleOf(value) === 'failed'
+        ? 'may still confirm in place of our commitment transaction, which is then made anew'
+        : 'waits for a block';
+    case 'confirming':
+      return `has ${confirmations} of ${confirmationsNeeded} confirmations`;
+    case 'locking':
+      return `is deep enough, and waits for the peer to lock it too${away}`;
+  }
+}
+
+/** Returns the pending splices of all channels. */
+export const pendingSplices = (node: EndingParts): NonNullable<Output<'pending'>['splices']> =>
+  [...node.channels.all()].flatMap((channel) => {
+    const splice = spliceView(node, channel);
+    if (splice === undefined) return [];
+    const { data, nodeId } = channel;
+    const alias = aliasOf(node, nodeId);
+    return {
+      channelId: hexOf(channelIdOf(data)),
+      ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+      nodeId,
+      ...(alias !== undefined && { alias }),
+      ...splice,
+    };
+  });
+
+export function formerFundingsView({ funding, formerFundings }: ChannelData): Pick<Output<'channel'>, 'formerFundings'> {
+  if (funding === undefined || formerFundings === undefined) return {};
+  return {
+    formerFundings: formerFundings.map((former, place) => ({
+      fundingOutpoint: outpointKey(former.funding),
+      ...(former.shortChannelId !== undefined && { shortChannelId: formatScid(former.shortChannelId) }),
+      capacitySat: former.fundingSatoshis,
+      spliceTxid: displayTxid((formerFundings[place + 1]?.funding ?? funding).txid),
+      localChangeSat: former.localContributionSat,
+      remoteChangeSat: former.remoteContributionSat,
+      ownFeeSat: former.localFeeSat,
+    })),
+  };
+}

@@ -1,0 +1,111 @@
+import { equals } from 'uint8arrays/equals';
+import { matchesState } from 'xstate';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { Txid } from '../../../protocols/units.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { leadingSplice, whyNotReplaceable } from '../channels/splice-progress.ts';
+import { isSigningSplice } from '../channels/splicer.ts';
+import { nameOf } from './endings.ts';
+import { PATIENCE_BLOCKS } from './unconfirmed.ts';
+
+/** Signing takes moments. This leaves time for a pause to end and for the peer to connect again, more than once. */
+export const SIGNING_PATIENCE_MS = 5 * 60_000;
+
+export interface SpliceAlarmsOptions {
+  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly clock: Clock;
+  readonly blockHeight: () => number;
+}
+
+/**
+ * Raises an alarm for a splice that stays unsigned, and for one that no block takes. The second counts even if the chain
+ * refuses the splice, since it keeps the channel from a cooperative close all the same.
+ */
+export class SpliceAlarms {
+  readonly #options: SpliceAlarmsOptions;
+  /** Each channel that signs a splice has a timer, by its index. The entry stays when the timer has run. */
+  readonly #signing = new Map<number, () => void>();
+  /** These attempts wait for a block, by the index of their channel. */
+  readonly #waiting = new Map<number, { readonly txid: Txid; readonly sinceHeight: number }>();
+
+  constructor(options: SpliceAlarmsOptions) {
+    this.#options = options;
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void {
+    this.#followSigning(channel);
+    this.#followWaiting(channel);
+  }
+
+  /** Must be called when all blocks up to `height` are processed. */
+  watch(height: number): void {
+    for (const channel of this.#options.channels.all()) {
+      this.changed(channel);
+      const splice = waitingSplice(channel);
+      const waited = height - (this.#waiting.get(channel.index)?.sinceHeight ?? height);
+      if (splice === undefined || waited < PATIENCE_BLOCKS) continue;
+      this.#options.alarms.raise('unconfirmed', keyOf(channel), {
+        message: `channel ${nameOf(channel)}: no block has taken the splice ${displayTxid(splice.funding.txid)} for ${waited} blocks`,
+        advice: waitingAdvice(channel, splice),
+        channelIndex: channel.index,
+      });
+    }
+  }
+
+  #followSigning(channel: LiveChannel): void {
+    const { alarms, clock } = this.#options;
+    const { index } = channel;
+    const cancel = this.#signing.get(index);
+    if (channel.data.splices !== undefined && isSigningSplice(channel)) {
+      if (cancel !== undefined) return;
+      const stalled = (): void => this.#stalled(index);
+      this.#signing.set(index, clock.setTimer(SIGNING_PATIENCE_MS, stalled));
+    } else if (cancel !== undefined) {
+      cancel();
+      this.#signing.delete(index);
+      alarms.clear('splice_stalled', keyOf(channel));
+    }
+  }
+
+  #stalled(channelIndex: number): void {
+    const channel = this.#options.channels.get(channelIndex);
+    if (channel === undefined) return;
+    const what = matchesState({ signing: 'signedFirst' }, channel.value.funding ?? 'single')
+      ? "this node has signed a splice, and the peer's signatures have not come; the peer can broadcast it at any time, so it cannot be given up"
+      : 'the peer has not finished signing a splice';
+    const message = `channel ${nameOf(channel)} takes no payments: ${what}`;
+    this.#options.alarms.raise('splice_stalled', keyOf(channel), { message, channelIndex });
+  }
+
+  #followWaiting(channel: LiveChannel): void {
+    const { index } = channel;
+    const txid = waitingSplice(channel)?.funding.txid;
+    const known = this.#waiting.get(index);
+    if (known !== undefined && txid !== undefined && equals(known.txid, txid)) return;
+    if (this.#waiting.delete(index)) this.#options.alarms.clear('unconfirmed', keyOf(channel));
+    if (txid !== undefined) this.#waiting.set(index, { txid, sinceHeight: this.#options.blockHeight() });
+  }
+}
+
+const keyOf = ({ index }: LiveChannel): string => `splice-${index}`;
+
+/** A channel that has failed waits for its commitment instead, which has an alarm of its own. */
+function waitingSplice(channel: LiveChannel): Splice | undefined {
+  const splice = leadingSplice(channel.data);
+  if (splice === undefined || splice.confirmation !== undefined || isSigningSplice(channel)) return undefined;
+  return channel.lifecycle === 'normal' || channel.lifecycle === 'shuttingDown' ? splice : undefined;
+}
+
+function waitingAdvice(channel: LiveChannel, splice: Splice): string {
+  const why = whyNotReplaceable(channel, splice);
+  if (why === undefined)
+    return `replace it with \`runnel bumpfee ${displayTxid(splice.funding.txid)}\` while the peer is online, or wait until feerates fall: payments go on`;
+  const meanwhile = channel.lifecycle === 'normal' ? 'Payments go on, but a' : 'The';
+  return `wait, since this node cannot replace it: ${why}. ${meanwhile} cooperative close waits for the splice; if it never confirms, only \`runnel close ${nameOf(channel)} --force\` ends the channel`;
+}
