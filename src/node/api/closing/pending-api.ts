@@ -13,6 +13,7 @@ import type { NodeApi, Output } from '../../../api/contract.ts';
 import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
 import { lifecycleOf, type LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
+import { pendingSplices } from '../channels/splice-views.ts';
 import type { EndingParts, NodeNames, OwnChannels, RaisedAlarms } from '../reads.ts';
 import { streamTransactions, type StreamTransactionParts } from '../trade/stream-transactions.ts';
 import { streamView } from '../trade/stream-views.ts';
@@ -56,6 +57,7 @@ export function pendingApi(node: EndingParts & RaisedAlarms & StreamTransactionP
       return {
         blockHeight: node.height,
         channels,
+        splices: pendingSplices(node),
         deadlines: all.flatMap((channel) => deadlinesOf(channel, node.height)),
         waitingHtlcs: all.flatMap((channel) => waitingHtlcsOf(channel, node.height)),
         transactions: otherTransactions(node, channels),
