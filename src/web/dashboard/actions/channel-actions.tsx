@@ -167,6 +167,8 @@ export function ForceClose(props: Closing) {
   );
 }
 
+const WAITS_FOR_SPLICE = 'The close waits until the pending splice is locked, whose fee can then no longer be raised.';
+
 /** Names the balance and the fee before it offers the button. A channel closes only once, so the call needs no key. */
 function CloseForm(
   props: Closing & { readonly force?: true; readonly done: string; readonly children: ComponentChildren },
@@ -182,7 +184,8 @@ function CloseForm(
       const estimate = isForeign(client)
         ? undefined
         : await client.call('estimatefee', { action: 'close', channel, force }, abort).catch(() => undefined);
-      return { localMsat: channels.find(({ channelId }) => channelId === channel)?.localMsat, ...estimate };
+      const { localMsat, splice } = channels.find(({ channelId }) => channelId === channel) ?? {};
+      return { localMsat, waitsForSplice: splice !== undefined && !force, ...estimate };
     },
     () => false,
   );
@@ -192,7 +195,7 @@ function CloseForm(
   };
   return (
     <Loaded from={loader}>
-      {({ localMsat, feeSat, reserveWarning, leaseWarning }) => (
+      {({ localMsat, waitsForSplice, feeSat, reserveWarning, leaseWarning }) => (
         <Step>
           <Form
             submit={leaseWarning === undefined || breaksLease.value ? submit : undefined}
@@ -208,7 +211,7 @@ function CloseForm(
                 }}
               />
             </div>
-            <Warnings texts={[reserveWarning, leaseWarning]} />
+            <Warnings texts={[reserveWarning, leaseWarning, waitsForSplice ? WAITS_FOR_SPLICE : undefined]} />
             {leaseWarning !== undefined && (
               <Check name="breakLease" state={breaksLease}>
                 Break the lease

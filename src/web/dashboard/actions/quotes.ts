@@ -12,7 +12,7 @@ import { nameOr, satText, shortId } from '../lib/text.ts';
 import { newKey, type Quote } from './spending.ts';
 
 /** The command line warns at the same share. */
-const highFee = (feeMsat: Msat, amountMsat: Msat): string | undefined =>
+export const highFee = (feeMsat: Msat, amountMsat: Msat): string | undefined =>
   feeMsat * 10n > amountMsat ? 'The fee is more than a tenth of the amount.' : undefined;
 
 interface Costs {
@@ -83,7 +83,7 @@ export async function keysendQuote(
   return { method: 'keysend', input: { ...terms, ...newKey(client) }, ...bill };
 }
 
-const feeText = (feeSat: string, feeratePerKw: number | undefined): string =>
+export const feeText = (feeSat: string, feeratePerKw: number | undefined): string =>
   satText(satToMsat(feeSat)) + (feeratePerKw === undefined ? '' : ` (${perVbyte(feeratePerKw)})`);
 
 export async function withdrawalQuote(

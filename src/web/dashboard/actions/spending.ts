@@ -8,7 +8,7 @@ import { satText } from '../lib/text.ts';
 import { rights } from '../state/rights.ts';
 import { toast } from '../ui/toasts.tsx';
 
-type Method = 'pay' | 'keysend' | 'withdraw' | 'open' | 'liquidityBuy';
+type Method = 'pay' | 'keysend' | 'withdraw' | 'open' | 'spliceIn' | 'spliceOut' | 'bumpfee' | 'liquidityBuy';
 type Call = { [Name in Method]: { readonly method: Name; readonly input: Input<Name> } }[Method];
 
 /** A call together with what the owner reads before confirming it. This is plain data, so that it survives a reload. */
@@ -25,7 +25,7 @@ export const newKey = (client: NodeClient): { readonly idempotencyKey?: string }
 
 /** Every implementation pays an invoice only once. */
 export const isRepeatable = ({ method, input }: Quote): boolean =>
-  method === 'pay' || input.idempotencyKey !== undefined;
+  method === 'pay' || ('idempotencyKey' in input && input.idempotencyKey !== undefined);
 
 const KEY = 'runnel-unanswered';
 
@@ -81,6 +81,12 @@ async function call(client: NodeClient, { method, input, facts }: Quote): Promis
     case 'open':
       warned(await client.call(method, input));
       return `The channel with ${facts.Peer} is being opened: it waits for blocks`;
+    case 'spliceIn':
+    case 'spliceOut':
+      warned(await client.call(method, input));
+      return `The channel with ${facts.Peer} is being resized: the splice waits for blocks`;
+    case 'bumpfee':
+      return `The fee is now ${satText(satToMsat(warned(await client.call(method, input)).feeSat))}`;
     case 'liquidityBuy':
       return (await client.call(method, input)).invoice === undefined
         ? 'The channel is ordered'

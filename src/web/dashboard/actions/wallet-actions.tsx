@@ -82,18 +82,19 @@ export function Withdraw({ client }: { readonly client: NodeClient }) {
       }}
     >
       <Field name="address" label="Bitcoin address" required />
-      <AmountOrAll />
+      <AmountOrAll all="Send all but the fee reserve" />
       <Field name="feerate" label="Feerate in sat/vB" inputMode="decimal" hint="If empty: an estimate for 6 blocks." />
     </SpendAction>
   );
 }
 
-function AmountOrAll() {
+/** `all` is the label of the checkbox. */
+export function AmountOrAll({ all }: { readonly all: string }) {
   const isAll = useSignal(false);
   return (
     <>
       <Check name="all" state={isAll}>
-        Send all but the fee reserve
+        {all}
       </Check>
       {!isAll.value && <Field name="amountSat" label="Amount in sat" inputMode="numeric" />}
     </>

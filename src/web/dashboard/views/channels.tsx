@@ -58,6 +58,7 @@ export function Channels() {
               <Table label="Channels" head={HEAD}>
                 {channels.map((channel) => {
                   const [ours, theirs] = [msatOf(channel.localMsat), msatOf(channel.remoteMsat)];
+                  const status = channel.error ?? channel.closing?.text ?? channel.splice?.text ?? '';
                   return (
                     <tr key={channel.channelId}>
                       <th scope="row">
@@ -87,8 +88,8 @@ export function Channels() {
                         <Sat msat={theirs} unit={false} />
                       </td>
                       <td class="number">{channel.numHtlcs}</td>
-                      <td class="long" title={harmless(channel.error ?? channel.closing?.text ?? '', 400)}>
-                        {harmless(channel.error ?? channel.closing?.text ?? '', 120)}
+                      <td class="long" title={harmless(status, 400)}>
+                        {harmless(status, 120)}
                       </td>
                     </tr>
                   );

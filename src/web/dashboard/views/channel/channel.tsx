@@ -1,11 +1,12 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
+import { RaiseSpliceFee, SpliceIn, SpliceOut } from '../../actions/splice-actions.tsx';
 import { replace, route, routeNode } from '../../api/location.ts';
 import { clusterMesh, currentClient, isViewed, nodeClient } from '../../api/server.ts';
 import type { NodeClient } from '../../api/types.ts';
 import { nameOr } from '../../lib/text.ts';
-import { ChannelState } from '../../ui/badge.tsx';
+import { Badge, ChannelState } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
@@ -14,6 +15,7 @@ import type { Ends } from './both-ends.tsx';
 import { History } from './history.tsx';
 import { Moments, type JournalReader } from './moments.ts';
 import { shownNow, shownThen, type Detail, type Shown } from './shown.ts';
+import { FormerFundings, PendingSplice } from './splices.tsx';
 import { Terms } from './terms.tsx';
 import { useHeldBack } from './use-held-back.ts';
 
@@ -93,9 +95,11 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
         endName="Now"
         onMove={goTo}
       >
+        {!isPast && detail.splice !== undefined && <PendingSplice splice={detail.splice} />}
         {!isPast && detail.cover !== undefined && <CoverLine cover={detail.cover} />}
       </History>
       <Terms detail={detail} shown={shown} />
+      {detail.formerFundings !== undefined && <FormerFundings fundings={detail.formerFundings} />}
     </div>
   );
 }
@@ -107,7 +111,7 @@ function Head(props: {
   readonly isPast: boolean;
 }) {
   const { client, detail, shown, isPast } = props;
-  const { channelId, alias, nodeId } = detail;
+  const { channelId, alias, nodeId, splice } = detail;
   const { shortChannelId, state, connection } = shown;
   const peerName = nameOr(alias, nodeId);
   const isPaused = typeof shown.stateValue === 'object' && typeof shown.stateValue['quiescence'] === 'object';
@@ -116,10 +120,18 @@ function Head(props: {
     <div class="page-head">
       <h1>Channel with {peerName}</h1>
       <ChannelState state={state} connection={connection} paused={isPaused} />
+      {!isPast && splice !== undefined && <Badge tone="busy">splice {splice.state}</Badge>}
       {shortChannelId !== undefined && <span class="mono muted">{shortChannelId}</span>}
       <Id of={channelId} what="channel id" />
       {!isPast && !isOver && (
         <div class="end buttons">
+          {splice !== undefined && <RaiseSpliceFee client={client} splice={splice} />}
+          {state === 'normal' && splice === undefined && (
+            <>
+              <SpliceIn client={client} channel={detail} peerName={peerName} />
+              <SpliceOut client={client} channel={detail} peerName={peerName} />
+            </>
+          )}
           {state === 'normal' && <CloseChannel client={client} channelId={channelId} peerName={peerName} />}
           <ForceClose client={client} channelId={channelId} peerName={peerName} />
         </div>

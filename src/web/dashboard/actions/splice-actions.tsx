@@ -1,0 +1,154 @@
+/** Resizes a channel, and raises the fee of its pending splice. */
+import { useSignal } from '@preact/signals';
+import { perVbyte } from '../../../common/feerates.ts';
+import { addressIn } from '../../../common/input/bitcoin-address.ts';
+import { satToMsat } from '../../../common/short-amounts.ts';
+import { ApiFailure } from '../api/failure.ts';
+import type { Input, NodeClient, Output } from '../api/types.ts';
+import { satText } from '../lib/text.ts';
+import { Check, Field } from '../ui/action.tsx';
+import { feerateField, optionalText, satField, withUriAmount, type Fields } from './fields.ts';
+import { feeText, highFee } from './quotes.ts';
+import { SpendAction } from './spend-action.tsx';
+import { newKey, type Quote } from './spending.ts';
+import { AmountOrAll } from './wallet-actions.tsx';
+
+interface Props {
+  readonly client: NodeClient;
+  readonly channel: Pick<Output<'channel'>, 'channelId' | 'capacitySat'>;
+  readonly peerName: string;
+}
+
+const sats = (amountSat: string | bigint): string => satText(satToMsat(amountSat.toString()));
+
+const Feerate = () => (
+  <Field name="feerate" label="Feerate in sat/vB" inputMode="decimal" hint="If empty: an estimate for 6 blocks." />
+);
+
+const termsOf = (channel: string, fields: Fields): Input<'spliceIn'> => ({
+  channel,
+  feeratePerKw: feerateField(fields),
+  ...(fields.all === undefined ? { amountSat: satField(fields, 'amountSat') } : { all: true }),
+});
+
+/** Returns the estimate, and the input that keeps to it. Payments move the most that can leave, so `all` is not passed on. */
+async function estimated(client: NodeClient, action: 'spliceIn' | 'spliceOut', terms: Input<'spliceOut'>) {
+  const { channel, address, amountSat: asked, all, feeratePerKw: named } = terms;
+  const question = { action, channel, address, amountSat: asked, all, feeratePerKw: named };
+  const estimate = await client.call('estimatefee', question);
+  const { amountSat, feeSat, feeratePerKw = named } = estimate;
+  const totalSat = BigInt(amountSat) + BigInt(feeSat);
+  return {
+    estimate,
+    totalSat,
+    input: { channel, amountSat, feeratePerKw, maxTotalSat: totalSat.toString(), ...newKey(client) },
+    costs: { Amount: sats(amountSat), 'On-chain fee': feeText(feeSat, feeratePerKw) },
+    warnings: [estimate.reserveWarning, highFee(satToMsat(feeSat), satToMsat(amountSat))],
+  };
+}
+
+export function SpliceIn({ client, channel, peerName }: Props) {
+  const quote = async (fields: Fields): Promise<Quote> => {
+    const terms = termsOf(channel.channelId, fields);
+    const { totalSat, input, costs, warnings } = await estimated(client, 'spliceIn', terms);
+    const facts = {
+      Peer: peerName,
+      ...costs,
+      'From the wallet': sats(totalSat),
+      'New capacity': sats(BigInt(channel.capacitySat) + BigInt(input.amountSat)),
+    };
+    return { method: 'spliceIn', input, facts, warnings, confirm: `Splice in for ${sats(totalSat)}` };
+  };
+  return (
+    <SpendAction
+      client={client}
+      needs="spliceIn"
+      title={`Add to the channel with ${peerName}`}
+      button="Splice in …"
+      quote={quote}
+    >
+      <p>The amount moves from the on-chain wallet into the channel. Payments go on while it waits for blocks.</p>
+      <AmountOrAll all="Add all but the fee reserve" />
+      <Feerate />
+    </SpendAction>
+  );
+}
+
+export function SpliceOut({ client, channel, peerName }: Props) {
+  const isLeased = useSignal(false);
+  const quote = async (fields: Fields): Promise<Quote> => {
+    const address = optionalText(fields, 'address');
+    const terms = { address, ...termsOf(channel.channelId, withUriAmount(fields, address ?? '')) };
+    const { estimate, totalSat, input, costs, warnings } = await estimated(client, 'spliceOut', terms);
+    const { leaseWarning } = estimate;
+    isLeased.value = leaseWarning !== undefined;
+    if (leaseWarning !== undefined && fields.breakLease === undefined)
+      throw new ApiFailure('channel_leased', `${leaseWarning}: wait, or confirm that you break the lease`);
+    return {
+      method: 'spliceOut',
+      input: { address, ...input, ...(leaseWarning !== undefined && { breakLease: true }) },
+      facts: {
+        Peer: peerName,
+        To: address === undefined ? "this node's wallet" : addressIn(address),
+        ...costs,
+        'From our balance': sats(totalSat),
+        'New capacity': sats(BigInt(channel.capacitySat) - totalSat),
+      },
+      warnings: [...warnings, leaseWarning],
+      confirm: `Take ${sats(totalSat)} out`,
+    };
+  };
+  return (
+    <SpendAction
+      client={client}
+      needs="spliceOut"
+      title={`Take from the channel with ${peerName}`}
+      button="Splice out …"
+      quote={quote}
+    >
+      <p>Our balance in the channel pays the amount and the fee. Payments go on while it waits for blocks.</p>
+      <AmountOrAll all="Take all but the channel's reserve" />
+      <Field name="address" label="Bitcoin address" hint="If empty: this node's on-chain wallet." />
+      <Feerate />
+      {isLeased.value && <Check name="breakLease">Break the lease</Check>}
+    </SpendAction>
+  );
+}
+
+/** `perVbyte` rounds down to this step. */
+const SHOWN_STEP_PER_KW = 25;
+
+export function RaiseSpliceFee(props: {
+  readonly client: NodeClient;
+  readonly splice: NonNullable<Output<'channel'>['splice']>;
+}) {
+  const { client, splice } = props;
+  const { txid, ownFeeSat, leastFeeratePerKw } = splice;
+  if (leastFeeratePerKw === undefined) return null;
+  const least = perVbyte(Math.ceil(leastFeeratePerKw / SHOWN_STEP_PER_KW) * SHOWN_STEP_PER_KW);
+  const quote = async (fields: Fields): Promise<Quote> => {
+    const named = feerateField(fields);
+    if (named !== undefined && named < leastFeeratePerKw)
+      throw new ApiFailure('invalid_input', `expected a feerate of at least ${least}`);
+    const estimate = await client.call('estimatefee', { action: 'bumpfee', txid, feeratePerKw: named });
+    const { feeSat, amountSat, feeratePerKw = named } = estimate;
+    return {
+      method: 'bumpfee',
+      input: { txid, feeratePerKw },
+      facts: { 'Fee so far': sats(ownFeeSat), 'New fee, in its place': feeText(feeSat, feeratePerKw) },
+      warnings: [highFee(satToMsat(feeSat), satToMsat(amountSat))],
+      confirm: `Pay a fee of ${sats(feeSat)}`,
+    };
+  };
+  return (
+    <SpendAction client={client} needs="bumpfee" title="Raise the fee of the splice" button="Raise the fee …" quote={quote}>
+      <p>The peer signs a replacement. The change of the splice pays the difference, or else our balance does.</p>
+      <Field
+        name="feerate"
+        label="Feerate in sat/vB"
+        inputMode="decimal"
+        hint={`At least ${least}. If empty: an estimate for 2 blocks.`}
+      />
+    </SpendAction>
+  );
+}

@@ -1,0 +1,95 @@
+/** Shows a channel's pending splice, and the fundings that earlier splices have replaced. */
+import { perVbyte } from '../../../../common/feerates.ts';
+import { satToMsat } from '../../../../common/short-amounts.ts';
+import { Sat } from '../../ui/amount.tsx';
+import { Id } from '../../ui/id.tsx';
+import { Facts, Panel, Table } from '../../ui/panel.tsx';
+import type { Detail } from './shown.ts';
+
+/** Shows an amount with its sign. */
+function Change({ sat, unit = true }: { readonly sat: string; readonly unit?: boolean }) {
+  const isNegative = sat.startsWith('-');
+  return (
+    <span class="amount">
+      {isNegative ? '−' : sat === '0' ? '' : '+'}
+      <Sat msat={satToMsat(isNegative ? sat.slice(1) : sat)} unit={unit} />
+    </span>
+  );
+}
+
+const ATTEMPTS = ['Attempt', { number: 'Feerate' }, { number: 'Fee, sat' }, { number: 'Confirmations' }];
+
+export function PendingSplice({ splice }: { readonly splice: NonNullable<Detail['splice']> }) {
+  const { localChangeSat, remoteChangeSat, confirmations, confirmationsNeeded } = splice;
+  return (
+    <Panel title="Pending splice">
+      <div class="stack">
+        <Facts
+          pairs={{
+            Now: splice.text,
+            'New capacity': <Sat msat={satToMsat(splice.capacitySat)} />,
+            'Our balance': localChangeSat === '0' ? undefined : <Change sat={localChangeSat} />,
+            "The peer's balance": remoteChangeSat === '0' ? undefined : <Change sat={remoteChangeSat} />,
+            'Our fee': <Sat msat={satToMsat(splice.ownFeeSat)} />,
+          }}
+        />
+        <Table label="Attempts of the splice" head={ATTEMPTS}>
+          {splice.attempts.map(({ txid, feeratePerKw, feeSat }) => (
+            <tr key={txid}>
+              <th scope="row">
+                <Id of={txid} what="txid" />
+              </th>
+              <td class="number">{perVbyte(feeratePerKw)}</td>
+              <td class="number">
+                <Sat msat={satToMsat(feeSat)} unit={false} />
+              </td>
+              <td class="number">{txid === splice.txid ? `${confirmations} of ${confirmationsNeeded}` : '–'}</td>
+            </tr>
+          ))}
+        </Table>
+      </div>
+    </Panel>
+  );
+}
+
+const FORMER = [
+  'Funding',
+  'Channel',
+  { number: 'Capacity, sat' },
+  'Replaced by the splice',
+  { number: 'Our change, sat' },
+  { number: 'Their change, sat' },
+  { number: 'Our fee, sat' },
+];
+
+export function FormerFundings({ fundings }: { readonly fundings: NonNullable<Detail['formerFundings']> }) {
+  return (
+    <Panel title="Former fundings">
+      <Table label="Fundings that splices have replaced" head={FORMER}>
+        {fundings.map((former) => (
+          <tr key={former.fundingOutpoint}>
+            <th scope="row">
+              <Id of={former.fundingOutpoint} what="outpoint" />
+            </th>
+            <td class="mono">{former.shortChannelId ?? '–'}</td>
+            <td class="number">
+              <Sat msat={satToMsat(former.capacitySat)} unit={false} />
+            </td>
+            <td>
+              <Id of={former.spliceTxid} what="txid" />
+            </td>
+            <td class="number">
+              <Change sat={former.localChangeSat} unit={false} />
+            </td>
+            <td class="number">
+              <Change sat={former.remoteChangeSat} unit={false} />
+            </td>
+            <td class="number">
+              <Sat msat={satToMsat(former.ownFeeSat)} unit={false} />
+            </td>
+          </tr>
+        ))}
+      </Table>
+    </Panel>
+  );
+}
