@@ -44,8 +44,9 @@ export async function chainFaults(rpc: ChainRpc, nodes: readonly Holdings[]): Pr
       check(`${name}'s wallet counts`, outpoint, amountSat);
       inWallets.add(outpoint);
     }
-    for (const { state, fundingOutpoint = '', capacitySat } of channels) {
-      if (state === 'normal') check(`${name} has a channel on`, fundingOutpoint, capacitySat);
+    for (const { state, fundingOutpoint = '', capacitySat, splice } of channels) {
+      // A splice spends the funding before the channel leaves it.
+      if (state === 'normal' && splice === undefined) check(`${name} has a channel on`, fundingOutpoint, capacitySat);
     }
   }
   for (const [outpoint, { amountSat, isOwed, isScript }] of unspent) {
