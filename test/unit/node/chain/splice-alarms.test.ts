@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest';
+import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { nodeApi } from '../../../../src/node/api/node-api.ts';
+import { SIGNING_PATIENCE_MS } from '../../../../src/node/chain/splice-alarms.ts';
+
+const stalled = ({ node }: MeshNode): string[] =>
+  node.alarms.list().flatMap(({ code, message }) => (code === 'splice_stalled' ? message : []));
+
+it("an alarm stands while the peer's signatures for a splice do not come, also after a restart", async () => {
+  const mesh = await Mesh.create({ seed: 'stalled', nodes: ['alice', 'bob'] });
+  const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
+  await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
+  await mesh.settle();
+  alice.loses = (type) => type === 'tx_signatures';
+  const begun = await mesh.outcome(nodeApi(alice.node).spliceIn({ channel: bob.nodeId, amountSat: 50_000n }));
+  expect([begun.warning, stalled(bob)]).toEqual([expect.stringContaining('do not repeat'), []]);
+
+  bob.crash();
+  bob.start();
+  await mesh.runFor(SIGNING_PATIENCE_MS + 10_000);
+  expect(stalled(bob)).toEqual([expect.stringContaining('this node has signed a splice')]);
+  expect(stalled(alice)).toEqual([expect.stringContaining('the peer has not finished signing')]);
+  const { splices } = await mesh.outcome(nodeApi(bob.node).pending({}));
+  expect(splices).toMatchObject([{ state: 'signing', txid: begun.txid }]);
+
+  alice.loses = () => false;
+  await mesh.runFor(200_000);
+  expect([stalled(alice), stalled(bob)]).toEqual([[], []]);
+});
