@@ -72,6 +72,7 @@ export function onSplice(data: ChannelData, splice: Splice): NegotiatedChannel {
     remoteAnnouncement: splice.remoteAnnouncement,
     saidAnnouncement: false,
     splices: undefined,
+    abortedSplices: undefined,
     formerFundings: [...(data.formerFundings ?? []), former],
   };
 }

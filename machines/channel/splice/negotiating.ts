@@ -24,7 +24,7 @@ import type { ChannelEffect } from '../effects.ts';
 import { printable } from '../ending.ts';
 import { splicesOf } from './fundings.ts';
 import { contributionIn, feerateIn, type Acceptance, type Proposal } from './negotiation-rules.ts';
-import { signedOnSplice } from './signing.ts';
+import { lastSplice, signedOnSplice } from './signing.ts';
 import type { Contribution, Splice, SpliceConstruction, SpliceRequest } from './splice-data.ts';
 
 /** This node adds nothing to a splice that the peer begins. */
@@ -174,8 +174,18 @@ export const dropNegotiation = (reason: string): Step => ({
   effects: [{ type: 'spliceFailed', reason }],
 });
 
-/** Forgets the last attempt. No block can hold it, since this node has not signed its transaction. */
+/**
+ * Ends the last attempt. No block can hold it, since this node has not signed its transaction. `repetitionFault` says
+ * why its txid is kept.
+ */
 export function dropUnsigned(data: ChannelData, reason: string): Step {
   const splices = splicesOf(data).slice(0, -1);
-  return { data: { splices: splices.length === 0 ? undefined : splices }, effects: [{ type: 'spliceFailed', reason }] };
+  const { funding, contribution } = lastSplice(data);
+  const { txid } = funding;
+  const others = (data.abortedSplices ?? []).filter((each) => !equals(each.txid, txid));
+  const aborted = { txid, commitmentNumber: data.remoteCommitmentNumber, localContributionSat: contribution.amountSat };
+  return {
+    data: { splices: splices.length === 0 ? undefined : splices, abortedSplices: [...others, aborted] },
+    effects: [{ type: 'spliceFailed', reason }],
+  };
 }

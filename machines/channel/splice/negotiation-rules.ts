@@ -2,10 +2,11 @@
  * A *violation* costs the peer its connection. A *fault* is a sentence for `tx_abort`, which ends only the attempt
  * (BOLT 2, "Channel Splicing").
  */
-import { maxOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import { equals } from 'uint8arrays/equals';
+import { maxOf, toMsat, toSatFloor, type Msat, type Sat, type Txid } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
-import { addedBy, totalSat } from '../../interactive/construction.ts';
+import { addedBy, totalSat, unsignedTransaction } from '../../interactive/construction.ts';
 import type { Fault } from '../../interactive/rules.ts';
 import { affordability, balancesBeside } from '../balances.ts';
 import { negotiated, type ChannelContext } from '../context.ts';
@@ -13,7 +14,7 @@ import type { ChannelData } from '../data.ts';
 import { hasNegotiated } from '../features.ts';
 import { LARGE_CHANNEL_SATOSHIS } from '../policy.ts';
 import { must, type Verdict } from '../violation.ts';
-import { confirmedSplice, reserveFor, splicesOf } from './fundings.ts';
+import { confirmedSplice, reserveFor, spliceNamed, splicesOf } from './fundings.ts';
 import type { SpliceRequest } from './splice-data.ts';
 
 /** The rules need this of a channel. The API asks them too, before it reserves coins. */
@@ -26,6 +27,8 @@ export type Acceptance = MessageOf<'splice_ack' | 'tx_ack_rbf'>;
 
 /** Each attempt needs its own signatures for every commitment. BOLT 2, "The tx_init_rbf Message", names this number. */
 export const MAX_REPLACEMENTS = 10;
+/** The row keeps each aborted attempt for which this node has signed a commitment. */
+export const MAX_ABORTED_SPLICES = 100;
 
 export const contributionIn = (message: Proposal | Acceptance): Sat =>
   'fundingContributionSatoshis' in message
@@ -96,6 +99,8 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
   if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
     return 'a block holds the pending splice already';
   if (splices.length > MAX_REPLACEMENTS) return `a splice can be replaced at most ${MAX_REPLACEMENTS} times`;
+  if ((data.abortedSplices?.length ?? 0) >= MAX_ABORTED_SPLICES)
+    return `${MAX_ABORTED_SPLICES} splices of this channel were aborted while they were signed, so it takes no more`;
   return feeratePerKw < least ? `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}` : undefined;
 }
 
@@ -156,8 +161,24 @@ export function constructionFault(channel: SplicedChannel): Fault {
   const lastFeeSat = splices?.at(-1)?.feeSat ?? 0n;
   if (feeSat < lastFeeSat) return `expected a fee of at least the ${lastFeeSat} sat of the last attempt, got ${feeSat}`;
   return (
+    repetitionFault(channel.data, unsignedTransaction(built).getHash(), amounts.local) ??
     capacityFault(channel, amounts) ??
     balanceFault(channel, amounts, 'remote', hasOutputs('remote')) ??
     balanceFault(channel, amounts, 'local', hasOutputs('local'))
   );
+}
+
+/**
+ * A transaction does not say which side brought what, and this node keeps its funding key. So the peer can offer our
+ * coins as its own, get our signature for a commitment that credits them to it, abort, and wait until this node builds
+ * the same transaction. A txid may therefore come again only with the commitment that was signed for it.
+ */
+function repetitionFault(data: ChannelData, txid: Txid, localContributionSat: Sat): Fault {
+  const aborted = data.abortedSplices?.find((each) => equals(each.txid, txid));
+  const isSignedOtherwise =
+    aborted !== undefined &&
+    (aborted.commitmentNumber !== data.remoteCommitmentNumber || aborted.localContributionSat !== localContributionSat);
+  return isSignedOtherwise || spliceNamed(data, txid) !== undefined
+    ? 'an earlier attempt had the same transaction: try again after the next block, or with another feerate'
+    : undefined;
 }

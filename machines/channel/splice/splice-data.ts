@@ -1,4 +1,4 @@
-import type { Sat } from '../../../protocols/units.ts';
+import type { Sat, Txid } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Construction, Output, SpentOutput } from '../../interactive/construction.ts';
 import type { InteractiveState } from '../../interactive/interactive.machine.ts';
@@ -64,6 +64,13 @@ export interface Splice {
   readonly remoteAnnouncement?: AnnouncementSignatures;
 }
 
+/** This node signed the peer's commitment on a splice, and then the attempt was aborted. The peer has that signature. */
+export interface AbortedSplice {
+  readonly txid: Txid;
+  readonly commitmentNumber: number;
+  readonly localContributionSat: Sat;
+}
+
 /** A splice has replaced this funding. */
 export interface FormerFunding {
   readonly funding: Funding;
@@ -100,6 +107,8 @@ export interface SpliceData {
   readonly spliceConstruction?: SpliceConstruction | undefined;
   /** Any one of these may confirm. Each replaces those before it, and only the last can lack signatures. */
   readonly splices?: readonly Splice[] | undefined;
+  /** These spend the locked funding, so the next lock makes them harmless. */
+  readonly abortedSplices?: readonly AbortedSplice[] | undefined;
   /** The funding that opened the channel comes first. */
   readonly formerFundings?: readonly FormerFunding[] | undefined;
   readonly unlockedSplice?: UnlockedSplice | undefined;

@@ -1,8 +1,9 @@
 /** Describes the form of a channel's splices in an audit file. */
 import { z } from 'zod';
 import { MAX_BATCH_SIZE } from '../../../machines/channel/splice/batches.ts';
-import { MAX_REPLACEMENTS } from '../../../machines/channel/splice/negotiation-rules.ts';
+import { MAX_ABORTED_SPLICES, MAX_REPLACEMENTS } from '../../../machines/channel/splice/negotiation-rules.ts';
 import type {
+  AbortedSplice,
   CommitmentBatch,
   Contribution,
   FormerFunding,
@@ -137,6 +138,8 @@ const splices = z
   .min(1)
   .max(MAX_REPLACEMENTS + 1);
 
+const abortedSplice = object<AbortedSplice>({ txid: hash, commitmentNumber: count, localContributionSat: signedAmount });
+
 const formerFunding = object<FormerFunding>({
   funding,
   fundingSatoshis: amount,
@@ -167,6 +170,7 @@ export const spliceFields = {
     data: construction,
   }).optional(),
   splices: splices.optional(),
+  abortedSplices: z.array(abortedSplice).min(1).max(MAX_ABORTED_SPLICES).optional(),
   formerFundings: z.array(formerFunding).min(1).max(MAX_FORMER_FUNDINGS).optional(),
   unlockedSplice: object<UnlockedSplice>({
     splices,

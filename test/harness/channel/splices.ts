@@ -130,3 +130,7 @@ export const complaintsOf = (party: Party, types: readonly string[] = ['warning'
         ? [`${message.type}: ${Buffer.from(message.data).toString()}`]
         : [],
     );
+
+/** The party gets a message for its channel that its peer's machine has not sent. */
+export const hear = (party: Party, fields: object): void =>
+  party.send({ type: 'message', message: { channelId: party.data.channelId!, ...fields } as Message });

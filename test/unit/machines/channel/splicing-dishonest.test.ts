@@ -4,7 +4,7 @@ import { fundingOutput } from '../../../../machines/commitment/funding.ts';
 import { encodeWitness } from '../../../../machines/interactive/witnesses.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { decodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
-import { addHtlc, type Party } from '../../../harness/channel/pair.ts';
+import { addHtlc } from '../../../harness/channel/pair.ts';
 import {
   askToReplace,
   askToSplice,
@@ -12,6 +12,7 @@ import {
   complaintsOf,
   ELSEWHERE,
   fundingsOf,
+  hear,
   seeSplice,
   splicingPair,
   talk,
@@ -19,9 +20,6 @@ import {
   tamper,
   typesIn,
 } from '../../../harness/channel/splices.ts';
-
-const hear = (party: Party, fields: object) =>
-  party.send({ type: 'message', message: { channelId: party.data.channelId!, ...fields } as Message });
 
 function before(line: string, amountSat = 100_000n) {
   const pair = splicingPair();
