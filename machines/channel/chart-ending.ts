@@ -15,6 +15,7 @@ export const failed = channelSetup.createStateConfig({
     // The commitment may be revoked, and may have reached no miner yet. So it is neither repeated nor paid for.
     outdated: { target: '#channel.lifecycle.fallenBehind', actions: 'noteOutdated' },
     restored: { actions: ['rebroadcastFunding', 'broadcastCommitment'] },
+    fundingChanged: { actions: 'broadcastCommitment' },
     // The channel is not forgotten at once. An opener that lost its state sends the same error, and if the funding
     // confirms, only our commitment brings its money back.
     placeNeeded: { guard: 'isWorthless', target: '#channel.lifecycle.abandoned', actions: 'abandon' },
@@ -57,6 +58,8 @@ export const closing = channelSetup.createStateConfig({
       },
       {},
     ],
+    // The commitment that a reorg removed spends the other funding, so it may never come back.
+    fundingChanged: { guard: 'hasLatestCommitment', target: 'failed', actions: ['forgetEnding', 'broadcastCommitment'] },
     fallBehind: {},
     removeHtlc: { actions: ['rememberRemoval', 'tellPreimage'] },
     preimageSeen: { actions: 'learnPreimage' },

@@ -81,7 +81,7 @@ export const funding = channelSetup.createStateConfig({
       description: 'The channel has one funding. (BOLT 2, "Channel Splicing")',
       on: {
         ...atRest,
-        fundingDepth: { guard: 'isUnlockedSpliceRemoved', target: 'pending', actions: 'undoSplice' },
+        fundingDepth: { guard: 'isUnlockedSpliceRemoved', target: 'pending', actions: ['undoSplice', 'tellFundingChanged'] },
       },
     },
     negotiating: {
@@ -214,12 +214,7 @@ export const funding = channelSetup.createStateConfig({
         '(BOLT 2, "Splice Completion")',
       always: [
         { guard: 'hasNoSplice', target: 'single' },
-        {
-          guard: and([stateIn({ lifecycle: 'failed' }), 'isSpliceConfirmed']),
-          target: 'single',
-          actions: ['takeUpSplice', 'broadcastCommitment'],
-        },
-        { guard: and([isEnding, 'isSpliceConfirmed']), target: 'single', actions: 'takeUpSplice' },
+        { guard: and([isEnding, 'isSpliceConfirmed']), target: 'single', actions: ['takeUpSplice', 'tellFundingChanged'] },
         { guard: and(['isLockedByBoth', not(isEnding)]), target: 'locked' },
         ...lockWhenDeep,
       ],

@@ -167,6 +167,8 @@ export type InternalChannelEvent =
   | { readonly type: 'reestablished' }
   /** A splice is signed or aborted, which ends the quiescence. */
   | { readonly type: 'resumed' }
+  /** A channel that is ending has another funding now, since a block holds its splice or a reorg has removed it. */
+  | { readonly type: 'fundingChanged' }
   | { readonly type: 'revocationSent' };
 
 export type ChannelEvent = ExternalChannelEvent | InternalChannelEvent | Message;

@@ -93,6 +93,12 @@ export function undoSplice({ data }: ChannelContext): Step {
   return before === undefined ? {} : { data: before };
 }
 
+/** Tells whether a commitment has ended the channel, and neither it nor the peer has shown that this node lost state. */
+export const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: ChannelData): boolean =>
+  failure?.code !== 'fallen_behind' &&
+  ending?.perCommitmentPoint !== undefined &&
+  (ending.owner === 'remote' || ending.commitmentNumber === localCommitmentNumber);
+
 /** Tells whether a block spends the output of a splice that is not locked yet. */
 export const spendsSplice = (data: ChannelData, event: FundingSpent): boolean =>
   spends(event, confirmedSplice(data)?.funding);

@@ -42,6 +42,7 @@ export const spliceGuards = {
     event.type === 'fundingSpent' && locking.spendsSplice(context.data, event),
   spendsFormerFunding: ({ context, event }: Arguments) =>
     event.type === 'fundingSpent' && locking.spendsFormerFunding(context.data, event),
+  hasLatestCommitment: ({ context }: Arguments) => locking.hasLatestCommitment(context.data),
   namesUnknownSplice: ({ context, event }: Arguments) =>
     event.type === 'channel_reestablish' && namesUnknownSplice(context.data, event),
   asksForAnnouncement: ({ context, event }: Arguments) =>
@@ -120,6 +121,8 @@ export const spliceActions = {
   completeSplice: always(locking.completeSplice),
   takeUpSplice: always(locking.takeUpSplice),
   undoSplice: always(locking.undoSplice),
+  tellFundingChanged: tell(() => ({ type: 'fundingChanged' })),
+  forgetEnding: always(() => ({ data: { ending: undefined, outputs: [] } })),
   /** The other regions judge the spend once more, now that the row has the funding that it spends. */
   repeatSpend: tell(({ event }) => event),
   deferAnnouncement: step('announcement_signatures', locking.deferAnnouncement),

@@ -353,6 +353,42 @@ describe('a channel that ends while a splice is pending', () => {
     expect(spentByCommitment(pair.bob)).toEqual([txid]);
   });
 
+  it('spends the old funding again if a reorg removes the splice', () => {
+    const { bob } = pendingPair();
+    const [old, spliced] = [bob.data, bob.data.splices![0]!].map(({ funding }) => funding!.txid);
+    seeSplice(bob, 1);
+    bob.send({ type: 'forceClose' });
+    bob.send({ ...bob.data.confirmation!, type: 'fundingDepth', depth: 0 });
+    expect(spentByCommitment(bob)).toEqual([spliced, old]);
+  });
+
+  it('spends the splice if that takes the place of a revoked commitment in a reorg', () => {
+    const pair = pendingPair();
+    const { alice, bob } = pair;
+    const [revoked] = commitmentsOf(alice);
+    const { txid } = bob.data.splices![0]!.funding;
+    addHtlc(alice, 5_000_000n);
+    pair.settle();
+    spend(bob, revoked!);
+    spend(bob, revoked!, 0);
+    seeSplice(bob, 1);
+    expect([bob.state('lifecycle'), bob.data.outputs, spentByCommitment(bob)]).toEqual(['failed', [], [txid]]);
+  });
+
+  it('broadcasts nothing in that case if the commitment has shown that this node lost state', () => {
+    const pair = pendingPair();
+    const { alice, bob } = pair;
+    const old = bob.clone();
+    addHtlc(alice, 5_000_000n);
+    pair.settle();
+    bob.putBack(old);
+    const [latest] = commitmentsOf(alice);
+    spend(bob, latest!);
+    spend(bob, latest!, 0);
+    seeSplice(bob, 1);
+    expect([bob.state('lifecycle'), spentByCommitment(bob)]).toEqual(['closing.ahead', []]);
+  });
+
   it.each([0, 1, 2])('punishes a revoked commitment on funding %i', (place) => {
     const pair = pendingPair();
     askToReplace(pair.alice, 2_000);
