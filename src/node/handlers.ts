@@ -46,7 +46,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     },
     broadcastFunding: (transaction) => funding.broadcastFunding(transaction),
     broadcastEnding: (transaction) => funding.broadcastEnding(transaction),
-    broadcastSplice: (transaction) => funding.broadcastSplice(transaction),
+    broadcastSplice: (transaction, splice) => funding.broadcastSplice(transaction, splice),
     spliceFailed(channel, reason) {
       parts.peerLog(channel.nodeId)?.info({ peer: channel.nodeId }, `a splice has failed: ${reason}`);
       parts.splicer.failed(channel, reason);

@@ -2,6 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import type { AnnouncementSignatures } from '../../../machines/channel/data.ts';
 import type { ChannelEffect, ChannelNotice, HtlcNotice } from '../../../machines/channel/effects.ts';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
@@ -18,7 +19,7 @@ export interface ChannelWorld {
   /** Broadcasts a mutual close or our commitment. */
   broadcastEnding(transaction: Transaction): void;
   /** Broadcasts a splice, whichever side began it. */
-  broadcastSplice(transaction: Transaction): void;
+  broadcastSplice(transaction: Transaction, splice: Splice): void;
   spliceFailed(channel: LiveChannel, reason: string): void;
   /** Has the wallet make the funding transaction, which answers with `fundingReady` or `fundingUnavailable`. */
   fundChannel(channelIndex: number, request: Extract<ChannelEffect, { type: 'fundChannel' }>): void;
@@ -108,7 +109,7 @@ export class ChannelOutbox {
       }
       case 'broadcastSplice': {
         const transaction = signedSplice(effect.signing, keys);
-        turn.afterCommit(() => world.broadcastSplice(transaction));
+        turn.afterCommit(() => world.broadcastSplice(transaction, effect.signing.splice));
         return;
       }
       case 'spliceFailed':

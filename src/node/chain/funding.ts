@@ -1,6 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import type { FundRequest } from '../../../machines/batch/batch.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Block, Chain } from '../../bitcoin/chain/chain.ts';
@@ -143,9 +144,17 @@ export class Funding {
     this.#offer([transaction], 'warn', () => this.#forgetReplaced(transaction));
   }
 
-  /** Records a splice in the wallet, if it concerns the wallet, and broadcasts it as an ending is broadcast. */
-  broadcastSplice(transaction: Transaction): void {
-    this.#options.wallet.recordTransaction(transaction);
+  /**
+   * Broadcasts a splice as an ending is broadcast. The wallet records only our own splice, and only if that spends no
+   * further coins of it. The peer may name any coin as its input, and the wallet would take that coin for spent.
+   */
+  broadcastSplice(
+    transaction: Transaction,
+    { isInitiator, contribution }: Pick<Splice, 'isInitiator' | 'contribution'>,
+  ): void {
+    const { wallet } = this.#options;
+    const coins = wallet.coinsSpentBy(transaction).filter((coin) => coin !== undefined);
+    if (isInitiator && coins.length === contribution.inputs.length) wallet.recordTransaction(transaction);
     this.broadcastEnding(transaction, true);
   }
 

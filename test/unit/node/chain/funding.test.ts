@@ -57,6 +57,15 @@ function spending(transaction: Transaction, index = 0, amountSat = 900_000n): Tr
 
 const request = { type: 'fundChannel', amountSat: 500_000n, script: foreignScript, feeratePerKw: 1_000 } as const;
 
+describe('a splice in which the peer names a coin of the wallet as its own input', () => {
+  it.each([false, true])('leaves the coin free, also if this node began it: %s', (isInitiator) => {
+    const { wallet, funding, deposit } = setUp();
+    const contribution = { amountSat: 0n, inputs: [], outputs: [] };
+    funding.broadcastSplice(spending(deposit), { isInitiator, contribution });
+    expect(wallet.balance()).toMatchObject({ confirmedSat: 1_000_000n, reservedSat: 0n });
+  });
+});
+
 describe('the coins of an opening', () => {
   it('are reserved for it, spent by its broadcast and free after its end', () => {
     const { wallet, funding, events, offered } = setUp();
