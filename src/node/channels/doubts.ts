@@ -1,5 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/reestablish.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
@@ -71,8 +72,11 @@ export class Doubts {
   withholds(transaction: Transaction): boolean {
     const [input] = transaction.ins;
     if (input === undefined || transaction.locktime >>> 24 !== COMMITMENT_LOCKTIME) return false;
-    const channel = this.#channels().find(
-      ({ data: { funding } }) => funding?.outputIndex === input.index && equals(funding.txid, input.hash),
+    const isSpent = ({ funding }: Pick<ChannelData, 'funding'>): boolean =>
+      funding?.outputIndex === input.index && equals(funding.txid, input.hash);
+    // A commitment is offered again with each block, also when a splice or a reorg has changed the channel's funding.
+    const channel = this.#channels().find(({ data }) =>
+      [data, ...(data.splices ?? []), ...(data.formerFundings ?? [])].some(isSpent),
     );
     if (channel === undefined || channel.rivalTxids.includes(transaction.getId())) return false;
     this.#withheld.set(channel.index, transaction);
