@@ -20,6 +20,7 @@ import type { StreamListener } from '../services/stream-channels/streams.ts';
 import { streamEvent } from './api/trade/stream-views.ts';
 import type { BlockHandlers } from './chain/chain-follower.ts';
 import { lacksAlias, newAlias } from './channels/aliases.ts';
+import { SpliceAllowance } from './channels/splice-allowance.ts';
 import { PeerRouter } from './network/peer-router.ts';
 import type { NodeParts } from './node-parts.ts';
 
@@ -221,6 +222,8 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     accepter,
     featuresWith: (nodeId) => peers.channelFeatures(nodeId),
     send: (nodeId, messages) => peers.send(nodeId, messages),
+    disconnect: (nodeId, reason) => void peers.disconnect(nodeId, reason),
+    allowance: new SpliceAllowance(clock),
     // A Lightning peer sends all of its gossip over this link. Any peer sends its `channel_update` of a private channel
     // here, which gossip refuses and invoices need (BOLT 7).
     onGossip(nodeId, bytes) {

@@ -14,6 +14,7 @@ import type { PeerStorage } from '../backup/peer-storage.ts';
 import type { ChannelAccepter } from '../channels/channel-accepter.ts';
 import type { ChannelOpener } from '../channels/channel-opener.ts';
 import type { Doubts } from '../channels/doubts.ts';
+import type { SpliceAllowance } from '../channels/splice-allowance.ts';
 
 export interface PeerRouterOptions {
   readonly channels: ChannelManager;
@@ -24,6 +25,8 @@ export interface PeerRouterOptions {
   /** Returns the features of channels that are negotiated with a connected peer. */
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
+  readonly disconnect: (nodeId: NodeId, reason: string) => void;
+  readonly allowance: Pick<SpliceAllowance, 'refusal'>;
   /** Gets the BOLT 7 messages that a peer sends only to us, such as its policy for a private channel. */
   readonly onGossip: (nodeId: NodeId, bytes: Uint8Array) => void;
   readonly onStream: (nodeId: NodeId, message: StreamMessage) => void;
@@ -121,7 +124,7 @@ export class PeerRouter implements PeerHandlers {
   }
 
   #toChannel(nodeId: NodeId, channelId: Uint8Array, message: Message, bytes: Uint8Array): void {
-    const { channels, backlog, opener, peerLog } = this.#options;
+    const { channels, backlog, opener, peerLog, allowance } = this.#options;
     backlog.run(nodeId, bytes.length, (turn) => {
       if (message.type === 'error' || message.type === 'warning') {
         peerLog(nodeId)?.warn(
@@ -135,7 +138,10 @@ export class PeerRouter implements PeerHandlers {
         }
       }
       const channel = channels.find(nodeId, channelId);
-      if (channel !== undefined && message.type === 'funding_signed') {
+      const refusal = channel && allowance.refusal(channel, message, bytes.length);
+      if (refusal !== undefined) {
+        turn.afterCommit(() => this.#hangUp(nodeId, channelId, refusal));
+      } else if (channel !== undefined && message.type === 'funding_signed') {
         opener.signed(channel, message, bytes, turn);
       } else if (channel !== undefined) {
         if (message.type === 'channel_reestablish') this.#options.onReestablish?.(channel, message, turn);
@@ -144,6 +150,13 @@ export class PeerRouter implements PeerHandlers {
         this.#refuseUnknown(nodeId, channelId, turn);
       }
     });
+  }
+
+  #hangUp(nodeId: NodeId, channelId: Uint8Array, reason: string): void {
+    const { send, disconnect, peerLog } = this.#options;
+    peerLog(nodeId)?.warn({ peer: nodeId }, `closing the connection: ${reason}`);
+    send(nodeId, [encodeMessage({ type: 'warning', channelId, data: fromString(reason, 'ascii') })]);
+    disconnect(nodeId, reason);
   }
 
   /**

@@ -141,6 +141,8 @@ export class Bench {
       peerLog: () => silentLog,
       featuresWith: opening.featuresWith,
       send,
+      disconnect: (nodeId) => this.#leave(`disconnect ${nodeId}`),
+      allowance: { refusal: () => undefined },
       onGossip: (nodeId) => void this.left.push(`gossip of ${nodeId}`),
       onStream: (nodeId, { type }) => void this.left.push(`${type} of ${nodeId}`),
       onOnionMessage: () => {},

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
@@ -95,6 +96,20 @@ describe('a node that splices', () => {
     await mesh.mine(10);
     await mesh.settle();
     expect([lastOf(carol).lifecycle, lastOf(carol).data.formerFundings?.length]).toEqual(['normal', 1]);
+  });
+
+  it('takes 4 MB of negotiations a day from a peer, and hangs up on more', async () => {
+    const { mesh, bob, carol } = await setUp();
+    const { channelId } = lastOf(carol).data;
+    const abort = encodeMessage({ type: 'tx_abort', channelId: channelId!, data: new Uint8Array(65_000) });
+    let echoes = 0;
+    carol.loses = (type) => type === 'tx_abort' && ++echoes > 0;
+    bob.node.peers.send(carol.nodeId, Array(70).fill(abort));
+    await mesh.runFor(10_000);
+    expect(echoes).toBe(61);
+    expect(mesh.problems).toContainEqual(expect.stringContaining('at most 4000000 bytes a day'));
+    await mesh.runFor(600_000);
+    expect(await mesh.outcome(splice(bob, OUT))).toMatchObject({ isBroadcast: true });
   });
 
   it('frees its coins after a minute if the peer falls silent', async () => {
