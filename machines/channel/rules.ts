@@ -129,6 +129,10 @@ function commitmentViolation(
   }
   if (data.commitmentBatch !== undefined && message.fundingTxid === undefined)
     return new ChannelViolation('batch_funding_txid', 'expected funding_txid in each message of a batch', 'error');
+  // The row and the journal take a message of a batch unchecked, and one for an ended funding is never checked.
+  const { length } = message.htlcSignatures;
+  if (data.commitmentBatch !== undefined && length > htlcs.size)
+    return new ChannelViolation('batch_signatures', `expected at most ${htlcs.size} HTLC signatures, got ${length}`);
   if (isBatchIncomplete(data)) return undefined;
   return violationOnAnyFunding(data, (channel) => {
     const signed = signaturesFor(data, message, channel.funding);

@@ -269,6 +269,14 @@ describe('a batch', () => {
     expect(complaintsOf(large.bob)).toEqual(['warning: expected a batch of at most 20 messages, got 21']);
   });
 
+  it('cannot fill the row with more signatures than the channel has HTLCs', () => {
+    const pair = withBatch();
+    pair.deliverOne(pair.alice);
+    tamper(pair.alice, { fundingTxid: new Uint8Array(32), htlcSignatures: Array(1_000).fill(WRONG) });
+    pair.deliverOne(pair.alice);
+    expect(complaintsOf(pair.bob)).toEqual(['warning: expected at most 1 HTLC signatures, got 1000']);
+  });
+
   it('may sign fundings that a lock has ended meanwhile', () => {
     const pair = before('');
     seeSplice(pair.alice, 3);
