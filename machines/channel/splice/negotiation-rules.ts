@@ -30,6 +30,9 @@ export const MAX_REPLACEMENTS = 10;
 /** The row keeps each aborted attempt for which this node has signed a commitment. */
 export const MAX_ABORTED_SPLICES = 100;
 
+/** From this number on, a lock time is a time and no height. */
+const LOCKTIME_THRESHOLD = 500_000_000;
+
 export const contributionIn = (message: Proposal | Acceptance): Sat =>
   'fundingContributionSatoshis' in message
     ? message.fundingContributionSatoshis
@@ -68,6 +71,8 @@ export function proposalFault(channel: SplicedChannel, message: Proposal): Fault
   // This node could only leave the peer's replacement, which would silently undo what its owner has asked for.
   if (splicesOf(channel.data).some(({ isInitiator }) => isInitiator))
     return 'the pending splice was begun by this node, which replaces it itself';
+  // With such a lock time, the peer could make a restored node or a tower take the splice for a commitment.
+  if (message.locktime >= LOCKTIME_THRESHOLD) return `expected a block height as the locktime, got ${message.locktime}`;
   return (
     attemptFault(channel, feerateIn(message)) ?? capacityFault(channel, { local: 0n, remote: contributionIn(message) })
   );

@@ -44,6 +44,7 @@ describe('an initiator that lies', () => {
     ['alice splice_init', { fundingFeeratePerkw: 100 }, 'a feerate of at least 253'],
     ['alice splice_init', { fundingContributionSatoshis: 20_000_000n }, 'a capacity of at most'],
     ['alice splice_init', { fundingContributionSatoshis: 150_000n }, 'a funding output of 1150000 sat'],
+    ['alice splice_init', { locktime: 0x20000001 }, 'a block height as the locktime'],
     ['alice splice_init', { fundingFeeratePerkw: 1_100 }, 'a fee of at least'],
     ['alice tx_add_input', { serialId: 1n }, 'the wrong parity'],
     ['alice tx_add_input', { sequence: 0xfffffffe }, 'signals replaceability'],
