@@ -28,7 +28,11 @@ const atRest = {
   splice_init: proposal,
   tx_init_rbf: proposal,
   tx_abort: { guard: 'takesUpdates', actions: ['echoAbort', 'endQuiescence'] },
-  tx_signatures: { guard: 'repeatsSignatures' },
+  tx_signatures: [
+    // A block came before them. They are needed if a reorg removes it.
+    { guard: and(['lacksSignatures', not('breaksRule')]), actions: ['receiveSpliceSignatures', 'broadcastSplice'] },
+    { guard: 'repeatsSignatures' },
+  ],
   // `resumeSplice` sends the tx_abort, since it must come before all that is sent again.
   channel_reestablish: {
     guard: and([reestablishing, 'takesUpdates', 'namesUnknownSplice']),

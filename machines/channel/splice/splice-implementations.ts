@@ -28,6 +28,8 @@ export const spliceGuards = {
   signsFirst: ({ context }: Arguments) => signing.lastSplice(context.data).signsFirst,
   hasFaultyWitnesses: ({ context, event }: Arguments) =>
     event.type === 'tx_signatures' && signing.witnessesFault(context.data, event) !== undefined,
+  lacksSignatures: ({ context: { data } }: Arguments) =>
+    data.splices !== undefined && signing.lastSplice(data).remoteSignatures === undefined,
   repeatsSignatures: ({ context, event }: Arguments) =>
     event.type === 'tx_signatures' && signing.repeatsSignatures(context.data, event),
   hasNoSplice: ({ context }: Arguments) => context.data.splices === undefined,

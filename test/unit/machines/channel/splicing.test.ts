@@ -266,6 +266,17 @@ describe('on a new connection', () => {
     expect(talkAgain(pair).slice(0, 5)).toEqual(['alice tx_signatures', 'alice update_add_htlc', ...batch]);
   });
 
+  it('tx_signatures that a block has overtaken are kept for a reorg', () => {
+    const pair = splicingPair();
+    askToSplice(pair.alice, 100_000n);
+    talk(pair, 'alice tx_signatures');
+    seeSplice(pair.bob, 1);
+    pair.settle();
+    seeSplice(pair.bob, 0);
+    expect(lastBroadcast(pair.bob).toHex()).toBe(lastBroadcast(pair.alice).toHex());
+    expect(talkAgain(pair)).toEqual([]);
+  });
+
   it('lost locks count by channel_reestablish, and a repeated batch is smaller', () => {
     const pair = pendingPair();
     addHtlc(pair.alice, 5_000_000n);
