@@ -65,7 +65,7 @@ export function channelAt(
   environment: ChannelEnvironment,
 ): ChannelActor {
   const htlcs = new HtlcTable(rows);
-  const ordered = inChartOrder(channelMachine.root, value);
+  const ordered = inChartOrder(channelMachine.root, wholeValue(value));
   const snapshot = channelMachine.resolveState({ value: ordered, context: { data, htlcs, environment } });
   const actor = createActor(cachedLogic(channelMachine), { snapshot, input: { data, htlcs: rows, environment } });
   htlcs.attach(actor);

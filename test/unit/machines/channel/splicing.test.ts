@@ -166,6 +166,14 @@ describe('a splice', () => {
     expect(alice.outbox).toEqual([]);
   });
 
+  it('has its regions in the same order after a restart, as a replay needs it', () => {
+    const { alice } = pendingPair();
+    const regions = () => Object.keys(alice.actor.getSnapshot().value);
+    const before = regions();
+    alice.restart();
+    expect(regions()).toEqual(before);
+  });
+
   it('delays a cooperative close until it is locked', () => {
     const pair = pendingPair();
     pair.bob.send({ type: 'close', scriptpubkey: undefined, feeratePerKw: 1_000 });
