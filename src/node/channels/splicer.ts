@@ -10,6 +10,7 @@ import type { Output } from '../../../machines/interactive/construction.ts';
 import { isWitnessProgram, LEGACY_DUST_SAT } from '../../../machines/interactive/rules.ts';
 import { SHARED_INPUT_WEIGHT } from '../../../machines/interactive/weights.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
@@ -171,6 +172,7 @@ export class Splicer {
     const { wallet } = this.#options;
     const { local, remote } = negotiated(channel.data);
     const { scriptPubkey: script } = fundingOutput(local.fundingPubkey, remote.fundingPubkey);
+    const waiting = wallet.ownChange();
     const { transaction, outputIndexes } = wallet.fundTransaction({
       outputs: [{ script, amountSat: amountSat + feeFor(SHARED_INPUT_WEIGHT, feeratePerKw) }],
       feeratePerKw,
@@ -179,6 +181,9 @@ export class Splicer {
     const inputs = wallet.coinsSpentBy(transaction).flatMap((coin, place) => {
       const { hash: txid, index: outputIndex } = transaction.ins[place] ?? {};
       if (coin === undefined || txid === undefined || outputIndex === undefined) return [];
+      // The peer may demand this (BOLT 2, "The splice_ack Message"). A replaced parent would also void the splice.
+      if (waiting.some((each) => each.txid === displayTxid(txid)))
+        throw refused('a splice takes only confirmed coins, and this amount needs change that waits for a block');
       const path = { chain: coin.chain, index: coin.index };
       return { txid, outputIndex, amountSat: coin.amountSat, script: coin.script, path };
     });

@@ -46,6 +46,15 @@ describe('a node that splices', () => {
     expect([mesh.problems, journalFaults(mesh)]).toEqual([[], []]);
   });
 
+  it('brings no unconfirmed coin, since the peer may forbid that', async () => {
+    const { mesh, carol } = await setUp();
+    const { wallet } = carol.node;
+    const outputs = [{ script: wallet.newAddress().script, amountSat: wallet.balance().confirmedSat - 100_000n }];
+    wallet.recordTransaction(wallet.fundTransaction({ outputs, feeratePerKw: 1_000, reference: 'all' }).transaction);
+    await expect(mesh.outcome(splice(carol, IN))).rejects.toThrow('only confirmed coins');
+    expect(wallet.reservations()).toEqual([]);
+  });
+
   it('reads the transaction of a coin from its block if an earlier version did not keep it', async () => {
     const { mesh, carol } = await setUp();
     carol.database.run('DELETE FROM wallet_parents');
