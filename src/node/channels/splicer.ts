@@ -1,3 +1,4 @@
+import { equals } from 'uint8arrays/equals';
 import { matchesState } from 'xstate';
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
@@ -45,7 +46,7 @@ export class SpliceError extends RunnelError {
 }
 
 export interface SplicerOptions {
-  readonly channels: Pick<ChannelManager, 'get' | 'isFrozen'>;
+  readonly channels: Pick<ChannelManager, 'all' | 'get' | 'isFrozen'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly wallet: Wallet;
   readonly chain: Chain;
@@ -163,6 +164,12 @@ export class Splicer {
     const { data, htlcs, index } = channel;
     requireReady(channel);
     if (this.#options.channels.isFrozen(index)) throw refused('the channel is frozen');
+    // A peer could merge the two splices into one transaction, pay the output once, and keep the other amount.
+    const others = [...this.#options.channels.all()].filter((other) => other.index !== index).flatMap(pendingOutputs);
+    const isPending = ({ script, amountSat }: Output): boolean =>
+      others.some((other) => other.amountSat === amountSat && equals(other.script, script));
+    if (contribution.outputs.some(isPending))
+      throw refused('a pending splice of another channel pays the same amount to that address: change one of the two');
     const fault = requestFault({ data, htlcs, environment: this.#options }, { contribution, feeratePerKw });
     if (fault !== undefined) throw refused(fault);
   }
@@ -195,6 +202,9 @@ export class Splicer {
 }
 
 const refused = (reason: string): SpliceError => new SpliceError('splice_refused', reason);
+
+const pendingOutputs = ({ data: { spliceRequest, splices = [] } }: LiveChannel): Output[] =>
+  [spliceRequest, ...splices].flatMap((each) => each?.contribution.outputs ?? []);
 
 function requireReady({ lifecycle, value, isPaused }: LiveChannel): void {
   if (lifecycle !== 'normal') throw refused(`expected an open channel, but it is ${lifecycle}`);

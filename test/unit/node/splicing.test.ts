@@ -55,6 +55,15 @@ describe('a node that splices', () => {
     expect(wallet.reservations()).toEqual([]);
   });
 
+  it('does not pay the same output from two channels at once', async () => {
+    const { mesh, bob } = await setUp();
+    const fromFirst = (order: SpliceOrder) => mesh.outcome(bob.node.splicer.splice(channelsOf(bob)[0]!, order));
+    await mesh.outcome(splice(bob, OUT));
+    await expect(fromFirst(OUT)).rejects.toThrow('pays the same amount to that address');
+    const output = { ...OUT.output, amountSat: 100_001n };
+    expect(await fromFirst({ ...OUT, output })).toMatchObject({ isBroadcast: true });
+  });
+
   it('reads the transaction of a coin from its block if an earlier version did not keep it', async () => {
     const { mesh, carol } = await setUp();
     carol.database.run('DELETE FROM wallet_parents');
