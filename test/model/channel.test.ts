@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { channelMachine } from '../../machines/channel/channel.machine.ts';
 import { effort } from '../harness/effort.ts';
-import { closingWalkOf, pausedWalkOf, walkOf, zeroConfWalkOf, type Walk } from './commands.ts';
+import { closingWalkOf, pausedWalkOf, splicingWalkOf, walkOf, zeroConfWalkOf, type Walk } from './commands.ts';
 import { World } from './world.ts';
 
 /*
@@ -23,6 +23,7 @@ const CLOSING_MOVES = 80;
 /** States that honest nodes on a bad link never come to, and why. The hostile tests do. */
 const unreachable: Readonly<Record<string, string>> = {
   'connection.refusing': 'no channel fails between honest nodes',
+  'funding.locked': 'the step that enters it leaves it, and the walks count the locks instead',
   'lifecycle.failed': 'no channel fails between honest nodes',
   'lifecycle.fallenBehind': 'no node comes back from an old state',
   'lifecycle.closing.local': 'nobody goes on chain alone',
@@ -124,12 +125,14 @@ const regressions: readonly (readonly [string, Walk])[] = [
 ];
 
 const visited = new Set<string>();
+let locks = 0;
 
 function replay({ settings, commands }: Walk): void {
   const world = new World(settings);
   for (const command of commands) world.apply(command);
   world.finish();
   for (const state of world.visited) visited.add(state);
+  locks += world.pair.alice.data.formerFundings?.length ?? 0;
 }
 
 /** The paths of all atomic states of the chart. */
@@ -151,6 +154,11 @@ describe('walks of two honest nodes', () => {
 
   it('do so too where they ask for quiescence, and then agree on commitments and initiator', { timeout: 0 }, () => {
     fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
+  });
+
+  it('do so on every funding where they splice, replace and lock', { timeout: 0 }, () => {
+    fc.assert(fc.property(splicingWalkOf(MOVES / 2), replay), { numRuns: WALKS, seed: SEED });
+    expect(locks).toBeGreaterThan(WALKS / 2);
   });
 
   it('do so over a zero-conf channel, whose funding comes and goes', { timeout: 0 }, () => {

@@ -33,6 +33,14 @@ export type Command =
   | { readonly do: 'quiesce'; readonly by: Name }
   /** The minute of a pause is over, if there is one. */
   | { readonly do: 'timeOut'; readonly by: Name }
+  /** `by` adds the amount or takes a negative one out. If its own splice is pending, it replaces that. */
+  | { readonly do: 'splice'; readonly by: Name; readonly amountSat: bigint }
+  /** A block takes one of the attempts that both have signed. `which` counts among them, around and around. */
+  | { readonly do: 'mine'; readonly which: number }
+  /** `by` sees the attempt that a block holds at this depth, unless it has seen it deeper. */
+  | { readonly do: 'see'; readonly by: Name; readonly depth: number }
+  /** That block is removed, unless a side has locked the splice. */
+  | { readonly do: 'reorg' }
   | { readonly do: 'close'; readonly by: Name; readonly feeratePerKw: number };
 
 export interface Settings {
@@ -46,6 +54,8 @@ export interface Settings {
   readonly closes: boolean;
   /** Whether both offer `option_quiesce`. */
   readonly quiesces?: boolean;
+  /** Whether both offer `option_splice` beside that. */
+  readonly splices?: boolean;
   /** Each connection in turn negotiates option_simple_close or not. Default: none does. */
   readonly simpleClose?: readonly boolean[];
   readonly aliceDustLimitSatoshis: bigint;
@@ -110,6 +120,26 @@ export const pausedWalkOf = (length: number): fc.Arbitrary<Walk> =>
   fc.record({
     settings: settings.map((others): Settings => ({ ...others, begin: 'normal', quiesces: true })),
     commands: fc.array(fc.oneof(weighted(14, command), weighted(1, pause)), { maxLength: length, size: 'max' }),
+  });
+
+const spliced = fc.constantFrom(2_000n, 40_000n, 400_000n, -1_000n, -5_000n, -25_000n, -200_000n);
+
+const splicingCommand: fc.Arbitrary<Command> = fc.oneof(
+  weighted(30, command),
+  weighted(12, fc.record({ do: fc.constant('run' as const), steps: fc.integer({ min: 1, max: 6 }) })),
+  weighted(6, fc.record({ do: fc.constant('splice' as const), by: name, amountSat: spliced })),
+  weighted(5, fc.record({ do: fc.constant('see' as const), by: name, depth: fc.integer({ min: 1, max: 7 }) })),
+  weighted(4, fc.record({ do: fc.constant('connect' as const), first: name })),
+  weighted(2, fc.record({ do: fc.constant('mine' as const), which: fc.nat(3) })),
+  weighted(1, fc.record({ do: fc.constant('reorg' as const) })),
+  weighted(1, fc.record({ do: fc.constantFrom('cut' as const, 'restart' as const, 'timeOut' as const), by: name })),
+);
+
+/** Walks of an open channel that both sides splice again and again. */
+export const splicingWalkOf = (length: number): fc.Arbitrary<Walk> =>
+  fc.record({
+    settings: settings.map((others): Settings => ({ ...others, begin: 'normal', quiesces: true, splices: true })),
+    commands: fc.array(splicingCommand, { minLength: length / 2, maxLength: length, size: 'max' }),
   });
 
 const look = fc.record({ do: fc.constant('look' as const), by: name, isThere: fc.constantFrom(true, true, false) });

@@ -1,18 +1,27 @@
 import assert from 'node:assert/strict';
-import { negotiated } from '../../machines/channel/context.ts';
+import { negotiated, type ChannelContext } from '../../machines/channel/context.ts';
 import { localCommitment } from '../../machines/channel/requests.ts';
 import { endingOf, kindOfSpend } from '../../machines/channel/spending.ts';
 import { buildCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import type { OutputRow } from '../../machines/onchain/output.ts';
 import type { Party } from '../harness/channel/pair.ts';
+import { commonFundings } from './splices.ts';
 
 /**
- * Were `owner` to go on chain now, with what it holds: both know the transaction for what it is, and each of its
+ * Were `owner` to go on chain now, with what it holds on any funding: both know the transaction for what it is, and each of its
  * outputs is watched by the one that it belongs to, HTLCs by both, each from its side.
  */
 export function expectEnding(owner: Party, other: Party): void {
-  const { context } = owner.actor.getSnapshot();
   if (owner.data.localSignatures === undefined || other.data.localSignatures === undefined) return;
+  const [mine, theirs] = [owner.actor.getSnapshot().context, other.actor.getSnapshot().context];
+  for (const [own, others] of commonFundings(owner, other)) {
+    // Nobody signs the transaction of a splice before that, so no block can hold it.
+    if (own.localSignatures === undefined || others.localSignatures === undefined) continue;
+    expectEndingOn(owner, { ...mine, data: own }, other, { ...theirs, data: others });
+  }
+}
+
+function expectEndingOn(owner: Party, context: ChannelContext, other: Party, otherContext: ChannelContext): void {
   const request = localCommitment(negotiated(context.data), context.htlcs, context.environment.localPoint, 'latest');
   const built = buildCommitment(request.parameters, request.commitmentNumber, request.keys, request.spec);
   const event = {
@@ -21,7 +30,6 @@ export function expectEnding(owner: Party, other: Party): void {
     blockHeight: 200,
     depth: 1,
   } as const;
-  const otherContext = other.actor.getSnapshot().context;
   assert.equal(kindOfSpend(context, event), 'local', `${owner.name} knows its own commitment`);
   const kind = kindOfSpend(otherContext, event);
   const isNext = otherContext.data.remoteCommitmentNumber > otherContext.data.remoteRevocations;

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { commitmentSpec } from '../../machines/channel/balances.ts';
 import { negotiated } from '../../machines/channel/context.ts';
+import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
 import { localCommitment, remoteCommitment, type CommitmentRequest } from '../../machines/channel/requests.ts';
+import { onEachFunding } from '../../machines/channel/splice/fundings.ts';
 import { buildCommitment, type BuiltCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import { isTrimmed, openerCost } from '../../machines/commitment/fees.ts';
 import { lookupSecret, secretIndex } from '../../machines/commitment/secrets.ts';
@@ -10,18 +12,21 @@ import { verifyCommitmentSignatures } from '../../machines/commitment/signatures
 import type { CommitmentHtlc, CommitmentSpec } from '../../machines/commitment/spec.ts';
 import type { Side } from '../../machines/htlc/htlc-states.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import { hexOf } from '../../protocols/hex.ts';
 import { encodeJson } from '../../protocols/json.ts';
 import type { Party } from '../harness/channel/pair.ts';
 import type { Name } from './commands.ts';
 import { factsOf } from './htlc-facts.ts';
+import { commonFundings, onFunding } from './splices.ts';
 
 const FORMAT = 'anchors';
 
 /**
  * A side's latest commitment, folded here from the HTLCs' states and the table of `htlc-facts`: seen from its owner.
+ * `data` is the party's channel on one of its fundings.
  */
-export function latestSpec(party: Party, side: Side): CommitmentSpec {
-  const { data, htlcs } = party.actor.getSnapshot().context;
+export function latestSpec(party: Party, side: Side, data: ChannelData = party.data): CommitmentSpec {
+  const { htlcs } = party.actor.getSnapshot().context;
   const balance = { local: data.toLocalMsat, remote: data.toRemoteMsat };
   const standing: CommitmentHtlc[] = [];
   for (const { details, state, removal } of htlcs.rows()) {
@@ -56,6 +61,9 @@ const text = (spec: CommitmentSpec): string => encodeJson(inOrder(spec));
 const buildOf = ({ parameters, commitmentNumber, keys, spec }: CommitmentRequest): BuiltCommitment =>
   buildCommitment(parameters, commitmentNumber, keys, spec);
 
+const keyOf = ({ parameters, commitmentNumber }: CommitmentRequest): string =>
+  `${hexOf(parameters.fundingTxid)} ${commitmentNumber}`;
+
 interface Signed {
   readonly txid: string;
   readonly spec: string;
@@ -63,8 +71,8 @@ interface Signed {
 
 /** What must hold of both machines, whatever happens between them. */
 export class Invariants {
-  /** The commitments that were signed for each side, by their number. */
-  readonly #signedFor = { alice: new Map<number, Signed>(), bob: new Map<number, Signed>() };
+  /** The commitments that were signed for each side, by their funding and number. */
+  readonly #signedFor = { alice: new Map<string, Signed>(), bob: new Map<string, Signed>() };
   /** The numbers of each side's commitments whose secrets left. */
   readonly #revealed = { alice: -1, bob: -1 };
   /** Who made an update of its own: from then on its reserve stands. */
@@ -76,31 +84,16 @@ export class Invariants {
 
   /** After each event. `before` is the party's data from before it. */
   check(party: Party, other: Party, before: Party['data']): void {
-    const { context } = party.actor.getSnapshot();
-    const { data, htlcs } = context;
+    const { data } = party;
     if (data.remote === undefined) return;
-    for (const side of ['local', 'remote'] as const) {
-      const spec = latestSpec(party, side);
-      assert.equal(
-        text(commitmentSpec(data, htlcs, side, 'latest')),
-        text(spec),
-        `${party.name}'s view of the ${side} commitment`,
-      );
-      for (const version of [spec, commitmentSpec(data, htlcs, side, 'next')]) {
-        assert.ok(version.toLocalMsat >= 0n && version.toRemoteMsat >= 0n, `${party.name} sees a negative balance`);
-        const total = version.htlcs.reduce(
-          (sum, { amountMsat }) => sum + amountMsat,
-          version.toLocalMsat + version.toRemoteMsat,
-        );
-        assert.equal(total, data.fundingSatoshis * 1000n, `${party.name} sees the ${side} commitment out of balance`);
-      }
-    }
+    for (const channel of onEachFunding(negotiated(data))) this.#balanced(party, channel);
     for (const number of ['localCommitmentNumber', 'remoteCommitmentNumber', 'remoteRevocations'] as const) {
       assert.ok(data[number] >= before[number] && data[number] <= before[number] + 1, `${number} counts up by one`);
     }
     assert.ok(data.remoteCommitmentNumber - data.remoteRevocations <= 1, 'one unrevoked signature at most');
     if (data.remoteRevocations > before.remoteRevocations) this.#secretKept(party, other);
-    if (data.localCommitmentNumber > before.localCommitmentNumber) this.#accepted(party, other);
+    if (data.localCommitmentNumber > before.localCommitmentNumber)
+      for (const channel of onEachFunding(negotiated(data))) this.#accepted(party, other, channel);
     assert.ok(
       this.#revealed[party.name] < data.localCommitmentNumber,
       `${party.name} keeps a commitment that it revoked`,
@@ -128,12 +121,35 @@ export class Invariants {
     ] as const) {
       const mine = owner.actor.getSnapshot().context;
       const theirs = other.actor.getSnapshot().context;
-      const local = localCommitment(negotiated(mine.data), mine.htlcs, mine.environment.localPoint, 'latest');
-      const remote = remoteCommitment(negotiated(theirs.data), theirs.htlcs);
+      for (const [myChannel, theirChannel] of commonFundings(owner, other)) {
+      const local = localCommitment(myChannel, mine.htlcs, mine.environment.localPoint, 'latest');
+      const remote = remoteCommitment(theirChannel, theirs.htlcs);
       assert.equal(local.commitmentNumber, remote.commitmentNumber);
       assert.equal(text(local.spec), text(remote.spec));
       assert.deepEqual(buildOf(local).txid, buildOf(remote).txid);
-      assert.equal(mine.data.toLocalMsat, theirs.data.toRemoteMsat);
+      assert.equal(myChannel.toLocalMsat, theirChannel.toRemoteMsat);
+}
+    }
+  }
+
+  /** Both commitments on one funding are what the HTLCs' states say, and add up to its capacity. */
+  #balanced(party: Party, data: ChannelData): void {
+    const { htlcs } = party.actor.getSnapshot().context;
+    for (const side of ['local', 'remote'] as const) {
+      const spec = latestSpec(party, side, data);
+      assert.equal(
+        text(commitmentSpec(data, htlcs, side, 'latest')),
+        text(spec),
+        `${party.name}'s view of the ${side} commitment`,
+      );
+      for (const version of [spec, commitmentSpec(data, htlcs, side, 'next')]) {
+        assert.ok(version.toLocalMsat >= 0n && version.toRemoteMsat >= 0n, `${party.name} sees a negative balance`);
+        const total = version.htlcs.reduce(
+          (sum, { amountMsat }) => sum + amountMsat,
+          version.toLocalMsat + version.toRemoteMsat,
+        );
+        assert.equal(total, data.fundingSatoshis * 1000n, `${party.name} sees the ${side} commitment out of balance`);
+      }
     }
   }
 
@@ -141,30 +157,33 @@ export class Invariants {
   #signed(party: Party, other: Party, request: CommitmentRequest): void {
     const built = buildOf(request);
     const paid = built.outputs.reduce((sum, { amountSat }) => sum + amountSat, built.feeSatoshis);
-    assert.equal(paid, party.data.fundingSatoshis, 'outputs and fee are the capacity');
-    assert.equal(text(request.spec), text(latestSpec(party, 'remote')));
+    const channel = onFunding(party, request.parameters.fundingTxid);
+    assert.ok(channel, `${party.name} signs for a funding that it does not have`);
+    assert.equal(paid, channel.fundingSatoshis, 'outputs and fee are the capacity');
+    assert.equal(text(request.spec), text(latestSpec(party, 'remote', channel)));
     this.#aboveReserve(party, other, request.spec, other);
     const signed = { txid: Buffer.from(built.txid).toString('hex'), spec: text(request.spec) };
-    const known = this.#signedFor[other.name].get(request.commitmentNumber);
+    const known = this.#signedFor[other.name].get(keyOf(request));
     if (known !== undefined)
       assert.deepEqual(
         signed,
         known,
         `commitment ${request.commitmentNumber} of ${other.name} is signed again as it was`,
       );
-    this.#signedFor[other.name].set(request.commitmentNumber, signed);
+    this.#signedFor[other.name].set(keyOf(request), signed);
   }
 
   /**
    * `party` took a new commitment: it is the one that `other` signed, and the signatures that are kept for it are good.
    */
-  #accepted(party: Party, other: Party): void {
-    const { data, htlcs, environment } = party.actor.getSnapshot().context;
-    const spec = latestSpec(party, 'local');
-    const built = buildOf({ ...localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest'), spec });
+  #accepted(party: Party, other: Party, data: ChannelData): void {
+    const { htlcs, environment } = party.actor.getSnapshot().context;
+    const spec = latestSpec(party, 'local', data);
+    const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
+    const built = buildOf({ ...request, spec });
     assert.deepEqual(
       { txid: Buffer.from(built.txid).toString('hex'), spec: text(spec) },
-      this.#signedFor[party.name].get(data.localCommitmentNumber),
+      this.#signedFor[party.name].get(keyOf(request)),
     );
     const kept = data.localSignatures!;
     assert.equal(verifyCommitmentSignatures(built, kept.signature, kept.htlcSignatures), undefined);

@@ -10,19 +10,20 @@ import { signedClosing } from '../../src/lightning/channels/channel-wire.ts';
 import {
   addHtlc,
   ChannelPair,
-  fundingDepth,
   FUNDING_TXID,
   preimageOf,
   reachConfirming,
   reachNormal,
   type Party,
 } from '../harness/channel/pair.ts';
+import { SPLICING } from '../harness/channel/splices.ts';
 import { expectCloses } from './closes.ts';
 import type { Command, Name, Settings, Size } from './commands.ts';
 import { expectEnding } from './endings.ts';
 import { Invariants } from './invariants.ts';
 import { Ledger } from './ledger.ts';
 import { amountOf, pathsOf } from './measures.ts';
+import { askForSplice, SpliceChain } from './splices.ts';
 
 const names = ['alice', 'bob'] as const;
 /** Events between two looks at what would be, were the channel to end now. */
@@ -36,6 +37,7 @@ export class World {
   /** The states that were seen, as `lifecycle.normal`. */
   readonly visited = new Set<string>();
   readonly #invariants = new Invariants();
+  readonly #chain: SpliceChain;
   #events = 0;
   readonly #settings: Settings;
   readonly #pushMsat: bigint;
@@ -68,6 +70,7 @@ export class World {
       policies,
       features: this.#features,
     });
+    this.#chain = new SpliceChain(this.pair, (name, event) => this.#send(name, event));
     // An opener keeps what its first commitment costs and a reserve, or the opening is refused.
     const keepMsat =
       (openerCost('anchors', feeratePerKw, 0) + channelReserve(fundingSatoshis, defaultPolicy) + 1n) * 1000n;
@@ -82,6 +85,7 @@ export class World {
   get #features(): ChannelData['features'] {
     const { simpleClose = [false] } = this.#settings;
     if (simpleClose[this.#connections % simpleClose.length]) return ['option_simple_close'];
+    if (this.#settings.splices === true) return SPLICING;
     return this.#settings.quiesces === true ? (['option_quiesce'] as const) : undefined;
   }
 
@@ -98,7 +102,7 @@ export class World {
         });
         return;
       case 'depth':
-        if (this.pair.alice.data.remote !== undefined) this.#send(command.by, fundingDepth(this.pair, command.depth));
+        if (this.pair.alice.data.remote !== undefined) this.#deepen(command.by, command.depth);
         return;
       case 'look':
         this.#send(command.by, { type: command.isThere ? 'fundingSeen' : 'fundingMissing' });
@@ -148,6 +152,14 @@ export class World {
       case 'timeOut':
         this.#send(command.by, { type: 'quiescenceTimedOut' });
         return;
+      case 'splice':
+        return this.#observe(this.pair[command.by], 'splice', () => askForSplice(this.pair[command.by], command.amountSat));
+      case 'mine':
+        return this.#chain.mine(command.which);
+      case 'see':
+        return this.#chain.see(command.by, command.depth);
+      case 'reorg':
+        return this.#chain.reorg();
       case 'close':
         if (this.#settings.closes)
           this.#send(command.by, { type: 'close', scriptpubkey: undefined, feeratePerKw: command.feeratePerKw });
@@ -162,9 +174,10 @@ export class World {
     this.#connect('alice');
     this.#settle();
     if (this.#settings.quiesces === true) this.#endPause();
+    if (this.#settings.splices === true) this.#lockSplice();
     if (this.over || this.pair.alice.state('lifecycle').startsWith('opening')) return;
     if (names.some((name) => this.pair[name].state('lifecycle').startsWith('confirming'))) {
-      for (const name of names) this.#send(name, fundingDepth(this.pair, 6));
+      for (const name of names) this.#deepen(name, 6);
       this.#settle();
     }
     this.#drain();
@@ -184,6 +197,18 @@ export class World {
     this.#settle();
   }
 
+  /** A block takes the pending splice, if none has yet, and both lock it. */
+  #lockSplice(): void {
+    this.#chain.mine(0);
+    for (const name of names) this.#chain.see(name, 6);
+    this.#settle();
+    for (const name of names) assert.equal(this.pair[name].state('funding'), 'single');
+  }
+
+  #deepen(name: Name, depth: number): void {
+    this.#send(name, this.#chain.fundingDepth(this.pair[name], depth));
+  }
+
   #payOnceMore(): void {
     for (const name of names) {
       this.#add(name, 'msat', 3);
@@ -192,7 +217,7 @@ export class World {
     this.#drain();
     this.#expectBalances();
     if (!this.#settings.announce) return;
-    for (const name of names) this.#send(name, fundingDepth(this.pair, 6));
+    for (const name of names) this.#deepen(name, 6);
     this.#settle();
     for (const name of names) assert.equal(this.pair[name].state('announcement'), 'announced');
   }
@@ -228,8 +253,9 @@ export class World {
   #expectBalances(): void {
     const toBob = this.ledger.close();
     const { alice, bob } = this.pair;
-    assert.equal(alice.data.toLocalMsat, alice.data.fundingSatoshis * 1000n - this.#pushMsat - toBob);
-    assert.equal(bob.data.toLocalMsat, this.#pushMsat + toBob);
+    const openedMsat = this.#settings.fundingSatoshis * 1000n;
+    assert.equal(alice.data.toLocalMsat, openedMsat - this.#pushMsat - toBob + this.#chain.addedMsat('alice'));
+    assert.equal(bob.data.toLocalMsat, this.#pushMsat + toBob + this.#chain.addedMsat('bob'));
   }
 
   /** Both hold a mutual close that pays each what it has, and see it buried. */
