@@ -9,6 +9,7 @@ const outputCharts = () => import('../../../machines/onchain/output-charts.ts');
 const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   channel: async () => (await import('../../../machines/channel/channel.machine.ts')).channelMachine,
   batch: async () => (await import('../../../machines/batch/batch.machine.ts')).batchMachine,
+  interactive: async () => (await import('../../../machines/interactive/interactive.machine.ts')).interactiveMachine,
   htlc: async () => (await import('../../../machines/htlc/htlc.machine.ts')).htlcMachine,
   payment: async () => (await import('../../../machines/payment/payment.machine.ts')).paymentMachine,
   forwarding: async () => (await import('../../../machines/forwarding/forwarding.machine.ts')).forwardingMachine,

@@ -122,6 +122,10 @@ export const glossary: readonly Term[] = [
     meaning: 'A route is the chain of channels that a payment takes, with the amount and the expiry for each.',
   },
   {
+    name: 'splice',
+    meaning: 'A splice is a transaction that spends the funding output and makes a new one, so an open channel grows or shrinks.',
+  },
+  {
     name: 'tower',
     forms: ['watchtower'],
     meaning: 'A tower watches the chain for a node that is away, and broadcasts the penalty if its peer cheats.',

@@ -39,7 +39,7 @@ const special: Readonly<Record<string, Partial<Hints>>> = {
       'abandoned',
     ],
     spine: ['opening', 'confirming', 'normal', 'shuttingDown', 'signingClose', 'closing', 'closed'],
-    folded: ['lifecycle', 'quiescence'],
+    folded: ['lifecycle', 'quiescence', 'funding'],
     awaited: { isLocalCommitment: 'channel.lifecycle.failed' },
     ends: ['channel.lifecycle.closed', 'channel.lifecycle.abandoned'],
   },

@@ -2,6 +2,7 @@
 export const chartTitles = {
   channel: 'Channel',
   batch: 'Channels that are opened together',
+  interactive: 'Transaction that two nodes build',
   htlc: 'HTLC',
   payment: 'Payment',
   forwarding: 'Forwarding',
