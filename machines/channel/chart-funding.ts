@@ -69,7 +69,10 @@ export const funding = channelSetup.createStateConfig({
   initial: 'single',
   on: {
     splice: { actions: 'refuseRequest' },
-    splice_locked: [refuse, { actions: 'receiveLock' }],
+    splice_locked: [
+      { guard: and(['isFunded', 'breaksRule']), actions: answerViolation },
+      { guard: 'isFunded', actions: 'receiveLock' },
+    ],
     spliceDepth: [
       { guard: and(['isSpliceRemoved', not(isEnding)]), actions: ['noteSpliceDepth', 'broadcastSplice'] },
       { actions: 'noteSpliceDepth' },

@@ -196,13 +196,13 @@ type Gossip =
   | 'gossip_timestamp_filter';
 
 /**
- * How a machine took a message: `taken`; `ignored`; answered with a `warning`, after which the connection ends;
+ * How a machine took a message: `taken`; `ignored`; `aborted` with tx_abort; answered with a `warning`, after which the connection ends;
  * answered with an `error`, after which the channel fails, or an opening is `abandoned`; `repeated`, where the channel
  * has failed and the peer is told again why; `ended` because the peer said so. With it the reason, and whether that is
  * only that the message does not belong there.
  */
 export interface Answer {
-  readonly kind: 'taken' | 'ignored' | 'warning' | 'error' | 'abandoned' | 'repeated' | 'ended';
+  readonly kind: 'taken' | 'ignored' | 'aborted' | 'warning' | 'error' | 'abandoned' | 'repeated' | 'ended';
   readonly reason: string | undefined;
   readonly isUnexpected: boolean;
 }
@@ -249,7 +249,7 @@ export function answerTo(party: Party, message: Message): Answer {
   if (said.length > 0) {
     assert.deepEqual(said, ['warning']);
     // With the connection goes what we never signed.
-    const last = effects.filter(({ type }) => type !== 'htlcReturned').at(-1)?.type;
+    const last = effects.filter(({ type }) => type !== 'htlcReturned' && type !== 'spliceFailed').at(-1)?.type;
     assert.equal(last === 'disconnect' || last === 'channelUnusable', true);
     assert.equal(
       stateText(party),
@@ -258,6 +258,7 @@ export function answerTo(party: Party, message: Message): Answer {
     );
     return answer('warning');
   }
+  if (sent.includes('tx_abort')) return answer('aborted');
   return answer(effects.length === 0 && stateText(party) === before ? 'ignored' : 'taken');
 }
 

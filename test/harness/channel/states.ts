@@ -10,6 +10,7 @@ import {
   reachNormal,
   type PairOptions,
 } from './pair.ts';
+import { askToSplice, hear, SPLICING, talk } from './splices.ts';
 
 /** A pair at some point, and the party that is about to be told something wrong. */
 export interface Scene {
@@ -81,6 +82,18 @@ function negotiating(victim: Scene['victim'], features?: ['option_simple_close']
   return { pair, victim };
 }
 
+/** Alice splices, and both talk up to the message that `until` names: see `talk`. */
+const splicing = (victim: Scene['victim'], until?: string, then?: (pair: ChannelPair) => void): Scene =>
+  normal(
+    victim,
+    (pair) => {
+      askToSplice(pair.alice, 100_000n);
+      talk(pair, until);
+      then?.(pair);
+    },
+    { features: SPLICING },
+  );
+
 /**
  * Every state that a peer can meet, each by its name in the chart. Whatever is on the way when a scene begins is lost
  * with the connection.
@@ -116,6 +129,23 @@ export const scenes: Readonly<Record<string, () => Scene>> = {
     normal('alice', (pair) => {
       addHtlc(pair.bob, 1_000_000n);
       pair.deliverOne(pair.bob);
+    }),
+  'normal, may be spliced': () => normal('alice', () => {}, { features: SPLICING }),
+  'paused.responder': () => splicing('bob', 'alice splice_init'),
+  'negotiating.requested': () => splicing('alice', 'alice stfu'),
+  'negotiating.proposed': () => splicing('alice', 'alice splice_init'),
+  'negotiating.constructing, initiator': () => splicing('alice', 'alice tx_add_input'),
+  'negotiating.constructing, responder': () => splicing('bob', 'alice tx_add_input'),
+  'signing.awaitingCommitment': () => splicing('alice', 'bob commitment_signed'),
+  'signing.awaitingSignatures': () => splicing('alice', 'bob tx_signatures'),
+  'signing.signedFirst': () => splicing('bob', 'alice tx_signatures'),
+  aborting: () =>
+    splicing('bob', 'alice tx_add_input', ({ bob }) => hear(bob, { type: 'tx_remove_input', serialId: 0n })),
+  pending: () => splicing('alice'),
+  'pending, collecting': () =>
+    splicing('bob', undefined, (pair) => {
+      addHtlc(pair.alice, 1_000_000n);
+      talk(pair, 'alice commitment_signed');
     }),
   'shuttingDown.requested': () =>
     normal('alice', (pair) => {

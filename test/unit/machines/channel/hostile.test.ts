@@ -15,6 +15,7 @@ import { scenes } from '../../../harness/channel/states.ts';
  *
  * +  taken
  * .  ignored
+ * t  answered with tx_abort, which ends an attempt to splice, or confirms its end
  * w  a warning, and the connection ends: the message does not belong there; after a reconnection the channel goes on
  * (BOLT 1, BOLT 2)
  * W  the same, since the message breaks a rule where it belongs
@@ -47,6 +48,19 @@ const columns = {
   er: 'error',
   wa: 'warning',
   st: 'stfu',
+  si: 'splice_init',
+  sa: 'splice_ack',
+  ri: 'tx_init_rbf',
+  ra: 'tx_ack_rbf',
+  ai: 'tx_add_input',
+  ao: 'tx_add_output',
+  xi: 'tx_remove_input',
+  xo: 'tx_remove_output',
+  tc: 'tx_complete',
+  ts: 'tx_signatures',
+  ta: 'tx_abort',
+  sl: 'splice_locked',
+  sb: 'start_batch',
 } as const satisfies Record<string, MessageName>;
 
 const table = `
@@ -89,6 +103,7 @@ const expected = new Map(rows.map((row) => [row.slice(0, 46).trim(), row.slice(4
 const letters: Record<Answer['kind'], string> = {
   taken: '+',
   ignored: '.',
+  aborted: 't',
   warning: 'w',
   error: 'e',
   abandoned: 'a',
