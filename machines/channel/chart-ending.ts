@@ -59,7 +59,11 @@ export const closing = channelSetup.createStateConfig({
       {},
     ],
     // The commitment that a reorg removed spends the other funding, so it may never come back.
-    fundingChanged: { guard: 'hasLatestCommitment', target: 'failed', actions: ['forgetEnding', 'broadcastCommitment'] },
+    fundingChanged: {
+      guard: 'hasLatestCommitment',
+      target: 'failed',
+      actions: ['forgetEnding', 'broadcastCommitment'],
+    },
     fallBehind: {},
     removeHtlc: { actions: ['rememberRemoval', 'tellPreimage'] },
     preimageSeen: { actions: 'learnPreimage' },

@@ -88,7 +88,11 @@ export const funding = channelSetup.createStateConfig({
       description: 'The channel has one funding. (BOLT 2, "Channel Splicing")',
       on: {
         ...atRest,
-        fundingDepth: { guard: 'isUnlockedSpliceRemoved', target: 'pending', actions: ['undoSplice', 'tellFundingChanged'] },
+        fundingDepth: {
+          guard: 'isUnlockedSpliceRemoved',
+          target: 'pending',
+          actions: ['undoSplice', 'tellFundingChanged'],
+        },
       },
     },
     negotiating: {
@@ -221,7 +225,11 @@ export const funding = channelSetup.createStateConfig({
         '(BOLT 2, "Splice Completion")',
       always: [
         { guard: 'hasNoSplice', target: 'single' },
-        { guard: and([isEnding, 'isSpliceConfirmed']), target: 'single', actions: ['takeUpSplice', 'tellFundingChanged'] },
+        {
+          guard: and([isEnding, 'isSpliceConfirmed']),
+          target: 'single',
+          actions: ['takeUpSplice', 'tellFundingChanged'],
+        },
         { guard: and(['isLockedByBoth', not(isEnding)]), target: 'locked' },
         ...lockWhenDeep,
       ],

@@ -122,13 +122,13 @@ export class Invariants {
       const mine = owner.actor.getSnapshot().context;
       const theirs = other.actor.getSnapshot().context;
       for (const [myChannel, theirChannel] of commonFundings(owner, other)) {
-      const local = localCommitment(myChannel, mine.htlcs, mine.environment.localPoint, 'latest');
-      const remote = remoteCommitment(theirChannel, theirs.htlcs);
-      assert.equal(local.commitmentNumber, remote.commitmentNumber);
-      assert.equal(text(local.spec), text(remote.spec));
-      assert.deepEqual(buildOf(local).txid, buildOf(remote).txid);
-      assert.equal(myChannel.toLocalMsat, theirChannel.toRemoteMsat);
-}
+        const local = localCommitment(myChannel, mine.htlcs, mine.environment.localPoint, 'latest');
+        const remote = remoteCommitment(theirChannel, theirs.htlcs);
+        assert.equal(local.commitmentNumber, remote.commitmentNumber);
+        assert.equal(text(local.spec), text(remote.spec));
+        assert.deepEqual(buildOf(local).txid, buildOf(remote).txid);
+        assert.equal(myChannel.toLocalMsat, theirChannel.toRemoteMsat);
+      }
     }
   }
 

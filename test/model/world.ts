@@ -153,7 +153,9 @@ export class World {
         this.#send(command.by, { type: 'quiescenceTimedOut' });
         return;
       case 'splice':
-        return this.#observe(this.pair[command.by], 'splice', () => askForSplice(this.pair[command.by], command.amountSat));
+        return this.#observe(this.pair[command.by], 'splice', () =>
+          askForSplice(this.pair[command.by], command.amountSat),
+        );
       case 'mine':
         return this.#chain.mine(command.which);
       case 'see':

@@ -36,7 +36,9 @@ function withBobAddingNothing(steps: readonly Step[]): Step[] {
   const isAliceFirst = steps.find(({ message }) => message === 'tx_signatures')?.from === 'alice';
   return steps.map((step, at) => {
     const isSwapped =
-      step.message === 'tx_complete' || (isLastLost && at > begin) || (isAliceFirst && step.message === 'tx_signatures');
+      step.message === 'tx_complete' ||
+      (isLastLost && at > begin) ||
+      (isAliceFirst && step.message === 'tx_signatures');
     return isSwapped ? { ...step, from: step.from === 'alice' ? 'bob' : 'alice' } : step;
   });
 }

@@ -138,7 +138,11 @@ const splices = z
   .min(1)
   .max(MAX_REPLACEMENTS + 1);
 
-const abortedSplice = object<AbortedSplice>({ txid: hash, commitmentNumber: count, localContributionSat: signedAmount });
+const abortedSplice = object<AbortedSplice>({
+  txid: hash,
+  commitmentNumber: count,
+  localContributionSat: signedAmount,
+});
 
 const formerFunding = object<FormerFunding>({
   funding,

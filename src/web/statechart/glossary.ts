@@ -123,7 +123,8 @@ export const glossary: readonly Term[] = [
   },
   {
     name: 'splice',
-    meaning: 'A splice is a transaction that spends the funding output and makes a new one, so an open channel grows or shrinks.',
+    meaning:
+      'A splice is a transaction that spends the funding output and makes a new one, so an open channel grows or shrinks.',
   },
   {
     name: 'tower',

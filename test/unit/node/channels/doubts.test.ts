@@ -4,7 +4,13 @@ import { Alarms } from '../../../../src/common/alarms/alarms.ts';
 import { DoubtStore } from '../../../../src/lightning/channels/doubt-store.ts';
 import { Doubts } from '../../../../src/node/channels/doubts.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';
-import { askToSplice, commitmentsOf, lastBroadcast, seeSplice, splicingPair } from '../../../harness/channel/splices.ts';
+import {
+  askToSplice,
+  commitmentsOf,
+  lastBroadcast,
+  seeSplice,
+  splicingPair,
+} from '../../../harness/channel/splices.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';
 
 it('withholds our commitment on each funding of a channel in doubt, whichever a block holds', async () => {
@@ -16,10 +22,10 @@ it('withholds our commitment on each funding of a channel in doubt, whichever a 
   const database = openDatabase({ path: ':memory:' });
   new DoubtStore(database).doubtOnly([0]);
   const channels = { get: () => ({ index: 0, lifecycle: 'failed', data: alice.data, rivalTxids: [] }) };
-  const doubts = new Doubts(
-    { database, chainHash: REGTEST_CHAIN_HASH, randomBytes: (size) => new Uint8Array(size) },
-    { channels, alarms: new Alarms({ logger: silentLog }) } as unknown as ConstructorParameters<typeof Doubts>[1],
-  );
+  const doubts = new Doubts({ database, chainHash: REGTEST_CHAIN_HASH, randomBytes: (size) => new Uint8Array(size) }, {
+    channels,
+    alarms: new Alarms({ logger: silentLog }),
+  } as unknown as ConstructorParameters<typeof Doubts>[1]);
   await doubts.start();
   const withheld = () => transactions.map((transaction) => doubts.withholds(transaction));
   alice.send({ type: 'forceClose' });
