@@ -10,7 +10,15 @@ import { exitStatus, NotDoneError } from './exit.ts';
 import { checkFee } from './fee-check.ts';
 import { followFeed } from './feed.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
-import { createProgress, followChannel, followInvoice, followPayment, followSplice, showing, type Progress } from './follow.ts';
+import {
+  createProgress,
+  followChannel,
+  followInvoice,
+  followPayment,
+  followSplice,
+  showing,
+  type Progress,
+} from './follow.ts';
 import { checkDelivery, followInbox, NOT_HIDDEN } from './mail.ts';
 import type { Surroundings } from './main.ts';
 import { jitNote } from './render/liquidity.ts';

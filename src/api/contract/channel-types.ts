@@ -130,7 +130,9 @@ const limits = z
   .object({
     dustLimitSat: limitSat,
     channelReserveSat: limitSat.meta({ description: 'Balance that the other side must always keep' }),
-    maxHtlcValueInFlightMsat: limitMsat.meta({ description: '21 million bitcoin or more means that there is no limit' }),
+    maxHtlcValueInFlightMsat: limitMsat.meta({
+      description: '21 million bitcoin or more means that there is no limit',
+    }),
     htlcMinimumMsat: limitMsat,
     maxAcceptedHtlcs: u16,
     toSelfDelay: u16.meta({

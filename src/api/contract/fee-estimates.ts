@@ -32,7 +32,9 @@ export const feeEstimatesMethods = {
           .enum(['withdraw', 'open', 'close', 'bumpfee', 'consolidate', 'spliceIn', 'spliceOut'])
           .meta({ description: 'What the transaction would do' }),
         address: bitcoinAddress.optional().meta({ description: 'Address that a withdrawal or a splice out would pay' }),
-        amountSat: sat.optional().meta({ description: 'Amount of a withdrawal or a splice, or capacity of all new channels' }),
+        amountSat: sat
+          .optional()
+          .meta({ description: 'Amount of a withdrawal or a splice, or capacity of all new channels' }),
         all: z.boolean().optional().meta({ description: 'The withdrawal or the splice would move all that it can' }),
         belowSat: sat.optional().meta({ description: 'Only coins below this amount would be merged' }),
         numChannels: integer(1, MAX_CHANNELS_AT_ONCE)
@@ -56,15 +58,19 @@ export const feeEstimatesMethods = {
     output: z.object({
       feeSat: sat.meta({ description: 'Fee that this node would pay' }),
       amountSat: sat.meta({
-        description: 'Amount that the fee is paid for: what is sent or spliced, the capacity of the channels, or what returns',
+        description:
+          'Amount that the fee is paid for: what is sent or spliced, the capacity of the channels, or what returns',
       }),
       feeratePerKw: z.int().optional().meta({
-        description: 'Feerate that the node chose for a withdrawal, an opening or a splice; absent if the call named one',
+        description:
+          'Feerate that the node chose for a withdrawal, an opening or a splice; absent if the call named one',
       }),
       leaseWarning: z
         .string()
         .optional()
-        .meta({ description: 'Given if the close or splice would break the lease of a channel that this node has sold' }),
+        .meta({
+          description: 'Given if the close or splice would break the lease of a channel that this node has sold',
+        }),
       reserveWarning: reserveWarning.meta({
         description: 'Present if the action would leave HTLCs in flight without the coins that their claims need',
       }),

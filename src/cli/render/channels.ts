@@ -112,7 +112,12 @@ export function renderChannel(channel: Channel): string {
   ];
   if (channel.splice !== undefined) parts.push(section('pending splice', renderSplice(channel.splice)));
   if (channel.formerFundings !== undefined)
-    parts.push(section('former fundings, and the splices that replaced them (sat)', renderFormerFundings(channel.formerFundings)));
+    parts.push(
+      section(
+        'former fundings, and the splices that replaced them (sat)',
+        renderFormerFundings(channel.formerFundings),
+      ),
+    );
   if (channel.why !== undefined) parts.push(section('why', renderWhy(channel.why)));
   if (channel.pending !== undefined) parts.push(section('pending', renderPendingBody(channel.pending)));
   if (channel.closingTree !== undefined) parts.push(section('transactions', renderClosingTree(channel.closingTree)));

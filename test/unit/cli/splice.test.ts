@@ -39,7 +39,9 @@ it.each([
 });
 
 it('does not call a splice failed if the node stops during it', async () => {
-  await start({ spliceOut: () => Promise.reject(new ApiError('unavailable', 'node_stopping', 'the node is stopping')) });
+  await start({
+    spliceOut: () => Promise.reject(new ApiError('unavailable', 'node_stopping', 'the node is stopping')),
+  });
   const stderr = expect.stringContaining('it is not known whether the channel was spliced');
   expect(await runnel('splice', 'out', 'bob', '50000')).toMatchObject({ status: 5, stderr });
 });

@@ -44,7 +44,11 @@ export async function replaceSplice(
 ): Promise<Output<'bumpfee'>> {
   const { chain } = node.options;
   await checkRelayed(chain, feeratePerKw);
-  const { order, bumpedTxid } = replacing(channel, txid, feeratePerKw ?? (await chain.feeratePerKw(BUMP_TARGET_BLOCKS)));
+  const { order, bumpedTxid } = replacing(
+    channel,
+    txid,
+    feeratePerKw ?? (await chain.feeratePerKw(BUMP_TARGET_BLOCKS)),
+  );
   const { data } = channel;
   const { splice, ...warned } = await spliced(node.splicer, channel, order);
   const signed = splice.remoteSignatures && signedSplice(signingOf(data, splice), channel.keys);

@@ -13,7 +13,14 @@ import type { SpliceOrder, SpliceOutcome, Splicer } from '../../channels/splicer
 import type { Provider } from '../../liquidity/selling/provider.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { findLiveChannel } from '../refs/find-channel.ts';
-import { planIn, planOut, scriptOut, spliceFeerate, type PlannedSplice, type SpliceOrderParts } from './splice-orders.ts';
+import {
+  planIn,
+  planOut,
+  scriptOut,
+  spliceFeerate,
+  type PlannedSplice,
+  type SpliceOrderParts,
+} from './splice-orders.ts';
 
 /** The parts of a node that these methods use. */
 export interface SpliceApiParts extends SpliceOrderParts, OwnChannels, NodeNames {
@@ -83,8 +90,13 @@ export async function spliced(
     return { splice, warning };
   } catch (error) {
     if (!(error instanceof RunnelError) || error.code !== 'node_stopping') throw error;
-    throw new ApiError('unavailable', 'node_stopping', 'the node is stopping, and the splice may go on after its start', {
-      hint: 'do not repeat the command before `runnel channel <channel>` shows that it was not done',
-    });
+    throw new ApiError(
+      'unavailable',
+      'node_stopping',
+      'the node is stopping, and the splice may go on after its start',
+      {
+        hint: 'do not repeat the command before `runnel channel <channel>` shows that it was not done',
+      },
+    );
   }
 }

@@ -34,7 +34,10 @@ export const FUNDING_SCRIPT: Uint8Array = Uint8Array.of(0, 32, ...new Uint8Array
 /** The funding output that a splice spends is one of its inputs. */
 const MAX_COINS = MAX_COUNT - 1;
 
-export async function spliceFeerate({ options: { chain } }: SpliceOrderParts, given: number | undefined): Promise<number> {
+export async function spliceFeerate(
+  { options: { chain } }: SpliceOrderParts,
+  given: number | undefined,
+): Promise<number> {
   await checkRelayed(chain, given);
   return given ?? chain.feeratePerKw(FUNDING_TARGET_BLOCKS);
 }
@@ -55,7 +58,10 @@ export function planIn(
     const plan = node.splicer.preview(channel, order);
     const { length } = plan.contribution.inputs;
     if (length <= MAX_COINS) return { order, amountSat, ...plan };
-    throw new WalletError('transaction_too_large', `a splice can spend at most ${MAX_COINS} coins, and needs ${length}`);
+    throw new WalletError(
+      'transaction_too_large',
+      `a splice can spend at most ${MAX_COINS} coins, and needs ${length}`,
+    );
   } catch (error) {
     // The wallet's own figures are those of a new channel, whose transaction is smaller.
     if (!(error instanceof WalletError) || !['insufficient_funds', 'fee_reserve'].includes(error.code)) throw error;

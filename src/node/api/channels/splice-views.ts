@@ -38,7 +38,10 @@ export function spliceView(node: Pick<EndingParts, 'height' | 'options'>, channe
   return { ...facts, text: `${whose} splice to ${facts.capacitySat} sat ${waitOf(channel, facts)}` };
 }
 
-function waitOf({ value }: Channel, { state, confirmations, confirmationsNeeded }: Omit<PendingSplice, 'text'>): string {
+function waitOf(
+  { value }: Channel,
+  { state, confirmations, confirmationsNeeded }: Omit<PendingSplice, 'text'>,
+): string {
   const away = value.connection === 'offline' ? '; the peer is offline' : '';
   switch (state) {
     case 'signing':
@@ -70,7 +73,10 @@ export const pendingSplices = (node: EndingParts): NonNullable<Output<'pending'>
     };
   });
 
-export function formerFundingsView({ funding, formerFundings }: ChannelData): Pick<Output<'channel'>, 'formerFundings'> {
+export function formerFundingsView({
+  funding,
+  formerFundings,
+}: ChannelData): Pick<Output<'channel'>, 'formerFundings'> {
   if (funding === undefined || formerFundings === undefined) return {};
   return {
     formerFundings: formerFundings.map((former, place) => ({

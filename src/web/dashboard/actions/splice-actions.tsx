@@ -141,7 +141,13 @@ export function RaiseSpliceFee(props: {
     };
   };
   return (
-    <SpendAction client={client} needs="bumpfee" title="Raise the fee of the splice" button="Raise the fee …" quote={quote}>
+    <SpendAction
+      client={client}
+      needs="bumpfee"
+      title="Raise the fee of the splice"
+      button="Raise the fee …"
+      quote={quote}
+    >
       <p>The peer signs a replacement. The change of the splice pays the difference, or else our balance does.</p>
       <Field
         name="feerate"

@@ -100,8 +100,9 @@ describe('a splice out', () => {
       message: expect.stringContaining(`at most ${amountSat} sat can be taken out`),
       details: { sendableSat: String(amountSat) },
     });
-    await expect(mesh.bob.spliceOut({ channel: 'alice', all: true })).rejects.toThrow('nothing can be taken out');
     expect(await mesh.alice.spliceOut({ channel, all: true })).toMatchObject({ amountSat });
+    await lock();
+    await expect(mesh.alice.spliceOut({ channel, all: true })).rejects.toThrow('nothing can be taken out');
   });
 });
 
@@ -176,14 +177,16 @@ it('events follow a splice to its lock', async () => {
   for await (const event of events) {
     if (event.type !== 'channel') continue;
     if (event.splice !== undefined) seen.add(`${event.splice.state} ${event.splice.confirmations}`);
-    else if (event.remoteMsat === 1_050_000_000n) break;
+    else if (event.remoteMsat === 550_000_000n) break;
   }
   expect([...seen]).toEqual(['signing 0', 'unconfirmed 0', 'confirming 1', 'confirming 2', 'locking 3']);
 });
 
 it('a cooperative close says that it waits for the lock, and then goes on', async () => {
   const { txid } = await mesh.alice.spliceOut({ channel, amountSat: 50_000n });
-  expect(render('close', await mesh.alice.close({ channel }))).toContain('The close waits until both sides have locked');
+  expect(render('close', await mesh.alice.close({ channel }))).toContain(
+    'The close waits until both sides have locked',
+  );
   await expect(mesh.alice.bumpfee({ txid, feeratePerKw: 9_000 })).rejects.toThrow('the channel is being closed');
   await lock();
   expect(await detail()).toMatchObject({ state: 'closing', closing: { kind: 'mutual' } });

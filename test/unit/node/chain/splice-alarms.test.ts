@@ -12,7 +12,7 @@ it("an alarm stands while the peer's signatures for a splice do not come, also a
   const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
   await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
   await mesh.settle();
-  alice.loses = (type) => type === 'tx_signatures';
+  bob.loses = (type) => type === 'tx_signatures';
   const begun = await mesh.outcome(nodeApi(alice.node).spliceIn({ channel: bob.nodeId, amountSat: 50_000n }));
   expect([begun.warning, stalled(bob)]).toEqual([expect.stringContaining('do not repeat'), []]);
 
@@ -24,7 +24,7 @@ it("an alarm stands while the peer's signatures for a splice do not come, also a
   const { splices } = await mesh.outcome(nodeApi(bob.node).pending({}));
   expect(splices).toMatchObject([{ state: 'signing', txid: begun.txid }]);
 
-  alice.loses = () => false;
+  bob.loses = () => false;
   await mesh.runFor(200_000);
   expect([stalled(alice), stalled(bob)]).toEqual([[], []]);
 });

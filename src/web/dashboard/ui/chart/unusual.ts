@@ -19,7 +19,8 @@ const UNUSUAL_GUARDS = new Set([
   'asksTooOften',
   'isProposalOverdue',
 ]);
-const UNUSUAL_ACTION = /^(?:fail|warn|refuse|hangUp|drop|noteRefused|abort|sendAbort|leaveAttempt|takeUpSplice|undoSplice)/;
+const UNUSUAL_ACTION =
+  /^(?:fail|warn|refuse|hangUp|drop|noteRefused|abort|sendAbort|leaveAttempt|takeUpSplice|undoSplice)/;
 const UNUSUAL_TARGET = /\.(?:abandoned|failed|fallenBehind|closing\.(?!mutual|simple))/;
 
 /** Tells whether a transition is a fault, a refusal, an interruption, or an end other than a cooperative close. */
