@@ -7,6 +7,7 @@ import type { CompareReport, ComparedRange, Divergence, Version } from '../../se
 import type { Judgement } from '../../services/audit/judge-files.ts';
 import { headlineOf, headlineOfAll } from '../../services/audit/report-words.ts';
 import type { AuditReport } from '../../services/audit/report.ts';
+import type { AuditedFunding } from '../../services/audit/splice-record.ts';
 import type { StreamProof } from '../../services/audit/stream-proof.ts';
 
 export function renderExport({ channelId, first, numEntries, headHash, numWithheld }: Output<'audit'>): string {
@@ -45,6 +46,7 @@ export function renderReport(report: AuditReport): string {
     headlineOf(report),
     ...(failure ? [section('WHAT IS WRONG', failureText(failure))] : []),
     ...channelText(report),
+    ...(report.fundings ? [section('FUNDINGS', fundingsText(report.fundings))] : []),
     section(holds ? 'WHAT IS CORRECT' : 'WHAT IS CORRECT BEFORE THAT', checkedText(report)),
     ...(notChecked.length > 0
       ? [section('WHAT THIS DOES NOT PROVE', notChecked.map((each) => `- ${each}`).join('\n'))]
@@ -93,6 +95,21 @@ function channelText({ channel, state, entries }: AuditReport): string[] {
   });
   return [section('CHANNEL', facts)];
 }
+
+const fundingsText = (fundings: readonly AuditedFunding[]): string =>
+  table(
+    ['FUNDING', 'SHORT ID', 'STATUS', 'NODE ADDS (SAT)', 'PEER ADDS (SAT)', "NODE'S FEE (SAT)", 'CAPACITY (SAT)'],
+    fundings.map((each) => [
+      each.outpoint,
+      each.shortChannelId,
+      each.status,
+      each.nodeContributionSat,
+      each.peerContributionSat,
+      each.nodeFeeSat,
+      each.capacitySat,
+    ]),
+    '',
+  );
 
 function checkedText({ checked }: AuditReport): string {
   return list({
@@ -177,6 +194,7 @@ function versionText(version: Version): string {
   const facts = list({
     entry: version.sequence,
     txid: version.txid,
+    'funding txid': version.fundingTxid,
     "its owner's balance (sat)": formatMsat(BigInt(version.toOwnerMsat)),
     "the other's balance (sat)": formatMsat(BigInt(version.toPeerMsat)),
     'feerate (sat/kw)': version.feeratePerKw,

@@ -4,7 +4,7 @@ import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
-import { CommitmentLog, differenceOf, inOrder, type LogDifference } from './commitment-log.ts';
+import { CommitmentLog, differenceOf, inOrder, type LogDifference, type LoggedCommitment } from './commitment-log.ts';
 import type { Committed } from './committed.ts';
 import type { AuditHeader } from './header.ts';
 import type { AuditReport } from './report.ts';
@@ -58,6 +58,8 @@ export interface Version {
   readonly inFileOf: string;
   readonly sequence: number;
   readonly txid: DisplayTxid;
+  /** The commitment spends the funding output of this transaction. */
+  readonly fundingTxid: DisplayTxid;
   readonly toOwnerMsat: string;
   readonly toPeerMsat: string;
   readonly feeratePerKw: number;
@@ -143,10 +145,27 @@ function failureOf(pair: Pair): CompareReport['failure'] {
       [theirs.funding, theirs.fundingSatoshis, !theirs.isOpener],
     );
   return isOneChannel
-    ? undefined
+    ? failureOfSplices(a, b)
     : otherChannel(
         'the files give different keys or capacities for the same channel, so at least one of them is forged. The funding transaction in the chain shows which funding keys are real',
       );
+}
+
+/** A file that begins with a checkpoint has only its node's word for the splices before that. */
+function failureOfSplices({ fundings = [] }: AuditReport, other: AuditReport): CompareReport['failure'] {
+  const theirs = new Map(other.fundings?.map((each) => [each.outpoint, each]));
+  const disputed = fundings.find(({ outpoint, capacitySat, nodeContributionSat, peerContributionSat }) => {
+    const told = theirs.get(outpoint);
+    if (told === undefined) return false;
+    const mirrored = [told.capacitySat, told.peerContributionSat, told.nodeContributionSat];
+    return !same([capacitySat, nodeContributionSat, peerContributionSat], mirrored);
+  });
+  return (
+    disputed &&
+    otherChannel(
+      `the files give different contributions to the funding ${disputed.outpoint}, so at least one of them is forged`,
+    )
+  );
 }
 
 /** Two exports of one end are a harmless mix-up, unless they contradict each other. */
@@ -211,22 +230,22 @@ function firstDifference(sides: readonly [OwnersSide, OwnersSide]): Difference |
     const difference = differenceOf(side.owners, side.signers);
     return difference === undefined ? [] : [{ side, ...difference }];
   });
-  const place = ({ side, number }: Difference): number =>
-    (side.index === 0 ? side.owners : side.signers).get(number)?.sequence ?? 0;
+  const place = ({ side, versions }: Difference): number => versions[side.index].sequence;
   return found.sort((a, b) => place(a) - place(b))[0];
 }
 
 /** Reads both files again, to return the two versions in full. */
-function divergenceOf(pair: Pair, { side: { index, ownerId, signerId }, number, kind }: Difference): Divergence {
-  const find = (file: 0 | 1, owner: Side): Committed => {
+function divergenceOf(pair: Pair, { side, number, kind, versions }: Difference): Divergence {
+  const { index, ownerId, signerId } = side;
+  const find = (file: 0 | 1, owner: Side, { sequence, fundingTxid }: LoggedCommitment): Committed => {
     let found: Committed | undefined;
-    pair[file].verify({
-      onCommitted: (each) => void (each.owner === owner && each.request.commitmentNumber === number && (found = each)),
-    });
+    const isIt = (each: Committed): boolean =>
+      each.owner === owner && each.sequence === sequence && equals(each.request.parameters.fundingTxid, fundingTxid);
+    pair[file].verify({ onCommitted: (each) => void (isIt(each) && (found = each)) });
     if (found === undefined) throw new RangeError(`commitment ${number} cannot be found again`);
     return found;
   };
-  const [owners, signers] = [find(index, 'local'), find(index === 0 ? 1 : 0, 'remote')];
+  const [owners, signers] = [find(index, 'local', versions[0]), find(index === 0 ? 1 : 0, 'remote', versions[1])];
   const isSameTransaction = equals(owners.built.txid, signers.built.txid);
   return {
     ownerId,
@@ -234,7 +253,9 @@ function divergenceOf(pair: Pair, { side: { index, ownerId, signerId }, number, 
     commitmentNumber: number,
     kind,
     versions: [versionOf(ownerId, owners), versionOf(signerId, signers)],
-    explanation: explain(kind, isSameTransaction, ownerId, signerId),
+    explanation: equals(versions[0].fundingTxid, versions[1].fundingTxid)
+      ? explain(kind, isSameTransaction, ownerId, signerId)
+      : `${ownerId} has it on a funding for which the journal of ${signerId} has no such signature. So ${ownerId} has invented a splice, or ${signerId} has changed its journal or continued from an old copy of it. The chain shows which funding is real`,
   };
 }
 
@@ -252,6 +273,7 @@ function versionOf(inFileOf: string, { sequence, request, built, signature, htlc
     inFileOf,
     sequence,
     txid: displayTxid(built.txid),
+    fundingTxid: displayTxid(request.parameters.fundingTxid),
     toOwnerMsat: toLocalMsat.toString(),
     toPeerMsat: toRemoteMsat.toString(),
     feeratePerKw,

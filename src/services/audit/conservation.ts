@@ -1,25 +1,31 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onSplice, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import type { BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { ANCHOR_SAT, commitmentFee } from '../../../machines/commitment/fees.ts';
 import type { CommitmentSpec } from '../../../machines/commitment/spec.ts';
 import { toMsat, type Msat } from '../../../protocols/units.ts';
 import { AuditError } from './errors.ts';
 
-/** Checks that the balances of a channel add up to its capacity, as soon as it has balances. Throws `AuditError`. */
-export function expectWhole({
-  toLocalMsat,
-  toRemoteMsat,
-  fundingSatoshis,
-  localSignatures,
-  isRecovered,
-}: ChannelData): void {
+/**
+ * Checks that the balances of a channel add up to its capacity on each funding, as soon as it has balances. Throws
+ * `AuditError`.
+ */
+export function expectWhole(data: ChannelData): void {
+  expectWholeOn(data);
+  for (const splice of splicesOf(data)) expectWholeOn(onSplice(data, splice));
+}
+
+function expectWholeOn(data: ChannelData): void {
+  const { toLocalMsat, toRemoteMsat, fundingSatoshis, localSignatures, isRecovered } = data;
   if ((isRecovered || localSignatures === undefined) && toLocalMsat === 0n && toRemoteMsat === 0n) return;
   if (isRecovered)
     throw unbalanced(
       `expected no balances of a channel that came back from a backup, got ${toLocalMsat} and ${toRemoteMsat}`,
     );
   const capacityMsat = toMsat(fundingSatoshis);
-  if (toLocalMsat >= 0n && toRemoteMsat >= 0n && toLocalMsat + toRemoteMsat === capacityMsat) return;
+  // If a reorg removes a locked splice, a side may have spent more than it has on the funding before.
+  const mayOwe = localSignatures === undefined && (data.fundingSpend ?? data.ending) !== undefined;
+  if ((mayOwe || (toLocalMsat >= 0n && toRemoteMsat >= 0n)) && toLocalMsat + toRemoteMsat === capacityMsat) return;
   throw unbalanced(`expected balances that add up to ${capacityMsat} msat, got ${toLocalMsat} and ${toRemoteMsat}`);
 }
 

@@ -30,6 +30,7 @@ import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import type { OutputHtlc, OutputKind, OutputRow, OutputSpend, OutputState } from '../../../machines/onchain/output.ts';
+import { MAX_MSAT } from '../../../protocols/units.ts';
 import {
   added,
   amount,
@@ -60,6 +61,8 @@ const MAX_OUTPUTS = 2 * MAX_HTLCS + 4;
 /** One feerate waits, and each signed one is at another step of the exchange of signatures. */
 const MAX_FEE_UPDATES = 20;
 const commitmentNumber = z.int().min(0).max(MAX_COMMITMENT_NUMBER);
+/** `expectWhole` says when a balance may be negative. */
+const balance = z.bigint().min(-MAX_MSAT).max(MAX_MSAT);
 
 export const features = z.array(z.enum(channelFeatures)).max(channelFeatures.length).optional();
 
@@ -228,8 +231,8 @@ export const channelData = object<ChannelData>({
   shortChannelId: amount.optional(),
   localAlias: amount.optional(),
   remoteAlias: amount.optional(),
-  toLocalMsat: amount,
-  toRemoteMsat: amount,
+  toLocalMsat: balance,
+  toRemoteMsat: balance,
   feeratePerKw: count,
   feeUpdates: z
     .array(object<FeeUpdate>({ feeratePerKw: count, state: htlcState, isRefused: z.literal(true).optional() }))

@@ -16,6 +16,7 @@ export class AuditError extends RunnelError {
     | 'audit_balance'
     | 'audit_checkpoint'
     | 'audit_spend'
+    | 'audit_splice'
     | 'audit_gossip'
     | 'audit_incomplete';
 }

@@ -1,14 +1,19 @@
 import { equals } from 'uint8arrays';
+import { matchesState } from 'xstate';
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { closingRequest } from '../../../machines/channel/closing.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { isSignedByPeer } from '../../../machines/channel/simple-close-rules.ts';
-import { revokedNumberOf } from '../../../machines/channel/spending.ts';
+import { isMutualClose, revokedNumberOf } from '../../../machines/channel/spending.ts';
+import { lockedSplice, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import { inputsOf, signingOf } from '../../../machines/channel/splice/transaction.ts';
 import { closingSignedByRemote } from '../../../machines/commitment/closing-transaction.ts';
 import { isSettled, isStateOf } from '../../../machines/htlc/htlc-states.ts';
 import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
 import { AuditError } from './errors.ts';
 import { readSpend } from './spend.ts';
 
@@ -19,7 +24,7 @@ import { readSpend } from './spend.ts';
  */
 export function expectProven({ value, data, htlcs }: ChannelSnapshot): void {
   // If a channel was restored from a backup, nobody has signed its balances or HTLCs.
-  if (!data.isRecovered && data.localSignatures === undefined)
+  if (!data.isRecovered && data.localSignatures === undefined && !isSettledByOutputs(data))
     throw unproven('it lacks the peer’s signature of the latest commitment');
   if (data.isRecovered && (data.localSignatures !== undefined || htlcs.length > 0))
     throw unproven('a channel that came back from a backup knows of no commitment');
@@ -31,6 +36,31 @@ export function expectProven({ value, data, htlcs }: ChannelSnapshot): void {
   }
   expectAgreedClosing(data);
   expectCheater({ value, data });
+  expectSignedSplices({ value, data });
+}
+
+/**
+ * After a reorg has removed a locked splice, the peer has signed no present commitment on the funding before it. The
+ * balances then come from the transaction that spends that funding.
+ */
+const isSettledByOutputs = (data: ChannelData): boolean =>
+  data.fundingSpend !== undefined && !isMutualClose(data, readSpend(data.fundingSpend.transaction));
+
+/** The replay checks each signature of a commitment that is there. Only one that the chart waits for may be missing. */
+function expectSignedSplices({ value, data }: Pick<ChannelSnapshot, 'value' | 'data'>): void {
+  const isAwaited = matchesState({ signing: 'awaitingCommitment' }, value.funding ?? 'single');
+  const locked = lockedSplice(data);
+  for (const splice of splicesOf(data)) {
+    const name = `the splice ${displayTxid(splice.funding.txid)}`;
+    const isDue = locked === undefined ? !isAwaited || splice !== data.splices?.at(-1) : splice === locked;
+    if (isDue && splice.localSignatures === undefined)
+      throw unproven(`it lacks the peer’s signature of the latest commitment on ${name}`);
+    if (splice.remoteSignatures === undefined) continue;
+    const signing = signingOf(data, splice);
+    const { sharedSighash } = inputsOf(signing);
+    if (!secp256k1.verify(splice.remoteSignatures.sharedInput, sharedSighash, signing.remoteFundingPubkey))
+      throw unproven(`the peer has not signed ${name}`);
+  }
 }
 
 /** Checks that an HTLC is in a commitment, or on its way into or out of one. No other HTLC changes a balance. */

@@ -11,7 +11,12 @@ import { AuditError } from './errors.ts';
 import { amount, bytes, count, funding, message, object, text, timeMs } from './field-schema.ts';
 
 export const AUDIT_FORMAT = 'runnel-audit';
-export const AUDIT_VERSION = 1;
+/**
+ * Version 2 may name splices. A reader of version 1 would call such a file wrong, even if it only says that the peer can
+ * splice. With this number it asks for a later Runnel instead.
+ */
+export const AUDIT_VERSION = 2;
+const READ_VERSIONS: readonly unknown[] = [1, AUDIT_VERSION];
 
 /**
  * This text is signed with each header, so that the signature can never be valid for a message of the Lightning
@@ -19,7 +24,10 @@ export const AUDIT_VERSION = 1;
  */
 const DOMAIN = new TextEncoder().encode('runnel audit header\n');
 
-/** Holds the first line of an audit file: the channel, and where its journal begins and ends. */
+/**
+ * Holds the first line of an audit file: the channel, and where its journal begins and ends. The funding, its amount and
+ * both sides' parameters are those of the opening, which no splice changes. The short channel id is the present one.
+ */
 export interface AuditHeader {
   readonly format: typeof AUDIT_FORMAT;
   readonly version: number;
@@ -51,6 +59,8 @@ export interface AuditGossip {
   readonly announcement: Uint8Array | undefined;
   readonly updates: readonly Uint8Array[];
 }
+
+export const NO_GOSSIP: AuditGossip = { announcement: undefined, updates: [] };
 
 /**
  * Describes entries that were left out at the journal's end, because they hold a preimage that the peer does not have
@@ -112,10 +122,10 @@ const MAX_HEADER_BYTES = 1_000_000;
 export function readHeader(line: string): AuditHeader {
   if (line.length > MAX_HEADER_BYTES) throw notOne(`its first line is longer than ${MAX_HEADER_BYTES} bytes`);
   const { header, signatures } = parts(line);
-  if (header.version !== AUDIT_VERSION) {
+  if (!READ_VERSIONS.includes(header.version)) {
     throw new AuditError(
       'audit_newer',
-      `expected an audit of version ${AUDIT_VERSION}, got ${String(header.version)}: verify it with a later version of Runnel`,
+      `expected an audit of version ${READ_VERSIONS.join(' or ')}, got ${String(header.version)}: verify it with a later version of Runnel`,
     );
   }
   const written = encodeJson(header);

@@ -1,5 +1,7 @@
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import { fundingOf, negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
@@ -8,6 +10,7 @@ import {
   AUDIT_FORMAT,
   AUDIT_VERSION,
   headerHash,
+  NO_GOSSIP,
   type AuditGossip,
   type AuditHeader,
   type HeaderSignatures,
@@ -68,9 +71,11 @@ export async function makeHeader({
     firstSecret === undefined
       ? undefined
       : { firstSequence: end.sequence + 1, numEntries: journal.length - end.sequence - 1 };
+  // The gossip is about the present funding, whose lock may be among the entries that are left out.
+  const mayBeAhead = withheld !== undefined && data.formerFundings !== undefined;
   return signedHeader(
     { ...data, channelId, funding, remote },
-    { gossip, now, software, firstSequence, end, withheld },
+    { gossip: mayBeAhead ? NO_GOSSIP : gossip, now, software, firstSequence, end, withheld },
     signer,
   );
 }
@@ -88,6 +93,7 @@ export function signedHeader(
   { gossip, now, software, firstSequence, end, withheld }: HeaderFacts,
   signer: HeaderSources['signer'],
 ): SignedHeader {
+  const opened = negotiated(onFirstFunding(data));
   const header: AuditHeader = {
     format: AUDIT_FORMAT,
     version: AUDIT_VERSION,
@@ -95,15 +101,15 @@ export function signedHeader(
     createdAt: now,
     chainHash: data.chainHash,
     channelId: data.channelId,
-    funding: data.funding,
-    fundingSatoshis: data.fundingSatoshis,
+    funding: fundingOf(opened),
+    fundingSatoshis: opened.fundingSatoshis,
     shortChannelId: data.shortChannelId,
     announce: data.announce,
     isOpener: data.isOpener,
     localNodeId: data.localNodeId,
     remoteNodeId: data.remoteNodeId,
-    local: data.local,
-    remote: data.remote,
+    local: opened.local,
+    remote: opened.remote,
     firstSequence,
     numEntries: end.sequence - firstSequence + 1,
     headHash: end.hash,

@@ -3,6 +3,7 @@ import { newChannelData } from '../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/recovering.ts';
+import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import { AuditError } from './errors.ts';
 import type { AuditHeader } from './header.ts';
@@ -62,10 +63,11 @@ const staticKeys = [
 ] as const;
 
 /** Checks that the header names the channel of the journal, by every field that never changes. Throws `AuditError`. */
-export function expectSameChannel(header: AuditHeader, data: ChannelData): void {
+export function expectSameChannel(header: AuditHeader, last: ChannelData): void {
+  const data = { ...onFirstFunding(last), shortChannelId: last.shortChannelId };
   const { channelId, funding, withheld } = header;
   for (const key of staticKeys) {
-    // A reorg may have moved the channel after the last exported entry.
+    // A reorg or a splice may have moved the channel after the last exported entry.
     if (same(header[key], data[key]) || (key === 'shortChannelId' && withheld !== undefined)) continue;
     throw new AuditError(
       'audit_parameters',

@@ -11,6 +11,7 @@ import { lifecycleOf } from '../../lightning/channels/live-channel.ts';
 import type { ChannelReplay } from '../../lightning/channels/replay.ts';
 import { settlementOf, type Settlement } from '../../lightning/channels/settlement.ts';
 import type { AuditHeader } from './header.ts';
+import type { AuditedFunding, SpliceRecord } from './splice-record.ts';
 import type { Checked } from './tally.ts';
 
 /**
@@ -20,6 +21,8 @@ import type { Checked } from './tally.ts';
 export interface AuditReport {
   readonly holds: boolean;
   readonly channel?: AuditedChannel;
+  /** A channel with splices has its fundings here, from the opening on, as of the last entry that holds. */
+  readonly fundings?: readonly AuditedFunding[];
   /**
    * The channel after the last entry that holds. The amounts are those of the node's latest commitment, which the peer
    * has signed. Once a block holds the transaction that ends the channel, they are what each side gets from it.
@@ -45,6 +48,7 @@ export interface AuditReport {
   readonly failure?: AuditFailure;
 }
 
+/** Describes a channel with its present funding. */
 export interface AuditedChannel {
   readonly channelId: string;
   readonly shortChannelId?: string;
@@ -78,6 +82,7 @@ export interface AuditFailure {
 export interface Audited {
   readonly header: AuditHeader | undefined;
   readonly replay: ChannelReplay | undefined;
+  readonly splices: SpliceRecord;
   readonly checked: Checked;
   readonly times: { readonly firstMs: number; readonly lastMs: number } | undefined;
   /** True if the peer has confirmed its identity and its keys with its node key. */
@@ -85,10 +90,12 @@ export interface Audited {
   readonly failure: AuditFailure | undefined;
 }
 
-export function reportOf({ header, replay, checked, times, isPeerProven, failure }: Audited): AuditReport {
+export function reportOf({ header, replay, splices, checked, times, isPeerProven, failure }: Audited): AuditReport {
+  const { fundings } = splices;
   return {
     holds: failure === undefined,
-    ...(header && { channel: channelOf(header, replay?.data.shortChannelId) }),
+    ...(header && { channel: channelOf({ ...header, ...splices.present }, replay?.data.shortChannelId) }),
+    ...(fundings.length > 1 && { fundings }),
     ...(replay && failure === undefined && { state: stateOf(replay) }),
     ...(header &&
       times && {
@@ -106,13 +113,13 @@ export function reportOf({ header, replay, checked, times, isPeerProven, failure
     notChecked:
       header === undefined || replay === undefined || failure !== undefined
         ? []
-        : notChecked(header, replay.data, isPeerProven),
+        : [...notChecked(header, replay.data, isPeerProven), ...splices.notChecked],
     ...(failure && { failure }),
   };
 }
 
 /**
- * Describes the channel. Its short channel id comes from the journal, since a reorg may have moved the channel in the
+ * Describes the channel. Its short channel id comes from the journal, since a reorg or a splice may have moved the channel in the
  * entries that were left out.
  */
 function channelOf(header: AuditHeader, shortChannelId: bigint | undefined): AuditedChannel {

@@ -17,6 +17,8 @@ import type { Line } from './lines.ts';
 import { expectFresh, expectSameChannel } from './parameters.ts';
 import { reportOf, type AuditReport } from './report.ts';
 import { expectSigned } from './spend.ts';
+import { SpliceRecord } from './splice-record.ts';
+import { expectOwnCoins, expectSoundSplices } from './splices.ts';
 import { Tally } from './tally.ts';
 
 export interface VerifyOptions {
@@ -75,6 +77,7 @@ class Audit {
   header: AuditHeader | undefined;
   readonly tally = new Tally();
   readonly #replay = new ChannelReplay();
+  readonly #splices = new SpliceRecord();
   readonly #options: VerifyOptions;
   #isPeerProven = false;
   /** The entry that is being checked. */
@@ -102,10 +105,12 @@ class Audit {
     if (entry.sequence !== due) throw new AuditError('audit_chain', `expected entry ${due}, got ${entry.sequence}`);
     if (entry.event.type === 'created') expectFresh(entry.event.data, entry.event.policy);
     if (entries === 0 && entry.event.type === 'checkpoint') expectProven(entry.event.snapshot);
+    if (entry.event.type === 'splice') expectOwnCoins(entry.event);
     this.#expectPreimage(entry);
     const step = this.#replay.step({ entry, hash }, text);
     const { data } = this.#replay;
     if (data.fundingSpend !== step.before?.fundingSpend) expectSigned(data);
+    expectSoundSplices(data, step.before);
     const commitments = committedIn(step, this.#replay);
     expectWhole(data);
     for (const committed of commitments) {
@@ -113,6 +118,7 @@ class Audit {
       this.#options.onCommitted?.(committed);
     }
     this.tally.take(step, data, commitments);
+    this.#splices.take(step, data);
     this.#times = { firstMs: this.#times?.firstMs ?? entry.time, lastMs: entry.time };
     this.#entry = undefined;
     this.#options.onEntry?.(entry, this.#replay);
@@ -133,7 +139,7 @@ class Audit {
     expectSameChannel(header, data);
     const channel = negotiated(data);
     this.tally.counts.gossipSignatures += checkGossip(header.gossip, channel);
-    this.#isPeerProven = isPeerProven(header.gossip, channel);
+    this.#isPeerProven = isPeerProven(header.gossip, channel) || this.#splices.wasPeerProven;
   }
 
   /**
@@ -156,6 +162,7 @@ class Audit {
     return reportOf({
       header: this.header,
       replay: entries > 0 ? this.#replay : undefined,
+      splices: this.#splices,
       checked: this.tally.counts,
       times: this.#times,
       isPeerProven: this.#isPeerProven,

@@ -3,7 +3,7 @@ import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { ChannelStore } from '../../../lightning/channels/channel-store.ts';
 import type { GossipStore } from '../../../lightning/gossip/store.ts';
-import type { AuditGossip } from '../../../services/audit/header.ts';
+import { NO_GOSSIP, type AuditGossip } from '../../../services/audit/header.ts';
 import { ExportError, makeHeader, type SignedHeader } from '../../../services/audit/make-header.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
@@ -61,8 +61,7 @@ async function headerOf(node: AuditApiParts, { snapshot, htlcs }: ShownChannel):
 
 /** The channel's gossip messages, as far as this node keeps them. */
 function gossipOf({ gossip: { store } }: AuditApiParts, shortChannelId: bigint | undefined): AuditGossip {
-  if (shortChannelId === undefined || store.channel(shortChannelId) === undefined)
-    return { announcement: undefined, updates: [] };
+  if (shortChannelId === undefined || store.channel(shortChannelId) === undefined) return NO_GOSSIP;
   const updates = ([0, 1] as const).flatMap((direction) => store.update(shortChannelId, direction) ?? []);
   return { announcement: store.announcement(shortChannelId), updates };
 }

@@ -11,6 +11,7 @@ import { History } from '../../dashboard/views/channel/history.tsx';
 import { Moments } from '../../dashboard/views/channel/moments.ts';
 import { shownThen } from '../../dashboard/views/channel/shown.ts';
 import { focusSlider } from '../../dashboard/views/channel/timeline.tsx';
+import { Fundings } from './fundings.tsx';
 import type { Inspection, OpenFile } from './inspection.ts';
 import { Payments } from './payments.tsx';
 
@@ -48,6 +49,10 @@ export function FileView(props: {
   const shown = moment && shownThen(moment);
   const channel = checked?.report.channel;
   const notChecked = checked?.report.notChecked ?? [];
+  const goTo = (sequence: number): void => {
+    chosen.value = sequence;
+    focusSlider();
+  };
   const parties = (
     <Panel
       title={`The channel, as ${harmless(name, 60)} tells of it`}
@@ -87,15 +92,8 @@ export function FileView(props: {
           {parties}
         </History>
       )}
-      {checked !== undefined && (
-        <Payments
-          payments={checked.payments}
-          onEntry={(sequence) => {
-            chosen.value = sequence;
-            focusSlider();
-          }}
-        />
-      )}
+      {checked?.report.fundings && <Fundings fundings={checked.report.fundings} onEntry={goTo} />}
+      {checked !== undefined && <Payments payments={checked.payments} onEntry={goTo} />}
       {notChecked.length > 0 && (
         <Panel title="What the file does not prove">
           <ul class="evidence wrap">
