@@ -7,6 +7,11 @@ export function entryTitle({
   readonly sent?: readonly string[] | undefined;
 }): string {
   if (sent.length === 0) return event;
-  const ours = `we sent ${sent.join(' and ')}`;
+  // While a splice is pending, a commitment is signed once for each funding.
+  const names = [...new Set(sent)].map((name) => {
+    const { length } = sent.filter((each) => each === name);
+    return length === 1 ? name : `${length} × ${name}`;
+  });
+  const ours = `we sent ${names.join(' and ')}`;
   return event === 'turnEnded' ? ours : `${event}; ${ours}`;
 }

@@ -17,7 +17,8 @@ export function messageSteps(transition: Transition, earlier: ReadonlyMap<string
   ].filter((step) => step !== undefined);
   if (steps.length === 0) return [];
   const commitments = [commitmentOf(transition, 'local'), commitmentOf(transition, 'remote')];
-  return steps.map((step) => ({ ...step, commitments }));
+  // The signatures of a batch are one step.
+  return [...new Map(steps.map((step) => [step.id, { ...step, commitments }])).values()];
 }
 
 function stepOf(

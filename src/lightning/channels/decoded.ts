@@ -80,7 +80,7 @@ function field(name: string, value: unknown, message?: string): DecodedField {
 
 function numberField(name: string, value: bigint | number): DecodedField {
   if (/msat$/i.test(name)) return { name, type: 'amount', value: `${value}`, unit: 'msat' };
-  if (/sat(oshis)?$/i.test(name)) return { name, type: 'amount', value: `${value}`, unit: 'sat' };
+  if (/(sat|satoshis|^sats|Contribution)$/i.test(name)) return { name, type: 'amount', value: `${value}`, unit: 'sat' };
   if (/shortChannelId|alias$/i.test(name)) return { name, type: 'text', value: formatScid(BigInt(value)) };
   if (name === 'failureCode') return { name, type: 'text', value: failureText(Number(value)) };
   return { name, type: 'number', value: `${value}` };
@@ -92,10 +92,10 @@ function bytesField(name: string, bytes: Uint8Array, message?: string): DecodedF
   if (/txid$/i.test(name)) return { name, type: 'hex', value: displayTxid(bytes) };
   if (/features$/i.test(name) || name === 'channelType')
     return { name, type: 'text', value: namedFeatures(bytes).join(', ') || 'none' };
-  if (/transactions?$/i.test(name)) return { name, type: 'hex', value, ...transactionParts(bytes) };
+  if (/transactions?$|^prevtx$/i.test(name)) return { name, type: 'hex', value, ...transactionParts(bytes) };
   switch (name) {
     case 'data':
-      return message === 'error' || message === 'warning'
+      return message === 'error' || message === 'warning' || message === 'tx_abort'
         ? { name, type: 'text', value: printableText(bytes) }
         : { name, type: 'hex', value };
     case 'alias':

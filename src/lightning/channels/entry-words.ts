@@ -18,7 +18,7 @@ export function entryWords(entry: Told): string {
   const { name, fields } = decodeEntry(entry);
   const facts = fields.flatMap(fieldWords).join(', ');
   const event = `${entry.wire === undefined ? '' : 'the peer sent '}${name}${facts === '' ? '' : ` (${facts})`}`;
-  const sent = sentWith(entry).map((each) => `the node sent ${each}`);
+  const sent = [...new Set(sentWith(entry))].map((each) => `the node sent ${each}`);
   return [...(name === 'turnEnded' && sent.length > 0 ? [] : [event]), ...sent].join('; ');
 }
 

@@ -70,6 +70,7 @@ function heightIn(event: JournalEvent): number | undefined {
     case 'blockDisconnected':
       return event.height - 1;
     case 'fundingDepth':
+    case 'spliceDepth':
     case 'fundingSpent':
       return event.depth > 0 ? event.blockHeight + event.depth - 1 : undefined;
     default:
@@ -86,11 +87,14 @@ function heightBefore(store: Journals, channelIndex: number, checkpoint: number)
   return heights.at(-1);
 }
 
+const tipOf = ({ confirmation }: Pick<ChannelData, 'confirmation'>): number =>
+  confirmation === undefined ? 0 : confirmation.blockHeight + confirmation.depth - 1;
+
 /** Returns the highest block that a channel's data names. */
-const heightOf = ({ openedAtHeight, confirmation, fundingSpend, outputs = [] }: ChannelData): number =>
+const heightOf = ({ openedAtHeight, confirmation, splices = [], fundingSpend, outputs = [] }: ChannelData): number =>
   Math.max(
     openedAtHeight,
-    confirmation === undefined ? 0 : confirmation.blockHeight + confirmation.depth - 1,
+    ...[{ confirmation }, ...splices].map(tipOf),
     fundingSpend?.blockHeight ?? 0,
     ...outputs.map(({ blockHeight, spend }) => spend?.blockHeight ?? blockHeight),
   );

@@ -10,7 +10,15 @@ import { formatMsat } from '../../../../common/amounts.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { peersWords } from '../../../../lightning/channels/entry-words.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
-import type { Scene } from './scene.ts';
+import { confirmations, type Scene } from './scene.ts';
+import {
+  depthWords,
+  fundingsWords,
+  isSpliceMessageTaken,
+  partialSignatureWords,
+  requestWords,
+  spliceMessageWords,
+} from './splices.ts';
 import { commitmentChanges, htlcWords, knownHtlc } from './updates.ts';
 
 /** Longer texts of the peer are cut. The entry's message has all of them. */
@@ -63,7 +71,7 @@ export function causeOf(scene: Scene): string | undefined {
     case 'fundingDepth':
       return event.depth === 0
         ? 'a reorg took the funding transaction out of its block'
-        : `the funding transaction has ${event.depth} ${event.depth === 1 ? 'confirmation' : 'confirmations'}`;
+        : `the funding transaction has ${confirmations(event.depth)}`;
     case 'fundingSpent':
       return spendWords(scene, event);
     case 'preimageSeen':
@@ -90,6 +98,10 @@ export function causeOf(scene: Scene): string | undefined {
       return 'this node was told to ask for quiescence';
     case 'quiescenceTimedOut':
       return 'the time for quiescence ran out';
+    case 'splice':
+      return requestWords(scene, event);
+    case 'spliceDepth':
+      return depthWords(event);
     case 'close':
       return `this node was told to close the channel with ${peer} cooperatively, at ${perVbyte(event.feeratePerKw)}`;
     case 'forceClose':
@@ -133,9 +145,13 @@ function messageWords(scene: Scene, message: Message): string {
     case 'update_fee':
       return `proposed a feerate of ${perVbyte(message.feeratePerKw)}`;
     case 'commitment_signed':
+      return is.localCommitmentNumber > was.localCommitmentNumber
+        ? `signed our commitment ${is.localCommitmentNumber}${fundingsWords(was)}${commitmentChanges(scene, 'local')}`
+        : (partialSignatureWords(scene) ?? plain);
+    case 'start_batch':
       return ifTaken(
-        is.localCommitmentNumber > was.localCommitmentNumber,
-        `signed our commitment ${is.localCommitmentNumber}${commitmentChanges(scene, 'local')}`,
+        is.commitmentBatch !== undefined,
+        `announced ${message.batchSize} signatures for our next commitment, one for each funding`,
       );
     case 'revoke_and_ack':
       return ifTaken(is.remoteRevocations > was.remoteRevocations, `revoked its commitment ${was.remoteRevocations}`);
@@ -155,13 +171,16 @@ function messageWords(scene: Scene, message: Message): string {
     case 'stfu':
       return message.initiator === 1 ? 'asked for quiescence' : 'agreed to quiescence';
     case 'warning':
-    case 'error': {
+    case 'error':
+    case 'tx_abort': {
       const text = printableText(message.data);
       const quoted = peersWords(shortened(text, MOST_QUOTED));
-      return `sent the ${message.type} ${quoted}`;
+      if (message.type !== 'tx_abort') return `sent the ${message.type} ${quoted}`;
+      if (scene.before.value.funding === 'aborting') return 'answered our tx_abort';
+      return text === '' ? plain : `sent tx_abort, saying ${quoted}`;
     }
     default:
-      return plain;
+      return ifTaken(isSpliceMessageTaken(scene, message), spliceMessageWords(scene, message) ?? plain);
   }
 }
 

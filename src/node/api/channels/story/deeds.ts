@@ -1,9 +1,11 @@
 /** Words what this node did in an entry. Each phrase follows "we". */
 import type { ChannelEffect } from '../../../../../machines/channel/effects.ts';
-import type { Message } from '../../../../../protocols/wire/messages.ts';
+import type { Message, MessageOf } from '../../../../../protocols/wire/messages.ts';
+import { printableText } from '../../../../../protocols/wire/text.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { listed } from '../../../../common/listed.ts';
 import type { Scene } from './scene.ts';
+import { fundingsWords, signsNewFunding, spliceMessageWords } from './splices.ts';
 import { commitmentChanges, htlcWords, knownHtlc } from './updates.ts';
 
 export function deedsOf(scene: Scene): string[] {
@@ -22,7 +24,10 @@ function hasConnection({ entry: { event }, before }: Scene): boolean {
 }
 
 function sentWords(scene: Scene): string[] {
-  const { entry, sent } = scene;
+  const { entry } = scene;
+  // A batch is one deed, which its first signature stands for.
+  const first = scene.sent.find(({ type }) => type === 'commitment_signed');
+  const sent = scene.sent.filter((each) => each === first || !['start_batch', 'commitment_signed'].includes(each.type));
   const isResuming = entry.event.type === 'message' && entry.event.name === 'channel_reestablish';
   // A new connection may repeat hundreds of messages, and none of them is a new step.
   if (sent.length > 3 || (isResuming && sent.length > 0))
@@ -51,8 +56,14 @@ function messageWords(scene: Scene, message: Message): string {
       return `failed ${peer}'s ${knownHtlc(scene, 'received', message.id)}`;
     case 'update_fee':
       return `proposed a feerate of ${perVbyte(message.feeratePerKw)}`;
-    case 'commitment_signed':
-      return `signed ${peer}'s commitment ${after.data.remoteCommitmentNumber}${commitmentChanges(scene, 'remote')}`;
+    case 'commitment_signed': {
+      const signed = `signed ${peer}'s commitment ${after.data.remoteCommitmentNumber}`;
+      return signsNewFunding(scene, message)
+        ? `${signed} on the new funding`
+        : `${signed}${fundingsWords(after.data)}${commitmentChanges(scene, 'remote')}`;
+    }
+    case 'tx_abort':
+      return abortWords(scene, message);
     case 'revoke_and_ack':
       return `revoked our commitment ${before.data.localCommitmentNumber}`;
     case 'closing_signed':
@@ -68,8 +79,14 @@ function messageWords(scene: Scene, message: Message): string {
     case 'error':
       return 'sent an error';
     default:
-      return `sent ${message.type}`;
+      return spliceMessageWords(scene, message) ?? `sent ${message.type}`;
   }
+}
+
+/** An answer to the peer's tx_abort has no text, and the story tells of an attempt's end with its reason. */
+function abortWords({ effects }: Scene, { data }: MessageOf<'tx_abort'>): string {
+  if (data.length === 0) return 'answered with our own tx_abort';
+  return effects.some(({ type }) => type === 'spliceFailed') ? 'sent tx_abort' : `declined (${printableText(data)})`;
 }
 
 function effectWords({ after }: Scene, effect: ChannelEffect): string | undefined {
@@ -81,6 +98,8 @@ function effectWords({ after }: Scene, effect: ChannelEffect): string | undefine
     case 'broadcastClosing':
     case 'broadcastSimpleClose':
       return 'broadcast the closing transaction';
+    case 'broadcastSplice':
+      return 'broadcast the splice';
     case 'broadcastTransaction':
       return 'broadcast it again';
     case 'announceChannel':

@@ -12,7 +12,8 @@ import { listed } from '../../../../common/listed.ts';
 import { lifecycleOf } from '../../../../lightning/channels/live-channel.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
 import { chainNext } from './on-chain.ts';
-import { named, type Scene } from './scene.ts';
+import { confirmations, named, type Scene } from './scene.ts';
+import { attemptNext, pendingNext } from './splices.ts';
 
 const AWAITED_SPEND = 'a block must confirm a transaction that spends the funding output';
 
@@ -66,7 +67,7 @@ function confirmingNext(scene: Scene): string {
   const mayBeForgotten = isShallow && !isOpener && confirmation === undefined && shortChannelId === undefined;
   const duties = listed([
     connectionNext(scene),
-    isShallow && `the funding transaction must reach ${needed} ${needed === 1 ? 'confirmation' : 'confirmations'}`,
+    isShallow && `the funding transaction must reach ${confirmations(needed)}`,
     isIn(scene, { confirming: { theirs: 'awaited' } }) && `${peer} must say that it is ready`,
   ]);
   return mayBeForgotten
@@ -89,12 +90,21 @@ function peersNext(scene: Scene): string {
   const peers = listed([
     typeof value.remoteCommitment === 'object' && `revoke its commitment ${data.remoteRevocations}`,
     value.localCommitment === 'outdated' && `sign our commitment ${data.localCommitmentNumber + 1}`,
+    value.localCommitment === 'collecting' && `sign our commitment ${data.localCommitmentNumber + 1} on each funding`,
   ]);
   const dance = listed([
     value.remoteCommitment === 'readyToSign' && `we must sign ${peer}'s commitment ${data.remoteCommitmentNumber + 1}`,
     peers !== '' && `${peer} must ${peers}`,
   ]);
-  return dance || (quiescenceNext(scene) ?? closeNext(scene) ?? htlcsNext(scene));
+  return dance || (attemptNext(scene) ?? quiescenceNext(scene) ?? restNext(scene));
+}
+
+/** A pending splice holds up a close, but no payment. */
+function restNext(scene: Scene): string {
+  const splice = pendingNext(scene);
+  if (splice === undefined) return closeNext(scene) ?? htlcsNext(scene);
+  if (isIn(scene, 'shuttingDown')) return `${splice} before the close can go on`;
+  return `${splice}, and meanwhile ${scene.after.htlcs.length > 0 ? htlcsNext(scene) : 'either side can offer an HTLC'}`;
 }
 
 function quiescenceNext({ after, peer }: Scene): string | undefined {

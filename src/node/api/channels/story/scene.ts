@@ -16,3 +16,5 @@ export interface Scene extends Pick<Moment, 'entry' | 'effects' | 'sent' | 'chan
 /** Names one or two things, and counts more, since a channel may have hundreds of HTLCs. */
 export const named = (names: readonly string[], plural: string): string =>
   names.length > 2 ? `${names.length} ${plural}` : listed(names);
+
+export const confirmations = (depth: number): string => `${depth} ${depth === 1 ? 'confirmation' : 'confirmations'}`;

@@ -8,6 +8,7 @@ import { fateOf } from './fate.ts';
 import { nextOf } from './next.ts';
 import { outputNews } from './on-chain.ts';
 import type { Scene } from './scene.ts';
+import { fundingFateOf } from './splices.ts';
 
 /** A stranger chooses the alias. It becomes part of the sentence only as one word that cannot be taken for us. */
 const NAME = /^(?!(?:we|us|our)$)[\p{L}\p{N}][\p{L}\p{N}._-]*$/iu;
@@ -18,7 +19,8 @@ export function storyOf(moment: Moment, outputs: readonly PendingOutput[], alias
   const peer = NAME.test(alias) ? alias : 'the peer';
   const scene: Scene = { ...moment, before: moment.previous ?? after, after, outputs, peer };
   const deeds = listed(deedsOf(scene));
-  const happened = [causeOf(scene), fateOf(scene), ...outputNews(scene), deeds !== '' && `we ${deeds}`].filter(Boolean);
+  const news = [fateOf(scene), fundingFateOf(scene), ...outputNews(scene)];
+  const happened = [causeOf(scene), ...news, deeds !== '' && `we ${deeds}`].filter(Boolean);
   const sentence = `${happened.length > 2 ? happened.join('; ') : happened.join(', and ')}; now ${nextOf(scene)}.`;
   return sentence.startsWith(`${alias} `) && alias === peer
     ? sentence

@@ -17,6 +17,8 @@ export const stepOf = ({ event, state, stateValueBefore }: Stepped): Step => ({
     'dropConnection',
     'reestablished',
     'revocationSent',
+    'quiesce',
+    'resumed',
     state === 'fallenBehind' ? 'fallBehind' : 'fail',
   ],
 });

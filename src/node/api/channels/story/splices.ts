@@ -1,0 +1,146 @@
+/** Words the steps of a splice. Both sides send the same messages, so most phrases serve the peer and this node alike. */
+import { equals } from 'uint8arrays/equals';
+import { matchesState, type StateValue } from 'xstate';
+import { quiescenceOf } from '../../../../../machines/channel/channel.ts';
+import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import type { SpliceCommand, SpliceDepth } from '../../../../../machines/channel/events.ts';
+import { minimumDepthFor } from '../../../../../machines/channel/policy.ts';
+import {
+  capacityAfter,
+  confirmedSplice,
+  knowsSplicing,
+  spliceNamed,
+  splicesOf,
+} from '../../../../../machines/channel/splice/fundings.ts';
+import { contributionIn, feerateIn } from '../../../../../machines/channel/splice/negotiation-rules.ts';
+import type { Sat } from '../../../../../protocols/units.ts';
+import type { Message, MessageOf } from '../../../../../protocols/wire/messages.ts';
+import { perVbyte } from '../../../../common/feerates.ts';
+import { confirmations, type Scene } from './scene.ts';
+
+const changeWords = (amountSat: Sat): string =>
+  amountSat < 0n ? `taking out ${-amountSat} sat` : amountSat === 0n ? 'adding nothing' : `adding ${amountSat} sat`;
+
+const isIn = ({ value }: Scene['after'], state: StateValue): boolean => matchesState(state, value.funding ?? 'single');
+
+export function requestWords({ before, after, effects }: Scene, { contribution, feeratePerKw }: SpliceCommand): string {
+  const terms = `${changeWords(contribution.amountSat)} at ${perVbyte(feeratePerKw)}`;
+  const what = before.data.splices === undefined ? 'splice the channel' : 'replace the pending splice';
+  const refusal = effects.find((effect) => effect.type === 'spliceFailed');
+  return refusal === undefined || after.data.spliceRequest !== before.data.spliceRequest
+    ? `this node was told to ${what}, ${terms}`
+    : `this node could not ${what} (${refusal.reason})`;
+}
+
+export const depthWords = ({ depth }: SpliceDepth): string =>
+  depth === 0 ? 'a reorg took the splice out of its block' : `the splice has ${confirmations(depth)}`;
+
+/** Words a message of a splice after its sender. Returns undefined for other messages. */
+export function spliceMessageWords({ after }: Scene, message: Message): string | undefined {
+  switch (message.type) {
+    case 'splice_init':
+    case 'tx_init_rbf': {
+      const what = message.type === 'splice_init' ? 'a splice' : 'to replace the pending splice';
+      return `proposed ${what}, ${changeWords(contributionIn(message))} at ${perVbyte(feerateIn(message))}`;
+    }
+    case 'splice_ack':
+    case 'tx_ack_rbf':
+      return `accepted the ${message.type === 'splice_ack' ? 'splice' : 'replacement'}, ${changeWords(contributionIn(message))}`;
+    case 'tx_add_input':
+      return `added ${message.sharedInputTxid === undefined ? 'a coin' : 'the funding output'} as an input`;
+    case 'tx_add_output': {
+      const shared = after.data.spliceConstruction?.data.sharedOutput.script;
+      const isFunding = shared !== undefined && equals(shared, message.script);
+      return `added ${isFunding ? 'the new funding output' : 'an output'} of ${message.sats} sat`;
+    }
+    case 'tx_remove_input':
+      return 'removed an input';
+    case 'tx_remove_output':
+      return 'removed an output';
+    case 'tx_complete':
+      return 'had nothing more to add';
+    case 'tx_signatures':
+      return 'signed the splice';
+    case 'splice_locked':
+      return 'locked the splice';
+    default:
+      return undefined;
+  }
+}
+
+/** Tells whether the channel took in a message of the peer about a splice, which it may also refuse or ignore. */
+export function isSpliceMessageTaken({ before, after, sent }: Scene, message: Message): boolean {
+  const [was, is] = [before.data, after.data];
+  if (message.type === 'tx_signatures')
+    return spliceNamed(is, message.txid)?.remoteSignatures !== spliceNamed(was, message.txid)?.remoteSignatures;
+  if (message.type === 'splice_locked')
+    return spliceNamed(was, message.spliceTxid) !== undefined && !sent.some(({ type }) => type === 'warning');
+  if (message.type === 'splice_init' || message.type === 'tx_init_rbf') return true;
+  return is.spliceConstruction !== undefined || splicesOf(is).length > splicesOf(was).length;
+}
+
+/** Says on which fundings a commitment is signed, with a space in front, if that is not the only one. */
+export const fundingsWords = (data: ChannelData): string =>
+  data.splices === undefined ? '' : ` on each of ${data.splices.length + 1} fundings`;
+
+/** Words a commitment_signed of the peer that makes no new commitment. Returns undefined for one that was not taken. */
+export function partialSignatureWords({ before, after }: Scene): string | undefined {
+  const [was, is] = [before.data, after.data];
+  const batch = is.commitmentBatch;
+  if (batch !== undefined && batch !== was.commitmentBatch)
+    return `sent signature ${batch.received.length} of ${batch.size} for our next commitment`;
+  const isOnSplice = isIn(before, { signing: 'awaitingCommitment' }) && splicesOf(is).length === splicesOf(was).length;
+  return isOnSplice && is.splices?.at(-1)?.localSignatures !== undefined
+    ? `signed our commitment ${is.localCommitmentNumber} on the new funding`
+    : undefined;
+}
+
+/** Tells whether our signature is the first one on a splice, and so for a commitment that the peer has already. */
+export const signsNewFunding = ({ before }: Scene, { fundingTxid }: MessageOf<'commitment_signed'>): boolean =>
+  isIn(before, 'negotiating') && fundingTxid !== undefined && spliceNamed(before.data, fundingTxid) === undefined;
+
+/** Says how the entry changed the channel's funding, or ended an attempt to. */
+export function fundingFateOf({ entry: { event }, before, after, effects }: Scene): string | undefined {
+  const numSplices = ({ data }: Scene['after']): number => data.formerFundings?.length ?? 0;
+  const capacity = `${after.data.fundingSatoshis} sat`;
+  if (numSplices(after) > numSplices(before)) return `the splice became the funding, of ${capacity}`;
+  if (numSplices(after) < numSplices(before)) return `the channel went back to its former funding of ${capacity}`;
+  const ended = effects.find((effect) => effect.type === 'spliceFailed');
+  if (ended === undefined || event.type === 'splice' || !(isIn(before, 'negotiating') || isIn(before, 'signing')))
+    return undefined;
+  // The event's own words give these reasons.
+  const isTold = event.type === 'disconnected' || (event.type === 'message' && event.name === 'tx_abort');
+  return `the attempt to splice ended${isTold ? '' : ` (${ended.reason})`}`;
+}
+
+/** Says who must act while a splice is negotiated, signed or aborted. */
+export function attemptNext({ after, peer }: Scene): string | undefined {
+  const { data, value } = after;
+  const duties: readonly (readonly [StateValue, string])[] = [
+    [{ negotiating: 'requested' }, 'the channel must become quiescent for the splice'],
+    [{ negotiating: 'proposed' }, `${peer} must accept it or abort`],
+    [{ negotiating: 'constructing' }, `${peer} must add to the transaction, or say that it is complete`],
+    [
+      { signing: 'awaitingCommitment' },
+      `${peer} must sign our commitment ${data.localCommitmentNumber} on the new funding`,
+    ],
+    [{ signing: 'awaitingSignatures' }, `${peer} must sign the splice before we do`],
+    ['aborting', `${peer} must answer with its own tx_abort`],
+  ];
+  if (isIn(after, { signing: 'signedFirst' }))
+    return `${peer} must sign the splice too, and the channel stays paused until it does or a block holds the splice`;
+  const [, duty] = duties.find(([state]) => isIn(after, state)) ?? [];
+  const mayPropose = quiescenceOf(value) === 'responder' && knowsSplicing(data);
+  const next = duty ?? (mayPropose ? `we send no update, and ${peer} may propose a splice` : undefined);
+  return next && `${next}, or we hang up a minute after the pause began`;
+}
+
+/** Says what a signed splice waits for. */
+export function pendingNext({ after: { data }, channel: { policy }, peer }: Scene): string | undefined {
+  const splices = splicesOf(data);
+  const splice = confirmedSplice(data) ?? splices.at(-1);
+  if (splice === undefined) return undefined;
+  if (splice.isLockedLocally === true) return `${peer} must lock the splice too`;
+  const which = splice.confirmation === undefined && splices.length > 1 ? `one of ${splices.length} splices` : 'the splice';
+  return `${which} must reach ${confirmations(minimumDepthFor(capacityAfter(data, splice), policy))}`;
+}
