@@ -10,6 +10,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import { chartOf } from '../../src/web/statechart/charts.ts';
 import { endedChannel } from '../harness/audit/ended-channel.ts';
+import { SplicedChannel } from '../harness/audit/spliced-channel.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
 import { run, runnel } from '../harness/cli/in-process.ts';
 import { filesOf, lineOfThree, rest } from '../harness/mesh/sequences.ts';
@@ -110,6 +111,25 @@ describeInBrowser('the viewer of audit files', () => {
     expect(await visitor.accessibilityProblems()).toEqual([]);
     await visitor.clicks('button', 'revoke_and_ack from bob-106.audit, not sent yet');
     await visitor.seesHeading('alice-106.audit after its entry 23');
+  });
+
+  it('shows the line of fundings with the contributions, and leads to each splice', { timeout: 120_000 }, async () => {
+    const channel = await SplicedChannel.splicedThrice();
+    const paths = channel.mesh.nodes.map((node) => saved(`${node.name}-spliced.audit`, channel.linesOf(node)));
+    channel.mesh.end();
+    await open('viewer.html');
+    await choose('Choose files', ...paths);
+    await visitor.seesHeading(AGREE);
+    const rows = visitor.find('group', 'Table of fundings').locator('tbody tr');
+    const amounts = async (row: number) =>
+      (await rows.nth(row).locator('.number').allTextContents()).map((text) => text.replaceAll(/\s/g, ''));
+    expect([await rows.count(), await amounts(0)]).toEqual([4, ['1000000', '0', '', '1000000']]);
+    expect(await amounts(2)).toEqual(['0', expect.stringMatching(/^−100\d{3}$/), '0', expect.stringMatching(/^1399/)]);
+    await rows.nth(1).getByRole('button').first().click();
+    await visitor.sees(/on the new funding/);
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+    await visitor.page.setViewportSize({ width: 390, height: 844 });
+    expect(await visitor.page.evaluate('document.documentElement.scrollWidth - innerWidth')).toBe(0);
   });
 
   it('refuses altered copies, and accepts or names harmless ones', { timeout: 240_000 }, async () => {

@@ -3,9 +3,12 @@ import {
   entryText,
   GENESIS,
   hashEntry,
+  hashState,
+  rowText,
   type ChainedEntry,
   type JournalEntry,
 } from '../../../src/lightning/channels/journal.ts';
+import { ChannelReplay } from '../../../src/lightning/channels/replay.ts';
 
 /** The chain of these entries, made anew: what a forger does who has changed some of them. */
 export function rechained(entries: readonly JournalEntry[]): ChainedEntry[] {
@@ -16,6 +19,26 @@ export function rechained(entries: readonly JournalEntry[]): ChainedEntry[] {
     hash = hashEntry(hash, entryText(linked));
     return { entry: linked, hash };
   });
+}
+
+/**
+ * Returns a whole journal without its checkpoints, and with the hashes of the rows that its changed entries lead to, as
+ * far as they lead anywhere. Only signatures and rules can then give the forger away.
+ */
+export function withRowsAnew(entries: readonly JournalEntry[]): ChainedEntry[] {
+  const replay = new ChannelReplay({ isTrusted: true });
+  const forged = entries
+    .filter(({ event }) => event.type !== 'checkpoint')
+    .map((entry, sequence) => ({ ...entry, sequence }));
+  try {
+    for (const entry of forged) {
+      replay.step({ entry, hash: GENESIS });
+      if (entry.stateHash !== undefined) entry.stateHash = hashState(rowText(replay.snapshot));
+    }
+  } catch {
+    // The verifier has to find this entry too.
+  }
+  return rechained(forged);
 }
 
 /** Where each leaf of an entry stands. */

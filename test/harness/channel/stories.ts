@@ -7,7 +7,8 @@ import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { momentsApi } from '../../../src/node/api/channels/moments-api.ts';
-import { channelOf, isClosed, loseFrom, mineUntil, quiet, tell } from '../endings/endings.ts';
+import { IN, out, SplicedChannel } from '../audit/spliced-channel.ts';
+import { channelOf, isClosed, loseFrom, mineUntil, quiet, tell, usable } from '../endings/endings.ts';
 import { meshFor, playEnding } from '../endings/pair.ts';
 import type { EndingCase } from '../endings/table.ts';
 import { Guarded } from '../towers/guarded.ts';
@@ -140,6 +141,28 @@ export async function unfunded(): Promise<Life> {
     await tell(mesh, bob, alice, { type: 'fundingTimedOut' });
     await tell(mesh, alice, bob, { type: 'fundingDoubleSpent' });
     await quiet(mesh);
+  });
+}
+
+/** Three splices are locked, and three attempts fail. Alice then closes by force while a block holds a fourth splice. */
+export async function spliced(): Promise<Life> {
+  const channel = await SplicedChannel.splicedThrice();
+  const { mesh, alice, bob } = channel;
+  return lifeIn(mesh, async () => {
+    const contribution = { amountSat: -5_000_000n, inputs: [], outputs: [] };
+    const request = { contribution, previousTransactions: [], feeratePerKw: 1_000, locktime: 0 };
+    await tell(mesh, alice, bob, { type: 'splice', ...request });
+    // This one pays no fee, so Bob aborts it.
+    await tell(mesh, alice, bob, { type: 'splice', ...request, contribution: { ...contribution, amountSat: 0n } });
+    await mesh.runFor(1_000);
+    bob.loses = (type) => type === 'tx_complete';
+    await channel.splice(alice, IN).catch(() => {});
+    bob.loses = () => false;
+    await usable(mesh);
+    await channel.splice(bob, out(10_000n));
+    await mesh.mine(1);
+    await tell(mesh, alice, bob, { type: 'forceClose' });
+    await mineUntil(mesh, 'both have closed it', () => isClosed(alice, bob) && isClosed(bob, alice));
   });
 }
 

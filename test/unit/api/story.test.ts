@@ -7,7 +7,7 @@ import { takenHops } from '../../../src/web/dashboard/ui/chart/taken.ts';
 import { isLeaf } from '../../../src/web/dashboard/ui/chart/tree.ts';
 import { stepOf } from '../../../src/web/dashboard/views/channel/step.ts';
 import { treeOf } from '../../harness/channel/chart-tree.ts';
-import { ending, eventful, guarded, ordinary, restored, stuck, unfunded } from '../../harness/channel/stories.ts';
+import { ending, eventful, guarded, ordinary, restored, spliced, stuck, unfunded } from '../../harness/channel/stories.ts';
 import type { Life, Moment } from '../../harness/channel/stories.ts';
 
 const offered = { offeredBy: 'opener', reorg: false } as const;
@@ -38,6 +38,13 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
       'This node started again and read the channel from its disk; now the channel waits for a new connection to bob.',
       'bob sent commitment_signed, and we sent a warning and hung up (commitment 8: the signature',
       'bob named a closing fee of 676 sat, and we broadcast the closing transaction',
+    ],
+  ],
+  [
+    'splices',
+    spliced,
+    [
+      'This node was told to splice the channel, adding 500000 sat at 4.0 sat/vB',
     ],
   ],
   [
