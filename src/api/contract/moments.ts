@@ -23,6 +23,7 @@ import { commitments } from './commitment-types.ts';
 import { decoded } from './decoded-types.ts';
 import { CHANNEL, HASH, SCID } from './examples.ts';
 import { outputChart, outputKind, outputState, pendingChannel } from './pending-types.ts';
+import { spliceProgress } from './splice-types.ts';
 
 const moment = z
   .object({
@@ -56,6 +57,10 @@ const moment = z
     remoteMsat: msat.meta({ description: "The peer's balance, without HTLCs in flight" }),
     htlcs: z.array(htlc),
     commitments: commitments.optional(),
+    splice: spliceProgress.optional().meta({ description: 'Splice that was pending then' }),
+    spliceCommitments: commitments
+      .optional()
+      .meta({ description: 'The same commitments on the funding of that splice, once both were signed' }),
     outputs: z
       .array(
         z.object({

@@ -11,7 +11,7 @@ import { renderDecoded } from './decoded.ts';
 type Moment = Output<'moment'>;
 
 export function renderMoment(moment: Moment): string {
-  const { event, sent, commitments, htlcs, outputs, why, closingTree } = moment;
+  const { event, sent, commitments, splice, spliceCommitments, htlcs, outputs, why, closingTree } = moment;
   const parts = [
     list({
       entry: `${moment.sequence} of ${moment.first} to ${moment.total - 1}`,
@@ -25,6 +25,7 @@ export function renderMoment(moment: Moment): string {
       statechart: renderState(moment.stateValue),
       error: moment.error,
       pending: moment.pending?.text,
+      splice: splice && `${splice.txid} to ${splice.capacitySat} sat, ${splice.state}`,
       'local (sat)': formatMsat(moment.localMsat),
       'remote (sat)': formatMsat(moment.remoteMsat),
       hash: moment.hash,
@@ -38,6 +39,7 @@ export function renderMoment(moment: Moment): string {
     ...(closingTree === undefined ? [] : [section('transactions', renderClosingTree(closingTree))]),
     section('HTLCs', renderHtlcs(htlcs)),
     ...(commitments === undefined ? [] : renderCommitments(commitments)),
+    ...(spliceCommitments ? [section('on the splice', renderCommitments(spliceCommitments).join('\n\n'))] : []),
   ];
   if (outputs.length > 0) {
     const rows = outputs.map(({ outpoint, amountSat, what, chart, state }) => [

@@ -4,8 +4,8 @@ import { spliceNamed, splicesOf } from '../../../machines/channel/splice/funding
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
-import { fundingLineOf, type FundingStatus } from '../../lightning/channels/funding-line.ts';
 import type { ReplayStep } from '../../lightning/channels/replay.ts';
+import { fundingLineOf, type FundingStatus } from './funding-line.ts';
 import { isPeerProven } from './gossip.ts';
 import { NO_GOSSIP, type AuditHeader } from './header.ts';
 

@@ -3,6 +3,7 @@ import { wholeValue } from '../../../../machines/channel/channel.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { PerCommitmentPoint } from '../../../../machines/channel/reestablish.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
+import { onSplice } from '../../../../machines/channel/splice/fundings.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
@@ -14,6 +15,7 @@ import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
 import type { Moment } from '../../../lightning/channels/moment.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
+import { leadingSplice, spliceProgress } from '../../channels/splice-progress.ts';
 import { closingTree } from '../closing/closing-tree.ts';
 import type { Here, PendingSubject } from '../closing/closing-view.ts';
 import type { EndingEntries } from '../closing/ending-entries.ts';
@@ -53,6 +55,8 @@ function stateView(
   const { transitions, htlcs: htlcChanges } = entryView({ entry, hash });
   const { localMsat, remoteMsat, pending } = settlementOf(snapshot, htlcs);
   const commitments = commitmentsOf(data, htlcs, localPoint);
+  const [splice, attempt] = [spliceProgress(snapshot), leadingSplice(data)];
+  const spliceCommitments = attempt && commitmentsOf(onSplice(data, attempt), htlcs, localPoint);
   return {
     sequence: entry.sequence,
     timeMs: entry.time,
@@ -72,6 +76,8 @@ function stateView(
     remoteMsat,
     htlcs: htlcViews(pending),
     ...(commitments && { commitments }),
+    ...(splice && { splice }),
+    ...(spliceCommitments && { spliceCommitments }),
     outputs: data.outputs.map(outputView),
     hash: hexOf(hash),
     ...(data.failure && { error: failureWords(data.failure) }),

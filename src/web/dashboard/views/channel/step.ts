@@ -19,6 +19,7 @@ export const stepOf = ({ event, state, stateValueBefore }: Stepped): Step => ({
     'revocationSent',
     'quiesce',
     'resumed',
+    'fundingChanged',
     state === 'fallenBehind' ? 'fallBehind' : 'fail',
   ],
 });

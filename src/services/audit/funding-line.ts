@@ -1,12 +1,11 @@
-/** Lists the fundings of a channel from its opening on. Audits and moments show this line. */
+/** Lists the fundings of a channel from its opening on. */
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
 import { capacityAfter, feeOf, shortChannelIdOf, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import type { Sat } from '../../../protocols/units.ts';
 
 /** The last three are those of splices that are not locked. A `signing` one lacks the peer's tx_signatures. */
-export const fundingStatuses = ['former', 'current', 'signing', 'pending', 'confirmed'] as const;
-export type FundingStatus = (typeof fundingStatuses)[number];
+export type FundingStatus = 'former' | 'current' | 'signing' | 'pending' | 'confirmed';
 
 export interface ListedFunding {
   readonly funding: Funding;
