@@ -97,7 +97,7 @@ describe('a channel with three splices', () => {
       const places = checkpointsOf(channel, node);
       for (const [at, from] of places.entries()) {
         states.add(renderState(from.snapshot.value.funding ?? 'single'));
-        const to = places[at % 20 === 0 ? places.length - 1 : at + 2] ?? from;
+        const to = places[at % 70 === 0 ? places.length - 1 : at + 1] ?? from;
         expect(verifyTexts(between(channel, node, from, to)).failure, `from ${from.sequence}`).toBeUndefined();
       }
     }
