@@ -34,7 +34,8 @@ function expectContributionsAddUp({ formerFundings = [], fundingSatoshis }: Chan
   for (const [place, former] of formerFundings.entries()) {
     const dueSat = former.fundingSatoshis + former.localContributionSat + former.remoteContributionSat;
     const nextSat = formerFundings[place + 1]?.fundingSatoshis ?? fundingSatoshis;
-    if (nextSat !== dueSat) throw wrong(`expected a capacity of ${dueSat} sat after splice ${place + 1}, got ${nextSat}`);
+    if (nextSat !== dueSat)
+      throw wrong(`expected a capacity of ${dueSat} sat after splice ${place + 1}, got ${nextSat}`);
   }
 }
 

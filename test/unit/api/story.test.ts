@@ -7,7 +7,16 @@ import { takenHops } from '../../../src/web/dashboard/ui/chart/taken.ts';
 import { isLeaf } from '../../../src/web/dashboard/ui/chart/tree.ts';
 import { stepOf } from '../../../src/web/dashboard/views/channel/step.ts';
 import { treeOf } from '../../harness/channel/chart-tree.ts';
-import { ending, eventful, guarded, ordinary, restored, spliced, stuck, unfunded } from '../../harness/channel/stories.ts';
+import {
+  ending,
+  eventful,
+  guarded,
+  ordinary,
+  restored,
+  spliced,
+  stuck,
+  unfunded,
+} from '../../harness/channel/stories.ts';
 import type { Life, Moment } from '../../harness/channel/stories.ts';
 
 const offered = { offeredBy: 'opener', reorg: false } as const;
@@ -44,7 +53,26 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
     'splices',
     spliced,
     [
-      'This node was told to splice the channel, adding 500000 sat at 4.0 sat/vB',
+      'This node was told to splice the channel, adding 500000 sat at 4.0 sat/vB, and we sent stfu; now the channel must become quiescent',
+      'alice asked for quiescence, and we sent stfu; now we send no update, and alice may propose a splice',
+      'bob proposed a splice, taking out 100',
+      'bob accepted the splice, adding nothing, and we added the funding output as an input',
+      'alice added the new funding output of 1500000 sat, and we had nothing more to add',
+      "signed bob's commitment 2 on the new funding; now bob must sign our commitment 2 on the new funding",
+      'alice signed our commitment 2 on the new funding, and we signed the splice; now alice must sign the splice too',
+      'bob signed the splice, and we signed the splice and broadcast it; now the splice must reach 2 confirmations, and meanwhile either side can offer an HTLC.',
+      'bob announced 2 signatures for our next commitment, one for each funding',
+      'bob sent signature 1 of 2 for our next commitment; now bob must sign our commitment 3 on each funding',
+      "We signed bob's commitment 3 on each of 2 fundings with the new HTLC",
+      'The splice has 2 confirmations, and we locked the splice; now bob must lock the splice too',
+      'bob locked the splice, and the splice became the funding, of 1500000 sat',
+      'alice proposed to replace the pending splice',
+      'now one of 2 splices must reach 2 confirmations',
+      'This node could not splice the channel (expected this node to keep at least',
+      'bob sent tx_abort, saying “expected a fee of at least',
+      'alice answered our tx_abort',
+      'The time for quiescence ran out; the attempt to splice ended; we hung up',
+      'the channel failed; the splice became the funding, of 133',
     ],
   ],
   [

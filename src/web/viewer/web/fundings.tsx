@@ -42,7 +42,11 @@ export function Fundings(props: {
             <tr key={place}>
               <th scope="row">
                 {sequence === undefined ? (
-                  place === 0 ? 'the opening' : 'an earlier splice'
+                  place === 0 ? (
+                    'the opening'
+                  ) : (
+                    'an earlier splice'
+                  )
                 ) : (
                   <button type="button" class="quiet" onClick={() => onEntry(sequence)}>
                     the splice in entry {sequence}

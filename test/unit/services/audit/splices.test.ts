@@ -41,7 +41,8 @@ const checkpointsOf = (channel: SplicedChannel, node: MeshNode): Place[] =>
 const between = (channel: SplicedChannel, node: MeshNode, from: Pick<Place, 'sequence'>, to: Place): string[] =>
   channel.linesOf(node, channel.entriesOf(node).slice(from.sequence, to.sequence + 1), to.snapshot.data);
 
-const flipped = (bytes: Uint8Array, at = 20): Uint8Array => bytes.map((byte, place) => (place === at ? byte ^ 1 : byte));
+const flipped = (bytes: Uint8Array, at = 20): Uint8Array =>
+  bytes.map((byte, place) => (place === at ? byte ^ 1 : byte));
 
 describe('a channel with three splices', () => {
   let channel: SplicedChannel;
@@ -175,13 +176,17 @@ describe('a channel with three splices', () => {
     });
 
     it('is caught with a larger coin, which would make its fee look higher', () => {
-      const larger = requested(({ inputs }) => ({ inputs: inputs.map((each) => ({ ...each, amountSat: 4_000_000n })) }));
+      const larger = requested(({ inputs }) => ({
+        inputs: inputs.map((each) => ({ ...each, amountSat: 4_000_000n })),
+      }));
       expect(faultOf(alice, larger)).toMatch(/the coin .* is not the one that its transaction makes/);
     });
 
     it('is caught without the signature for one funding, of either side', () => {
       const isBatch = ({ event, signed }: JournalEntry) => event.type === 'turnEnded' && signed.length === 2;
-      const ours = faultOf(alice, (entry) => (isBatch(entry) ? [{ ...entry, signed: entry.signed.slice(1) }] : undefined));
+      const ours = faultOf(alice, (entry) =>
+        isBatch(entry) ? [{ ...entry, signed: entry.signed.slice(1) }] : undefined,
+      );
       expect(ours).toMatch(/does not carry our signature/);
       const theirs = received('start_batch', () => ({ batchSize: 3 }));
       expect(faultOf(alice, theirs)).toMatch(/expected the transitions|points/);

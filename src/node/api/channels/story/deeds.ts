@@ -89,7 +89,7 @@ function abortWords({ effects }: Scene, { data }: MessageOf<'tx_abort'>): string
   return effects.some(({ type }) => type === 'spliceFailed') ? 'sent tx_abort' : `declined (${printableText(data)})`;
 }
 
-function effectWords({ after }: Scene, effect: ChannelEffect): string | undefined {
+function effectWords({ entry: { event }, after }: Scene, effect: ChannelEffect): string | undefined {
   switch (effect.type) {
     case 'broadcastFunding':
       return 'broadcast the funding transaction';
@@ -99,7 +99,7 @@ function effectWords({ after }: Scene, effect: ChannelEffect): string | undefine
     case 'broadcastSimpleClose':
       return 'broadcast the closing transaction';
     case 'broadcastSplice':
-      return 'broadcast the splice';
+      return event.type === 'message' && event.name === 'tx_signatures' ? 'broadcast it' : 'broadcast the splice';
     case 'broadcastTransaction':
       return 'broadcast it again';
     case 'announceChannel':

@@ -109,7 +109,8 @@ export function fundingFateOf({ entry: { event }, before, after, effects }: Scen
   if (ended === undefined || event.type === 'splice' || !(isIn(before, 'negotiating') || isIn(before, 'signing')))
     return undefined;
   // The event's own words give these reasons.
-  const isTold = event.type === 'disconnected' || (event.type === 'message' && event.name === 'tx_abort');
+  const name = event.type === 'message' ? event.name : event.type;
+  const isTold = ['disconnected', 'quiescenceTimedOut', 'tx_abort'].includes(name);
   return `the attempt to splice ended${isTold ? '' : ` (${ended.reason})`}`;
 }
 
@@ -119,7 +120,7 @@ export function attemptNext({ after, peer }: Scene): string | undefined {
   const duties: readonly (readonly [StateValue, string])[] = [
     [{ negotiating: 'requested' }, 'the channel must become quiescent for the splice'],
     [{ negotiating: 'proposed' }, `${peer} must accept it or abort`],
-    [{ negotiating: 'constructing' }, `${peer} must add to the transaction, or say that it is complete`],
+    [{ negotiating: 'constructing' }, `${peer} must add to the transaction or say that it is complete`],
     [
       { signing: 'awaitingCommitment' },
       `${peer} must sign our commitment ${data.localCommitmentNumber} on the new funding`,
@@ -132,7 +133,7 @@ export function attemptNext({ after, peer }: Scene): string | undefined {
   const [, duty] = duties.find(([state]) => isIn(after, state)) ?? [];
   const mayPropose = quiescenceOf(value) === 'responder' && knowsSplicing(data);
   const next = duty ?? (mayPropose ? `we send no update, and ${peer} may propose a splice` : undefined);
-  return next && `${next}, or we hang up a minute after the pause began`;
+  return next && `${next}, within a minute of the pause's start`;
 }
 
 /** Says what a signed splice waits for. */
@@ -141,6 +142,7 @@ export function pendingNext({ after: { data }, channel: { policy }, peer }: Scen
   const splice = confirmedSplice(data) ?? splices.at(-1);
   if (splice === undefined) return undefined;
   if (splice.isLockedLocally === true) return `${peer} must lock the splice too`;
-  const which = splice.confirmation === undefined && splices.length > 1 ? `one of ${splices.length} splices` : 'the splice';
+  const which =
+    splice.confirmation === undefined && splices.length > 1 ? `one of ${splices.length} splices` : 'the splice';
   return `${which} must reach ${confirmations(minimumDepthFor(capacityAfter(data, splice), policy))}`;
 }

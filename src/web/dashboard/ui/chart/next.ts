@@ -77,9 +77,14 @@ export function nextTransitions({ transitions }: Tree, states: readonly { readon
     .filter(({ event }) => !hasEnded || event === 'disconnected')
     .filter((transition) => holds(occasionOf(transition), isIn) !== false);
   const byEvent = leaving.filter(({ isAlways, needs = null }) => !isAlways && holds(needs, isIn) !== false);
+  // The machine only passes through these states, so no event ever finds it in one.
+  const isPassed = (id: string): boolean =>
+    transitions.some(({ source, isAlways, guard }) => source === id && isAlways && guard === undefined);
+  const passed = leaving.flatMap((transition) => transition.targets).filter(isPassed);
   // A transition without an event also follows at once when an event moves another region.
   const targets = byEvent.flatMap((transition) => transition.targets);
   const willBeIn = (path: string): boolean | undefined =>
+    passed.includes(idOf(path)) ||
     targets.some((id) => regionOf(id) === regionOf(idOf(path)) && isWithin(id, idOf(path)) !== isIn(path))
       ? undefined
       : isIn(path);
