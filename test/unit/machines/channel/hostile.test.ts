@@ -64,36 +64,48 @@ const columns = {
 } as const satisfies Record<string, MessageName>;
 
 const table = `
-                                              op ac fc fs cr sd cs cc cg ad fu fa ma fe co rv re an er wa st
-opening.idle                                  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-opening.awaitingAcceptance                    a  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-opening.fundingTransaction                    a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-opening.awaitingSignature                     a  a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-opening.awaitingFunding                       a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a
-confirming, shallow                           w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  w  w  +  x  .  w
-confirming, deep                              w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  w  w  +  x  .  w
-confirming, theirs received                   w  w  w  w  .  +  w  w  w  w  w  w  w  w  w  w  w  +  x  .  w
-normal                                        w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  W
-normal, accepter                              w  w  w  w  .  +  w  w  w  +  +  +  +  +  W  w  w  +  x  .  W
-normal, to be announced                       w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  W  x  .  W
-normal, ready to sign                         w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  W
-normal, revocation awaited                    w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  E  w  +  x  .  W
-normal, revocation awaited, ours sent since   w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  E  w  +  x  .  W
-normal, commitment awaited                    w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  W
-shuttingDown.requested                        w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  E  w  +  x  .  w
-shuttingDown.replying                         w  w  w  w  .  .  w  w  w  w  +  +  +  W  W  E  w  +  x  .  w
-shuttingDown.sent                             w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  w
-shuttingDown.draining                         w  w  w  w  .  .  w  w  w  w  +  +  +  W  W  w  w  +  x  .  w
-negotiatingClose, opener                      w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  w  w  +  x  +  w
-negotiatingClose, accepter                    w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  w  w  +  x  .  w
-closing.mutual                                w  w  w  w  .  .  .  .  .  w  w  w  w  w  w  w  w  +  +  .  w
-signingClose.proposed                         w  w  w  w  .  .  w  W  W  w  w  w  w  w  w  w  w  +  x  +  w
-signingClose.ready                            w  w  w  w  .  .  w  W  w  w  w  w  w  w  w  w  w  +  x  .  w
-closing.simple.ready                          w  w  w  w  .  .  .  W  .  w  w  w  w  w  w  w  w  +  +  .  w
-offline                                       .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .
-reestablishing                                w  w  w  w  .  w  w  w  w  w  w  w  w  w  w  w  +  +  x  .  w
-failed                                        .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .
-fallenBehind                                  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .
+                                              op ac fc fs cr sd cs cc cg ad fu fa ma fe co rv re an er wa st si sa ri ra ai ao xi xo tc ts ta sl sb
+opening.idle                                  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a  a  a  a  a  a  a  a  a  a  a  a  a  a
+opening.awaitingAcceptance                    a  +  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a  a  a  a  a  a  a  a  a  a  a  a  a  a
+opening.fundingTransaction                    a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a  a  a  a  a  a  a  a  a  a  a  a  a  a
+opening.awaitingSignature                     a  a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a  a  a  a  a  a  a  a  a  a  a  a  a  a
+opening.awaitingFunding                       a  a  A  a  a  a  a  a  a  a  a  a  a  a  a  a  a  a  x  .  a  a  a  a  a  a  a  a  a  a  a  a  a  a
+confirming, shallow                           w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  w  W  .
+confirming, deep                              w  w  w  w  +  +  w  w  w  w  w  w  w  w  w  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  w  W  .
+confirming, theirs received                   w  w  w  w  .  +  w  w  w  w  w  w  w  w  w  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  w  W  .
+normal                                        w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  W  w  w  w  w  w  w  w  w  w  w  t  W  +
+normal, accepter                              w  w  w  w  .  +  w  w  w  +  +  +  +  +  W  w  w  +  x  .  W  w  w  w  w  w  w  w  w  w  w  t  W  +
+normal, to be announced                       w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  W  x  .  W  w  w  w  w  w  w  w  w  w  w  t  W  +
+normal, ready to sign                         w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  W  w  w  w  w  w  w  w  w  w  w  t  W  +
+normal, revocation awaited                    w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  E  w  +  x  .  W  w  w  w  w  w  w  w  w  w  w  t  W  +
+normal, revocation awaited, ours sent since   w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  E  w  +  x  .  W  w  w  w  w  w  w  w  w  w  w  t  W  +
+normal, commitment awaited                    w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  W  w  w  w  w  w  w  w  w  w  w  t  W  +
+normal, may be spliced                        w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  +  w  w  w  w  w  w  w  w  w  w  t  W  +
+paused.responder                              w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  +  w  W  w  w  w  w  w  w  w  t  W  +
+negotiating.requested                         w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  +  w  w  w  w  w  w  w  w  w  w  t  W  +
+negotiating.proposed                          w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  w  +  w  W  w  w  w  w  w  w  t  W  +
+negotiating.constructing, initiator           w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  w  w  w  w  t  t  t  t  +  w  t  W  +
+negotiating.constructing, responder           w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  w  w  w  w  +  +  t  t  t  w  t  W  +
+signing.awaitingCommitment                    w  w  w  w  .  +  w  w  w  w  w  w  w  w  t  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  t  W  .
+signing.awaitingSignatures                    w  w  w  w  .  +  w  w  w  w  w  w  w  w  .  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  t  t  W  .
+signing.signedFirst                           w  w  w  w  .  +  w  w  w  w  w  w  w  w  .  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  W  t  W  .
+aborting                                      w  w  w  w  .  +  w  w  w  w  w  w  w  w  .  w  w  +  x  .  w  w  w  w  w  .  .  .  .  .  .  +  W  .
+pending                                       w  w  w  w  .  +  w  w  w  +  +  +  +  W  E  w  w  +  x  .  +  w  w  w  w  w  w  w  w  w  w  t  W  +
+pending, collecting                           w  w  w  w  w  w  w  w  w  w  w  w  w  w  E  w  w  w  x  .  w  w  w  w  w  w  w  w  w  w  w  w  w  w
+shuttingDown.requested                        w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  E  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  t  W  +
+shuttingDown.replying                         w  w  w  w  .  .  w  w  w  w  +  +  +  W  W  E  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  t  W  +
+shuttingDown.sent                             w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  t  W  +
+shuttingDown.draining                         w  w  w  w  .  .  w  w  w  w  +  +  +  W  W  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  t  W  +
+negotiatingClose, opener                      w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  w  w  +  x  +  w  w  w  w  w  w  w  w  w  w  w  w  W  .
+negotiatingClose, accepter                    w  w  w  w  .  .  W  w  w  w  w  w  w  w  w  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  w  W  .
+closing.mutual                                w  w  w  w  .  .  .  .  .  w  w  w  w  w  w  w  w  +  +  .  w  w  w  w  w  w  w  w  w  w  w  w  W  .
+signingClose.proposed                         w  w  w  w  .  .  w  W  W  w  w  w  w  w  w  w  w  +  x  +  w  w  w  w  w  w  w  w  w  w  w  w  W  .
+signingClose.ready                            w  w  w  w  .  .  w  W  w  w  w  w  w  w  w  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  w  W  .
+closing.simple.ready                          w  w  w  w  .  .  .  W  .  w  w  w  w  w  w  w  w  +  +  .  w  w  w  w  w  w  w  w  w  w  w  w  W  .
+offline                                       .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .
+reestablishing                                w  w  w  w  .  w  w  w  w  w  w  w  w  w  w  w  +  +  x  .  w  w  w  w  w  w  w  w  w  w  w  w  w  w
+failed                                        .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .
+fallenBehind                                  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  r  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .  .
 `;
 
 const [header, ...rows] = table.split('\n').filter((line) => line.trim() !== '');
