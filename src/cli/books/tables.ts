@@ -39,6 +39,7 @@ export const kinds: Readonly<Record<EntryKind, readonly [name: string, group: (t
   penalty: ['Penalty', 'Other'],
   htlcOnChain: ['HTLC won or lost on chain', 'Other'],
   openFee: ['Fee of an opening', 'On-chain costs'],
+  spliceFee: ['Fee of a splice', 'On-chain costs'],
   closeFee: ['Fee of a close', 'On-chain costs'],
   sweepFee: ['Fee of a sweep', 'On-chain costs'],
   walletFee: ['Fee of the wallet', 'On-chain costs'],
@@ -46,6 +47,8 @@ export const kinds: Readonly<Record<EntryKind, readonly [name: string, group: (t
   forward: ['Forward', 'Forwarded'],
   rebalance: ['Rebalancing', 'Other'],
   channelOpen: ['Funding of a channel', 'Other'],
+  spliceIn: ['Splice in', 'Other'],
+  spliceOut: ['Splice out', 'Other'],
   channelClose: ['Payout of a close', 'Other'],
   sweep: ['Sweep', 'Other'],
 };

@@ -13,6 +13,7 @@ import { HtlcBookings } from './htlc-bookings.ts';
 import type { JournalReceipts } from './journal-receipts.ts';
 import { LightningEntries } from './lightning-entries.ts';
 import { sharesAt, type Share } from './shares.ts';
+import { splicedByMsat } from './splice-entries.ts';
 import { streamEntries } from './stream-entries.ts';
 import { readTransactions, withWalletEntries, type WalletTransactions } from './wallet-entries.ts';
 
@@ -115,11 +116,12 @@ export class Books {
   }
 
   /** Returns a channel's balance from our share of it, and from what the chain has done up to a block. */
-  balanceMsat({ data, funded, firstMsat }: BookedChannel, shareMsat: Msat, height: number): Msat {
+  balanceMsat({ data, funded, firstMsat, splices }: BookedChannel, shareMsat: Msat, height: number): Msat {
+    const splicedMsat = shareMsat + splicedByMsat(splices, height);
     const ending = this.endings.get(data.channelIndex);
     if (ending !== undefined && ending.close.blockHeight <= height)
-      return ending.heldMsat(height) + shareMsat - ending.shareMsat;
-    return isBy(height, funded?.blockHeight) ? shareMsat : shareMsat - firstMsat;
+      return ending.heldMsat(height) + splicedMsat - ending.shareMsat;
+    return isBy(height, funded?.blockHeight) ? splicedMsat : splicedMsat - firstMsat;
   }
 
   #addChannel(index: number): ChainEntry[] {

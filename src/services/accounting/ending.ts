@@ -9,6 +9,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import { ownFeeOf } from '../../lightning/channels/own-fee.ts';
+import { splicedMsat } from '../../lightning/channels/own-splices.ts';
 import type { BookedChannel } from './booked-channel.ts';
 import { isBy, type ChainEntry, type Confirmed, type EntryKind } from './entry.ts';
 import { signedMsat } from './htlc-bookings.ts';
@@ -44,7 +45,7 @@ export class Ending {
     const { data, htlcs, firstMsat } = channel;
     const booked = htlcs.filter(facts.isBooked).map(({ details }) => details);
     this.close = { reference: transaction.getId(), blockHeight };
-    this.shareMsat = data.isRecovered ? firstMsat : data.toLocalMsat + sumOf(booked.map(signedMsat));
+    this.shareMsat = data.isRecovered ? firstMsat + splicedMsat(data) : data.toLocalMsat + sumOf(booked.map(signedMsat));
     this.#channel = channel;
     this.#transaction = transaction;
     this.#facts = facts;

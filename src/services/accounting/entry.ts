@@ -19,6 +19,7 @@ export const entryKinds = [
   'penalty',
   'htlcOnChain',
   'openFee',
+  'spliceFee',
   'closeFee',
   'sweepFee',
   'walletFee',
@@ -26,6 +27,8 @@ export const entryKinds = [
   'forward',
   'rebalance',
   'channelOpen',
+  'spliceIn',
+  'spliceOut',
   'channelClose',
   'sweep',
 ] as const;

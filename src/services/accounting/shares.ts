@@ -3,6 +3,8 @@
  *
  * A payment or forward is booked at one time, while its HTLCs leave their channels one by one, a little earlier or
  * later. So a share is the channel's settled balance, corrected by the HTLCs that are in between.
+ *
+ * A share leaves splices out. The journal has them from their lock, and the books from their block.
  */
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
@@ -10,6 +12,7 @@ import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { replayTo } from '../../lightning/channels/moment.ts';
+import { splicedMsat } from '../../lightning/channels/own-splices.ts';
 import type { BookedChannel } from './booked-channel.ts';
 import { signedMsat, type HtlcBookings, type Leg } from './htlc-bookings.ts';
 
@@ -59,8 +62,9 @@ function shareOf({ data, htlcs }: State, legs: ReadonlyMap<string, Leg>, timeMs:
   const inFlight = (data.fundingSpend === undefined ? htlcs : [])
     .map(({ details }) => details)
     .filter((htlc) => htlc.direction === 'offered' && !isBooked(legs.get(keyOf(htlc))));
+  const settledMsat = data.toLocalMsat - splicedMsat(data);
   return {
-    shareMsat: data.toLocalMsat + sumOf(between.map((leg) => (isBooked(leg) ? signedMsat(leg) : -signedMsat(leg)))),
+    shareMsat: settledMsat + sumOf(between.map((leg) => (isBooked(leg) ? signedMsat(leg) : -signedMsat(leg)))),
     inFlightMsat: sumOf(
       [...inFlight, ...between.filter(isSettled)].map(({ direction, amountMsat }) =>
         direction === 'offered' ? amountMsat : 0n,

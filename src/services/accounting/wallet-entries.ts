@@ -24,6 +24,8 @@ export async function readTransactions(history: WalletHistory): Promise<WalletTr
 /** These kinds move money between a channel and the wallet. Each has another kind if the wallet had no part in it. */
 const WITHOUT_WALLET: Partial<Record<EntryKind, EntryKind>> = {
   channelOpen: 'deposit',
+  spliceIn: 'deposit',
+  spliceOut: 'withdrawal',
   channelClose: 'withdrawal',
   sweep: 'sweepFee',
 };
