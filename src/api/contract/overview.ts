@@ -57,7 +57,7 @@ const overview = z
     payments: z.object({ succeeded: count, failed: count, inFlight: count }),
     invoices: z.object({ paid: count, open: count }),
     pending: z.object({
-      openingMsat: msat.meta({ description: 'Our balance in channels that are opening' }),
+      openingMsat: msat.meta({ description: 'Our balance in channels that are opening, and what pending splices add' }),
       closingMsat: msat.meta({ description: 'Our balance in channels that are closing, not yet in the wallet' }),
       offeredHtlcsMsat: msat,
       receivedHtlcsMsat: msat,

@@ -43,7 +43,7 @@ const balance = z
       remoteMsat: msat.meta({ description: "The peers' balance in open channels" }),
       offeredHtlcsMsat: msat.meta({ description: 'Total of the HTLCs in flight that we offered' }),
       receivedHtlcsMsat: msat.meta({ description: 'Total of the HTLCs in flight that were offered to us' }),
-      openingMsat: msat.meta({ description: 'Our balance in channels that are opening' }),
+      openingMsat: msat.meta({ description: 'Our balance in channels that are opening, and what pending splices add' }),
       closingMsat: msat.meta({ description: 'Our balance in channels that are closing, not yet in the wallet' }),
     }),
   })
@@ -62,7 +62,7 @@ const utxo = z
 export const transaction = z
   .object({
     txid,
-    kind: z.enum(['deposit', 'withdrawal', 'channelOpen', 'channelClose', 'sweep', 'fee']).meta({
+    kind: z.enum(['deposit', 'withdrawal', 'channelOpen', 'channelClose', 'sweep', 'fee', 'spliceIn', 'spliceOut']).meta({
       description:
         '`sweep`: it collected money from a closed channel. `fee`: it only paid fees, for itself or for another ' +
         'transaction',
@@ -75,7 +75,7 @@ export const transaction = z
     }),
     channels: z
       .array(z.object({ channelId, shortChannelId: shortChannelId.optional() }))
-      .meta({ description: 'Channels of this node that the transaction opened or closed, or collected money from' }),
+      .meta({ description: 'Channels of this node that the transaction opened, spliced or closed, or collected money from' }),
     streams: z
       .array(outpoint)
       .optional()

@@ -53,6 +53,8 @@ const KINDS: Readonly<Record<Output<'transactions'>['transactions'][number]['kin
   deposit: 'deposit',
   withdrawal: 'withdrawal',
   channelOpen: 'channel opened',
+  spliceIn: 'spliced in',
+  spliceOut: 'spliced out',
   channelClose: 'channel closed',
   sweep: 'from a closed channel',
   fee: 'fee',

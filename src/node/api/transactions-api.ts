@@ -133,7 +133,7 @@ function transactionView(
   const channels = all.filter(({ roles }) => roles.has(txid));
   const role = channels[0]?.roles.get(txid);
   const kind = role ?? ofStreams?.role ?? kindOf({ receivedSat, spentSat, feeSat });
-  const paidSat = role === 'channelClose' ? channels[0]?.closingFeeSat : (feeSat ?? sweepFeeSat);
+  const paidSat = channels[0]?.feesSat.get(txid) ?? feeSat ?? sweepFeeSat;
   return {
     txid,
     kind,

@@ -1,6 +1,8 @@
 import { balancesBeside } from '../../../../machines/channel/balances.ts';
 import { simpleCloseTxids } from '../../../../machines/channel/simple-closes.ts';
-import { toMsat } from '../../../../protocols/units.ts';
+import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { toMsat, type Msat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
@@ -31,10 +33,11 @@ export function channelBalances(node: ChannelMoney): ChannelBalances {
   };
   const here = hereOf(node);
   for (const channel of node.channels.all()) {
+    const splicingMsat = splicingOf(node, channel);
     if (isOnChain(channel)) {
       if (isCloseInWallet(node, channel)) continue;
       const { outputs, totals } = pendingOf(node, shownLive(node, channel), here).view;
-      total.closingMsat += toMsat(totals.limboSat);
+      total.closingMsat += toMsat(totals.limboSat) + splicingMsat;
       for (const output of outputs.filter(({ account }) => account === 'limbo')) {
         const amountMsat = toMsat(output.amountSat);
         const contested = contestedIn(output);
@@ -48,13 +51,24 @@ export function channelBalances(node: ChannelMoney): ChannelBalances {
     total.offeredHtlcsMsat += offeredMsat;
     total.receivedHtlcsMsat += receivedMsat;
     if (lifecycle === 'opening' || lifecycle === 'confirming') total.openingMsat += localMsat;
-    else if (lifecycle !== 'normal') total.closingMsat += localMsat;
+    else if (lifecycle !== 'normal') total.closingMsat += localMsat + splicingMsat;
     else {
       total.localMsat += localMsat;
+      // What a splice takes out cannot be spent from the start, and what it adds not before its lock.
+      total[splicingMsat < 0n ? 'localMsat' : 'openingMsat'] += splicingMsat;
       total.remoteMsat += remoteMsat;
     }
   }
   return total;
+}
+
+/**
+ * Returns what a splice that is not locked changes in our balance. It counts as soon as the wallet counts its coins or a
+ * block holds it, so that its money is in exactly one place.
+ */
+function splicingOf({ wallet }: ChannelMoney, { data }: LiveChannel): Msat {
+  const splice = confirmedSplice(data) ?? splicesOf(data).find(({ funding }) => wallet.expects(displayTxid(funding.txid)));
+  return toMsat(splice?.contribution.amountSat ?? 0n);
 }
 
 /** Whether a transaction ends the channel: one that exists, or our commitment that waits for a block. */

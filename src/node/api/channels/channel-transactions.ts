@@ -1,5 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
+import { onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
@@ -7,6 +8,7 @@ import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
+import { ownSplicesOf } from '../../../lightning/channels/own-splices.ts';
 import type { OwnChannels } from '../reads.ts';
 import { shownEnded, shownLive, type ShownChannel } from './shown-channel.ts';
 
@@ -16,15 +18,15 @@ type WalletTransaction = Output<'transactions'>['transactions'][number];
  * A transaction can have one of these purposes for a channel. `fee`: it raised the fee of the commitment by spending
  * our anchor.
  */
-export type ChannelRole = 'channelOpen' | 'channelClose' | 'sweep' | 'fee';
+export type ChannelRole = 'channelOpen' | 'spliceIn' | 'spliceOut' | 'channelClose' | 'sweep' | 'fee';
 
 /** The transactions of a channel on chain, as far as they are known. */
 export interface ChannelTransactions {
   readonly channel: WalletTransaction['channels'][number];
   readonly roles: ReadonlyMap<DisplayTxid, ChannelRole>;
   readonly outputs: readonly OutputRow[];
-  /** The fee of the transaction that closed the channel, as far as this node paid it. */
-  readonly closingFeeSat: Sat | undefined;
+  /** This node paid so much of the fees of the channel's splices and its close. The wallet cannot know that. */
+  readonly feesSat: ReadonlyMap<DisplayTxid, Sat>;
 }
 
 export interface TransactionParts extends OwnChannels {
@@ -46,7 +48,9 @@ export function transactionsOfChannels(node: TransactionParts): () => ChannelTra
 
 export function transactionsOf(node: TransactionParts, { snapshot, live }: ShownChannel): ChannelTransactions {
   const { data } = snapshot;
-  const { funding, fundingSpend, outputs = [], shortChannelId } = data;
+  const { fundingSpend, outputs = [], shortChannelId } = data;
+  const { funding } = onFirstFunding(data);
+  const feesSat = new Map<DisplayTxid, Sat>();
   const roles = new Map<DisplayTxid, ChannelRole>();
   for (const { kind, spend, outpoint } of outputs) {
     const waiting = spend === undefined && outpoint !== undefined ? node.sweeper.status(outpoint)?.txid : undefined;
@@ -58,6 +62,11 @@ export function transactionsOf(node: TransactionParts, { snapshot, live }: Shown
   if (close !== undefined) roles.set(close.getId(), 'channelClose');
   if (funding !== undefined) roles.set(displayTxid(funding.txid), 'channelOpen');
   const ownFeeSat = close === undefined ? 0n : ownFeeOf(data, close);
+  if (close !== undefined && ownFeeSat > 0n) feesSat.set(close.getId(), ownFeeSat);
+  for (const { txid, kind, feeSat } of ownSplicesOf(data)) {
+    roles.set(txid, kind);
+    feesSat.set(txid, feeSat);
+  }
   return {
     channel: {
       channelId: hexOf(channelIdOf(data)),
@@ -65,6 +74,6 @@ export function transactionsOf(node: TransactionParts, { snapshot, live }: Shown
     },
     roles,
     outputs,
-    closingFeeSat: ownFeeSat > 0n ? ownFeeSat : undefined,
+    feesSat,
   };
 }

@@ -40,16 +40,18 @@ export function closingTree(
   });
   const scene: Scene = { subject, here, closing, watched };
   const depth = depthOf(data.confirmation?.blockHeight, here.height);
+  const spliced = data.formerFundings?.at(-1);
+  const isOurs = spliced === undefined ? data.isOpener : spliced.localFeeSat > 0n;
   return withFeesOnce({
     kind: 'transaction',
-    what: 'funding transaction',
+    what: spliced === undefined ? 'funding transaction' : 'last splice',
     txid: displayTxid(data.funding.txid),
     amountSat: data.fundingSatoshis,
     confirmations: depth,
     confirmationsNeeded: depthNeeded(data),
     ...(data.confirmation && { blockHeight: data.confirmation.blockHeight }),
-    isOurs: data.isOpener,
-    text: depth === 0 ? 'in no block' : `paid for by ${data.isOpener ? 'us' : 'the peer'}`,
+    isOurs,
+    text: depth === 0 ? 'in no block' : `paid for by ${isOurs ? 'us' : 'the peer'}`,
     children: [closingNode(scene)],
   });
 }

@@ -11,6 +11,7 @@ import { once } from '../../../../protocols/once.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
+import { fundingLineOf } from '../../../lightning/channels/funding-line.ts';
 import { lifecycleOf, type LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import { pendingSplices } from '../channels/splice-views.ts';
@@ -72,14 +73,14 @@ export function pendingApi(node: EndingParts & RaisedAlarms & StreamTransactionP
   };
 }
 
-/** The wallet's transactions that wait for a block, without those that a pending channel shows. */
+/** The wallet's transactions that wait for a block, without splices and those that a pending channel shows. */
 function otherTransactions(
   node: EndingParts & StreamTransactionParts,
   channels: Pending['channels'],
 ): Pending['transactions'] {
   const shown = new Set([
     ...streamTransactions(node, []).keys(),
-    ...[...node.channels.all()].flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : [])),
+    ...[...node.channels.all()].flatMap(({ data }) => fundingLineOf(data).map(({ funding }) => displayTxid(funding.txid))),
     ...channels.flatMap(({ closing, outputs }) => [
       closing?.txid,
       closing?.bump?.txid,

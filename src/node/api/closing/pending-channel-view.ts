@@ -96,6 +96,7 @@ function textOf(
         ? `opening: ${depth} of ${depthNeeded(data)} confirmations`
         : `opening: deep enough, waiting for the peer to say so too${away}`;
     case 'shuttingDown':
+      if (data.splices !== undefined) return `shutting down once its pending splice is locked${away}`;
       return `shutting down: ${numHtlcs} ${numHtlcs === 1 ? 'HTLC' : 'HTLCs'} left${away}`;
     case 'negotiatingClose':
       return `agreeing with the peer on the closing fee${away}`;
