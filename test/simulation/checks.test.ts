@@ -50,6 +50,17 @@ describe("a node's conduct", () => {
     expect(problems).toEqual([expect.stringContaining('repeats one update_fee')]);
   });
 
+  it('is wrong if another message comes in the middle of a batch', () => {
+    const { conduct, problems, send } = watched();
+    const start = encodeMessage({ type: 'start_batch', channelId: new Uint8Array(32), batchSize: 2 });
+    conduct.admits('start_batch', start, PEER);
+    for (const type of ['commitment_signed', 'commitment_signed', 'revoke_and_ack']) send(type);
+    expect(problems).toEqual([]);
+    conduct.admits('start_batch', start, PEER);
+    for (const type of ['commitment_signed', 'revoke_and_ack']) send(type);
+    expect(problems).toEqual(['alice sends revoke_and_ack to bob in the middle of a batch']);
+  });
+
   it.each([
     [['own'], 1],
     [['own', "the peer's"], 0],

@@ -3,11 +3,15 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
+import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import type { MeshChain } from './chain.ts';
 
-/** These messages of BOLT 2 and BOLT 7 begin with the id of a funded channel. */
+/**
+ * These messages of BOLT 2 and BOLT 7 begin with the id of a funded channel. `tx_complete` is left out, since it answers
+ * each input and output of the peer.
+ */
 const OF_CHANNEL =
-  /^(update_|closing_|channel_re|(funding|commitment)_signed|revoke_and_ack|shutdown|stfu|announcement_signatures)/;
+  /^(update_|closing_|channel_re|(funding|commitment)_signed|revoke_and_ack|shutdown|stfu|splice_|start_batch|tx_(?!complete)|announcement_signatures)/;
 /** A node that says the same of a channel so often in a row goes in circles with its peer. */
 const MAX_REPEATS = 20;
 /** bitcoind refuses so a replacement that pays more than the old transaction, but not enough more (BIP 125, rule 4). */
@@ -38,6 +42,8 @@ export class Conduct {
   readonly #tipAtStart: string;
   /** The last message of each channel on the present link with each peer. */
   readonly #links = new Map<NodeId, Map<string, { readonly message: Uint8Array; readonly count: number }>>();
+  /** The node still owes each of these peers so many messages of a batch. */
+  readonly #batches = new Map<NodeId, number>();
 
   constructor(node: Watched, { chain, problem, nameOf }: WatchedWorld) {
     this.#nameOf = nameOf;
@@ -50,6 +56,7 @@ export class Conduct {
   /** Checks a message to a peer. Returns false if it must be dropped, since the mesh would else never be quiet. */
   admits(type: string, message: Uint8Array, to: NodeId): boolean {
     if (type === 'init') this.#linkBegins(to);
+    this.#watchBatch(type, message, to);
     const link = this.#links.get(to);
     if (link === undefined || !OF_CHANNEL.test(type)) return true;
     const channelId = hexOf(message.subarray(2, 34));
@@ -73,7 +80,17 @@ export class Conduct {
       this.#problem(`pays too little to replace its own transaction: ${reason}`);
   }
 
+  /** BOLT 2, "Batching channel messages". */
+  #watchBatch(type: string, message: Uint8Array, to: NodeId): void {
+    const owed = this.#batches.get(to) ?? 0;
+    const isPart = type === 'commitment_signed';
+    if (owed > 0 && !isPart) this.#problem(`sends ${type} to ${this.#nameOf(to)} in the middle of a batch`);
+    const start = type === 'start_batch' ? decodeMessage(message) : undefined;
+    this.#batches.set(to, start?.type === 'start_batch' ? start.batchSize : isPart ? Math.max(owed - 1, 0) : 0);
+  }
+
   #linkBegins(peer: NodeId): void {
+    this.#batches.delete(peer);
     this.#links.set(peer, new Map());
     // By its old height a node would take HTLCs that have expired, or use a channel that is closed.
     if (this.#chain.tipHash === this.#tipAtStart && this.#node.tipHash !== this.#tipAtStart)

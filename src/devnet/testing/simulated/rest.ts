@@ -1,6 +1,7 @@
 /** Says when a node has come to rest, and how many blocks help it get there. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { FULFILMENT_BLOCKS } from '../../../../machines/channel/deadlines.ts';
+import { confirmedSplice } from '../../../../machines/channel/splice/fundings.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { MeshNode } from './node.ts';
 
@@ -11,7 +12,7 @@ export function isAtRest({ node }: MeshNode): boolean {
   if (payments + invoices + circuits > 0) return false;
   return [...node.channels.all()].every(
     ({ isUsable, htlcs, data, lifecycle }) =>
-      (isUsable && htlcs.size === 0 && data.feeUpdates.length === 0) || isVoid(data, lifecycle),
+      (isUsable && htlcs.size === 0 && data.feeUpdates.length === 0 && data.splices === undefined) || isVoid(data, lifecycle),
   );
 }
 
@@ -22,8 +23,8 @@ export function isAtRest({ node }: MeshNode): boolean {
 export const isVoid = ({ isOpener, confirmation }: ChannelData, lifecycle: unknown): boolean =>
   !isOpener && confirmation === undefined && lifecycle === 'failed';
 
-export const waitsForBlocks = ({ lifecycle }: LiveChannel): boolean =>
-  lifecycle === 'confirming' || lifecycle === 'closing';
+export const waitsForBlocks = ({ lifecycle, data }: LiveChannel): boolean =>
+  lifecycle === 'confirming' || lifecycle === 'closing' || confirmedSplice(data) !== undefined;
 
 /** Tells whether the node leaves an output of a closed channel where it is until fees fall. */
 export const waitsForLowFees = ({ node }: MeshNode): boolean =>

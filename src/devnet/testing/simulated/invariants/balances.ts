@@ -1,4 +1,6 @@
 /** Checks the balances that nodes show while transactions still wait for blocks. */
+import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import { beforeLastSplice, onSplice, splicesOf } from '../../../../../machines/channel/splice/fundings.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { sumOf } from '../../../../../protocols/units.ts';
 import { channelBalances } from '../../../../node/api/channels/channel-balances.ts';
@@ -31,10 +33,15 @@ function shownBy({ node }: MeshNode): bigint {
 
 /** A node may get all of a channel but its peer's share. After the close, it may get all that no wallet has yet. */
 function mostOfChannelSat(end: ChannelEnd, ledger: Ledger): bigint {
-  const { funding, fundingSatoshis } = end.snapshot.data;
-  const coin = funding && ledger.coin(funding.txid, funding.outputIndex);
-  if (coin?.spentBy === undefined) return fundingSatoshis - sharesOf(end).remoteMsat / 1_000n + ANCHOR_SAT;
-  return untakenSat(coin);
+  const coinOf = ({ funding }: ChannelData): Coin | undefined => funding && ledger.coin(funding.txid, funding.outputIndex);
+  const row = end.snapshot.data;
+  // The chain may be ahead of the row by a splice that is not locked, or behind it after a reorg.
+  const views = [...splicesOf(row).map((splice) => onSplice(row, splice)), row, beforeLastSplice(row) ?? row];
+  const data = views.find((view) => coinOf(view) !== undefined) ?? row;
+  const coin = coinOf(data);
+  if (coin?.spentBy !== undefined) return untakenSat(coin);
+  const { remoteMsat } = sharesOf({ ...end, snapshot: { ...end.snapshot, data } });
+  return data.fundingSatoshis - remoteMsat / 1_000n + ANCHOR_SAT;
 }
 
 function untakenSat({ owner, spentBy, amountSat }: Coin): bigint {

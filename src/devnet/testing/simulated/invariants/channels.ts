@@ -1,5 +1,6 @@
 /** Compares what the two ends of a channel say about it. */
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import type { Side } from '../../../../../machines/htlc/htlc-states.ts';
 import type { OutputHtlc } from '../../../../../machines/onchain/output.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { settlementOf, type Settlement } from '../../../../lightning/channels/settlement.ts';
@@ -30,8 +31,15 @@ export function channelFaults(channel: MeshChannel, allowsForcedClose: boolean):
     ),
     ...[a, b].flatMap(({ data }) => expect(isExcused(data), `it failed: ${data.failure?.reason}`)),
     ...expect(spends[0] === spends[1], 'the ends saw different closing transactions'),
+    ...expect(lineOf(a.data, 'local') === lineOf(b.data, 'remote'), 'the ends tell of different splices'),
     ...(isForced(opener) ? shareFaults(channel) : commitmentFaults(channel)),
   ].map((what) => `${name}: ${what}`);
+}
+
+/** Names the fundings that were locked or taken up, and what one side has contributed to each splice. */
+function lineOf({ formerFundings = [], funding }: ChannelData, side: Side): string {
+  const former = formerFundings.map((each) => `${hexOf(each.funding.txid)} ${each[`${side}ContributionSat`]}`);
+  return [...former, funding && hexOf(funding.txid)].join();
 }
 
 const expect = (holds: boolean, what: string): string[] => (holds ? [] : [what]);

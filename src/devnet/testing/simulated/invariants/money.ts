@@ -1,27 +1,29 @@
 /**
- * Accounts for every millisatoshi of each node, in three steps: its shares of the channels are what its payments made of
- * them, the chain gave it its share of each channel that ended, and its wallet has the coins that the chain gives it.
+ * Accounts for every millisatoshi of each node, in three steps: its shares of the channels are what its payments and
+ * splices made of them, the chain gave it its share of each channel that ended, and its wallet has the coins that the
+ * chain gives it.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import { simpleCloseTxids } from '../../../../../machines/channel/simple-closes.ts';
+import { onFirstFunding } from '../../../../../machines/channel/splice/fundings.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf } from '../../../../../protocols/units.ts';
 import { decodeMessage } from '../../../../../protocols/wire/messages.ts';
+import { splicedMsat } from '../../../../lightning/channels/own-splices.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
 import { isForced, sharesOf, trimmedHtlcs } from './channels.ts';
 import { ALL, allEnds, endName, type ChannelEnd, type Channels, type MeshChannel } from './ends.ts';
 import { Ledger, takerOf, type Coin, type Transfer } from './ledger.ts';
+import { fundingCoins, spliceFaults } from './splices.ts';
 
 export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
   const ledger = new Ledger(mesh);
   const { coins } = ledger;
   const ends = allEnds(channels);
-  const fundingOf = ({ snapshot: { data } }: ChannelEnd): Coin | undefined =>
-    data.funding && ledger.coin(data.funding.txid, data.funding.outputIndex);
-  const fundings = new Set(ends.map(fundingOf));
+  const fundings = new Set(ends.flatMap((end) => fundingCoins(end, ledger)));
   return [
     ...mesh.nodes.flatMap((node) => [
       ...shareFaults(
@@ -31,30 +33,37 @@ export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
       ...walletFaults(node, coins),
     ]),
     ...channels.pairs.flatMap((channel) => {
-      const funding = fundingOf(channel.opener);
-      if (funding === undefined) return [`no block has the funding of ${endName(channel.opener)}`];
-      return [...fundingFaults(channel.opener, funding, fundings), ...endingFaults(channel, funding.spentBy)];
+      const line = fundingCoins(channel.opener, ledger);
+      const [first, last] = [line[0], line.at(-1)];
+      if (first === undefined || last === undefined) return [`no block has the funding of ${endName(channel.opener)}`];
+      return [
+        ...fundingFaults(channel.opener, first, fundings),
+        ...spliceFaults(channel, line),
+        ...endingFaults(channel, last.spentBy),
+      ];
     }),
     ...(mesh.allowsHardship ? [] : strayFaults(coins, fundings)),
   ];
 }
 
-/** Where no owner withdraws and no channel fails, wallets pay only for channels, and channels pay only to wallets. */
+/** Where no owner withdraws and no channel fails, wallets pay only for channels, and closes pay only to wallets. */
 function strayFaults(coins: readonly Coin[], fundings: ReadonlySet<Coin | undefined>): string[] {
   return coins.flatMap((coin) => {
     if (coin.spentBy === undefined) return [];
     const { txid, outputs } = coin.spentBy;
-    if (coin.owner !== undefined && !outputs.some((output) => fundings.has(output)))
+    if (outputs.some((output) => fundings.has(output))) return [];
+    if (coin.owner !== undefined)
       return [`${txid} spends ${coin.amountSat} sat of ${coin.owner.name}, and funds no channel`];
     const lostSat = fundings.has(coin) ? totalSat(outputs.filter(({ owner }) => owner === undefined)) : 0n;
     return lostSat === 0n ? [] : [`${txid} pays ${lostSat} sat of a channel to no wallet`];
   });
 }
 
-/** A node's shares are those at the start, and what it was paid, has paid and has earned. */
+/** A node's shares are those at the start, and what it has spliced, was paid, has paid and has earned. */
 function shareFaults({ name, node: { payments } }: MeshNode, ends: readonly ChannelEnd[]): string[] {
   const expectedMsat = sumOf([
     ...ends.map(firstShareMsat),
+    ...ends.map(({ snapshot }) => splicedMsat(snapshot.data)),
     ...payments.listInvoices({ ...ALL, status: 'paid' }).invoices.map(({ receivedMsat }) => receivedMsat ?? 0n),
     ...payments
       .listPayments({ ...ALL, status: 'succeeded' })
@@ -74,7 +83,7 @@ function shareFaults({ name, node: { payments } }: MeshNode, ends: readonly Chan
 function firstShareMsat(end: ChannelEnd): bigint {
   for (const { entry } of end.node.node.channelStore.journal(end.index, 0, 3)) {
     const { event, wire } = entry;
-    if (event.type === 'open') return end.snapshot.data.fundingSatoshis * 1_000n - event.pushMsat;
+    if (event.type === 'open') return onFirstFunding(end.snapshot.data).fundingSatoshis * 1_000n - event.pushMsat;
     const message = wire && decodeMessage(wire);
     if (message?.type === 'open_channel') return message.pushMsat;
   }
@@ -94,7 +103,7 @@ function walletFaults(node: MeshNode, coins: readonly Coin[]): string[] {
 function fundingFaults(opener: ChannelEnd, funding: Coin, fundings: ReadonlySet<Coin | undefined>): string[] {
   const { inputs, outputs, txid } = funding.madeBy;
   const isSound =
-    funding.amountSat === opener.snapshot.data.fundingSatoshis &&
+    funding.amountSat === onFirstFunding(opener.snapshot.data).fundingSatoshis &&
     [...inputs, ...outputs].every((coin) => coin.owner === opener.node || fundings.has(coin));
   return isSound ? [] : [`${txid} moves other money than the capacity of ${endName(opener)} and its change`];
 }
