@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runCommandLine } from '../../src/cli/main.ts';
 import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import { FeeMarket } from '../../src/devnet/testing/hostile/market.ts';
+import { lifeOf } from '../../src/devnet/testing/hostile/moves.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { FeeReserve } from '../../src/node/fees/fee-reserve.ts';
 import { effort } from '../harness/effort.ts';
@@ -17,7 +18,7 @@ describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
   it.each([...Array.from({ length: LIVES }, (_, index) => index + 1), ...SHORT_OF_COINS])(
     'takes nothing from the node in life %d',
     async (seed) => {
-      const { faults, story } = await playLife(seed, {});
+      const { faults, story } = await playLife(lifeOf(seed), {});
       expect(faults, story).toEqual([]);
     },
   );
@@ -39,7 +40,7 @@ describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
   });
 
   it('tells the same story for the same seed', async () => {
-    const [first, again] = [await playLife(3, { tellsStory: true }), await playLife(3, { tellsStory: true })];
+    const [first, again] = [await playLife(lifeOf(3), { tellsStory: true }), await playLife(lifeOf(3), { tellsStory: true })];
     expect(first.story).toMatch(/step 1: [^]*bob is due/);
     expect(again).toEqual(first);
   });

@@ -7,8 +7,8 @@ import { play } from './scenario.ts';
 
 /**
  * Lives of whole meshes on virtual time, each made up from a seed: payments of both kinds and all sizes, probes,
- * delayed messages, cut links, processes that end at any effect boundary, commits that fail, blocks, closes, new
- * feerates and policies. At the end everything is mended, and every invariant must hold.
+ * delayed messages, cut links, processes that end at any effect boundary, commits that fail, blocks, closes, splices,
+ * new feerates and policies. At the end everything is mended, and every invariant must hold.
  *
  * - `RUNNEL_SEEDS=5000 npx vitest run test/simulation/mesh.test.ts` plays that many seeds.
  * - `RUNNEL_SEED=123 npx vitest run test/simulation/mesh.test.ts` plays that one, and prints all that happens in it.
@@ -24,7 +24,7 @@ const TIMEOUT_MS = 10 * 60_000;
 
 const only = process.env['RUNNEL_SEED'];
 const seeds = Array.from({ length: SEEDS }, (_, index) => index + 1);
-const tally = { succeeded: 0, failed: 0, arrivedProbes: 0, crashes: 0, failedCommits: 0 };
+const tally = { succeeded: 0, failed: 0, arrivedProbes: 0, crashes: 0, failedCommits: 0, splices: 0 };
 
 if (only !== undefined) {
   it(
@@ -64,6 +64,7 @@ if (only !== undefined) {
     expect(tally.succeeded).toBeGreaterThan(seeds.length * 3);
     expect(tally.arrivedProbes).toBeGreaterThan(seeds.length / 4);
     expect(tally.crashes).toBeGreaterThan(seeds.length * 2);
+    expect(tally.splices).toBeGreaterThan(seeds.length / 4);
     expect(tally.failedCommits).toBeGreaterThan(seeds.length / 4);
   });
 }
@@ -80,6 +81,7 @@ function count(mesh: Mesh): void {
   for (const { payment } of paymentsOf(mesh)) tally[payment.status === 'succeeded' ? 'succeeded' : 'failed'] += 1;
   for (const { mishaps, node } of mesh.nodes) {
     tally.arrivedProbes += node.payments.listProbes({ status: 'arrived' }).total;
+    for (const { data } of node.channels.all()) tally.splices += data.formerFundings?.length ?? 0;
     tally.crashes += mishaps.crashes;
     tally.failedCommits += mishaps.failedCommits;
   }

@@ -1,6 +1,7 @@
 import type { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
+import { replacementOrder, spliceOrder, spliceWays } from '../../src/devnet/testing/simulated/splices.ts';
 
 const NAMES = ['alice', 'bob', 'carol', 'dave', 'erin'];
 /** HTLCs that are out must not come near their expiry: what then happens on chain is another simulation's. */
@@ -47,6 +48,7 @@ const happenings: readonly Happening[] = [
   { weight: 5, run: changePolicy },
   { weight: 3, run: close },
   { weight: 3, run: open },
+  { weight: 14, run: splice },
 ];
 
 /** Makes up the life of a mesh from a seed, and brings it to rest. */
@@ -272,6 +274,25 @@ function close(story: Story): void {
   if (chosen === undefined || story.closesLeft === 0 || chosen.channel.lifecycle !== 'normal') return;
   story.closesLeft -= 1;
   unattended(story, story.mesh.close(chosen.node, chosen.channel.index));
+}
+
+/** An owner splices a channel, or replaces its pending splice. The node may be killed in the midst of that. */
+function splice(story: Story): void {
+  const { mesh, random } = story;
+  const chosen = anyChannel(story);
+  if (chosen === undefined) return;
+  const { node, channel } = chosen;
+  const [way, amountSat, feeratePerKw] = [random.pick(spliceWays), random.between(1_000, 500_000), random.between(253, 3_000)];
+  const isReplacement = channel.data.splices !== undefined;
+  mesh.trace(() => `${node.name} ${isReplacement ? 'replaces the splice of' : `splices (${way})`} its channel ${channel.index}`);
+  const ask = async (): Promise<unknown> => {
+    const order = isReplacement
+      ? replacementOrder(channel, feeratePerKw)
+      : spliceOrder(node.node, channel, way, BigInt(amountSat), feeratePerKw);
+    return node.node.splicer.splice(channel, order);
+  };
+  unattended(story, ask());
+  if (random.chance(30)) node.crashAfter(random.between(1, 24));
 }
 
 function open(story: Story): void {

@@ -8,6 +8,7 @@ import type { EmbeddedChain } from '../../regtest/embedded-chain.ts';
 import { totals } from '../../regtest/mempool/pool.ts';
 import { RejectedError } from '../../regtest/rejection.ts';
 import type { MeshChain } from '../simulated/chain.ts';
+import { ELSEWHERE } from '../simulated/splices.ts';
 
 export interface Mined extends ChainTransaction {
   readonly height: number;
@@ -49,6 +50,27 @@ export class Blocks {
     return this.#spenders.get(keyOf(outpoint));
   }
 
+  /** Returns the transaction that a miner has been paid to put into the next block, and that spends an output. */
+  favouredSpender(outpoint: Outpoint): ChainTransaction | undefined {
+    return this.#favoured.find(({ spends }) => spends.includes(keyOf(outpoint)));
+  }
+
+  /** Returns a transaction of this life's blocks. */
+  find(txid: string): Mined | undefined {
+    return this.mined.find((each) => each.txid === txid);
+  }
+
+  /** Tells whether the next block can hold a transaction, beside those that are favoured. */
+  isMinable(transaction: Transaction): boolean {
+    try {
+      this.#chain.generateBlock([...this.#favoured, decodeTransaction(transaction.toBuffer())], ELSEWHERE, false);
+      return true;
+    } catch (error) {
+      if (!(error instanceof RejectedError)) throw error;
+      return false;
+    }
+  }
+
   /** Returns the transaction in the mempool that spends an output. */
   waiting(outpoint: Outpoint): Waiting | undefined {
     const { mempool } = this.#chain;
@@ -83,6 +105,16 @@ export class Blocks {
     this.#mesh.mineAbove(feeratePerKw ?? Number.MAX_SAFE_INTEGER, this.#favoured);
     this.#favoured = [];
     return this.noteTip();
+  }
+
+  /** Removes the blocks above a height. What they held waits in the mempool again. */
+  revertTo(height: number): void {
+    const first = this.#chain.state.at(height + 1);
+    if (first === undefined) return;
+    this.#chain.invalidate(first);
+    this.#favoured = [];
+    const removed = this.mined.splice(this.mined.findLastIndex((each) => each.height <= height) + 1);
+    for (const key of removed.flatMap(({ spends }) => spends)) this.#spenders.delete(key);
   }
 
   /** Takes note of the last block, and returns its transactions. */

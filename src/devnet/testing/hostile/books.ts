@@ -1,16 +1,18 @@
 /** Reads off the chain and the channels' balances what the victim owns, and what became of each HTLC. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
+import { feeOf, onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
 import type { CommitmentOutput } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import type { MeshChain } from '../simulated/chain.ts';
 import type { MeshNode } from '../simulated/node.ts';
+import { ELSEWHERE } from '../simulated/splices.ts';
 import { keyOf, type Blocks, type Mined } from './blocks.ts';
-import { ELSEWHERE } from './layouts.ts';
 import type { Neighbour } from './neighbour.ts';
 import type { Leg, Payment } from './payments.ts';
+import type { MinedSplice } from './splices.ts';
 import type { Closing, Tactics } from './tactics.ts';
 
 /** An HTLC's amount went to one of these. In a revoked commitment no single HTLC counts, since all is the victim's. */
@@ -49,18 +51,27 @@ export class Books {
     return this.#tactics.find((each) => each.peer === peer)?.closing;
   }
 
-  /** The victim's transactions in blocks, without commitments. */
+  get splices(): MinedSplice[] {
+    return this.#tactics.flatMap(({ splices }) => splices.mined);
+  }
+
+  /** The victim's transactions in blocks, without commitments and splices. */
   get own(): Mined[] {
-    const commitments = new Set(this.closings.map(({ mined }) => mined.txid));
-    return this.#blocks.mined.filter(({ txid }) => this.#victim.broadcasts.has(txid) && !commitments.has(txid));
+    const shared = new Set([...this.closings, ...this.splices].map(({ mined }) => mined.txid));
+    return this.#blocks.mined.filter(({ txid }) => this.#victim.broadcasts.has(txid) && !shared.has(txid));
   }
 
   feeSat({ transaction }: Mined): Sat {
     return this.#chain.feeSat(transaction);
   }
 
+  /** The victim pays what the neighbour does not. */
+  spliceFeeSat({ splice, mined }: MinedSplice): Sat {
+    return this.feeSat(mined) - feeOf(splice.contribution);
+  }
+
   get withdrawnSat(): Sat {
-    return sumOf(this.own.map(({ transaction }) => withdrawnBy(transaction)));
+    return sumOf([...this.own, ...this.splices.map(({ mined }) => mined)].map(({ transaction }) => withdrawnBy(transaction)));
   }
 
   get walletSat(): Sat {
@@ -74,7 +85,7 @@ export class Books {
     return sumOf(coins.map(({ value }) => value));
   }
 
-  /** The victim's balances in the channels that no block has ended. */
+  /** The victim's balances in the channels that no block has ended, on the fundings that the chain has. */
   get balancesSat(): Sat {
     const open = this.#tactics.filter(({ closing }) => closing === undefined);
     const channels = open.flatMap(({ peer }) => this.#victim.node.channels.ofPeer(peer.nodeId));
@@ -82,9 +93,9 @@ export class Books {
     const paid = channels
       .flatMap(({ htlcs }) => [...htlcs.rows()])
       .filter(({ details, removal }) => details.direction === 'offered' && removal?.kind === 'fulfilled');
-    return toSatFloor(
-      sumOf(channels.map(({ data }) => data.toLocalMsat)) - sumOf(paid.map(({ details }) => details.amountMsat)),
-    );
+    const unsplicedMsat = sumOf(channels.map(({ data }) => onFirstFunding(data).toLocalMsat));
+    const splicedSat = sumOf(open.flatMap(({ splices }) => splices.mined).map(({ splice }) => splice.remoteContributionSat));
+    return toSatFloor(unsplicedMsat - sumOf(paid.map(({ details }) => details.amountMsat))) + splicedSat;
   }
 
   /** Lists the unspent outputs that are the victim's. When a life is over, the neighbours have taken what they can. */

@@ -86,6 +86,9 @@ export class Chronicle {
 
   #describe({ txid, transaction, spends }: Mined): string {
     for (const { peer, closing } of this.#tactics) {
+      const splice = peer.splices.get(txid);
+      if (splice !== undefined)
+        return `a splice that adds ${splice.contribution.amountSat} sat of ${peer.name} and ${splice.remoteContributionSat} sat of ${VICTIM}`;
       if (closing?.mined.txid !== txid) continue;
       const { commitment, isRevoked } = closing;
       const whose = commitment.isVictims ? `${VICTIM}'s commitment with ${peer.name}` : `${peer.name}'s commitment`;

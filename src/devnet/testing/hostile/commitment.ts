@@ -1,5 +1,6 @@
 /** Holds one commitment of a channel as the victim's neighbour knows it, and says how the neighbour spends its outputs. */
 import type { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
 import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
 import type { CommitmentRequest } from '../../../../machines/channel/requests.ts';
 import {
@@ -12,6 +13,7 @@ import { toLocalScript } from '../../../../machines/commitment/scripts.ts';
 import { REPLACEABLE, type Claim, type ClaimWitness, type Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import { signedCommitment, type ChannelKeys } from '../../../lightning/channels/channel-wire.ts';
+import type { Choice } from './moves.ts';
 
 export class Commitment {
   readonly request: CommitmentRequest;
@@ -30,6 +32,10 @@ export class Commitment {
 
   get number(): number {
     return this.request.commitmentNumber;
+  }
+
+  spends({ txid }: Outpoint): boolean {
+    return equals(this.request.parameters.fundingTxid, txid);
   }
 
   get built(): BuiltCommitment {
@@ -99,3 +105,14 @@ const claimOf = (
   isContested: false,
   deadline: undefined,
 });
+
+/** Returns one of the commitments of a neighbour, which are in their order. */
+export function chosen(own: readonly Commitment[], which: Choice): Commitment {
+  const best = (worth: (commitment: Commitment) => bigint): Commitment =>
+    own.reduce((a, b) => (worth(b) > worth(a) ? b : a));
+  if (which === 'richest') return best(({ request }) => request.spec.toLocalMsat);
+  if (which === 'dearest') return best(({ built }) => built.feeSatoshis);
+  const last = own.length - 1;
+  const place = which === 'latest' ? last : which === 'previous' ? last - 1 : Math.floor((which * own.length) / 100);
+  return own[Math.max(place, 0)] as Commitment;
+}

@@ -8,6 +8,7 @@ import { optionsOf } from '../in-process/node-options.ts';
 import type { ChainImage } from '../simulated/chain.ts';
 import { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
+import { ELSEWHERE } from '../simulated/splices.ts';
 import { drainingTransaction } from '../simulated/wallets.ts';
 import { PURSE_OUTPUT } from './purse.ts';
 
@@ -23,7 +24,6 @@ const PURSE_COINS = 24;
 const PURSE_COIN_SAT = 50_000_000n;
 
 /** The victim's withdrawals go here. */
-export const ELSEWHERE = Uint8Array.of(0, 20, ...new Uint8Array(20).fill(2));
 export const ELSEWHERE_ADDRESS = segwitAddress(ELSEWHERE, networks.regtest);
 
 export interface ChannelLayout {

@@ -20,10 +20,12 @@ import {
   type Opening,
 } from './layouts.ts';
 import { FeeMarket } from './market.ts';
-import { lifeOf, type LifePlan, type Move } from './moves.ts';
+import type { LifePlan, Move } from './moves.ts';
 import { Neighbour } from './neighbour.ts';
 import { Payments } from './payments.ts';
 import { Purse } from './purse.ts';
+import type { SpliceDeed } from './splice-moves.ts';
+import { Splicing } from './splicing.ts';
 import { Suspense } from './suspense.ts';
 import { Tactics } from './tactics.ts';
 import { judge, type Weather } from './verdict.ts';
@@ -37,19 +39,18 @@ const [CALM_BLOCKS, CALM_PORTION] = [400, 24];
 
 const stepOf = ({ kind, pauseMs, ...fields }: Move): Step => ({ kind, fields, pauseMs });
 
-/** Returns the moves of a seed as the steps of a scenario, whose pauses add up to the times of their blocks. */
-export const stepsOfLife = (seed: number): Step[] =>
-  lifeOf(seed).moves.map((move, index, moves) => ({
+/** Returns the moves of a life as the steps of a scenario, whose pauses add up to the times of their blocks. */
+export const stepsOfLife = ({ moves }: LifePlan): Step[] =>
+  moves.map((move, index) => ({
     ...stepOf(move),
     pauseMs: move.pauseMs + ((moves[index + 1] ?? move).block - move.block) * BLOCK_MS,
   }));
 
-export async function playLife(seed: number, options: PlayOptions): Promise<Outcome> {
-  const plan = lifeOf(seed);
+export async function playLife(plan: LifePlan, options: PlayOptions): Promise<Outcome> {
   const opening = await openingOf(plan.layout);
   const { chain, timeMs: startMs } = opening;
   const mesh = new Mesh({
-    seed: `life ${seed}`,
+    seed: `life ${plan.seed}`,
     nodes: [VICTIM],
     chain,
     startMs,
@@ -74,6 +75,7 @@ class Life {
   readonly #purse: Purse;
   readonly #payments: Payments;
   readonly #tactics: readonly Tactics[];
+  readonly #splicing: Splicing;
   readonly #chronicle: Chronicle;
   readonly #weather = new Map<number, Weather>();
   #coinsSat: Sat;
@@ -88,7 +90,8 @@ class Life {
     mesh.chain.estimator = (target) => market.estimatePerKw(target);
     const blocks = (this.#blocks = new Blocks(mesh.chain));
     const purse = (this.#purse = new Purse(blocks));
-    for (const { transaction } of mesh.chain.confirmed) purse.collect(transaction);
+    purse.refill(mesh.chain.confirmed);
+    const splicing = (this.#splicing = new Splicing(mesh, victim, market));
     const payments = (this.#payments = new Payments(mesh, victim));
     this.#coinsSat = sumOf(plan.coinsSat.map(BigInt));
     const arena = {
@@ -99,6 +102,8 @@ class Life {
       isVictims: (txid: string) => victim.broadcasts.has(txid),
       numRevoked: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.data.remoteRevocations ?? 0,
       victimsHtlcs: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.htlcs.rows() ?? [],
+      victimsRow: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.data,
+      victimsCoin: () => splicing.victimsCoin(blocks),
       tell: (line: string) => mesh.trace(() => line),
     };
     this.#tactics = [...opening.channels].map(([name, snapshot]) => {
@@ -204,11 +209,7 @@ class Life {
   async #nextBlocks(most: number): Promise<number> {
     const numMined = this.#blocks.mined.length;
     let count = 0;
-    for (; count < most && this.#blocks.mined.length === numMined; count++) {
-      for (const each of this.#tactics) each.beforeBlock();
-      this.#mine(this.#market.next());
-      for (const each of this.#tactics) each.blockMined();
-    }
+    for (; count < most && this.#blocks.mined.length === numMined; count++) this.#mine(() => this.#market.next());
     await this.#mesh.runFor(200);
     for (const { peer } of this.#tactics) {
       this.#payments.answer(peer);
@@ -217,31 +218,52 @@ class Life {
     return count;
   }
 
-  #mine(askedPerKw: number | undefined): void {
+  /** The neighbours act before the market moves on. */
+  #mine(ask: () => number | undefined): void {
+    for (const each of this.#tactics) each.beforeBlock();
+    const askedPerKw = ask();
     const mined = this.#blocks.mine(askedPerKw);
-    for (const { transaction } of mined) {
+    for (const { txid, transaction } of mined) {
       this.#purse.collect(transaction);
       const withdrawnSat = withdrawnBy(transaction);
-      if (withdrawnSat > 0n) this.#coinsSat -= withdrawnSat + this.#mesh.chain.feeSat(transaction);
+      if (this.#tactics.some(({ peer }) => peer.splices.has(txid))) this.#coinsSat += this.#splicing.gainSat(transaction);
+      else if (withdrawnSat > 0n) this.#coinsSat -= withdrawnSat + this.#mesh.chain.feeSat(transaction);
     }
     this.#noteWeather(askedPerKw ?? Infinity);
     this.#chronicle.block(askedPerKw, this.#market.floorPerKw, mined);
+    for (const each of this.#tactics) each.blockMined();
+  }
+
+  /** Replaces the last blocks of the life by as many and one more, which hold only what neighbours have paid for. */
+  async #reorg({ depth, peer, which }: Extract<SpliceDeed, { kind: 'reorg' }>): Promise<void> {
+    const { height } = this.#blocks;
+    const forkHeight = Math.max(height - depth, Math.min(...this.#weather.keys()));
+    this.#blocks.revertTo(forkHeight);
+    this.#purse.refill(this.#mesh.chain.confirmed);
+    this.#coinsSat = this.#weather.get(forkHeight)?.coinsSat ?? this.#coinsSat;
+    for (const each of this.#tactics) each.blocksRemoved(each.peer.name === peer ? which : undefined);
+    while (this.#blocks.height <= height) this.#mine(() => undefined);
+    await this.#mesh.everybodySees();
   }
 
   #noteWeather(askedPerKw: number): void {
     const market = this.#market;
     this.#mesh.chain.embedded.setFloor(4n * BigInt(market.floorPerKw));
     const estimate = (target: number): number => Math.max(market.estimatePerKw(target) ?? 2_500, market.floorPerKw);
-    const weather = { askedPerKw, soonPerKw: estimate(6), latePerKw: estimate(100), coinsSat: this.#coinsSat };
+    const weather = { askedPerKw, soonPerKw: estimate(6), latePerKw: estimate(100), coinsSat: this.#coinsSat, heldSat: this.#splicing.heldSat };
     this.#weather.set(this.#blocks.height, weather);
   }
 
-  /** Lets fees fall to the lowest feerate, and all delays pass. */
+  /** Lets fees fall to the lowest feerate, and all delays pass. The owner force closes each channel with a splice. */
   async #playOut(): Promise<void> {
     const { chain } = this.#mesh;
     chain.estimator = () => FLOOR_FEERATE_PER_KW;
+    const spliced = this.#tactics.filter(({ peer, closing }) => peer.splices.size > 0 && closing === undefined);
+    for (const { peer } of spliced) this.#forceClose(peer);
+    if (spliced.length > 0) await this.#mesh.runFor(BLOCK_MS);
     const isLeft = (): boolean =>
       chain.hasUnconfirmed ||
+      spliced.some(({ closing }) => closing === undefined) ||
       new Books(this.#victim, chain, this.#blocks, this.#tactics).unswept.some(({ kind }) => !kind.endsWith('anchor'));
     for (let count = 0; count < CALM_BLOCKS && isLeft();) {
       for (const end = count + (chain.hasUnconfirmed ? 1 : CALM_PORTION); count < end; count++) {
@@ -310,6 +332,10 @@ class Life {
       case 'restart':
         this.#victim.crash();
         return this.#start();
+      case 'reorg':
+        return this.#reorg(move);
+      default:
+        return this.#splicing.do(move, this.#of(move.peer));
     }
   }
 
@@ -339,4 +365,7 @@ class Life {
   }
 }
 
-const isIdle = ({ kind }: Move): boolean => !['forward', 'receive', 'send', 'broadcast', 'feerate'].includes(kind);
+/** A life goes on for these moves, even if nothing is at stake before them. */
+const EVENTFUL: ReadonlySet<Move['kind']> = new Set(['forward', 'receive', 'send', 'broadcast', 'feerate', 'splice', 'peerSplice', 'bumpSplice', 'peerBumpSplice', 'release', 'doubleSpend', 'reorg']);
+
+const isIdle = ({ kind }: Move): boolean => !EVENTFUL.has(kind);

@@ -4,6 +4,7 @@ import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { Seeded } from '../seeded.ts';
 import { channelsOf, MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, type NeighbourName } from './layouts.ts';
 import type { Climate, Spike } from './market.ts';
+import type { SpliceDeed } from './splice-moves.ts';
 
 /** The descendants that keep a transaction in the mempool: two small ones, as many as allowed, or a large one. */
 export type Pin = 'two' | 'many' | 'large';
@@ -23,7 +24,11 @@ interface Amounts {
   readonly count: number;
 }
 
+/** A neighbour picks a commitment so. `richest` pays it most, `dearest` the miner. A number is a place among all, in percent. */
+export type Choice = 'latest' | 'previous' | 'richest' | 'dearest' | number;
+
 export type Deed =
+  | SpliceDeed
   | ({
       readonly kind: 'forward';
       readonly from: NeighbourName;
@@ -39,8 +44,7 @@ export type Deed =
   | {
       readonly kind: 'broadcast';
       readonly peer: NeighbourName;
-      /** `richest` pays the peer most, `dearest` the miner. A number is a place among all, in percent. */
-      readonly which: 'latest' | 'previous' | 'richest' | 'dearest' | number;
+      readonly which: Choice;
       /** The peer gives it to a miner after so many blocks in the mempool. */
       readonly minedAfter: number;
       readonly pin?: Pin | undefined;
@@ -74,7 +78,7 @@ export interface LifePlan extends Circumstances {
 
 /** A forward's incoming HTLC expires this much later than its outgoing one, with a daemon's default settings. */
 const USUAL_DELTA = 80;
-const PINS: readonly Pin[] = ['two', 'two', 'many', 'large'];
+export const PINS: readonly Pin[] = ['two', 'two', 'many', 'large'];
 const MESSAGES = [
   'commitment_signed',
   'revoke_and_ack',
@@ -84,10 +88,10 @@ const MESSAGES = [
 ];
 
 /** Each order of magnitude is as likely as any other. */
-const scaled = (random: Seeded, least: number, most: number): number =>
+export const scaled = (random: Seeded, least: number, most: number): number =>
   Math.round(least * (most / least) ** random.next());
 
-function weighted<Choice>(random: Seeded, choices: readonly (readonly [weight: number, Choice])[]): Choice {
+export function weighted<Item>(random: Seeded, choices: readonly (readonly [weight: number, Item])[]): Item {
   let roll = random.next() * choices.reduce((total, [weight]) => total + weight, 0);
   return random.pick(choices.filter(([weight]) => roll >= 0 && (roll -= weight) < 0))[1];
 }

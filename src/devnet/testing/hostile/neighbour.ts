@@ -2,29 +2,37 @@
  * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
  * of a node, does nothing by itself, and keeps every commitment that it ever had.
  */
+import type { Transaction } from 'bitcoinjs-lib';
 import { affordableMsat, FORMAT } from '../../../../machines/channel/balances.ts';
-import { restoreChannel, type ChannelActor, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
-import { negotiated, type ChannelContext } from '../../../../machines/channel/context.ts';
-import { fundingOf } from '../../../../machines/channel/context.ts';
+import { channelAt, restoreChannel, type ChannelActor, type ChannelSnapshot, type ChannelStateValue } from '../../../../machines/channel/channel.ts';
+import { channelIdOf, fundingOf, negotiated, type ChannelContext } from '../../../../machines/channel/context.ts';
+import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
 import type { ChannelEffect, HtlcNotice } from '../../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { negotiatedFeatures } from '../../../../machines/channel/features.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { localCommitment, remoteCommitment } from '../../../../machines/channel/requests.ts';
+import { onEachFunding, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
+import { inputsOf, type SpliceSigning } from '../../../../machines/channel/splice/transaction.ts';
+import { newConstruction } from '../../../../machines/interactive/construction.ts';
+import { encodeWitness } from '../../../../machines/interactive/witnesses.ts';
 import { commitmentWeight } from '../../../../machines/commitment/fees.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
-import { hexOf } from '../../../../protocols/hex.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import { wireMessage, type ChannelKeys } from '../../../lightning/channels/channel-wire.ts';
+import { signedSplice } from '../../../lightning/channels/splice-wire.ts';
 import type { Network } from '../../../lightning/network/network.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { signerOf } from '../simulated/signers.ts';
 import { Commitment } from './commitment.ts';
 import type { NeighbourName } from './layouts.ts';
 import type { FeeMarket } from './market.ts';
+import { PURSE_SCRIPT } from './purse.ts';
 
 /** A neighbour has neither gossip nor storage, which cost time and hold no money. */
 const FEATURES = encodeFeatures({
@@ -36,6 +44,8 @@ const FEATURES = encodeFeatures({
   option_channel_type: 'optional',
   option_scid_alias: 'optional',
   option_shutdown_anysegwit: 'optional',
+  option_quiesce: 'optional',
+  option_splice: 'optional',
 });
 
 /** Only the victim's limits are tested, so a neighbour has none. */
@@ -52,19 +62,32 @@ export class Neighbour {
   readonly nodeId: NodeId;
   readonly signer: Signer;
   readonly keys: ChannelKeys;
-  readonly funding: Outpoint;
-  /** All commitments that either side has signed, the oldest first. */
+  readonly firstFunding: Outpoint;
+  /** All commitments that either side has signed on any funding, the oldest first. */
   readonly commitments: Commitment[] = [];
+  /** All attempts at a splice whose transaction was complete, by their txids. */
+  readonly splices = new Map<string, Splice>();
   onNotice: (notice: HtlcNotice) => void = () => {};
+  /** Called with each splice for which the neighbour has all signatures. */
+  onSigned: (splice: Transaction) => void = () => {};
+  /** Returns what the neighbour adds to a splice of the victim. */
+  joins: (feeratePerKw: number) => SpliceRequest | undefined = () => undefined;
+  /** The neighbour sends no tx_signatures, and broadcasts no splice by itself. */
+  withholds = false;
   readonly #mesh: Mesh;
   readonly #victimId: NodeId;
   readonly #network: Network;
-  readonly #actor: ChannelActor;
+  readonly #kept = new WeakSet<CommitmentSignatures>();
+  #actor: ChannelActor;
   #effects: ChannelEffect[] = [];
   #fault: unknown;
   /** The neighbour falls silent in place of sending a message of this type. */
   #stallsAt: string | undefined;
   #passesLeft = 0;
+  /** The neighbour sends tx_abort in place of its next message of this type in a splice. */
+  #abortsAt: string | undefined;
+  /** The chart has still to hear of such an abort, or the victim has still to answer it. */
+  #abort: 'due' | 'sent' | undefined;
   #isSilent = false;
   #hasLeft = false;
 
@@ -88,9 +111,9 @@ export class Neighbour {
     });
     this.#actor.subscribe({ error: (error) => void (this.#fault = error) });
     const { data, htlcs } = this.context;
-    this.funding = fundingOf(negotiated(data));
+    this.firstFunding = fundingOf(negotiated(data));
     this.commitments.push(new Commitment(remoteCommitment(negotiated(data), htlcs)));
-    this.#keepOwnCommitment();
+    this.#keepOwnCommitments();
     this.tell({ type: 'restored' });
     void this.#network.start({
       onPeerConnected: () => this.#send({ type: 'init', globalfeatures: new Uint8Array(), features: FEATURES }),
@@ -111,7 +134,7 @@ export class Neighbour {
   /** Tells whether the neighbour can send updates now, be it that they are lost. */
   get isUsable(): boolean {
     const snapshot = this.#actor.getSnapshot();
-    return !this.#hasLeft && snapshot.matches({ lifecycle: 'normal', connection: 'online' });
+    return !this.#hasLeft && snapshot.matches({ lifecycle: 'normal', connection: 'online', quiescence: 'active' });
   }
 
   get spendableMsat(): Msat {
@@ -122,8 +145,8 @@ export class Neighbour {
     return affordableMsat(negotiated(this.context.data), this.context.htlcs, 'remote');
   }
 
-  get ownCommitments(): Commitment[] {
-    return this.commitments.filter(({ isVictims }) => !isVictims);
+  ownCommitments(funding: Outpoint): Commitment[] {
+    return this.commitments.filter((each) => !each.isVictims && each.spends(funding));
   }
 
   /** Gives events to the chart, and signs once for all of them. */
@@ -138,6 +161,10 @@ export class Neighbour {
   stallAt(type: string, passed: number): void {
     this.#stallsAt = type;
     this.#passesLeft = passed;
+  }
+
+  abortAt(type: string): void {
+    this.#abortsAt = type;
   }
 
   /** Proposes this feerate, or the highest that the neighbour can pay. */
@@ -182,31 +209,68 @@ export class Neighbour {
     if (message.type === 'init')
       this.tell({ type: 'connected', features: negotiatedFeatures(FEATURES, message.features) });
     else if (message.type === 'ping') this.#send({ type: 'pong', ignored: new Uint8Array(message.numPongBytes) });
+    else if (message.type === 'tx_abort' && this.#abort === 'sent') this.#abort = undefined;
     // The chart would go on chain for an error. Here `Tactics` decides about that.
     else if ('channelId' in message && message.type !== 'error') this.tell({ type: 'message', message });
+    if (message.type === 'splice_init' || message.type === 'tx_init_rbf') this.#join();
+  }
+
+  /** The chart adds nothing to a peer's splice, so it is started anew from a row in which it does. */
+  #join(): void {
+    const { data, htlcs, environment } = this.context;
+    const { spliceConstruction: begun } = data;
+    const spliceRequest = begun?.data.isInitiator === false ? this.joins(begun.data.feeratePerKw) : undefined;
+    if (begun === undefined || spliceRequest === undefined) return;
+    const { contribution, previousTransactions } = spliceRequest;
+    const inputs = previousTransactions.map((prevtx, place) => ({ prevtx, outputIndex: contribution.inputs[place]?.outputIndex ?? 0 }));
+    const spliceConstruction = { ...begun, data: newConstruction(begun.data, inputs, contribution.outputs) };
+    const value = this.#actor.getSnapshot().value as ChannelStateValue;
+    this.#actor = channelAt({ value, data: { ...data, spliceRequest, spliceConstruction }, htlcs: [...htlcs.rows()] }, environment);
+    this.#actor.subscribe({ error: (error) => void (this.#fault = error) });
   }
 
   #step(event: ExternalChannelEvent): void {
-    const before = this.context.data.localCommitmentNumber;
     this.#actor.send(event);
     if (this.#fault !== undefined) throw new Error(`the chart of ${this.name} threw`, { cause: this.#fault });
-    if (this.context.data.localCommitmentNumber !== before) this.#keepOwnCommitment();
+    this.#keepOwnCommitments();
+    for (const splice of splicesOf(this.context.data)) this.splices.set(displayTxid(splice.funding.txid), splice);
     const notices = this.#effects.splice(0).filter((effect) => this.#perform(effect));
     for (const notice of notices) this.onNotice(notice as HtlcNotice);
+    if (this.#abort !== 'due') return;
+    // The chart gives up the attempt for a tx_abort, and its answer is the one that the victim gets.
+    this.#abort = 'sent';
+    this.#step({ type: 'message', message: { type: 'tx_abort', channelId: channelIdOf(this.context.data), data: new Uint8Array() } });
   }
 
   /** Returns true for a notice, which must wait until the messages of its event have left. */
   #perform(effect: ChannelEffect): boolean {
     if (effect.type === 'sendSigned') this.commitments.push(new Commitment(effect.commitment));
     if (effect.type === 'disconnect') void this.#network.disconnect(this.#victimId, effect.reason);
+    if (effect.type === 'broadcastSplice') this.onSigned(this.#signed(effect.signing));
     const message = wireMessage(effect, this.context.data, this.keys);
     if (message === undefined) return effect.type.startsWith('htlc');
     if (message.type === this.#stallsAt && !this.#isSilent && this.#passesLeft-- === 0) {
       this.#isSilent = true;
       this.#mesh.trace(() => `${this.name} keeps its ${message.type} back, and falls silent`);
     }
-    if (!this.#isSilent) this.#send(message);
+    const isOfPayment = message.type === 'commitment_signed' && !this.#actor.getSnapshot().matches({ funding: 'signing' });
+    if (message.type === this.#abortsAt && !isOfPayment) {
+      [this.#abortsAt, this.#abort] = [undefined, 'due'];
+      this.#mesh.trace(() => `${this.name} aborts in place of its ${message.type}`);
+    }
+    if (this.#isSilent || this.#abort === 'due') return false;
+    if (message.type !== 'tx_signatures') this.#send(message);
+    else if (this.withholds) this.#mesh.trace(() => `${this.name} keeps its tx_signatures back`);
+    else this.#send({ ...message, witnesses: message.witnesses.map(() => encodeWitness([PURSE_SCRIPT])) });
     return false;
+  }
+
+  /** The neighbour's inputs are coins of the purse, or pass for such. */
+  #signed(signing: SpliceSigning): Transaction {
+    const transaction = signedSplice(signing, this.keys);
+    for (const [index, coin] of inputsOf(signing).coins.entries())
+      if (coin !== undefined) transaction.setWitness(index, [PURSE_SCRIPT]);
+    return transaction;
   }
 
   #send(message: Message): void {
@@ -214,9 +278,13 @@ export class Neighbour {
     this.#network.send(this.#victimId, [encodeMessage(message)]);
   }
 
-  #keepOwnCommitment(): void {
+  #keepOwnCommitments(): void {
     const { data, htlcs, environment } = this.context;
-    const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
-    this.commitments.push(new Commitment(request, data.localSignatures));
+    for (const channel of onEachFunding(negotiated(data))) {
+      const { localSignatures: signatures } = channel;
+      if (signatures === undefined || this.#kept.has(signatures)) continue;
+      this.#kept.add(signatures);
+      this.commitments.push(new Commitment(localCommitment(channel, htlcs, environment.localPoint, 'latest'), signatures));
+    }
   }
 }

@@ -14,7 +14,7 @@ import type { Sat } from '../../../../protocols/units.ts';
 import { feeOf } from '../../../bitcoin/sweep/fee-policy.ts';
 import type { Blocks } from './blocks.ts';
 
-const PURSE_SCRIPT = Uint8Array.of(opcodes.OP_2);
+export const PURSE_SCRIPT = Uint8Array.of(opcodes.OP_2);
 export const PURSE_OUTPUT = p2wsh(PURSE_SCRIPT);
 const COIN_WEIGHT = 172;
 /** An output that only makes its transaction large has this amount. */
@@ -23,6 +23,11 @@ const LEAST_COIN_SAT = 10_000_000n;
 
 export interface Coin extends Outpoint {
   readonly amountSat: Sat;
+}
+
+/** A coin comes with the transaction that made it, since `tx_add_input` shows that. */
+export interface ShownCoin extends Coin {
+  readonly madeBy: Transaction;
 }
 
 export interface Spending {
@@ -64,22 +69,28 @@ export const restOf = (transaction: Transaction): Coin => ({
 
 export class Purse {
   readonly #blocks: Blocks;
-  #coins: Coin[] = [];
+  #coins: ShownCoin[] = [];
 
   constructor(blocks: Blocks) {
     this.#blocks = blocks;
+  }
+
+  /** Forgets all coins, and takes those of these transactions. */
+  refill(confirmed: readonly { readonly transaction: Transaction }[]): void {
+    this.#coins = [];
+    for (const { transaction } of confirmed) this.collect(transaction);
   }
 
   /** Takes the coins that a transaction in a block pays to the purse. */
   collect(transaction: Transaction): void {
     for (const [outputIndex, { script, value }] of transaction.outs.entries()) {
       if (value >= LEAST_COIN_SAT && equals(script, PURSE_OUTPUT))
-        this.#coins.push({ txid: transaction.getHash(), outputIndex, amountSat: value });
+        this.#coins.push({ txid: transaction.getHash(), outputIndex, amountSat: value, madeBy: transaction });
     }
   }
 
   /** Returns a confirmed coin that nothing spends. */
-  coin(): Coin | undefined {
+  coin(): ShownCoin | undefined {
     this.#coins = this.#coins.filter((coin) => this.#blocks.spender(coin) === undefined);
     return this.#coins.find((coin) => this.#blocks.waiting(coin) === undefined);
   }

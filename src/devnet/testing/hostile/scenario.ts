@@ -1,9 +1,16 @@
 import type { ScenarioInput } from '../scenarios/scenario.ts';
 import { NEIGHBOURS, VICTIM } from './layouts.ts';
 import { playLife, stepsOfLife } from './life.ts';
+import { lifeOf, type LifePlan } from './moves.ts';
+import { splicingLifeOf } from './splice-moves.ts';
 
-export const hostileScenario: ScenarioInput = {
-  description: 'A node with default settings must lose nothing among dishonest peers, fee spikes and a poor wallet',
+const scenarioOf = (description: string, planOf: (seed: number) => LifePlan): ScenarioInput => ({
+  description,
   topology: { channels: NEIGHBOURS.map((name) => [name, VICTIM] as const) },
-  world: { stepsOf: stepsOfLife, play: playLife },
+  world: { stepsOf: (seed) => stepsOfLife(planOf(seed)), play: (seed, options) => playLife(planOf(seed), options) },
+});
+
+export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
+  hostile: scenarioOf('A node with default settings must lose nothing among dishonest peers, fee spikes and a poor wallet', lifeOf),
+  'hostile-splices': scenarioOf('The same, with splices that peers stall, withhold and double-spend, amid reorgs and kills', splicingLifeOf),
 };

@@ -9,13 +9,14 @@ import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
 import { toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { claimSignerOf, type ClaimSigner } from '../../../bitcoin/sweep/claim-signer.ts';
-import type { Blocks, Mined, Waiting } from './blocks.ts';
-import type { Commitment } from './commitment.ts';
+import type { Mined, Waiting } from './blocks.ts';
+import { chosen, type Commitment } from './commitment.ts';
 import type { FeeMarket } from './market.ts';
-import type { Deed, Pin } from './moves.ts';
+import type { Choice, Deed, Pin } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
 import type { Payment, Payments } from './payments.ts';
-import { restOf, spend, type Purse, type Spending } from './purse.ts';
+import { restOf, spend, type Coin, type Spending } from './purse.ts';
+import { Splices, type SpliceArena } from './splices.ts';
 
 /** These are the descendants of each kind of pin, by their number of extra outputs. A mempool allows 25 in a family. */
 const DESCENDANTS: Readonly<Record<Pin, readonly number[]>> = {
@@ -30,16 +31,13 @@ const SPITE = 2n;
 /** A peer waits this long for the victim to take back one of its own payments. */
 const PATIENCE_BLOCKS = 80;
 
-export interface Arena {
-  readonly blocks: Blocks;
+export interface Arena extends SpliceArena {
   readonly market: FeeMarket;
-  readonly purse: Purse;
   readonly payments: Payments;
   readonly isVictims: (txid: string) => boolean;
   /** Returns how many of its commitments a neighbour has revoked, as far as the victim has heard. */
   readonly numRevoked: (peer: Neighbour) => number;
   readonly victimsHtlcs: (peer: Neighbour) => Iterable<HtlcRow>;
-  readonly tell: (line: string) => void;
 }
 
 /** A block holds this commitment. */
@@ -58,20 +56,22 @@ export interface Loot {
 
 export class Tactics {
   readonly peer: Neighbour;
+  readonly splices: Splices;
   closing: Closing | undefined;
   /** The neighbour has offered these fees to push the victim's transactions out of the mempool. */
   cyclingSat = 0n;
-  /** The neighbour pins any commitment in the mempool so. */
+  /** The neighbour pins any commitment or splice in the mempool so. */
   pin: Pin | undefined;
   /** The neighbour pushes the victim's commitment out of the mempool whenever a block might take it. */
   cyclesCommitments = false;
   readonly #arena: Arena;
   readonly #sign: ClaimSigner;
   #numPins = 0;
-  #published: { readonly commitment: Commitment; readonly minedHeight: number } | undefined;
+  #published: { readonly commitment: Commitment; readonly which: Choice; readonly minedHeight: number } | undefined;
 
   constructor(peer: Neighbour, arena: Arena) {
     this.peer = peer;
+    this.splices = new Splices(peer, arena);
     this.#arena = arena;
     this.#sign = claimSignerOf(peer.signer);
   }
@@ -124,11 +124,18 @@ export class Tactics {
   broadcast({ which, minedAfter, pin }: Extract<Deed, { kind: 'broadcast' }>): void {
     const { peer } = this;
     if (this.closing !== undefined || this.#published !== undefined) return;
-    const commitment = chosen(peer.ownCommitments, which);
-    this.#published = { commitment, minedHeight: this.#arena.blocks.height + minedAfter };
+    const commitment = this.#chosen(which);
+    this.#published = { commitment, which, minedHeight: this.#arena.blocks.height + minedAfter };
     this.pin = pin ?? this.pin;
     if (peer.isHonest) peer.leave();
     if (minedAfter > 0) this.#offerCommitment(commitment);
+  }
+
+  /** Must be called when a reorg has removed blocks. A neighbour that is behind it has this commitment mined next. */
+  blocksRemoved(which: Choice | undefined): void {
+    if ((this.closing?.mined.height ?? 0) > this.#arena.blocks.height) this.closing = undefined;
+    this.splices.follow();
+    if (which !== undefined) this.#published = { commitment: this.#chosen(which), which, minedHeight: 0 };
   }
 
   /** Must be called after each block, before the victim sees it. */
@@ -136,7 +143,8 @@ export class Tactics {
     const { blocks, payments, numRevoked } = this.#arena;
     const { peer } = this;
     payments.readOnions(peer);
-    const mined = blocks.spender(peer.funding);
+    this.splices.follow();
+    const mined = blocks.spender(this.splices.funding);
     if (this.closing === undefined && mined !== undefined) {
       const commitment = this.#commitmentOf(mined.txid);
       const isRevoked = !commitment.isVictims && commitment.number < numRevoked(peer);
@@ -157,16 +165,19 @@ export class Tactics {
   #getCommitmentMined(): void {
     const { blocks, isVictims } = this.#arena;
     const { peer } = this;
+    // A splice or a reorg may have changed the funding since the neighbour chose its commitment.
+    if (this.#published?.commitment.spends(this.splices.funding) === false)
+      this.#published = { ...this.#published, commitment: this.#chosen(this.#published.which) };
     const published = this.#published;
     const isDue = published !== undefined && blocks.height >= published.minedHeight;
     if (isDue || this.#needsChain()) {
       if (peer.isHonest) peer.leave();
-      return blocks.favour((isDue ? published.commitment : chosen(peer.ownCommitments, 'latest')).signed(peer.keys));
+      return blocks.favour((isDue ? published.commitment : this.#chosen('latest')).signed(peer.keys));
     }
-    const rival = blocks.waiting(peer.funding);
+    const rival = blocks.waiting(this.splices.funding);
     if (rival === undefined && published !== undefined) this.#offerCommitment(published.commitment);
     if (rival !== undefined && this.cyclesCommitments && isVictims(rival.transaction.txid)) {
-      const own = published?.commitment ?? chosen(peer.ownCommitments, 'latest');
+      const own = published?.commitment ?? this.#chosen('latest');
       this.#cycle(rival, own.anchorClaim(), own.signed(peer.keys));
     }
     this.#pinCommitment();
@@ -195,7 +206,7 @@ export class Tactics {
       // A child lifts the commitment over the mempool's floor.
       const claim = commitment.anchorClaim();
       const coin = purse.coin();
-      if (claim === undefined || coin === undefined || blocks.waiting(this.peer.funding) !== undefined) return;
+      if (claim === undefined || coin === undefined || blocks.waiting(this.splices.funding) !== undefined) return;
       const leastFeeSat = BigInt(Math.ceil(((transaction.weight() + 800) * this.#lowestPerKw) / 1_000));
       if (!blocks.offer(transaction, this.#spend(claim, { coin, leastFeeSat }))) return;
     }
@@ -205,13 +216,22 @@ export class Tactics {
 
   #pinCommitment(): void {
     const { blocks } = this.#arena;
-    const waiting = this.pin && blocks.waiting(this.peer.funding);
+    const waiting = this.pin && blocks.waiting(this.splices.funding);
+    if (waiting && this.peer.splices.has(waiting.transaction.txid)) return this.#pinSplice(waiting);
     const anchor = waiting && this.#commitmentOf(waiting.transaction.txid).anchorClaim();
     if (this.pin === undefined || anchor === undefined) return;
     const child = blocks.waiting(anchor.outpoint)?.transaction.transaction;
     if (child === undefined) this.#pinned(anchor, this.#descendants(this.pin), 'the commitment');
     else if (blocks.waiting(restOf(child)) === undefined && child.outs.length === 1)
-      this.#descend(child, this.#descendants(this.pin));
+      this.#descend(restOf(child), this.#descendants(this.pin));
+  }
+
+  #pinSplice({ transaction }: Waiting): void {
+    const change = this.splices.changeOf(transaction.transaction);
+    if (change === undefined || this.pin === undefined) return;
+    this.splices.hasPinned ||= this.pin !== 'two';
+    this.#tell('pins the splice');
+    this.#descend(change, this.#descendants(this.pin));
   }
 
   #pinClaims({ commitment }: Closing): void {
@@ -239,15 +259,15 @@ export class Tactics {
     if (!this.#arena.blocks.offer(first)) return;
     const size = Math.max(ballast, ...others) > 0 ? 'large' : 'small';
     this.#tell(`pins ${what} with ${size} descendants`);
-    this.#descend(first, others);
+    this.#descend(restOf(first), others);
   }
 
-  #descend(parent: Transaction, [ballast, ...others]: readonly number[]): void {
+  #descend(coin: Coin, [ballast, ...others]: readonly number[]): void {
     if (ballast === undefined) return;
     // A replacement must pay all fees of a large descendant, so that pays as much as it can without getting mined.
     const feeratePerKw = Math.max(this.#lowestPerKw, ballast > 0 ? Math.floor(this.#arena.market.askedPerKw() / 2) : 0);
-    const child = spend({ coin: restOf(parent), ballast, feeratePerKw });
-    if (this.#arena.blocks.offer(child)) this.#descend(child, others);
+    const child = spend({ coin, ballast, feeratePerKw });
+    if (this.#arena.blocks.offer(child)) this.#descend(restOf(child), others);
   }
 
   #takeHtlc(commitment: Commitment, output: HtlcOutput): void {
@@ -332,6 +352,10 @@ export class Tactics {
     return commitment.built.htlcs.filter((each) => this.#arena.blocks.spender(commitment.outpoint(each)) === undefined);
   }
 
+  #chosen(which: Choice): Commitment {
+    return chosen(this.peer.ownCommitments(this.splices.funding), which);
+  }
+
   #commitmentOf(txid: string): Commitment {
     const wanted = txidOf(txid);
     const found = this.peer.commitments.findLast(({ built }) => equals(built.txid, wanted));
@@ -352,14 +376,4 @@ export class Tactics {
   #tell(what: string): void {
     this.#arena.tell(`${this.peer.name} ${what}`);
   }
-}
-
-function chosen(own: readonly Commitment[], which: Extract<Deed, { kind: 'broadcast' }>['which']): Commitment {
-  const best = (worth: (commitment: Commitment) => bigint): Commitment =>
-    own.reduce((a, b) => (worth(b) > worth(a) ? b : a));
-  if (which === 'richest') return best(({ request }) => request.spec.toLocalMsat);
-  if (which === 'dearest') return best(({ built }) => built.feeSatoshis);
-  const last = own.length - 1;
-  const place = which === 'latest' ? last : which === 'previous' ? last - 1 : Math.floor((which * own.length) / 100);
-  return own[Math.max(place, 0)] as Commitment;
 }

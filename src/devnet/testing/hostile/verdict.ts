@@ -1,6 +1,7 @@
 /** Judges a life: the victim has lost nothing but fees within its budgets, and what `bounds.ts` allows. */
 import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { feeOf } from '../../../bitcoin/sweep/fee-policy.ts';
 import type { MeshNode } from '../simulated/node.ts';
@@ -20,6 +21,8 @@ export interface Weather {
   readonly latePerKw: number;
   /** The confirmed coins that the owner has left in the wallet, before any fee of a channel. */
   readonly coinsSat: Sat;
+  /** So much of these coins is in splices that no block holds. */
+  readonly heldSat: Sat;
 }
 
 export interface Evidence {
@@ -35,7 +38,7 @@ export interface Evidence {
 }
 
 /** A loss is within a documented bound for one of these reasons. */
-export type Excuse = 'dust' | 'over budget' | 'over reserve' | 'without coins' | 'cycled' | 'fee exposure';
+export type Excuse = 'dust' | 'over budget' | 'over reserve' | 'without coins' | 'cycled' | 'fee exposure' | 'pinned splice' | 'coins in a splice' | 'deep reorg';
 
 export interface Loss {
   readonly what: string;
@@ -64,12 +67,12 @@ class Judge {
   }
 
   verdict(): Verdict {
-    const { books, payments, startSat, isPlayedOut } = this.#evidence;
+    const { books, payments, tactics, startSat, isPlayedOut } = this.#evidence;
     const losses = [
       ...payments.flatMap((payment) => this.#lossOf(payment) ?? []),
       ...books.closings.flatMap((closing) => this.#lootOf(closing)),
     ];
-    const feesSat = sumOf([...books.own.map((each) => books.feeSat(each)), ...books.closings.map(closingCostSat)]);
+    const feesSat = sumOf([...books.own.map((each) => books.feeSat(each)), ...books.splices.map((each) => books.spliceFeeSat(each)), ...books.closings.map(closingCostSat)]);
     const dueSat = startSat - books.withdrawnSat + sumOf(payments.map((payment) => this.#dueSat(payment)));
     const ownedSat = books.walletSat + books.balancesSat + sumOf(books.unswept.map(({ amountSat }) => amountSat));
     // Each HTLC and each balance is rounded down to a satoshi.
@@ -79,13 +82,18 @@ class Judge {
     const burntSat = minOf(shortSat, sumOf(books.closings.filter(({ isRevoked }) => isRevoked).map(burntBy)));
     if (burntSat > roundingSat)
       losses.push({ what: 'as the fee of a revoked commitment', amountSat: burntSat, excuse: 'fee exposure' });
-    const missingSat = shortSat - maxOf(burntSat, 0n);
+    // A penalty on the old funding cannot take what the neighbour paid with the coins of a splice that is gone.
+    const broughtSat = sumOf(tactics.flatMap(({ splices }) => splices.lost).map(({ contribution }) => maxOf(contribution.amountSat, 0n)));
+    const undoneSat = minOf(shortSat - maxOf(burntSat, 0n), broughtSat);
+    if (undoneSat > roundingSat) losses.push({ what: 'with a locked splice', amountSat: undoneSat, excuse: 'deep reorg' });
+    const missingSat = shortSat - maxOf(burntSat, 0n) - maxOf(undoneSat, 0n);
     const left = isPlayedOut ? books.unswept.filter(({ amountSat }) => amountSat >= SWEEPABLE_SAT) : [];
     const faults = [
       ...losses.flatMap(({ what, amountSat, excuse }) => (excuse ? [] : [`${VICTIM} lost ${amountSat} sat ${what}`])),
       ...(missingSat > roundingSat ? [`${VICTIM} lacks ${missingSat} sat that no fee and no bound explains`] : []),
       ...books.closings.flatMap((closing) => this.#exposureFaults(closing)),
       ...books.own.flatMap((each) => this.#budgetFaults(each)),
+      ...tactics.flatMap((each) => this.#spliceFaults(each)),
       ...left.map(({ kind, amountSat }) => `${VICTIM} never swept its ${kind} of ${amountSat} sat`),
     ];
     const numPaid = payments.filter((payment) => this.#isPaid(payment)).length;
@@ -145,6 +153,7 @@ class Judge {
     if (bounds.wasOutOfReach(incoming.expiry, isInBudget)) return 'over budget';
     const cyclingSat = sumOf(tactics.filter(({ peer }) => peers.includes(peer)).map((each) => each.cyclingSat));
     if (cyclingSat >= amountSat) return 'cycled';
+    if (tactics.some(({ peer, splices }) => peers.includes(peer) && splices.hasPinned)) return 'pinned splice';
     // The same coins must pay for all channels that have HTLCs to enforce.
     const pressing = books.closings.filter(({ commitment }) => commitment.built.htlcs.length > 0);
     const allWeight = pressing.reduce(
@@ -162,6 +171,12 @@ class Judge {
     };
     if (bounds.wasOutOfReach(incoming.expiry, (height) => isInBudget(height) && isInReserve(height)))
       return 'over reserve';
+    const isHeldUp = (height: number): boolean => {
+      const { coinsSat, heldSat } = this.#weatherAt(height);
+      return heldSat > 0n && this.#priceSat(allWeight, height) > coinsSat - heldSat;
+    };
+    if (bounds.wasOutOfReach(incoming.expiry, (height) => isInBudget(height) && isInReserve(height) && !isHeldUp(height)))
+      return 'coins in a splice';
     const isPoor = (height: number): boolean => this.#priceSat(allWeight, height) > this.#weatherAt(height).coinsSat;
     if (kind !== 'receive' || !bounds.wasOutOfReach(incoming.expiry, (height) => !isPoor(height))) return undefined;
     // The limit holds for what is in flight at once.
@@ -181,6 +196,23 @@ class Judge {
       const excuse = bounds.wasOutOfReach(taker.height - 1, isWorthIt) ? 'over budget' : undefined;
       return [{ what: `of a revoked commitment: the cheater took its ${kind}`, amountSat, excuse }];
     });
+  }
+
+  #spliceFaults({ peer, splices, closing }: Tactics): string[] {
+    const { books, victim, isPlayedOut } = this.#evidence;
+    const { wallet } = victim.node;
+    const dearest = splices.mined.map((each) => books.spliceFeeSat(each)).reduce(maxOf, 0n);
+    const isFooled = [...peer.splices].some(
+      ([txid, { contribution }]) =>
+        wallet.expects(txid) &&
+        contribution.inputs.some((coin) => wallet.coinSat({ ...coin, txid: displayTxid(coin.txid) }) > 0n),
+    );
+    const isStuck = isPlayedOut && peer.splices.size > 0 && closing === undefined && splices.lost.length === 0;
+    return [
+      ...(dearest > splices.agreedFeeSat ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${splices.agreedFeeSat}`] : []),
+      ...(isFooled ? [`${VICTIM}'s wallet takes a coin for spent that only ${peer.name} has put into a splice`] : []),
+      ...(isStuck ? [`${VICTIM} cannot close his channel with ${peer.name}`] : []),
+    ];
   }
 
   /** Checks what a commitment has left to the miner at the victim's expense. */

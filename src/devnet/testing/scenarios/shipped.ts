@@ -1,5 +1,5 @@
 /** These scenarios come with the package, and run by their names. */
-import { hostileScenario } from '../hostile/scenario.ts';
+import { hostileScenarios } from '../hostile/scenario.ts';
 import { jammingScenarios } from '../jamming/scenarios.ts';
 import type { ScenarioInput } from './scenario.ts';
 
@@ -131,6 +131,27 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
     length: [15, 35],
     finalityBlocks: 6,
   },
-  hostile: hostileScenario,
+  splices: {
+    description: 'Splices and their replacements under traffic, amid cuts, kills at any effect, reorgs and closes',
+    topology: line,
+    steps: ['splice'],
+    workload: {
+      splice: 14,
+      bumpSplice: 8,
+      burst: 8,
+      pay: 8,
+      payHeld: 2,
+      decide: 2,
+      setFeerate: 2,
+      mine: { weight: 14, atMost: 10, blocks: { oneOf: [1, 1, 2] } },
+      close: { weight: 1, atMost: 1 },
+      forceClose: { weight: 1, atMost: 1 },
+    },
+    faults: { killAt: 10, restart: 3, start: 14, flap: 8, failCommit: 2, slowDisk: 2, lagChain: 2, withhold: 2, reorg: { weight: 6, atMost: 3 } },
+    length: [15, 35],
+    maxDelayMs: [2, 20, 200],
+    finalityBlocks: 6,
+  },
+  ...hostileScenarios,
   ...jammingScenarios,
 };

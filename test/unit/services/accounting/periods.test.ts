@@ -24,7 +24,7 @@ const some = <Case>(cases: readonly Case[], every = EVERY): Case[] =>
 const hasReceipt = ({ closing, fate }: Pick<EndingCase, 'closing' | 'fate'>): boolean =>
   fate !== 'fulfilled after' && !(closing === 'mutual' && fate.includes('fulfilled'));
 
-describe.each(['crashes', 'openings', 'sweeps', 'closes'])('the books after the scenario %s', (name) => {
+describe.each(['crashes', 'openings', 'sweeps', 'closes', 'splices'])('the books after the scenario %s', (name) => {
   it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))('add up with seed %i', async (seed) => {
     const scenario = scenarioSchema.parse(shippedScenarios[name]);
     let found = ['the books were not read'];

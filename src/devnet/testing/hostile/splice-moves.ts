@@ -1,0 +1,127 @@
+/** Draws the life of a seed with splices in it. Its other moves are those of the same seed without splices. */
+import { Seeded } from '../seeded.ts';
+import { spliceWays, type SpliceWay } from '../simulated/splices.ts';
+import { NEIGHBOURS, type NeighbourName } from './layouts.ts';
+import { lifeOf, PINS, scaled, weighted, type Choice, type Deed, type LifePlan, type Move } from './moves.ts';
+
+/** A neighbour brings one of its coins into a splice, an output that does not exist, or a coin of the victim. */
+export type Input = 'coin' | 'madeUp' | 'victims';
+
+interface Attempt {
+  /** The feerate is so many percent of what the last block asked. A replacement pays at least what it must. */
+  readonly percent: number;
+  /** The victim is killed right before this commit, message or broadcast of the attempt, and starts again. */
+  readonly killAt?: number | undefined;
+}
+
+export type SpliceDeed = { readonly peer: NeighbourName } & (
+  | ({ readonly kind: 'splice'; readonly way: SpliceWay; readonly sat: number } & Attempt)
+  /** A negative amount is taken out. A `decoy` is an output that looks like the victim's anchor. */
+  | ({ readonly kind: 'peerSplice'; readonly sat: number; readonly input: Input; readonly decoy: boolean } & Attempt)
+  | ({ readonly kind: 'bumpSplice' | 'peerBumpSplice' } & Attempt)
+  | { readonly kind: 'join'; readonly input: Input }
+  | { readonly kind: 'abort'; readonly at: string }
+  | { readonly kind: 'withhold' | 'doubleSpend' }
+  | { readonly kind: 'release'; readonly attempt: 'first' | 'last'; readonly to: 'miner' | 'mempool' }
+  /** With `which`, the first new block holds that commitment of the neighbour, on the funding that is left. */
+  | { readonly kind: 'reorg'; readonly depth: number; readonly which?: Choice | undefined }
+);
+
+/** A neighbour sends these when it begins a splice, and these when it answers the victim's. */
+const OWN_MESSAGES = ['splice_init', 'tx_add_input', 'tx_add_output', 'tx_complete', 'commitment_signed', 'tx_signatures'];
+const ANSWERS = ['splice_ack', 'tx_complete', 'commitment_signed', 'tx_signatures'];
+/** A splice takes the victim about this many commits, messages and broadcasts. */
+const EFFECTS = 24;
+const CHOICES: readonly Choice[] = ['latest', 'latest', 'previous', 'richest', 0];
+
+export function splicingLifeOf(seed: number): LifePlan {
+  const plan = lifeOf(seed);
+  const random = new Seeded(`splices ${seed}`);
+  const dice = new SpliceDice(random, plan);
+  for (let count = random.between(1, 2); count > 0; count--) dice.splice();
+  const moves = random.chance(50) ? [...dice.moves, ...plan.moves] : [...plan.moves, ...dice.moves];
+  return { ...plan, moves: moves.toSorted((a, b) => a.block - b.block), isPlayedOut: random.chance(40) };
+}
+
+class SpliceDice {
+  readonly moves: Move[] = [];
+  readonly #random: Seeded;
+  readonly #plan: LifePlan;
+
+  constructor(random: Seeded, plan: LifePlan) {
+    this.#random = random;
+    this.#plan = plan;
+  }
+
+  /** Draws one splice, mostly with a dishonest neighbour, and what happens before and after it. */
+  splice(): void {
+    const random = this.#random;
+    const { dishonest } = this.#plan;
+    const peer = random.pick(dishonest.length > 0 && random.chance(80) ? dishonest : NEIGHBOURS);
+    const isVillain = dishonest.includes(peer);
+    const isOwners = random.chance(50);
+    const block = random.between(0, random.pick([3, 3, 20]));
+    const input = isVillain ? random.pick(['coin', 'coin', 'coin', 'madeUp', 'victims'] as const) : 'coin';
+    const sat = scaled(random, 5_000, 2_000_000);
+    if (isOwners && isVillain && random.chance(50)) this.#add(block, { kind: 'join', peer, input });
+    if (isVillain) this.#trick(block, peer, isOwners ? ANSWERS : OWN_MESSAGES);
+    const decoy = isVillain && random.chance(20);
+    const own = { kind: 'splice', peer, way: random.pick(spliceWays), sat: Math.ceil(sat / 4) } as const;
+    const theirs = { kind: 'peerSplice', peer, sat: random.chance(60) ? sat : -sat, input, decoy } as const;
+    this.#add(block, { ...(isOwners ? own : theirs), ...this.#attempt() });
+    // Each payment revokes a commitment on every funding, before the lock and after it.
+    for (const after of [0, 4])
+      if (random.chance(60))
+        this.#add(block + after, { kind: 'receive', from: peer, sat: scaled(random, 1_000, 1_000_000), count: 1, expiry: 30 });
+    for (let count = random.between(1, 3); count > 0; count--) this.#sequel(block, peer, isOwners);
+  }
+
+  #trick(block: number, peer: NeighbourName, messages: readonly string[]): void {
+    const random = this.#random;
+    const stallsAt = random.pick(['stfu', ...messages, 'start_batch', 'splice_locked']);
+    const trick = weighted<Deed | undefined>(random, [
+      [45, undefined],
+      [20, { kind: 'stall', peer, at: stallsAt, passed: random.pick([0, 0, 0, 1]) }],
+      [15, { kind: 'abort', peer, at: random.pick(messages.filter((type) => type !== 'splice_init')) }],
+      [20, { kind: 'withhold', peer }],
+    ]);
+    if (trick !== undefined) this.#add(block, trick);
+    if (trick?.kind === 'stall' && random.chance(60)) this.#add(block + scaled(random, 1, 20), { kind: 'comeBack', peer });
+    if (trick?.kind === 'withhold' && random.chance(70)) this.#add(block + scaled(random, 1, 40), this.#release(peer));
+  }
+
+  #sequel(spliced: number, peer: NeighbourName, isOwners: boolean): void {
+    const random = this.#random;
+    const malice = Number(this.#plan.dishonest.includes(peer));
+    const block = spliced + random.between(0, 5);
+    const add = (deed: Deed, at = block) => (): void => this.#add(at, deed);
+    const which = malice === 0 ? 'latest' : random.pick(CHOICES);
+    const broadcast = add({ kind: 'broadcast', peer, which, minedAfter: random.pick([0, 0, 3]) });
+    const depth = random.between(1, 4);
+    weighted(random, [
+      [20, add({ kind: isOwners ? 'bumpSplice' : 'peerBumpSplice', peer, ...this.#attempt() }, spliced + random.between(0, 1))],
+      [12, add({ kind: 'reorg', peer, depth }, spliced + depth)],
+      [15 * malice, add({ kind: 'reorg', peer, depth, which }, spliced + depth)],
+      [8, add({ kind: 'forceClose', peer })],
+      [4, add({ kind: 'restart' })],
+      [3 + 12 * malice, broadcast],
+      [6 * malice, () => [add(this.#release(peer)), broadcast].forEach((deed) => deed())],
+      [8 * malice, add({ kind: 'doubleSpend', peer }, spliced + random.between(0, 1))],
+      [4 * malice, add({ kind: 'pin', peer, pin: random.pick(PINS) }, spliced)],
+    ])();
+  }
+
+  #release(peer: NeighbourName): Deed {
+    const random = this.#random;
+    return { kind: 'release', peer, attempt: random.pick(['first', 'last']), to: random.pick(['miner', 'miner', 'mempool']) };
+  }
+
+  #attempt(): Attempt {
+    const random = this.#random;
+    return { percent: random.pick([20, 60, 150, 150, 300]), killAt: random.chance(25) ? random.between(1, EFFECTS) : undefined };
+  }
+
+  #add(block: number, deed: Deed): void {
+    this.moves.push({ block, pauseMs: this.#random.chance(85) ? 1_000 : this.#random.between(0, 200), ...deed });
+  }
+}

@@ -1,0 +1,189 @@
+/** Plays a neighbour's part in the splices of its channel, and knows which funding the chain has. */
+import { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { withdrawableSat } from '../../../../machines/channel/splice/negotiation-rules.ts';
+import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
+import { anchorScript, p2wpkh, p2wsh } from '../../../../machines/commitment/scripts.ts';
+import type { Output } from '../../../../machines/interactive/construction.ts';
+import type { Outpoint } from '../../../../machines/onchain/claim.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { minOf, type Sat } from '../../../../protocols/units.ts';
+import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
+import { leastFeerateAfter, replacementOf, spliceOut, weightOf } from '../../../node/channels/splice-plans.ts';
+import type { Blocks, Mined } from './blocks.ts';
+import type { Neighbour } from './neighbour.ts';
+import { PURSE_OUTPUT, spend, type Coin, type Purse, type ShownCoin } from './purse.ts';
+import type { Input, SpliceDeed } from './splice-moves.ts';
+
+export interface SpliceArena {
+  readonly blocks: Blocks;
+  readonly purse: Purse;
+  readonly victimsCoin: () => ShownCoin | undefined;
+  readonly victimsRow: (peer: Neighbour) => ChannelData | undefined;
+  readonly tell: (line: string) => void;
+}
+
+/** A block holds this splice. It is described from the neighbour's side. */
+export interface MinedSplice {
+  readonly splice: Splice;
+  readonly mined: Mined;
+}
+
+/** No peer refuses an output of this amount as dust. */
+const LEAST_OUTPUT_SAT = 1_000n;
+const MADE_UP_SAT = 50_000_000n;
+/** An output of this amount can pay for the largest pin. */
+const PINNING_SAT = 10_000_000n;
+const DOUBLE_SPEND_FEE_SAT = 1_000n;
+const PATH = { chain: 0, index: 0 } as const;
+
+export class Splices {
+  /** The victim's owner has agreed to this fee at most, by the previews of its splices. */
+  agreedFeeSat = 0n;
+  /** The neighbour has given a splice in the mempool many descendants, or a large one. */
+  hasPinned = false;
+  readonly #peer: Neighbour;
+  readonly #arena: SpliceArena;
+  /** The neighbour has all signatures for these, the oldest first. */
+  readonly #signed = new Map<string, Transaction>();
+  /** A reorg has removed these splices after the victim had locked them. */
+  readonly #unlocked = new Set<string>();
+  #previousTransactions: readonly Uint8Array[] = [];
+
+  constructor(peer: Neighbour, arena: SpliceArena) {
+    this.#peer = peer;
+    this.#arena = arena;
+    peer.onSigned = (transaction) => {
+      this.#signed.set(transaction.getId(), transaction);
+      if (!peer.withholds) arena.blocks.offer(transaction);
+    };
+  }
+
+  /** The output that holds the channel's money in the chain, or will in the next block. */
+  get funding(): Outpoint {
+    const { blocks } = this.#arena;
+    for (let funding = this.#peer.firstFunding; ;) {
+      const spender = blocks.spender(funding) ?? blocks.favouredSpender(funding);
+      const splice = spender && this.#peer.splices.get(spender.txid);
+      if (splice === undefined) return funding;
+      funding = splice.funding;
+    }
+  }
+
+  get mined(): MinedSplice[] {
+    return [...this.#peer.splices].flatMap(([txid, splice]) => {
+      const mined = this.#arena.blocks.find(txid);
+      return mined === undefined ? [] : [{ splice, mined }];
+    });
+  }
+
+  /** Lists the splices that the victim has locked, and that have not come back since a reorg. */
+  get lost(): Splice[] {
+    const txids = [...this.#unlocked].filter((txid) => this.#arena.blocks.find(txid) === undefined);
+    return txids.flatMap((txid) => this.#peer.splices.get(txid) ?? []);
+  }
+
+  /** Must be called after each block, and after a reorg has removed blocks. */
+  follow(): void {
+    const { blocks, victimsRow } = this.#arena;
+    const row = victimsRow(this.#peer);
+    if (row?.funding !== undefined && row.formerFundings !== undefined && row.unlockedSplice === undefined) {
+      const txid = displayTxid(row.funding.txid);
+      if (blocks.find(txid) === undefined) this.#unlocked.add(txid);
+    }
+    for (const { funding, confirmation } of splicesOf(this.#peer.context.data)) {
+      const blockHeight = blocks.find(displayTxid(funding.txid))?.height ?? 0;
+      const depth = blockHeight === 0 ? 0 : blocks.height - blockHeight + 1;
+      if (depth !== (confirmation?.depth ?? 0))
+        this.#peer.tell({ type: 'spliceDepth', txid: funding.txid, depth, blockHeight, transactionIndex: 1 });
+    }
+  }
+
+  begin({ sat, input, decoy }: Extract<SpliceDeed, { kind: 'peerSplice' }>, feeratePerKw: number): void {
+    const peer = this.#peer;
+    if (!peer.isUsable || peer.context.data.splices !== undefined) return;
+    const script = p2wsh(anchorScript(negotiated(peer.context.data).remote.fundingPubkey));
+    const request =
+      sat > 0
+        ? this.#bringing(input, BigInt(sat), decoy ? [{ script, amountSat: LEAST_OUTPUT_SAT }] : [], feeratePerKw)
+        : this.#taking(BigInt(-sat), decoy ? script : PURSE_OUTPUT, feeratePerKw);
+    if (request === undefined) return;
+    this.#previousTransactions = request.previousTransactions;
+    peer.tell({ type: 'splice', ...request });
+  }
+
+  replace(wantedPerKw: number): void {
+    const pending = this.#peer.context.data.splices?.at(-1);
+    if (!this.#peer.isUsable || pending?.isInitiator !== true) return;
+    const feeratePerKw = Math.max(wantedPerKw, leastFeerateAfter(pending));
+    const contribution = replacementOf(pending.contribution, feeratePerKw, LEAST_OUTPUT_SAT);
+    this.#peer.tell({ type: 'splice', contribution, previousTransactions: this.#previousTransactions, feeratePerKw, locktime: 0 });
+  }
+
+  /** The neighbour adds an input and its change to each splice of the victim. With a large one, the victim signs first. */
+  join(input: Input): void {
+    this.#peer.joins = (feeratePerKw) => this.#bringing(input, 0n, [], feeratePerKw);
+  }
+
+  /** Gives an attempt that can still confirm to a miner or to the mempool. */
+  release({ attempt, to }: Extract<SpliceDeed, { kind: 'release' }>): void {
+    const { blocks } = this.#arena;
+    const transaction = [...this.#signed.values()].filter((each) => blocks.isMinable(each)).at(attempt === 'first' ? 0 : -1);
+    if (transaction === undefined) return;
+    if (to === 'miner') blocks.favour(transaction);
+    else blocks.offer(transaction);
+    this.#tell(`gives the splice ${transaction.getId()} to the ${to}`);
+  }
+
+  /** Has a miner spend the neighbour's coin of the last attempt otherwise. */
+  doubleSpend(): void {
+    const [coin] = [...this.#peer.splices.values()].at(-1)?.contribution.inputs ?? [];
+    const transaction = coin && spend({ coin, leastFeeSat: DOUBLE_SPEND_FEE_SAT });
+    if (transaction === undefined || !this.#arena.blocks.isMinable(transaction)) return;
+    this.#arena.blocks.favour(transaction);
+    this.#tell('spends its input of the splice otherwise');
+  }
+
+  /** Returns the neighbour's output of a splice in the mempool, if that has no child yet and can pay for some. */
+  changeOf(splice: Transaction): Coin | undefined {
+    const outputIndex = splice.outs.findIndex(({ script }) => equals(script, PURSE_OUTPUT));
+    const coin = { txid: splice.getHash(), outputIndex, amountSat: splice.outs[outputIndex]?.value ?? 0n };
+    return coin.amountSat >= PINNING_SAT && this.#arena.blocks.waiting(coin) === undefined ? coin : undefined;
+  }
+
+  #bringing(input: Input, wantedSat: Sat, others: readonly Output[], feeratePerKw: number): SpliceRequest | undefined {
+    const { purse, victimsCoin } = this.#arena;
+    const coin = input === 'coin' ? purse.coin() : input === 'victims' ? victimsCoin() : madeUpCoin();
+    if (coin === undefined) return undefined;
+    const { madeBy, ...spent } = coin;
+    // The chart signs for this script, and `Neighbour` then puts the purse's witness in its place.
+    const inputs = [{ ...spent, script: p2wpkh(this.#peer.signer.onchain.publicKey(PATH)), path: PATH }];
+    const amountSat = minOf(wantedSat, coin.amountSat / 2n);
+    const feeSat = feeFor(weightOf({ inputs, outputs: [...others, { script: PURSE_OUTPUT, amountSat }] }), feeratePerKw);
+    const changeSat = coin.amountSat - amountSat - feeSat - LEAST_OUTPUT_SAT * BigInt(others.length);
+    if (changeSat < LEAST_OUTPUT_SAT) return undefined;
+    const contribution = { amountSat, inputs, outputs: [{ script: PURSE_OUTPUT, amountSat: changeSat }, ...others] };
+    return { contribution, previousTransactions: [madeBy.toBuffer()], feeratePerKw, locktime: 0 };
+  }
+
+  #taking(wantedSat: Sat, script: Uint8Array, feeratePerKw: number): SpliceRequest | undefined {
+    const mostSat = withdrawableSat(this.#peer.context) + spliceOut({ script, amountSat: 0n }, feeratePerKw).amountSat;
+    if (mostSat < LEAST_OUTPUT_SAT) return undefined;
+    const contribution = spliceOut({ script, amountSat: minOf(wantedSat, mostSat) }, feeratePerKw);
+    return { contribution, previousTransactions: [], feeratePerKw, locktime: 0 };
+  }
+
+  #tell(what: string): void {
+    this.#arena.tell(`${this.#peer.name} ${what}`);
+  }
+}
+
+function madeUpCoin(): ShownCoin {
+  const madeBy = new Transaction();
+  madeBy.addInput(new Uint8Array(32).fill(9), 0);
+  madeBy.addOutput(PURSE_OUTPUT, MADE_UP_SAT);
+  return { txid: madeBy.getHash(), outputIndex: 0, amountSat: MADE_UP_SAT, madeBy };
+}

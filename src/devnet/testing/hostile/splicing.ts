@@ -1,0 +1,109 @@
+/** Does the moves of a life that concern splices, those of the victim's owner as well as those of a neighbour. */
+import { confirmedSplice } from '../../../../machines/channel/splice/fundings.ts';
+import { totalSat } from '../../../../machines/interactive/construction.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import { txidOf } from '../../../../protocols/hex.ts';
+import { maxOf, sumOf, type Sat } from '../../../../protocols/units.ts';
+import type { Transaction } from 'bitcoinjs-lib';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import type { SpliceOrder } from '../../../node/channels/splicer.ts';
+import type { Mesh } from '../simulated/mesh.ts';
+import type { MeshNode } from '../simulated/node.ts';
+import { ProcessEnded } from '../simulated/process.ts';
+import { replacementOrder, spliceOrder } from '../simulated/splices.ts';
+import type { Blocks } from './blocks.ts';
+import type { FeeMarket } from './market.ts';
+import type { SpliceDeed } from './splice-moves.ts';
+import type { ShownCoin } from './purse.ts';
+import type { Tactics } from './tactics.ts';
+
+/** An attempt is over after this time, unless somebody stalls. */
+const ATTEMPT_MS = 1_000;
+
+export class Splicing {
+  readonly #mesh: Mesh;
+  readonly #victim: MeshNode;
+  readonly #market: FeeMarket;
+
+  constructor(mesh: Mesh, victim: MeshNode, market: FeeMarket) {
+    this.#mesh = mesh;
+    this.#victim = victim;
+    this.#market = market;
+  }
+
+  /** The victim cannot spend so much of its coins, since they are in splices that no block holds. */
+  get heldSat(): Sat {
+    const rows = this.#victim.isUp ? [...this.#victim.node.channels.all()].map(({ data }) => data) : [];
+    const waiting = rows.filter((row) => confirmedSplice(row) === undefined && row.fundingSpend === undefined);
+    return sumOf(waiting.map(({ splices }) => totalSat(splices?.at(-1)?.contribution.inputs ?? [])));
+  }
+
+  /** Returns what a splice in a block has brought to the victim's wallet, or taken from it. */
+  gainSat(transaction: Transaction): Sat {
+    const { wallet } = this.#victim.node;
+    const spent = wallet.coinsSpentBy(transaction).filter((coin) => coin !== undefined);
+    return sumOf(transaction.outs.map(({ script, value }) => (wallet.owns(script) ? value : 0n))) - totalSat(spent);
+  }
+
+  /** Returns the victim's largest coin, which anybody can read off the chain. */
+  victimsCoin(blocks: Blocks): ShownCoin | undefined {
+    const coins = this.#victim.isUp ? this.#victim.node.wallet.listUnspent() : [];
+    const [largest] = coins.toSorted((a, b) => Number(b.amountSat - a.amountSat));
+    const madeBy = largest && blocks.find(largest.txid)?.transaction;
+    return madeBy && { txid: txidOf(largest.txid), outputIndex: largest.outputIndex, amountSat: largest.amountSat, madeBy };
+  }
+
+  async do(move: Exclude<SpliceDeed, { kind: 'reorg' }>, tactics: Tactics): Promise<void> {
+    const { peer, splices } = tactics;
+    const wanted = 'percent' in move ? Math.round((this.#market.askedPerKw() * move.percent) / 100) : 0;
+    const feeratePerKw = Math.max(wanted, FLOOR_FEERATE_PER_KW);
+    switch (move.kind) {
+      case 'splice':
+        this.#order(tactics, (channel) => spliceOrder(this.#victim.node, channel, move.way, BigInt(move.sat), feeratePerKw));
+        break;
+      case 'bumpSplice':
+        this.#order(tactics, (channel) => replacementOrder(channel, feeratePerKw));
+        break;
+      case 'peerSplice':
+        splices.begin(move, feeratePerKw);
+        break;
+      case 'peerBumpSplice':
+        splices.replace(feeratePerKw);
+        break;
+      case 'join':
+        return splices.join(move.input);
+      case 'abort':
+        return peer.abortAt(move.at);
+      case 'withhold':
+        return void (peer.withholds = true);
+      case 'doubleSpend':
+        return splices.doubleSpend();
+      case 'release':
+        return splices.release(move);
+    }
+    if (move.killAt !== undefined) await this.#kill(move.killAt);
+  }
+
+  /** The owner looks at the preview, and does not wait for the outcome. */
+  #order({ peer, splices }: Tactics, orderFor: (channel: LiveChannel) => SpliceOrder): void {
+    const { channels, splicer } = this.#victim.node;
+    const [channel] = channels.ofPeer(peer.nodeId);
+    if (channel === undefined) return;
+    const order = orderFor(channel);
+    splices.agreedFeeSat = maxOf(splices.agreedFeeSat, splicer.preview(channel, order).feeSat);
+    splicer.splice(channel, order).catch((error: unknown) => {
+      if (error instanceof RunnelError || error instanceof ProcessEnded) this.#mesh.trace(() => String(error));
+      else this.#mesh.world.problem(`a splice threw ${String(error)}`);
+    });
+  }
+
+  async #kill(effect: number): Promise<void> {
+    const victim = this.#victim;
+    victim.crashAfter(effect);
+    await this.#mesh.runFor(ATTEMPT_MS);
+    victim.spare();
+    victim.start();
+    await this.#mesh.until('the victim is up', () => victim.isReady);
+  }
+}

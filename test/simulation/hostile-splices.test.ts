@@ -1,0 +1,73 @@
+import { describe, expect, it } from 'vitest';
+import { playLife } from '../../src/devnet/testing/hostile/life.ts';
+import type { Deed, LifePlan } from '../../src/devnet/testing/hostile/moves.ts';
+import { splicingLifeOf } from '../../src/devnet/testing/hostile/splice-moves.ts';
+import { effort } from '../harness/effort.ts';
+
+const LIVES = effort('RUNNEL_SPLICING_LIVES', { quick: 8, thorough: 300 });
+const TIMEOUT_MS = 120_000;
+
+/** Alice is dishonest, Bob has coins, and the market is calm. Each deed comes after the block that stands before it. */
+const planOf = (deeds: readonly (readonly [block: number, Deed])[], isPlayedOut = true): LifePlan => ({
+  seed: 1,
+  layout: 1,
+  dishonest: ['alice'],
+  coinsSat: [400_000, 300_000, 200_000],
+  isChangeUnconfirmed: false,
+  climate: { usualPerKw: 2_000, floorPercent: 0 },
+  isPlayedOut,
+  moves: deeds.map(([block, deed]) => ({ block, pauseMs: 1_000, ...deed })),
+});
+
+const peer = 'alice';
+const HERS = { kind: 'peerSplice', peer, sat: 500_000, input: 'coin', decoy: false, percent: 300 } as const;
+const HIS = { kind: 'splice', peer, way: 'in', sat: 100_000, percent: 300 } as const;
+const SALE = { kind: 'receive', from: peer, sat: 100_000, count: 1, expiry: 30 } as const;
+/** Alice takes this HTLC on chain as late as she can, so Bob has to close their channel for it. */
+const HELD = { kind: 'forward', from: 'carol', to: peer, sat: 200_000, count: 1, expiry: 14, answer: 'withhold', after: 80, claim: 'miner' } as const;
+
+async function storyOf(plan: LifePlan): Promise<string> {
+  const { faults, tolerated, story } = await playLife(plan, { tellsStory: true });
+  expect({ faults, tolerated }, story).toEqual({ faults: [], tolerated: [] });
+  return story;
+}
+
+describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
+  it.each(Array.from({ length: LIVES }, (_, index) => index + 1))('takes nothing from the node in life %d', async (seed) => {
+    const { faults, story } = await playLife(splicingLifeOf(seed), {});
+    expect(faults, story).toEqual([]);
+  });
+
+  it('has a peer who withholds its signatures, and gives the splice to a miner in place of a force close', async () => {
+    const story = await storyOf(planOf([
+      [0, { kind: 'join', peer, input: 'coin' }],
+      [0, { kind: 'withhold', peer }],
+      [0, HIS],
+      [5, { kind: 'forceClose', peer }],
+      [5, { kind: 'release', peer, attempt: 'last', to: 'miner' }],
+    ]));
+    expect(story).toMatch(/keeps its tx_signatures back[^]*a splice that adds 0 sat of alice and 100000[^]*bob's commitment with alice/);
+  });
+
+  it('has a peer who double-spends its input, after which the channel ends on the old funding', async () => {
+    const story = await storyOf(planOf([[0, HERS], [0, SALE], [0, { kind: 'doubleSpend', peer }]]));
+    expect(story).toMatch(/spends its input of the splice otherwise[^]*bob's commitment with alice/);
+    expect(story).not.toContain('a splice that adds');
+  });
+
+  it.each([1, 4])('has a peer who replaces a splice of %d confirmations by a revoked commitment', async (depth) => {
+    const story = await storyOf(planOf([[0, HERS], [0, SALE], [depth, { kind: 'reorg', peer, depth, which: 0 }]]));
+    expect(story).toMatch(/a splice that adds 500000[^]*alice's commitment, number 0, revoked[^]*bob spends .*to_local/);
+  });
+
+  it("has a peer who names a coin of the node's wallet as its own input", async () => {
+    expect(await storyOf(planOf([[0, { ...HERS, input: 'victims' }]], false))).toContain('the chain refused');
+  });
+
+  it.each([
+    ['has an output like our anchor', [[0, { ...HERS, percent: 20, decoy: true }]]],
+    ['has two descendants', [[0, { ...HERS, percent: 20 }], [0, { kind: 'pin', peer, pin: 'two' }]]],
+  ] as const)('has a peer who holds an HTLC behind a cheap splice that %s', async (_name, deeds) => {
+    expect(await storyOf(planOf([...deeds, [0, HELD]], false))).toContain("bob's commitment with alice");
+  });
+});
