@@ -24,7 +24,17 @@ const HERS = { kind: 'peerSplice', peer, sat: 500_000, input: 'coin', decoy: fal
 const HIS = { kind: 'splice', peer, way: 'in', sat: 100_000, percent: 300 } as const;
 const SALE = { kind: 'receive', from: peer, sat: 100_000, count: 1, expiry: 30 } as const;
 /** Alice takes this HTLC on chain as late as she can, so Bob has to close their channel for it. */
-const HELD = { kind: 'forward', from: 'carol', to: peer, sat: 200_000, count: 1, expiry: 14, answer: 'withhold', after: 80, claim: 'miner' } as const;
+const HELD = {
+  kind: 'forward',
+  from: 'carol',
+  to: peer,
+  sat: 200_000,
+  count: 1,
+  expiry: 14,
+  answer: 'withhold',
+  after: 80,
+  claim: 'miner',
+} as const;
 
 async function storyOf(plan: LifePlan): Promise<string> {
   const { faults, tolerated, story } = await playLife(plan, { tellsStory: true });
@@ -33,31 +43,52 @@ async function storyOf(plan: LifePlan): Promise<string> {
 }
 
 describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
-  it.each(Array.from({ length: LIVES }, (_, index) => index + 1))('takes nothing from the node in life %d', async (seed) => {
-    const { faults, story } = await playLife(splicingLifeOf(seed), {});
-    expect(faults, story).toEqual([]);
-  });
+  it.each(Array.from({ length: LIVES }, (_, index) => index + 1))(
+    'takes nothing from the node in life %d',
+    async (seed) => {
+      const { faults, story } = await playLife(splicingLifeOf(seed), {});
+      expect(faults, story).toEqual([]);
+    },
+  );
 
   it('has a peer who withholds its signatures, and gives the splice to a miner in place of a force close', async () => {
-    const story = await storyOf(planOf([
-      [0, { kind: 'join', peer, input: 'coin' }],
-      [0, { kind: 'withhold', peer }],
-      [0, HIS],
-      [5, { kind: 'forceClose', peer }],
-      [5, { kind: 'release', peer, attempt: 'last', to: 'miner' }],
-    ]));
-    expect(story).toMatch(/keeps its tx_signatures back[^]*a splice that adds 0 sat of alice and 100000[^]*bob's commitment with alice/);
+    const story = await storyOf(
+      planOf([
+        [0, { kind: 'join', peer, input: 'coin' }],
+        [0, { kind: 'withhold', peer }],
+        [0, HIS],
+        [5, { kind: 'forceClose', peer }],
+        [5, { kind: 'release', peer, attempt: 'last', to: 'miner' }],
+      ]),
+    );
+    expect(story).toMatch(
+      /keeps its tx_signatures back[^]*a splice that adds 0 sat of alice and 100000[^]*bob's commitment with alice/,
+    );
   });
 
   it('has a peer who double-spends its input, after which the channel ends on the old funding', async () => {
-    const story = await storyOf(planOf([[0, HERS], [0, SALE], [0, { kind: 'doubleSpend', peer }]]));
+    const story = await storyOf(
+      planOf([
+        [0, HERS],
+        [0, SALE],
+        [0, { kind: 'doubleSpend', peer }],
+      ]),
+    );
     expect(story).toMatch(/spends its input of the splice otherwise[^]*bob's commitment with alice/);
     expect(story).not.toContain('a splice that adds');
   });
 
   it.each([1, 4])('has a peer who replaces a splice of %d confirmations by a revoked commitment', async (depth) => {
-    const story = await storyOf(planOf([[0, HERS], [0, SALE], [depth, { kind: 'reorg', peer, depth, which: 0 }]]));
-    expect(story).toMatch(/a splice that adds 500000[^]*alice's commitment, number 0, revoked[^]*bob spends .*to_local/);
+    const story = await storyOf(
+      planOf([
+        [0, HERS],
+        [0, SALE],
+        [depth, { kind: 'reorg', peer, depth, which: 0 }],
+      ]),
+    );
+    expect(story).toMatch(
+      /a splice that adds 500000[^]*alice's commitment, number 0, revoked[^]*bob spends .*to_local/,
+    );
   });
 
   it("has a peer who names a coin of the node's wallet as its own input", async () => {
@@ -66,7 +97,13 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
 
   it.each([
     ['has an output like our anchor', [[0, { ...HERS, percent: 20, decoy: true }]]],
-    ['has two descendants', [[0, { ...HERS, percent: 20 }], [0, { kind: 'pin', peer, pin: 'two' }]]],
+    [
+      'has two descendants',
+      [
+        [0, { ...HERS, percent: 20 }],
+        [0, { kind: 'pin', peer, pin: 'two' }],
+      ],
+    ],
   ] as const)('has a peer who holds an HTLC behind a cheap splice that %s', async (_name, deeds) => {
     expect(await storyOf(planOf([...deeds, [0, HELD]], false))).toContain("bob's commitment with alice");
   });

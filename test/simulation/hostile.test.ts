@@ -40,7 +40,10 @@ describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
   });
 
   it('tells the same story for the same seed', async () => {
-    const [first, again] = [await playLife(lifeOf(3), { tellsStory: true }), await playLife(lifeOf(3), { tellsStory: true })];
+    const [first, again] = [
+      await playLife(lifeOf(3), { tellsStory: true }),
+      await playLife(lifeOf(3), { tellsStory: true }),
+    ];
     expect(first.story).toMatch(/step 1: [^]*bob is due/);
     expect(again).toEqual(first);
   });

@@ -282,9 +282,15 @@ function splice(story: Story): void {
   const chosen = anyChannel(story);
   if (chosen === undefined) return;
   const { node, channel } = chosen;
-  const [way, amountSat, feeratePerKw] = [random.pick(spliceWays), random.between(1_000, 500_000), random.between(253, 3_000)];
+  const [way, amountSat, feeratePerKw] = [
+    random.pick(spliceWays),
+    random.between(1_000, 500_000),
+    random.between(253, 3_000),
+  ];
   const isReplacement = channel.data.splices !== undefined;
-  mesh.trace(() => `${node.name} ${isReplacement ? 'replaces the splice of' : `splices (${way})`} its channel ${channel.index}`);
+  mesh.trace(
+    () => `${node.name} ${isReplacement ? 'replaces the splice of' : `splices (${way})`} its channel ${channel.index}`,
+  );
   const ask = async (): Promise<unknown> => {
     const order = isReplacement
       ? replacementOrder(channel, feeratePerKw)

@@ -11,7 +11,12 @@ const ignore = (): void => {};
 const channelOf = (node: MeshNode) => channelsOf(node)[0]!;
 
 async function setUp() {
-  const mesh = await Mesh.create({ seed: 'splices', nodes: ['alice', 'bob'], watchesConduct: true, hasBlockNotices: true });
+  const mesh = await Mesh.create({
+    seed: 'splices',
+    nodes: ['alice', 'bob'],
+    watchesConduct: true,
+    hasBlockNotices: true,
+  });
   onTestFinished(() => mesh.end());
   const [alice, bob] = mesh.nodes as [MeshNode, MeshNode];
   await mesh.outcome(mesh.openChannel(alice, bob, 2_000_000n, { pushMsat: 500_000_000n }));
@@ -67,6 +72,8 @@ describe('a splice', { timeout: TIMEOUT_MS }, () => {
       await mesh.settle();
       expect(faultsOf(mesh), `message ${round}`).toEqual([]);
     }
-    expect([...broken]).toEqual(expect.arrayContaining(['stfu', 'tx_complete', 'tx_signatures', 'tx_ack_rbf', 'splice_locked']));
+    expect([...broken]).toEqual(
+      expect.arrayContaining(['stfu', 'tx_complete', 'tx_signatures', 'tx_ack_rbf', 'splice_locked']),
+    );
   });
 });

@@ -62,11 +62,13 @@ const utxo = z
 export const transaction = z
   .object({
     txid,
-    kind: z.enum(['deposit', 'withdrawal', 'channelOpen', 'channelClose', 'sweep', 'fee', 'spliceIn', 'spliceOut']).meta({
-      description:
-        '`sweep`: it collected money from a closed channel. `fee`: it only paid fees, for itself or for another ' +
-        'transaction',
-    }),
+    kind: z
+      .enum(['deposit', 'withdrawal', 'channelOpen', 'channelClose', 'sweep', 'fee', 'spliceIn', 'spliceOut'])
+      .meta({
+        description:
+          '`sweep`: it collected money from a closed channel. `fee`: it only paid fees, for itself or for another ' +
+          'transaction',
+      }),
     byTower: z.boolean().optional().meta({ description: "Present for a sweep that is a tower's penalty" }),
     inSat: sat.meta({ description: 'Amount that the wallet gained' }),
     outSat: sat.meta({ description: 'Amount that the wallet lost, with the fee and without change' }),
@@ -75,7 +77,9 @@ export const transaction = z
     }),
     channels: z
       .array(z.object({ channelId, shortChannelId: shortChannelId.optional() }))
-      .meta({ description: 'Channels of this node that the transaction opened, spliced or closed, or collected money from' }),
+      .meta({
+        description: 'Channels of this node that the transaction opened, spliced or closed, or collected money from',
+      }),
     streams: z
       .array(outpoint)
       .optional()

@@ -1,9 +1,9 @@
 /** Lists what the splices of a channel mean for this node's money. */
-import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
+import { feeOf, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf, toMsat, type DisplayTxid, type Msat, type Sat } from '../../../protocols/units.ts';
-import { fundingLineOf } from './funding-line.ts';
 
 export interface OwnSplice {
   readonly txid: DisplayTxid;
@@ -17,14 +17,28 @@ export interface OwnSplice {
 
 /** Returns the splices, locked or not, to which this node has contributed. Those of the peer move none of its money. */
 export function ownSplicesOf(data: ChannelData): OwnSplice[] {
-  return fundingLineOf(data).flatMap((listed, place): OwnSplice[] => {
-    const { funding, status, shortChannelId, localContributionSat: contributionSat, localFeeSat: feeSat = 0n } = listed;
-    if (place === 0 || (contributionSat === 0n && feeSat === 0n)) return [];
-    // The current funding keeps its id when a reorg removes it.
-    const blockHeight = status === 'current' ? data.confirmation?.blockHeight : heightOf(shortChannelId);
-    const kind = contributionSat + feeSat > 0n ? 'spliceIn' : 'spliceOut';
-    return [{ txid: displayTxid(funding.txid), kind, contributionSat, feeSat, blockHeight }];
+  const { formerFundings = [] } = data;
+  const locked = formerFundings.flatMap(({ localContributionSat, localFeeSat }, place) => {
+    const next = formerFundings[place + 1];
+    // The current funding keeps its short channel id when a reorg removes it.
+    const blockHeight = next === undefined ? data.confirmation?.blockHeight : heightOf(next.shortChannelId);
+    return ownSplice((next ?? data).funding, localContributionSat, localFeeSat, blockHeight);
   });
+  const pending = splicesOf(data).flatMap(({ funding, contribution, confirmation }) =>
+    ownSplice(funding, contribution.amountSat, feeOf(contribution), confirmation?.blockHeight),
+  );
+  return [...locked, ...pending];
+}
+
+function ownSplice(
+  funding: Funding | undefined,
+  contributionSat: Sat,
+  feeSat: Sat,
+  blockHeight: number | undefined,
+): OwnSplice[] {
+  if (funding === undefined || (contributionSat === 0n && feeSat === 0n)) return [];
+  const kind = contributionSat + feeSat > 0n ? 'spliceIn' : 'spliceOut';
+  return [{ txid: displayTxid(funding.txid), kind, contributionSat, feeSat, blockHeight }];
 }
 
 /** Returns the height of the block that a short channel id names. */

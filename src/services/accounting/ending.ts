@@ -45,7 +45,9 @@ export class Ending {
     const { data, htlcs, firstMsat } = channel;
     const booked = htlcs.filter(facts.isBooked).map(({ details }) => details);
     this.close = { reference: transaction.getId(), blockHeight };
-    this.shareMsat = data.isRecovered ? firstMsat + splicedMsat(data) : data.toLocalMsat + sumOf(booked.map(signedMsat));
+    this.shareMsat = data.isRecovered
+      ? firstMsat + splicedMsat(data)
+      : data.toLocalMsat + sumOf(booked.map(signedMsat));
     this.#channel = channel;
     this.#transaction = transaction;
     this.#facts = facts;

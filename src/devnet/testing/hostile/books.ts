@@ -71,7 +71,9 @@ export class Books {
   }
 
   get withdrawnSat(): Sat {
-    return sumOf([...this.own, ...this.splices.map(({ mined }) => mined)].map(({ transaction }) => withdrawnBy(transaction)));
+    return sumOf(
+      [...this.own, ...this.splices.map(({ mined }) => mined)].map(({ transaction }) => withdrawnBy(transaction)),
+    );
   }
 
   get walletSat(): Sat {
@@ -94,7 +96,9 @@ export class Books {
       .flatMap(({ htlcs }) => [...htlcs.rows()])
       .filter(({ details, removal }) => details.direction === 'offered' && removal?.kind === 'fulfilled');
     const unsplicedMsat = sumOf(channels.map(({ data }) => onFirstFunding(data).toLocalMsat));
-    const splicedSat = sumOf(open.flatMap(({ splices }) => splices.mined).map(({ splice }) => splice.remoteContributionSat));
+    const splicedSat = sumOf(
+      open.flatMap(({ splices }) => splices.mined).map(({ splice }) => splice.remoteContributionSat),
+    );
     return toSatFloor(unsplicedMsat - sumOf(paid.map(({ details }) => details.amountMsat))) + splicedSat;
   }
 

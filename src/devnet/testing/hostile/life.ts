@@ -226,7 +226,8 @@ class Life {
     for (const { txid, transaction } of mined) {
       this.#purse.collect(transaction);
       const withdrawnSat = withdrawnBy(transaction);
-      if (this.#tactics.some(({ peer }) => peer.splices.has(txid))) this.#coinsSat += this.#splicing.gainSat(transaction);
+      if (this.#tactics.some(({ peer }) => peer.splices.has(txid)))
+        this.#coinsSat += this.#splicing.gainSat(transaction);
       else if (withdrawnSat > 0n) this.#coinsSat -= withdrawnSat + this.#mesh.chain.feeSat(transaction);
     }
     this.#noteWeather(askedPerKw ?? Infinity);
@@ -250,7 +251,13 @@ class Life {
     const market = this.#market;
     this.#mesh.chain.embedded.setFloor(4n * BigInt(market.floorPerKw));
     const estimate = (target: number): number => Math.max(market.estimatePerKw(target) ?? 2_500, market.floorPerKw);
-    const weather = { askedPerKw, soonPerKw: estimate(6), latePerKw: estimate(100), coinsSat: this.#coinsSat, heldSat: this.#splicing.heldSat };
+    const weather = {
+      askedPerKw,
+      soonPerKw: estimate(6),
+      latePerKw: estimate(100),
+      coinsSat: this.#coinsSat,
+      heldSat: this.#splicing.heldSat,
+    };
     this.#weather.set(this.#blocks.height, weather);
   }
 
@@ -366,6 +373,19 @@ class Life {
 }
 
 /** A life goes on for these moves, even if nothing is at stake before them. */
-const EVENTFUL: ReadonlySet<Move['kind']> = new Set(['forward', 'receive', 'send', 'broadcast', 'feerate', 'splice', 'peerSplice', 'bumpSplice', 'peerBumpSplice', 'release', 'doubleSpend', 'reorg']);
+const EVENTFUL: ReadonlySet<Move['kind']> = new Set([
+  'forward',
+  'receive',
+  'send',
+  'broadcast',
+  'feerate',
+  'splice',
+  'peerSplice',
+  'bumpSplice',
+  'peerBumpSplice',
+  'release',
+  'doubleSpend',
+  'reorg',
+]);
 
 const isIdle = ({ kind }: Move): boolean => !EVENTFUL.has(kind);

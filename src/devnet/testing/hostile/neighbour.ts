@@ -4,7 +4,13 @@
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import { affordableMsat, FORMAT } from '../../../../machines/channel/balances.ts';
-import { channelAt, restoreChannel, type ChannelActor, type ChannelSnapshot, type ChannelStateValue } from '../../../../machines/channel/channel.ts';
+import {
+  channelAt,
+  restoreChannel,
+  type ChannelActor,
+  type ChannelSnapshot,
+  type ChannelStateValue,
+} from '../../../../machines/channel/channel.ts';
 import { channelIdOf, fundingOf, negotiated, type ChannelContext } from '../../../../machines/channel/context.ts';
 import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
 import type { ChannelEffect, HtlcNotice } from '../../../../machines/channel/effects.ts';
@@ -15,9 +21,9 @@ import { localCommitment, remoteCommitment } from '../../../../machines/channel/
 import { onEachFunding, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
 import { inputsOf, type SpliceSigning } from '../../../../machines/channel/splice/transaction.ts';
+import { commitmentWeight } from '../../../../machines/commitment/fees.ts';
 import { newConstruction } from '../../../../machines/interactive/construction.ts';
 import { encodeWitness } from '../../../../machines/interactive/witnesses.ts';
-import { commitmentWeight } from '../../../../machines/commitment/fees.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
@@ -222,10 +228,16 @@ export class Neighbour {
     const spliceRequest = begun?.data.isInitiator === false ? this.joins(begun.data.feeratePerKw) : undefined;
     if (begun === undefined || spliceRequest === undefined) return;
     const { contribution, previousTransactions } = spliceRequest;
-    const inputs = previousTransactions.map((prevtx, place) => ({ prevtx, outputIndex: contribution.inputs[place]?.outputIndex ?? 0 }));
+    const inputs = previousTransactions.map((prevtx, place) => ({
+      prevtx,
+      outputIndex: contribution.inputs[place]?.outputIndex ?? 0,
+    }));
     const spliceConstruction = { ...begun, data: newConstruction(begun.data, inputs, contribution.outputs) };
     const value = this.#actor.getSnapshot().value as ChannelStateValue;
-    this.#actor = channelAt({ value, data: { ...data, spliceRequest, spliceConstruction }, htlcs: [...htlcs.rows()] }, environment);
+    this.#actor = channelAt(
+      { value, data: { ...data, spliceRequest, spliceConstruction }, htlcs: [...htlcs.rows()] },
+      environment,
+    );
     this.#actor.subscribe({ error: (error) => void (this.#fault = error) });
   }
 
@@ -239,7 +251,10 @@ export class Neighbour {
     if (this.#abort !== 'due') return;
     // The chart gives up the attempt for a tx_abort, and its answer is the one that the victim gets.
     this.#abort = 'sent';
-    this.#step({ type: 'message', message: { type: 'tx_abort', channelId: channelIdOf(this.context.data), data: new Uint8Array() } });
+    this.#step({
+      type: 'message',
+      message: { type: 'tx_abort', channelId: channelIdOf(this.context.data), data: new Uint8Array() },
+    });
   }
 
   /** Returns true for a notice, which must wait until the messages of its event have left. */
@@ -253,7 +268,8 @@ export class Neighbour {
       this.#isSilent = true;
       this.#mesh.trace(() => `${this.name} keeps its ${message.type} back, and falls silent`);
     }
-    const isOfPayment = message.type === 'commitment_signed' && !this.#actor.getSnapshot().matches({ funding: 'signing' });
+    const isOfPayment =
+      message.type === 'commitment_signed' && !this.#actor.getSnapshot().matches({ funding: 'signing' });
     if (message.type === this.#abortsAt && !isOfPayment) {
       [this.#abortsAt, this.#abort] = [undefined, 'due'];
       this.#mesh.trace(() => `${this.name} aborts in place of its ${message.type}`);
@@ -284,7 +300,9 @@ export class Neighbour {
       const { localSignatures: signatures } = channel;
       if (signatures === undefined || this.#kept.has(signatures)) continue;
       this.#kept.add(signatures);
-      this.commitments.push(new Commitment(localCommitment(channel, htlcs, environment.localPoint, 'latest'), signatures));
+      this.commitments.push(
+        new Commitment(localCommitment(channel, htlcs, environment.localPoint, 'latest'), signatures),
+      );
     }
   }
 }

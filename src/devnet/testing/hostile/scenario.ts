@@ -11,6 +11,12 @@ const scenarioOf = (description: string, planOf: (seed: number) => LifePlan): Sc
 });
 
 export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
-  hostile: scenarioOf('A node with default settings must lose nothing among dishonest peers, fee spikes and a poor wallet', lifeOf),
-  'hostile-splices': scenarioOf('The same, with splices that peers stall, withhold and double-spend, amid reorgs and kills', splicingLifeOf),
+  hostile: scenarioOf(
+    'A node with default settings must lose nothing among dishonest peers, fee spikes and a poor wallet',
+    lifeOf,
+  ),
+  'hostile-splices': scenarioOf(
+    'The same, with splices that peers stall, withhold and double-spend, amid reorgs and kills',
+    splicingLifeOf,
+  ),
 };

@@ -28,7 +28,14 @@ export type SpliceDeed = { readonly peer: NeighbourName } & (
 );
 
 /** A neighbour sends these when it begins a splice, and these when it answers the victim's. */
-const OWN_MESSAGES = ['splice_init', 'tx_add_input', 'tx_add_output', 'tx_complete', 'commitment_signed', 'tx_signatures'];
+const OWN_MESSAGES = [
+  'splice_init',
+  'tx_add_input',
+  'tx_add_output',
+  'tx_complete',
+  'commitment_signed',
+  'tx_signatures',
+];
 const ANSWERS = ['splice_ack', 'tx_complete', 'commitment_signed', 'tx_signatures'];
 /** A splice takes the victim about this many commits, messages and broadcasts. */
 const EFFECTS = 24;
@@ -72,7 +79,13 @@ class SpliceDice {
     // Each payment revokes a commitment on every funding, before the lock and after it.
     for (const after of [0, 4])
       if (random.chance(60))
-        this.#add(block + after, { kind: 'receive', from: peer, sat: scaled(random, 1_000, 1_000_000), count: 1, expiry: 30 });
+        this.#add(block + after, {
+          kind: 'receive',
+          from: peer,
+          sat: scaled(random, 1_000, 1_000_000),
+          count: 1,
+          expiry: 30,
+        });
     for (let count = random.between(1, 3); count > 0; count--) this.#sequel(block, peer, isOwners);
   }
 
@@ -86,7 +99,8 @@ class SpliceDice {
       [20, { kind: 'withhold', peer }],
     ]);
     if (trick !== undefined) this.#add(block, trick);
-    if (trick?.kind === 'stall' && random.chance(60)) this.#add(block + scaled(random, 1, 20), { kind: 'comeBack', peer });
+    if (trick?.kind === 'stall' && random.chance(60))
+      this.#add(block + scaled(random, 1, 20), { kind: 'comeBack', peer });
     if (trick?.kind === 'withhold' && random.chance(70)) this.#add(block + scaled(random, 1, 40), this.#release(peer));
   }
 
@@ -94,12 +108,21 @@ class SpliceDice {
     const random = this.#random;
     const malice = Number(this.#plan.dishonest.includes(peer));
     const block = spliced + random.between(0, 5);
-    const add = (deed: Deed, at = block) => (): void => this.#add(at, deed);
+    const add =
+      (deed: Deed, at = block) =>
+      (): void =>
+        this.#add(at, deed);
     const which = malice === 0 ? 'latest' : random.pick(CHOICES);
     const broadcast = add({ kind: 'broadcast', peer, which, minedAfter: random.pick([0, 0, 3]) });
     const depth = random.between(1, 4);
     weighted(random, [
-      [20, add({ kind: isOwners ? 'bumpSplice' : 'peerBumpSplice', peer, ...this.#attempt() }, spliced + random.between(0, 1))],
+      [
+        20,
+        add(
+          { kind: isOwners ? 'bumpSplice' : 'peerBumpSplice', peer, ...this.#attempt() },
+          spliced + random.between(0, 1),
+        ),
+      ],
       [12, add({ kind: 'reorg', peer, depth }, spliced + depth)],
       [15 * malice, add({ kind: 'reorg', peer, depth, which }, spliced + depth)],
       [8, add({ kind: 'forceClose', peer })],
@@ -113,12 +136,20 @@ class SpliceDice {
 
   #release(peer: NeighbourName): Deed {
     const random = this.#random;
-    return { kind: 'release', peer, attempt: random.pick(['first', 'last']), to: random.pick(['miner', 'miner', 'mempool']) };
+    return {
+      kind: 'release',
+      peer,
+      attempt: random.pick(['first', 'last']),
+      to: random.pick(['miner', 'miner', 'mempool']),
+    };
   }
 
   #attempt(): Attempt {
     const random = this.#random;
-    return { percent: random.pick([20, 60, 150, 150, 300]), killAt: random.chance(25) ? random.between(1, EFFECTS) : undefined };
+    return {
+      percent: random.pick([20, 60, 150, 150, 300]),
+      killAt: random.chance(25) ? random.between(1, EFFECTS) : undefined,
+    };
   }
 
   #add(block: number, deed: Deed): void {

@@ -1,11 +1,11 @@
 /** Plays a neighbour's part in the splices of its channel, and knows which funding the chain has. */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
+import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { withdrawableSat } from '../../../../machines/channel/splice/negotiation-rules.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
-import { negotiated } from '../../../../machines/channel/context.ts';
 import { anchorScript, p2wpkh, p2wsh } from '../../../../machines/commitment/scripts.ts';
 import type { Output } from '../../../../machines/interactive/construction.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
@@ -120,7 +120,13 @@ export class Splices {
     if (!this.#peer.isUsable || pending?.isInitiator !== true) return;
     const feeratePerKw = Math.max(wantedPerKw, leastFeerateAfter(pending));
     const contribution = replacementOf(pending.contribution, feeratePerKw, LEAST_OUTPUT_SAT);
-    this.#peer.tell({ type: 'splice', contribution, previousTransactions: this.#previousTransactions, feeratePerKw, locktime: 0 });
+    this.#peer.tell({
+      type: 'splice',
+      contribution,
+      previousTransactions: this.#previousTransactions,
+      feeratePerKw,
+      locktime: 0,
+    });
   }
 
   /** The neighbour adds an input and its change to each splice of the victim. With a large one, the victim signs first. */
@@ -131,7 +137,9 @@ export class Splices {
   /** Gives an attempt that can still confirm to a miner or to the mempool. */
   release({ attempt, to }: Extract<SpliceDeed, { kind: 'release' }>): void {
     const { blocks } = this.#arena;
-    const transaction = [...this.#signed.values()].filter((each) => blocks.isMinable(each)).at(attempt === 'first' ? 0 : -1);
+    const transaction = [...this.#signed.values()]
+      .filter((each) => blocks.isMinable(each))
+      .at(attempt === 'first' ? 0 : -1);
     if (transaction === undefined) return;
     if (to === 'miner') blocks.favour(transaction);
     else blocks.offer(transaction);
@@ -162,7 +170,10 @@ export class Splices {
     // The chart signs for this script, and `Neighbour` then puts the purse's witness in its place.
     const inputs = [{ ...spent, script: p2wpkh(this.#peer.signer.onchain.publicKey(PATH)), path: PATH }];
     const amountSat = minOf(wantedSat, coin.amountSat / 2n);
-    const feeSat = feeFor(weightOf({ inputs, outputs: [...others, { script: PURSE_OUTPUT, amountSat }] }), feeratePerKw);
+    const feeSat = feeFor(
+      weightOf({ inputs, outputs: [...others, { script: PURSE_OUTPUT, amountSat }] }),
+      feeratePerKw,
+    );
     const changeSat = coin.amountSat - amountSat - feeSat - LEAST_OUTPUT_SAT * BigInt(others.length);
     if (changeSat < LEAST_OUTPUT_SAT) return undefined;
     const contribution = { amountSat, inputs, outputs: [{ script: PURSE_OUTPUT, amountSat: changeSat }, ...others] };

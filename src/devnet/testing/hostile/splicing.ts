@@ -1,3 +1,4 @@
+import type { Transaction } from 'bitcoinjs-lib';
 /** Does the moves of a life that concern splices, those of the victim's owner as well as those of a neighbour. */
 import { confirmedSplice } from '../../../../machines/channel/splice/fundings.ts';
 import { totalSat } from '../../../../machines/interactive/construction.ts';
@@ -5,7 +6,6 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
 import { maxOf, sumOf, type Sat } from '../../../../protocols/units.ts';
-import type { Transaction } from 'bitcoinjs-lib';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { SpliceOrder } from '../../../node/channels/splicer.ts';
 import type { Mesh } from '../simulated/mesh.ts';
@@ -14,8 +14,8 @@ import { ProcessEnded } from '../simulated/process.ts';
 import { replacementOrder, spliceOrder } from '../simulated/splices.ts';
 import type { Blocks } from './blocks.ts';
 import type { FeeMarket } from './market.ts';
-import type { SpliceDeed } from './splice-moves.ts';
 import type { ShownCoin } from './purse.ts';
+import type { SpliceDeed } from './splice-moves.ts';
 import type { Tactics } from './tactics.ts';
 
 /** An attempt is over after this time, unless somebody stalls. */
@@ -51,7 +51,9 @@ export class Splicing {
     const coins = this.#victim.isUp ? this.#victim.node.wallet.listUnspent() : [];
     const [largest] = coins.toSorted((a, b) => Number(b.amountSat - a.amountSat));
     const madeBy = largest && blocks.find(largest.txid)?.transaction;
-    return madeBy && { txid: txidOf(largest.txid), outputIndex: largest.outputIndex, amountSat: largest.amountSat, madeBy };
+    return (
+      madeBy && { txid: txidOf(largest.txid), outputIndex: largest.outputIndex, amountSat: largest.amountSat, madeBy }
+    );
   }
 
   async do(move: Exclude<SpliceDeed, { kind: 'reorg' }>, tactics: Tactics): Promise<void> {
@@ -60,7 +62,9 @@ export class Splicing {
     const feeratePerKw = Math.max(wanted, FLOOR_FEERATE_PER_KW);
     switch (move.kind) {
       case 'splice':
-        this.#order(tactics, (channel) => spliceOrder(this.#victim.node, channel, move.way, BigInt(move.sat), feeratePerKw));
+        this.#order(tactics, (channel) =>
+          spliceOrder(this.#victim.node, channel, move.way, BigInt(move.sat), feeratePerKw),
+        );
         break;
       case 'bumpSplice':
         this.#order(tactics, (channel) => replacementOrder(channel, feeratePerKw));

@@ -38,7 +38,16 @@ export interface Evidence {
 }
 
 /** A loss is within a documented bound for one of these reasons. */
-export type Excuse = 'dust' | 'over budget' | 'over reserve' | 'without coins' | 'cycled' | 'fee exposure' | 'pinned splice' | 'coins in a splice' | 'deep reorg';
+export type Excuse =
+  | 'dust'
+  | 'over budget'
+  | 'over reserve'
+  | 'without coins'
+  | 'cycled'
+  | 'fee exposure'
+  | 'pinned splice'
+  | 'coins in a splice'
+  | 'deep reorg';
 
 export interface Loss {
   readonly what: string;
@@ -72,7 +81,11 @@ class Judge {
       ...payments.flatMap((payment) => this.#lossOf(payment) ?? []),
       ...books.closings.flatMap((closing) => this.#lootOf(closing)),
     ];
-    const feesSat = sumOf([...books.own.map((each) => books.feeSat(each)), ...books.splices.map((each) => books.spliceFeeSat(each)), ...books.closings.map(closingCostSat)]);
+    const feesSat = sumOf([
+      ...books.own.map((each) => books.feeSat(each)),
+      ...books.splices.map((each) => books.spliceFeeSat(each)),
+      ...books.closings.map(closingCostSat),
+    ]);
     const dueSat = startSat - books.withdrawnSat + sumOf(payments.map((payment) => this.#dueSat(payment)));
     const ownedSat = books.walletSat + books.balancesSat + sumOf(books.unswept.map(({ amountSat }) => amountSat));
     // Each HTLC and each balance is rounded down to a satoshi.
@@ -83,9 +96,12 @@ class Judge {
     if (burntSat > roundingSat)
       losses.push({ what: 'as the fee of a revoked commitment', amountSat: burntSat, excuse: 'fee exposure' });
     // A penalty on the old funding cannot take what the neighbour paid with the coins of a splice that is gone.
-    const broughtSat = sumOf(tactics.flatMap(({ splices }) => splices.lost).map(({ contribution }) => maxOf(contribution.amountSat, 0n)));
+    const broughtSat = sumOf(
+      tactics.flatMap(({ splices }) => splices.lost).map(({ contribution }) => maxOf(contribution.amountSat, 0n)),
+    );
     const undoneSat = minOf(shortSat - maxOf(burntSat, 0n), broughtSat);
-    if (undoneSat > roundingSat) losses.push({ what: 'with a locked splice', amountSat: undoneSat, excuse: 'deep reorg' });
+    if (undoneSat > roundingSat)
+      losses.push({ what: 'with a locked splice', amountSat: undoneSat, excuse: 'deep reorg' });
     const missingSat = shortSat - maxOf(burntSat, 0n) - maxOf(undoneSat, 0n);
     const left = isPlayedOut ? books.unswept.filter(({ amountSat }) => amountSat >= SWEEPABLE_SAT) : [];
     const faults = [
@@ -175,7 +191,9 @@ class Judge {
       const { coinsSat, heldSat } = this.#weatherAt(height);
       return heldSat > 0n && this.#priceSat(allWeight, height) > coinsSat - heldSat;
     };
-    if (bounds.wasOutOfReach(incoming.expiry, (height) => isInBudget(height) && isInReserve(height) && !isHeldUp(height)))
+    if (
+      bounds.wasOutOfReach(incoming.expiry, (height) => isInBudget(height) && isInReserve(height) && !isHeldUp(height))
+    )
       return 'coins in a splice';
     const isPoor = (height: number): boolean => this.#priceSat(allWeight, height) > this.#weatherAt(height).coinsSat;
     if (kind !== 'receive' || !bounds.wasOutOfReach(incoming.expiry, (height) => !isPoor(height))) return undefined;
@@ -209,7 +227,9 @@ class Judge {
     );
     const isStuck = isPlayedOut && peer.splices.size > 0 && closing === undefined && splices.lost.length === 0;
     return [
-      ...(dearest > splices.agreedFeeSat ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${splices.agreedFeeSat}`] : []),
+      ...(dearest > splices.agreedFeeSat
+        ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${splices.agreedFeeSat}`]
+        : []),
       ...(isFooled ? [`${VICTIM}'s wallet takes a coin for spent that only ${peer.name} has put into a splice`] : []),
       ...(isStuck ? [`${VICTIM} cannot close his channel with ${peer.name}`] : []),
     ];

@@ -27,7 +27,9 @@ function unrest(mesh: Mesh): string[] {
   const waiting = mesh.nodes.flatMap((node): string[] => {
     if (!node.isUp) return [`${node.name} is down`];
     const { payments, channels } = node.node;
-    const stuck = [...channels.all()].filter(({ isUsable, htlcs, data }) => !isUsable || htlcs.size > 0 || data.splices !== undefined);
+    const stuck = [...channels.all()].filter(
+      ({ isUsable, htlcs, data }) => !isUsable || htlcs.size > 0 || data.splices !== undefined,
+    );
     const actors = Object.entries(payments.liveActors).filter(([, count]) => count > 0);
     return [
       ...stuck.map(

@@ -12,7 +12,8 @@ export function isAtRest({ node }: MeshNode): boolean {
   if (payments + invoices + circuits > 0) return false;
   return [...node.channels.all()].every(
     ({ isUsable, htlcs, data, lifecycle }) =>
-      (isUsable && htlcs.size === 0 && data.feeUpdates.length === 0 && data.splices === undefined) || isVoid(data, lifecycle),
+      (isUsable && htlcs.size === 0 && data.feeUpdates.length === 0 && data.splices === undefined) ||
+      isVoid(data, lifecycle),
   );
 }
 

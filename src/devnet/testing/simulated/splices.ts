@@ -13,7 +13,13 @@ export const spliceWays = ['in', 'toWallet', 'toAddress'] as const;
 export type SpliceWay = (typeof spliceWays)[number];
 
 /** The amount of a splice out is cut to what the channel can give. */
-export function spliceOrder(node: Node, channel: LiveChannel, way: SpliceWay, amountSat: Sat, feeratePerKw: number): SpliceOrder {
+export function spliceOrder(
+  node: Node,
+  channel: LiveChannel,
+  way: SpliceWay,
+  amountSat: Sat,
+  feeratePerKw: number,
+): SpliceOrder {
   if (way === 'in') return { kind: 'in', amountSat, feeratePerKw };
   const script = way === 'toWallet' ? node.wallet.newAddress().script : ELSEWHERE;
   const mostSat = node.splicer.mostOutSat(channel, script, feeratePerKw);

@@ -67,7 +67,8 @@ export function channelBalances(node: ChannelMoney): ChannelBalances {
  * block holds it, so that its money is in exactly one place.
  */
 function splicingOf({ wallet }: ChannelMoney, { data }: LiveChannel): Msat {
-  const splice = confirmedSplice(data) ?? splicesOf(data).find(({ funding }) => wallet.expects(displayTxid(funding.txid)));
+  const splice =
+    confirmedSplice(data) ?? splicesOf(data).find(({ funding }) => wallet.expects(displayTxid(funding.txid)));
   return toMsat(splice?.contribution.amountSat ?? 0n);
 }
 

@@ -11,8 +11,8 @@ import { once } from '../../../../protocols/once.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
 import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
-import { fundingLineOf } from '../../../lightning/channels/funding-line.ts';
 import { lifecycleOf, type LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { ownSplicesOf } from '../../../lightning/channels/own-splices.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import { pendingSplices } from '../channels/splice-views.ts';
 import type { EndingParts, NodeNames, OwnChannels, RaisedAlarms } from '../reads.ts';
@@ -80,7 +80,8 @@ function otherTransactions(
 ): Pending['transactions'] {
   const shown = new Set([
     ...streamTransactions(node, []).keys(),
-    ...[...node.channels.all()].flatMap(({ data }) => fundingLineOf(data).map(({ funding }) => displayTxid(funding.txid))),
+    ...[...node.channels.all()].flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : [])),
+    ...[...node.channels.all()].flatMap(({ data }) => ownSplicesOf(data).map(({ txid }) => txid)),
     ...channels.flatMap(({ closing, outputs }) => [
       closing?.txid,
       closing?.bump?.txid,

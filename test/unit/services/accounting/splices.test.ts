@@ -2,14 +2,19 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/requests.ts';
-import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
-import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, toMsat } from '../../../../protocols/units.ts';
 import { faultsOf } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
-import { replacementOrder, spliceOrder, spliceWays, type SpliceWay } from '../../../../src/devnet/testing/simulated/splices.ts';
+import {
+  replacementOrder,
+  spliceOrder,
+  spliceWays,
+  type SpliceWay,
+} from '../../../../src/devnet/testing/simulated/splices.ts';
+import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
+import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import { channelBalances } from '../../../../src/node/api/channels/channel-balances.ts';
 import { pendingApi } from '../../../../src/node/api/closing/pending-api.ts';
 import { feedApi } from '../../../../src/node/api/feed-api.ts';
@@ -22,7 +27,12 @@ const AMOUNT_SAT = 100_000n;
 const channelOf = (node: MeshNode) => channelsOf(node)[0]!;
 
 function commitmentOf({ data, htlcs, keys }: LiveChannel) {
-  const request = localCommitment(negotiated(data), htlcs, (number) => keys.channel.perCommitmentPoint(number), 'latest');
+  const request = localCommitment(
+    negotiated(data),
+    htlcs,
+    (number) => keys.channel.perCommitmentPoint(number),
+    'latest',
+  );
   return signedCommitment(request, data.localSignatures!.signature, keys);
 }
 
@@ -90,7 +100,9 @@ describe.each(spliceWays)('a splice (%s)', (way) => {
     const [beforeMsat, bobsMsat] = [totalMsat(alice), totalMsat(bob)];
     const opening = netsOf((await summaryOf(mesh, alice)).accounts[1]!);
     const costs = (feeSat: bigint, isInBlock: boolean) =>
-      expect(beforeMsat - totalMsat(alice)).toBe(toMsat(way !== 'toAddress' ? feeSat : isInBlock ? AMOUNT_SAT + feeSat : 0n));
+      expect(beforeMsat - totalMsat(alice)).toBe(
+        toMsat(way !== 'toAddress' ? feeSat : isInBlock ? AMOUNT_SAT + feeSat : 0n),
+      );
     const first = await splice(way);
     expect(await booked()).toEqual(NOTHING);
     costs(first.feeSat, false);
@@ -120,10 +132,14 @@ describe.each(spliceWays)('a splice (%s)', (way) => {
 
   it('is booked if the channel ends on it before its lock, and not if a reorg puts a commitment in its place', async () => {
     const { mesh, alice, splice, mine, booked } = await setUp();
-    const old = commitmentOf(channelOf(alice))
+    const old = commitmentOf(channelOf(alice));
     const { feeSat } = await splice(way);
     await mine(1);
-    alice.node.dispatcher.submit({ to: 'channel', channelIndex: channelOf(alice).index, event: { type: 'forceClose' } });
+    alice.node.dispatcher.submit({
+      to: 'channel',
+      channelIndex: channelOf(alice).index,
+      event: { type: 'forceClose' },
+    });
     await mesh.runFor(1_000);
     await mine(1);
     expect(channelOf(alice).data).toMatchObject({ unlockedSplice: {}, ending: { owner: 'local' } });
@@ -158,7 +174,9 @@ it('three splices and a close leave a history of their own kinds, and an empty a
     { kind: 'channelOpen' },
     { kind: 'deposit' },
   ]);
-  const { events } = await mesh.outcome(feedApi(alice.node).feed({ after: 0, types: ['onchain.sent', 'onchain.received'] }));
+  const { events } = await mesh.outcome(
+    feedApi(alice.node).feed({ after: 0, types: ['onchain.sent', 'onchain.received'] }),
+  );
   expect(events.map(({ type, data }) => `${type} ${'kind' in data && data.kind}`).slice(2, 4)).toEqual([
     'onchain.sent spliceIn',
     'onchain.received spliceOut',

@@ -10,7 +10,12 @@ import { anyEarlier, anyPeers, stepKind, type Stage } from '../step.ts';
 
 const peers = { a: nodeName, b: nodeName };
 
-async function splice(stage: Stage, a: string, b: string, orderFor: (channel: LiveChannel, node: Node) => SpliceOrder): Promise<void> {
+async function splice(
+  stage: Stage,
+  a: string,
+  b: string,
+  orderFor: (channel: LiveChannel, node: Node) => SpliceOrder,
+): Promise<void> {
   const own = stage.simulated(a);
   if (!own.isReady) return;
   const { node } = own;

@@ -33,7 +33,8 @@ function shownBy({ node }: MeshNode): bigint {
 
 /** A node may get all of a channel but its peer's share. After the close, it may get all that no wallet has yet. */
 function mostOfChannelSat(end: ChannelEnd, ledger: Ledger): bigint {
-  const coinOf = ({ funding }: ChannelData): Coin | undefined => funding && ledger.coin(funding.txid, funding.outputIndex);
+  const coinOf = ({ funding }: ChannelData): Coin | undefined =>
+    funding && ledger.coin(funding.txid, funding.outputIndex);
   const row = end.snapshot.data;
   // The chain may be ahead of the row by a splice that is not locked, or behind it after a reorg.
   const views = [...splicesOf(row).map((splice) => onSplice(row, splice)), row, beforeLastSplice(row) ?? row];

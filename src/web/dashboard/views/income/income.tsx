@@ -27,7 +27,11 @@ const SERIES: readonly Series[] = [
   { title: 'Payments received', kinds: ['receipt'], isCost: false },
   { title: 'Fees earned', kinds: ['forwardFee', 'liquidityIncome'], isCost: false },
   { title: 'Fees paid', kinds: ['paymentFee', 'rebalanceFee', 'liquidityFee'], isCost: true },
-  { title: 'On-chain costs', kinds: ['openFee', 'spliceFee', 'closeFee', 'sweepFee', 'walletFee', 'dust'], isCost: true },
+  {
+    title: 'On-chain costs',
+    kinds: ['openFee', 'spliceFee', 'closeFee', 'sweepFee', 'walletFee', 'dust'],
+    isCost: true,
+  },
 ];
 
 function amountOf({ kinds, isCost }: Series, ...days: readonly Day[]): Msat {
