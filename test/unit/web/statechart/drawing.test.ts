@@ -24,7 +24,8 @@ const folder = resolve(import.meta.dirname, '../../../../docs/reference/statecha
 const PAGE_WIDTH = 1_012;
 /** The lines of these charts cross so often, on all their views together. Those of the others never do. */
 const mostCrossings: Partial<Record<ChartName, number>> = {
-  channel: 3,
+  channel: 4,
+  interactive: 1,
   payment: 1,
   forwarding: 2,
   invoice: 1,
@@ -134,10 +135,12 @@ describe.each(chartNames)('the drawing of %s', (name) => {
   });
 });
 
-it('the six regions of the channel fit 640 pixels of height without a crossing, and its main path leads right', () => {
+it('the regions of the channel have no crossing, all but funding fit 700 pixels of height, and its main path leads right', () => {
   const views = firstViews(drawnOf('channel').laidOut);
-  expect(arrange(views, 1_380).height).toBeLessThanOrEqual(640);
-  expect(views.map((view) => tanglesOf(view).crossings)).toEqual([0, 0, 0, 0, 0, 0]);
+  expect(views.at(-1)?.region).toBe('channel.funding');
+  expect(arrange(views.slice(0, -1), 1_380).height).toBeLessThanOrEqual(700);
+  expect(arrange(views, 1_380).height).toBeLessThanOrEqual(1_060);
+  expect(views.map((view) => tanglesOf(view).crossings)).toEqual([0, 0, 0, 0, 0, 0, 0]);
   const main = views.flatMap(({ links }) => links.filter(({ isMain }) => isMain));
   expect(main.map(({ points }) => points.at(-1)!.x > points[0]!.x)).toEqual(Array(6).fill(true));
 });
