@@ -3,12 +3,12 @@
  * of a commitment to sign that later, and at which feerate.
  */
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
-import { toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
+import { sumOf, toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
 import type { JusticeKit } from '../../protocols/watchtower/lnd-blob.ts';
 import { BLOB_TYPES } from '../../protocols/watchtower/lnd-messages.ts';
 import { commitmentSpec, FORMAT } from '../channel/balances.ts';
 import { negotiated } from '../channel/context.ts';
-import type { ChannelData } from '../channel/data.ts';
+import type { ChannelData, NegotiatedChannel } from '../channel/data.ts';
 import { isAwaitingRevocation } from '../channel/reestablish.ts';
 import { previousRemoteCommitment } from '../channel/requests.ts';
 import { buildCommitment } from '../commitment/commitment-transaction.ts';
@@ -16,6 +16,7 @@ import { deriveCommitmentKeys } from '../commitment/keys.ts';
 import { toLocalScript } from '../commitment/scripts.ts';
 import { lookupSecret, secretIndex } from '../commitment/secrets.ts';
 import type { HtlcRows } from '../htlc/htlc-table.ts';
+import { onFundingsToRevoke } from './covered-fundings.ts';
 import { justiceFee, justicePayout, justiceToSign, type JusticePolicy } from './lnd-justice.ts';
 
 /** A session fixes the feerate of its penalties, and the tower cannot raise it. These are 100, 30 and 10 sat/vB. */
@@ -38,7 +39,7 @@ export interface RevokedState {
 }
 
 export interface StateAtStake extends RevokedState {
-  /** The peer could get at most this much by the commitment: its balance and all HTLCs. */
+  /** The peer could get at most this much by the commitment: its balance and all HTLCs, less what it has spliced in. */
   readonly worthSat: Sat;
 }
 
@@ -54,14 +55,21 @@ export function penaltyFeerate(amountSat: Sat): number | undefined {
 }
 
 /**
- * Returns what the peer's next `revoke_and_ack` revokes, as far as a tower could punish it. A commitment that was signed
- * again after a refused feerate has several txids. Must be called before the channel takes that message.
+ * Returns what the peer's next `revoke_and_ack` revokes, as far as a tower could punish it. A commitment has a txid for
+ * each funding, and more if it was signed again after a refused feerate. Must be called before the channel takes that
+ * message.
  */
 export function statesToRevoke(data: ChannelData, htlcs: HtlcRows): StateAtStake[] {
   if (!isAwaitingRevocation(data)) return [];
-  const { parameters, commitmentNumber, keys, spec } = previousRemoteCommitment(negotiated(data), htlcs);
+  return onFundingsToRevoke(negotiated(data)).flatMap((channel) => statesOn(channel, htlcs));
+}
+
+function statesOn(data: NegotiatedChannel, htlcs: HtlcRows): StateAtStake[] {
+  const { parameters, commitmentNumber, keys, spec } = previousRemoteCommitment(data, htlcs);
+  // Once both sides have locked a splice, nobody signs for the other fundings, where a balance may be too small.
+  if (spec.toLocalMsat < 0n || spec.toRemoteMsat < 0n) return [];
   const replaced = (data.replacedCommitments ?? []).filter((each) => each.commitmentNumber === commitmentNumber);
-  const worthSat = data.fundingSatoshis - toSatFloor(spec.toRemoteMsat);
+  const worthSat = data.fundingSatoshis - toSatFloor(spec.toRemoteMsat) - splicedInSat(data);
   return [spec, ...replaced].flatMap(({ feeratePerKw: signedAt }) => {
     const { txid, outputs } = buildCommitment(parameters, commitmentNumber, keys, { ...spec, feeratePerKw: signedAt });
     const toLocal = outputs.find(({ kind }) => kind === 'to_local');
@@ -71,9 +79,14 @@ export function statesToRevoke(data: ChannelData, htlcs: HtlcRows): StateAtStake
   });
 }
 
-/** Returns the peer's balance in its oldest valid commitment. It can have that much without cheating. */
+/** Balances on different fundings can be compared without this amount, which is negative if the peer took money out. */
+const splicedInSat = ({ formerFundings = [] }: ChannelData): Sat =>
+  sumOf(formerFundings.map(({ remoteContributionSat }) => remoteContributionSat));
+
+/** Returns the peer's balance in its oldest valid commitment, as `worthSat` counts. It has that without cheating. */
 export const honestSat = (data: ChannelData, htlcs: HtlcRows): Sat =>
-  toSatFloor(commitmentSpec(data, htlcs, 'remote', isAwaitingRevocation(data) ? 'previous' : 'latest').toLocalMsat);
+  toSatFloor(commitmentSpec(data, htlcs, 'remote', isAwaitingRevocation(data) ? 'previous' : 'latest').toLocalMsat) -
+  splicedInSat(data);
 
 /**
  * Returns the kit by which a tower punishes a revoked state. It leaves out `to_remote`: that output is the node's

@@ -1,4 +1,5 @@
 import { setup, type StateValueFrom } from 'xstate';
+import type { Txid } from '../../protocols/units.ts';
 import type { WatchTerms } from '../../protocols/watchtower/own-messages.ts';
 import type { Outpoint } from '../onchain/claim.ts';
 import { stepOnce, stepsOf, type ActorContext, type Stepped, type Unexpected } from '../payment/stepping.ts';
@@ -15,7 +16,7 @@ import {
   type WatchedOutput,
 } from './watched-ending.ts';
 
-/** A tower knows this of a channel that it watches for a node of its owner. */
+/** A tower knows this of a channel that it watches for a node of its owner. A spliced channel has one for each funding. */
 export interface WatchedChannelData {
   readonly funding: Outpoint;
   readonly terms: WatchTerms;
@@ -30,6 +31,8 @@ export type WatchedChannelEvent =
       /** No reorg reaches the block of this height any more. */
       readonly irrevocableHeight: number;
       readonly spendOf: SpendFinder;
+      /** Tells whether the tower watches an output of this transaction for the same node. */
+      readonly isFunding: (txid: Txid) => boolean;
     }
   | { readonly type: 'blockDisconnected'; readonly height: number }
   /** The node has sent more revocations. */
@@ -46,7 +49,7 @@ const judged = { target: 'judging' } as const;
 const followBlocks = {
   blockConnected: [
     { guard: 'isSettled', target: 'gone' },
-    { ...judged, actions: 'noteSpends' },
+    { ...judged, actions: ['noteSpends', 'noteSplice'] },
   ],
   blockDisconnected: { ...judged, actions: 'forgetBlock' },
 } as const;
@@ -61,8 +64,12 @@ export const watchedChannelMachine = setup({
     canTake: ({ context }) => anyOfCheater(context, ({ spend }) => spend === undefined),
     hasCheaterTaken: ({ context }) => anyOfCheater(context, ({ spend }) => spend?.isPenalty === false),
     hasTaken: ({ context }) => anyOfCheater(context, ({ spend }) => spend?.isPenalty === true),
+    isSplice: ({ context: { data } }) => data.ending?.isSplice === true,
     isSettled: ({ context: { data }, event }) =>
-      event.type === 'blockConnected' && data.ending !== undefined && isSettledAt(data.ending, event.irrevocableHeight),
+      event.type === 'blockConnected' &&
+      data.ending !== undefined &&
+      !event.isFunding(data.ending.txid) &&
+      isSettledAt(data.ending, event.irrevocableHeight),
   },
   actions: {
     noteEnding: step('blockConnected', ({ funding, terms }, { height, spendOf }) => {
@@ -74,6 +81,9 @@ export const watchedChannelMachine = setup({
     })),
     noteSpends: step('blockConnected', ({ ending }, { height, spendOf }) => ({
       data: { ending: ending && withBlock(ending, height, spendOf) },
+    })),
+    noteSplice: step('blockConnected', ({ ending }, { isFunding }) => ({
+      data: { ending: ending && { ...ending, isSplice: isFunding(ending.txid) || undefined } },
     })),
     forgetBlock: step('blockDisconnected', ({ ending }, { height }) => ({
       data: { ending: ending && withoutBlock(ending, height) },
@@ -88,7 +98,11 @@ export const watchedChannelMachine = setup({
     open: {
       description: 'No block spends the funding output. The tower keeps the secrets that the node sends.',
       on: {
-        blockConnected: { guard: 'spendsFunding', ...judged, actions: ['noteEnding', 'noteSecret', 'noteSpends'] },
+        blockConnected: {
+          guard: 'spendsFunding',
+          ...judged,
+          actions: ['noteEnding', 'noteSecret', 'noteSpends', 'noteSplice'],
+        },
       },
     },
     judging: {
@@ -98,8 +112,16 @@ export const watchedChannelMachine = setup({
         { guard: 'canTake', target: 'punishing' },
         { guard: 'hasCheaterTaken', target: 'missed' },
         { guard: 'hasTaken', target: 'punished' },
+        { guard: 'isSplice', target: 'spliced' },
         { target: 'ended' },
       ],
+    },
+    spliced: {
+      description:
+        'The channel goes on with another funding. A reorg may bring this one back, so the tower keeps it until the ' +
+        'node says otherwise or the channel is over. ' +
+        '(BOLT 2, "Channel Splicing")',
+      on: followBlocks,
     },
     ended: {
       description:

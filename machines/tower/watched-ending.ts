@@ -35,8 +35,10 @@ export interface WatchedOutput {
 export interface WatchedEnding {
   readonly txid: Txid;
   readonly height: number;
-  /** Undefined for a mutual close. */
+  /** Undefined for a mutual close or a splice. */
   readonly commitmentNumber: number | undefined;
+  /** The tower watches an output of the transaction as another funding of the node. */
+  readonly isSplice?: true | undefined;
   /**
    * The peer's commitment of this number is revoked. The transaction may still be the node's own commitment of the same
    * number: then no output has the script.

@@ -29,7 +29,7 @@ const flag: Codec<boolean> = {
   write: (writer, value) => u8.write(writer, Number(value)),
 };
 
-/** The funding output names a channel. */
+/** The funding output names a channel. A node has a spliced channel watched once for each funding. */
 const funding = struct({ txid, outputIndex: u16 });
 
 /** A tower needs these facts to punish any commitment that the peer has revoked. They never change. */

@@ -120,6 +120,7 @@ function live(states: number): Lived {
     channels: bench.channels,
     signer: signerOf('bob'),
     penaltyScript: () => PAYOUT,
+    blockHeight: () => 0,
   });
   const batches = random.fork('batches');
   const toTower: OwnMessage[] = [];

@@ -153,12 +153,13 @@ describe('the link to an own tower', () => {
     const twin = { ...real.data, channelIndex: 99, local, remoteRevocations: 0, localCommitmentNumber: 0 };
     const knowledge = new TowerKnowledge({
       channels: {
-        all: () => [real, { data: twin } as LiveChannel].values(),
+        all: () => [real, { index: 99, data: twin } as LiveChannel].values(),
         get: (index) => channels.get(index),
         known: () => [],
       },
       signer: bob.node.options.signer,
       penaltyScript: () => real.data.localShutdownScript,
+      blockHeight: () => mesh.chain.height,
     });
     mesh.world.towers.sent.length = 0;
     await attic.stop();

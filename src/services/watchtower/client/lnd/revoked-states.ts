@@ -4,7 +4,7 @@ import {
   statesToRevoke,
   type StateAtStake,
 } from '../../../../../machines/tower/revoked-state.ts';
-import type { Sat } from '../../../../../protocols/units.ts';
+import { MAX_SATOSHIS, type Sat } from '../../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import type { CoverOptions } from '../cover-options.ts';
 import { StateStore } from './state-store.ts';
@@ -114,7 +114,7 @@ export class RevokedStates {
   /** A held state must be sent once it is worth this much. The setting may have been switched off since it was held. */
   #dueWorthSat({ data, htlcs }: LiveChannel): Sat {
     const { minGainSat } = this.#options;
-    return minGainSat === 0n ? 0n : honestSat(data, htlcs) + minGainSat;
+    return minGainSat === 0n ? -MAX_SATOSHIS : honestSat(data, htlcs) + minGainSat;
   }
 
   #isOverdue(channel: LiveChannel): boolean {

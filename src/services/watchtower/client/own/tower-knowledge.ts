@@ -1,7 +1,10 @@
 import { negotiated } from '../../../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../../../machines/channel/data.ts';
 import { basepointsOf } from '../../../../../machines/channel/spending.ts';
+import { splicesOf } from '../../../../../machines/channel/splice/fundings.ts';
 import { obscuringFactor } from '../../../../../machines/commitment/commitment-number.ts';
+import { isSameOutpoint } from '../../../../../machines/interactive/construction.ts';
+import { fundingsToCover } from '../../../../../machines/tower/covered-fundings.ts';
 import { newSecrets } from '../../../../../machines/tower/revocations.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import {
@@ -10,13 +13,12 @@ import {
   type ChannelStanding,
   type OwnMessage,
 } from '../../../../../protocols/watchtower/own-messages.ts';
-import { outpointKey } from '../../../../bitcoin/sweep/sweep.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import type { CoverOptions } from '../cover-options.ts';
 
-type KnowledgeOptions = Pick<CoverOptions, 'channels' | 'signer' | 'penaltyScript'>;
+type KnowledgeOptions = Pick<CoverOptions, 'channels' | 'signer' | 'penaltyScript' | 'blockHeight'>;
 
-/** The tower has a channel this far. */
+/** The tower has one funding of a channel this far. */
 type Progress = Pick<ChannelStanding, 'funding' | 'revocations' | 'ownRevocations'>;
 
 /** These messages bring the tower up to the disk. `confirm` must be called when the tower has answered them. */
@@ -39,8 +41,8 @@ export interface Excess {
  */
 export class TowerKnowledge {
   readonly #options: KnowledgeOptions;
-  /** By the channel's index. A channel stays here after its end, until the tower has been told to forget it. */
-  #known = new Map<number, Progress>();
+  /** By the channel's index. A funding stays here until the tower has been told to forget it. */
+  #known = new Map<number, readonly Progress[]>();
   /**
    * The tower knows more of these channels than the disk. It is told nothing about them, least of all to forget them: it
    * has the only secrets of their later states, and may still punish when the node takes the channel for closed.
@@ -54,78 +56,107 @@ export class TowerKnowledge {
   /** Takes what the tower says at the start of a connection, in place of all that was known. */
   compare(standings: readonly ChannelStanding[]): Excess {
     const { channels } = this.#options;
-    const live = byName([...channels.all()].map(({ data }) => data));
-    const onDisk = standings.every((standing) => live.has(nameOf(standing))) ? live : byName(channels.known());
-    const outdated: LiveChannel[] = [];
+    const live = byKey([...channels.all()].map(({ data }) => data));
+    const onDisk = standings.every((standing) => live.has(keyOf(standing))) ? live : byKey(channels.known());
     const unknown: Funding[] = [];
     this.#known = new Map();
     this.#ahead = new Set();
     for (const standing of standings) {
-      const data = onDisk.get(nameOf(standing));
-      if (data === undefined) {
-        if (standing.isOpen) unknown.push(standing.funding);
-      } else if (isBeyond(standing, progressOf(data))) {
-        this.#ahead.add(data.channelIndex);
-        const channel = channels.get(data.channelIndex);
-        if (channel !== undefined) outdated.push(channel);
-      } else {
-        this.#known.set(data.channelIndex, standing);
-      }
+      const data = onDisk.get(keyOf(standing));
+      if (data !== undefined && isBeyond(standing, progressOf(data))) this.#ahead.add(data.channelIndex);
+      else if (data !== undefined && mayHaveHad(data, standing.funding)) this.#note(data.channelIndex, standing);
+      else if (standing.isOpen) unknown.push(standing.funding);
     }
-    return { outdated, unknown };
+    for (const index of this.#ahead) this.#known.delete(index);
+    return { outdated: [...this.#ahead].flatMap((index) => channels.get(index) ?? []), unknown };
   }
 
   /** Whether the tower must be told something about this channel. */
-  lacks({ index, data, isEnded }: LiveChannel): boolean {
-    if (this.#ahead.has(index)) return false;
-    const known = this.#known.get(index);
-    if (isEnded) return known !== undefined;
-    if (known === undefined)
-      return isWatchable(data) && isBeyond(progressOf(data), { revocations: 0, ownRevocations: 0 });
-    return isBeyond(progressOf(data), known);
+  lacks(channel: LiveChannel): boolean {
+    return channel.isEnded ? this.#known.has(channel.index) : this.#lacking(channel).length > 0;
   }
 
   get lacksAny(): boolean {
     const { channels } = this.#options;
-    return this.#ended().length > 0 || [...channels.all()].some((channel) => this.lacks(channel));
+    return this.#needless().length > 0 || [...channels.all()].some((channel) => this.lacks(channel));
   }
 
-  /** Returns how many of the peer's commitments the tower can punish and the disk knows as revoked. */
-  revocationsOf({ index }: LiveChannel): number {
-    return this.#known.get(index)?.revocations ?? 0;
+  /** Returns how many of the peer's commitments the tower can punish on every funding, and the disk knows as revoked. */
+  revocationsOf(channel: LiveChannel): number {
+    const counts = this.#fundingsOf(channel).map((funding) => this.#find(channel.index, funding)?.revocations ?? 0);
+    return counts.length === 0 ? 0 : Math.min(...counts);
   }
 
   /** Must be called between turns, so that only what is on disk leaves the node. */
   batch(): Batch {
-    const { channels } = this.#options;
-    const ended = this.#ended();
-    const messages = ended.map(([, { funding }]): OwnMessage => ({ type: 'forget', funding }));
-    const covers = new Map<number, ChannelCover>();
-    for (const channel of channels.all()) {
+    const needless = this.#needless();
+    const messages = needless.map(([, funding]): OwnMessage => ({ type: 'forget', funding }));
+    const covers: [number, ChannelCover][] = [];
+    for (const channel of this.#options.channels.all()) {
       const { index, data } = channel;
-      if (data.funding === undefined || !this.lacks(channel)) continue;
-      if (!this.#known.has(index)) messages.push(this.#watch(channel, data.funding));
-      const knownRevocations = this.revocationsOf(channel);
-      const secrets = newSecrets(data.remoteSecrets, knownRevocations);
-      covers.set(index, { funding: data.funding, knownRevocations, secrets, ...progressOf(data) });
+      for (const funding of this.#lacking(channel)) {
+        const known = this.#find(index, funding);
+        if (known === undefined) messages.push(this.#watch(channel, funding));
+        const knownRevocations = known?.revocations ?? 0;
+        const secrets = newSecrets(data.remoteSecrets, knownRevocations);
+        covers.push([index, { funding, knownRevocations, secrets, ...progressOf(data) }]);
+      }
     }
     return {
-      messages: [...messages, ...coverMessages([...covers.values()])],
+      messages: [...messages, ...coverMessages(covers.map(([, cover]) => cover))],
       confirm: () => {
-        for (const [index] of ended) this.#known.delete(index);
-        for (const [index, cover] of covers) this.#known.set(index, cover);
+        for (const [index, funding] of needless) this.#drop(index, funding);
+        for (const [index, cover] of covers) this.#note(index, cover);
       },
     };
   }
 
   /** Returns the messages by which the tower forgets all that the disk has too, and confirms that. */
   farewell(): OwnMessage[] {
-    const forgets = [...this.#known.values()].map(({ funding }): OwnMessage => ({ type: 'forget', funding }));
+    const forgets = [...this.#known.values()].flat().map(({ funding }): OwnMessage => ({ type: 'forget', funding }));
     return [...forgets, ...coverMessages([])];
   }
 
-  #ended(): [number, Progress][] {
-    return [...this.#known].filter(([index]) => this.#options.channels.get(index) === undefined);
+  /** Returns the fundings that the tower is to watch. Once the channel ends on chain, those that it has stay. */
+  #fundingsOf({ index, data }: LiveChannel): Funding[] {
+    if (isWatchable(data)) return fundingsToCover(data, this.#options.blockHeight());
+    return this.#known.get(index)?.map(({ funding }) => funding) ?? [];
+  }
+
+  #lacking(channel: LiveChannel): Funding[] {
+    const { index, data } = channel;
+    if (this.#ahead.has(index)) return [];
+    const progress = progressOf(data);
+    return this.#fundingsOf(channel).filter((funding) => isBeyond(progress, this.#find(index, funding) ?? NOTHING));
+  }
+
+  /** Returns the fundings that the tower may forget, each with the index of its channel. */
+  #needless(): [number, Funding][] {
+    return [...this.#known].flatMap(([index, known]) => {
+      const channel = this.#options.channels.get(index);
+      const wanted = channel === undefined ? [] : this.#fundingsOf(channel);
+      return known
+        .filter(({ funding }) => !wanted.some((each) => isSameOutpoint(each, funding)))
+        .map(({ funding }): [number, Funding] => [index, funding]);
+    });
+  }
+
+  #find(index: number, funding: Funding): Progress | undefined {
+    return this.#known.get(index)?.find((each) => isSameOutpoint(each.funding, funding));
+  }
+
+  #note(index: number, progress: Progress): void {
+    this.#known.set(index, [...this.#without(index, progress.funding), progress]);
+  }
+
+  #drop(index: number, funding: Funding): void {
+    const rest = this.#without(index, funding);
+    if (rest.length === 0) this.#known.delete(index);
+    else this.#known.set(index, rest);
+  }
+
+  #without(index: number, funding: Funding): Progress[] {
+    return this.#known.get(index)?.filter((each) => !isSameOutpoint(each.funding, funding)) ?? [];
   }
 
   #watch(channel: LiveChannel, funding: Funding): OwnMessage {
@@ -147,6 +178,8 @@ export const isWatchable = ({ isRecovered, fundingSpend }: ChannelData): boolean
 
 type Counts = Omit<Progress, 'funding'>;
 
+const NOTHING: Counts = { revocations: 0, ownRevocations: 0 };
+
 /** A node has revoked all of its commitments below the latest. */
 const progressOf = ({ remoteRevocations, localCommitmentNumber }: ChannelData): Counts => ({
   revocations: remoteRevocations,
@@ -156,8 +189,18 @@ const progressOf = ({ remoteRevocations, localCommitmentNumber }: ChannelData): 
 const isBeyond = (one: Counts, other: Counts): boolean =>
   one.revocations > other.revocations || one.ownRevocations > other.ownRevocations;
 
-const nameOf = ({ funding, revocationBasepoint }: Pick<ChannelStanding, 'funding' | 'revocationBasepoint'>): string =>
-  `${outpointKey(funding)} ${hexOf(revocationBasepoint)}`;
+/**
+ * Tells whether the funding is the channel's, or may have been. The row does not keep the attempts that lost against
+ * another, nor a splice that a reorg has undone.
+ */
+const mayHaveHad = (data: ChannelData, funding: Funding): boolean =>
+  data.formerFundings !== undefined ||
+  data.fundingSpend !== undefined ||
+  [data, ...splicesOf(data)].some((each) => isSameOutpoint(funding, each.funding));
 
-const byName = (channels: readonly ChannelData[]): Map<string, ChannelData> =>
-  new Map(channels.flatMap((data) => (data.funding ? [[nameOf({ ...data.local, funding: data.funding }), data]] : [])));
+/** A channel keeps its basepoint through all splices, and a stranger cannot name it as it can a funding output. */
+const keyOf = ({ revocationBasepoint }: Pick<ChannelStanding, 'revocationBasepoint'>): string =>
+  hexOf(revocationBasepoint);
+
+const byKey = (channels: readonly ChannelData[]): Map<string, ChannelData> =>
+  new Map(channels.flatMap((data) => (data.funding ? [[keyOf(data.local), data]] : [])));

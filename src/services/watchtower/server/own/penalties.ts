@@ -66,6 +66,7 @@ export class Penalties {
         type: 'blockConnected',
         height,
         irrevocableHeight: 0,
+        isFunding: () => false,
         spendOf: (outpoint) =>
           outpointKey(outpoint) === funding ? { transaction: commitment, inputIndex: 0 } : undefined,
       },

@@ -3,6 +3,7 @@ import type { WatchedChannelData, WatchedChannelState } from '../../../../../mac
 import type { WatchedEnding } from '../../../../../machines/tower/watched-ending.ts';
 import { secp256k1 } from '../../../../../protocols/crypto/secp256k1.ts';
 import { decodeJson, encodeJson } from '../../../../../protocols/json.ts';
+import type { Txid } from '../../../../../protocols/units.ts';
 import { watchTerms, type ChannelStanding, type WatchTerms } from '../../../../../protocols/watchtower/own-messages.ts';
 import { decode, encode } from '../../../../../protocols/wire/codec.ts';
 import { lastRowId, type Database, type Migration } from '../../../../common/storage/database.ts';
@@ -73,9 +74,11 @@ interface ChannelRow {
   ending: string | null;
 }
 
+/** Each funding of a spliced channel has a row. Their terms begin alike, with the obscuring factor and the secret. */
+const CHANNEL_KEY = 'substr(terms, 1, 40)';
 const NODES = `
   SELECT id, invitation_id AS invitationId, node_id AS nodeId, alias, heard_at_ms AS heardAtMs,
-    (SELECT count(*) FROM watched_channels WHERE own_node_id = own_nodes.id) AS channels
+    (SELECT count(DISTINCT ${CHANNEL_KEY}) FROM watched_channels WHERE own_node_id = own_nodes.id) AS channels
   FROM own_nodes`;
 const OF_NODE = 'funding_txid = ? AND funding_index = ? AND own_node_id = ?';
 
@@ -153,6 +156,12 @@ export class WatchStore {
   get(id: number): WatchedChannel | undefined {
     const row = this.#database.get<ChannelRow>('SELECT * FROM watched_channels WHERE id = ?', id);
     return row && channelOf(row);
+  }
+
+  /** Tells whether an output of this transaction is watched for the node. */
+  hasFundingIn(ownNodeId: number, txid: Txid): boolean {
+    const sql = 'SELECT id FROM watched_channels WHERE funding_txid = ? AND own_node_id = ?';
+    return this.#database.get(sql, txid, ownNodeId) !== undefined;
   }
 
   /** Returns the open channels that have this funding output. */

@@ -3,6 +3,7 @@ import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { addRevocations, type Revocations } from '../../../../../machines/tower/revocations.ts';
 import { stepWatchedChannel, type WatchedChannelEvent } from '../../../../../machines/tower/watched-channel.machine.ts';
 import type { SpendFinder } from '../../../../../machines/tower/watched-ending.ts';
+import type { Txid } from '../../../../../protocols/units.ts';
 import type { ChannelCover } from '../../../../../protocols/watchtower/own-messages.ts';
 import type { Block, ChainEvent } from '../../../../bitcoin/chain/chain.ts';
 import { outpointKey } from '../../../../bitcoin/sweep/sweep.ts';
@@ -25,7 +26,7 @@ export class WatchedChannels {
     if (channel === undefined) throw refusal(cover, 'the tower does not watch it');
     const revocations = withCover(channel.data.revocations, cover);
     this.#store.saveRevocations(channel.id, revocations, cover.ownRevocations);
-    if (channel.data.ending === undefined) return false;
+    if (channel.data.ending === undefined || channel.state === 'spliced') return false;
     this.#step({ ...channel, data: { ...channel.data, revocations } }, { type: 'covered' });
     return true;
   }
@@ -39,8 +40,10 @@ export class WatchedChannels {
     }
     const { spent, spendOf } = spendsIn(event.block);
     const irrevocableHeight = height - this.#irrevocableDepth + 1;
-    for (const channel of [...ended, ...spent.flatMap((outpoint) => this.#store.fundedBy(outpoint))])
-      this.#step(channel, { type: 'blockConnected', height, irrevocableHeight, spendOf });
+    for (const channel of [...ended, ...spent.flatMap((outpoint) => this.#store.fundedBy(outpoint))]) {
+      const isFunding = (txid: Txid): boolean => this.#store.hasFundingIn(channel.ownNodeId, txid);
+      this.#step(channel, { type: 'blockConnected', height, irrevocableHeight, spendOf, isFunding });
+    }
   }
 
   #step(channel: WatchedChannel, event: WatchedChannelEvent): void {
