@@ -12,6 +12,7 @@ import type {
   ClosingNegotiation,
   EndingCommitment,
   FeeUpdate,
+  FoundSplice,
   FundingSpend,
   HeldRemoval,
   ReplacedCommitment,
@@ -52,7 +53,7 @@ import {
   text,
   transaction,
 } from './field-schema.ts';
-import { spliceFields } from './splice-schema.ts';
+import { foundSpliceFields, MAX_FORMER_FUNDINGS, spliceFields } from './splice-schema.ts';
 
 /**
  * Each HTLC may have an output and the output of an HTLC transaction on it. Four more are for the rest of a commitment.
@@ -270,6 +271,7 @@ export const channelData = object<ChannelData>({
   }),
   agreedClosing: object<AgreedClosing>({ feeSatoshis: amount, remoteSignature: signature }).optional(),
   simpleClose: simpleClose.optional(),
+  foundSplices: z.array(object<FoundSplice>(foundSpliceFields)).min(1).max(MAX_FORMER_FUNDINGS).optional(),
   fundingSpend: object<FundingSpend>({ transaction, blockHeight: count }).optional(),
   ending: object<EndingCommitment>({
     txid: hash,

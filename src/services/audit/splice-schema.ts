@@ -39,6 +39,7 @@ import {
   script,
   signature,
   text,
+  transaction,
 } from './field-schema.ts';
 
 /**
@@ -47,7 +48,7 @@ import {
  */
 const MAX_PARTS = 2_500;
 /** A splice a day reaches this number after 27 years. */
-const MAX_FORMER_FUNDINGS = 10_000;
+export const MAX_FORMER_FUNDINGS = 10_000;
 /** The signatures of a batch are kept before they are checked, and a message has room for this many. */
 const MAX_SIGNATURES = 1_023;
 
@@ -156,6 +157,8 @@ const formerFunding = object<FormerFunding>({
   remoteContributionSat: signedAmount,
   localFeeSat: amount,
 });
+
+export const foundSpliceFields = { transaction, blockHeight: count, outputIndexes: z.array(u32).max(MAX_PARTS) };
 
 const commitmentSigned = object<MessageOf<'commitment_signed'>>({
   type: z.literal('commitment_signed'),
