@@ -5,6 +5,7 @@ import { receiveCommitment, receiveRevocation, signCommitment } from './dance.ts
 import * as ending from './ending.ts';
 import { deadlineIn, failureOf, offline, placeOf, unexpected, violationIn } from './event-readings.ts';
 import { nextEstimate, withEstimate } from './fee-exposure.ts';
+import * as found from './found-splices.ts';
 import * as negotiating from './negotiating.ts';
 import { ownOpeningViolation } from './opening-rules.ts';
 import * as opening from './opening.ts';
@@ -201,6 +202,11 @@ export const channelActions = {
   noteSpend: step('fundingSpent', (_context, { transaction, blockHeight, depth }) => ({
     data: { fundingSpend: depth === 0 ? undefined : { transaction, blockHeight } },
   })),
+  noteFoundSplice: step('spliceFound', found.noteFoundSplice),
+  forgetFoundSplice: always(found.forgetFoundSplice),
+  tellSplicedUnseen: tell(() => ({ type: 'fallBehind', failure: found.SPLICED_UNSEEN })),
+  ruleOutOutput: step('outputRuledOut', found.ruleOutOutput),
+  tellFoundEnding: tell(({ context }) => found.asEnding(context.data)),
   watchOutputs: step('fundingSpent', resolving.watchOutputs),
   endOnChain: step('fundingSpent', (context, event) => {
     const { data = {}, effects = [] } = ending.noteUnilateralClose(context, event);

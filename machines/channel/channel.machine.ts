@@ -74,6 +74,15 @@ export const channelMachine = channelSetup.createMachine({
           { guard: 'isFutureCommitment', target: '.closing.ahead', actions: ['noteSpend', 'endOnChain'] },
           { target: '.closing.unknown', actions: ['noteSpend', 'endOnChain'] },
         ],
+        // This node has no commitment on the output of a splice that it does not know, so only the peer can close.
+        spliceFound: [
+          { guard: 'isFoundSpliceRemoved', actions: 'forgetFoundSplice' },
+          { target: '.fallenBehind', actions: ['noteFoundSplice', 'tellSplicedUnseen'] },
+        ],
+        outputRuledOut: [
+          { guard: 'rulesOutSplice', actions: ['tellFoundEnding', 'forgetFoundSplice'] },
+          { actions: 'ruleOutOutput' },
+        ],
         // An HTLC at its deadline takes its channel to the chain, whether or not the peer is connected (BOLT 2,
         // "`cltv_expiry_delta` Selection").
         blockConnected: { guard: 'isPastDeadline', actions: 'failPastDeadline' },

@@ -63,6 +63,12 @@ const unsigned = {
   aborted: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
 } as const;
 
+const backToFormerFunding = {
+  guard: 'spendsFormerFunding',
+  target: '.single',
+  actions: ['leaveAttempt', 'undoSplice', 'repeatSpend'],
+} as const;
+
 /** Rows and checkpoints leave this region out while it is `single`: see `storedValue`. */
 export const funding = channelSetup.createStateConfig({
   description: 'Does the channel have one funding, or is a splice about to replace it? (BOLT 2, "Channel Splicing")',
@@ -80,8 +86,9 @@ export const funding = channelSetup.createStateConfig({
     restored: { guard: and([not('hasNoSplice'), not(isEnding)]), actions: 'broadcastSplice' },
     fundingSpent: [
       { guard: 'spendsSplice', target: '.single', actions: ['leaveAttempt', 'takeUpSplice', 'repeatSpend'] },
-      { guard: 'spendsFormerFunding', target: '.single', actions: ['leaveAttempt', 'undoSplice', 'repeatSpend'] },
+      backToFormerFunding,
     ],
+    spliceFound: backToFormerFunding,
   },
   states: {
     single: {

@@ -72,6 +72,12 @@ export interface FundingSpend {
   readonly blockHeight: number;
 }
 
+/** This spend of the funding looks like a splice, and the node does not know it, since it lost state. */
+export interface FoundSplice extends FundingSpend {
+  /** Any one of these outputs may be the new funding. */
+  readonly outputIndexes: readonly number[];
+}
+
 /** A block holds this commitment, which ended the channel. Its outputs are spent with these keys. */
 export interface EndingCommitment {
   /** 32 bytes in internal order. */
@@ -187,6 +193,8 @@ export interface ChannelData extends SpliceData {
   readonly agreedClosing: AgreedClosing | undefined;
   /** Absent unless the channel began to close by `option_simple_close`. */
   readonly simpleClose?: SimpleClose | undefined;
+  /** The first of these spends the row's funding, and each other one an output of the one before. Absent if none. */
+  readonly foundSplices?: readonly FoundSplice[] | undefined;
   readonly fundingSpend: FundingSpend | undefined;
   /** The commitment stays here after a reorg removed it, since it may come back. */
   readonly ending: EndingCommitment | undefined;

@@ -3,7 +3,7 @@ import type { Message } from '../../protocols/wire/messages.ts';
 import type { HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { OutputHtlc } from '../onchain/output.ts';
 import type { PromptAnswer } from './awaited-answers.ts';
-import type { ChannelFailure } from './data.ts';
+import type { ChannelFailure, FoundSplice, Funding } from './data.ts';
 import type { ChannelFeature } from './features.ts';
 import type { SpliceRequest } from './splice/splice-data.ts';
 
@@ -54,6 +54,8 @@ export type ExternalChannelEvent =
   | { readonly type: 'fundingUnavailable'; readonly reason: string }
   | FundingDepth
   | FundingSpent
+  | SpliceFound
+  | OutputRuledOut
   | BlockConnected
   | { readonly type: 'blockDisconnected'; readonly height: number }
   /** A transaction in the mempool takes an HTLC that we offered, and shows this preimage. */
@@ -124,6 +126,17 @@ export interface FundingSpent {
   readonly depth: number;
   /** These HTLCs are over. The transaction may contain them if it is a commitment that the peer revoked. */
   readonly pastHtlcs?: readonly OutputHtlc[];
+}
+
+/** A block holds a splice that the node does not know. The depth is 1, or 0 after a reorg removed that block. */
+export interface SpliceFound extends FoundSplice {
+  readonly type: 'spliceFound';
+  readonly depth: number;
+}
+
+/** This output of such a splice was spent without our funding key, so it is not the channel's funding. */
+export interface OutputRuledOut extends Funding {
+  readonly type: 'outputRuledOut';
 }
 
 /** A channel gets this event while it has HTLCs or ends on chain. */

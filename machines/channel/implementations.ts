@@ -22,6 +22,7 @@ import {
 } from './event-readings.ts';
 import type { ChannelEvent } from './events.ts';
 import { hasNegotiated } from './features.ts';
+import { rulesOutSplice } from './found-splices.ts';
 import { isImmature } from './maturity.ts';
 import * as negotiating from './negotiating.ts';
 import { ownOpeningViolation } from './opening-rules.ts';
@@ -178,6 +179,8 @@ export const channelSetup = setup({
     isFutureCommitment: ({ context, event }) => kindOfSpend(context, event) === 'ahead',
     isRevokedCommitment: ({ context, event }) => kindOfSpend(context, event) === 'revoked',
     isUnspent: ({ event }) => isUnspent(event),
+    isFoundSpliceRemoved: ({ event }) => event.type === 'spliceFound' && event.depth === 0,
+    rulesOutSplice: ({ context, event }) => event.type === 'outputRuledOut' && rulesOutSplice(context.data, event),
     isPastDeadline: ({ context, event }) => deadlineIn(context, event) !== undefined,
     concernsOutputs: ({ context, event }) => isBlock(event) && resolving.concernsOutputs(context, event),
     isIrrevocablyResolved: ({ context, event }) =>

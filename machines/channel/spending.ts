@@ -1,10 +1,12 @@
-import { Transaction } from 'bitcoinjs-lib';
+import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import type { Txid } from '../../protocols/units.ts';
 import { readCommitmentNumber, type PaymentBasepoints } from '../commitment/commitment-number.ts';
 import { buildCommitment, type BuiltCommitment } from '../commitment/commitment-transaction.ts';
+import { isP2wsh } from '../commitment/scripts.ts';
 import { lookupSecret, secretIndex } from '../commitment/secrets.ts';
+import { REPLACEABLE } from '../onchain/claim.ts';
 import {
   isLostOwn,
   outputsOfCommitment,
@@ -13,9 +15,11 @@ import {
   outputsOfUnknown,
 } from '../onchain/ending-outputs.ts';
 import type { OutputRow } from '../onchain/output.ts';
+import { inputSpending } from '../onchain/spend.ts';
 import { negotiated, type ChannelContext } from './context.ts';
 import type { ChannelData, EndingCommitment, NegotiatedChannel } from './data.ts';
 import type { FundingSpent } from './events.ts';
+import { foundFundingIn, readTransaction } from './found-splices.ts';
 import { isAwaitingRevocation } from './reestablish.ts';
 import { localCommitment, previousRemoteCommitment, remoteCommitment, type CommitmentRequest } from './requests.ts';
 
@@ -175,17 +179,28 @@ export function basepointsOf({ isOpener, local, remote }: NegotiatedChannel): Pa
 }
 
 /** Returns the transaction if it spends the channel's funding output. */
-function spendingOf({ funding }: ChannelData, bytes: Uint8Array): Transaction | undefined {
-  let transaction: Transaction;
-  try {
-    transaction = Transaction.fromBuffer(bytes);
-  } catch {
-    return undefined;
-  }
-  const spends = transaction.ins.some(
-    ({ hash, index }) => index === funding?.outputIndex && equals(hash, funding.txid),
+function spendingOf(data: ChannelData, bytes: Uint8Array): Transaction | undefined {
+  const transaction = readTransaction(bytes);
+  if (transaction === undefined) return undefined;
+  const spends = inputSpending({ outpoint: data.funding }, transaction) !== undefined;
+  return spends || foundFundingIn(data, transaction) !== undefined ? transaction : undefined;
+}
+
+/**
+ * Returns the outputs that may be the new funding, if this spend of the funding is a splice that the node does not know.
+ * Returns none for a transaction that ends the channel. A mutual close that pays to P2WSH may look like a splice.
+ */
+export function outputsToFollow(data: ChannelData, transaction: Transaction): number[] {
+  const { isRecovered, shortChannelId, fundingSpend, localShutdownScript } = data;
+  // A peer may have named anybody's output as a funding that no block has shown.
+  if (!isRecovered && (shortChannelId === undefined || isMutualClose(data, transaction))) return [];
+  if (fundingSpend !== undefined || readCommitmentNumber(basepointsOf(negotiated(data)), transaction) !== undefined)
+    return [];
+  // The inputs of a splice signal that it can be replaced (BOLT 2, "The tx_add_input Message").
+  if (transaction.ins.some(({ sequence }) => sequence > REPLACEABLE)) return [];
+  return transaction.outs.flatMap(({ script }, index) =>
+    isP2wsh(script) && !equals(script, localShutdownScript) ? index : [],
   );
-  return spends ? transaction : undefined;
 }
 
 /** Tells whether a transaction is a mutual close. It pays only to scripts that the two sides have named. */
@@ -194,7 +209,7 @@ export function isMutualClose(
   { outs }: Transaction,
 ): boolean {
   // The agreed scripts are lost with the channel's state. But both sides signed this transaction, and it is no
-  // commitment, so it is the mutual close.
+  // commitment, so it is the mutual close. What may be a splice comes as `spliceFound` instead.
   if (isRecovered) return true;
   if (remoteShutdownScript === undefined) return false;
   const named = [localShutdownScript, remoteShutdownScript, ...(simpleClose?.formerScripts ?? [])];

@@ -130,3 +130,5 @@ export function p2wsh(witnessScript: Uint8Array): Uint8Array {
 export function p2wpkh(publicKey: Uint8Array): Uint8Array {
   return concat([Uint8Array.of(opcodes.OP_0, PUSH_20_BYTES), hash160(publicKey)]);
 }
+
+export const isP2wsh = (output: Uint8Array): boolean => output.length === 34 && output[0] === 0 && output[1] === 32;

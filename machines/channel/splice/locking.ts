@@ -6,7 +6,7 @@ import { fundingOutput } from '../../commitment/funding.ts';
 import { inputSpending } from '../../onchain/spend.ts';
 import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, Funding } from '../data.ts';
-import type { FundingSpent, SpliceDepth } from '../events.ts';
+import type { FundingSpent, SpliceDepth, SpliceFound } from '../events.ts';
 import { minimumDepthFor } from '../policy.ts';
 import { must, type Verdict } from '../violation.ts';
 import {
@@ -103,11 +103,11 @@ export const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: 
 export const spendsSplice = (data: ChannelData, event: FundingSpent): boolean =>
   spends(event, confirmedSplice(data)?.funding);
 
-/** Tells whether, after a reorg that was deeper than the lock, another transaction has taken the place of the splice. */
-export const spendsFormerFunding = (data: ChannelData, event: FundingSpent): boolean =>
-  data.confirmation === undefined && spends(event, data.formerFundings?.at(-1)?.funding);
+/** Tells whether, after a reorg that was deeper than the lock, another transaction has taken the place of a splice. */
+export const spendsFormerFunding = (data: ChannelData, event: FundingSpent | SpliceFound): boolean =>
+  data.confirmation === undefined && data.formerFundings?.some(({ funding }) => spends(event, funding)) === true;
 
-const spends = ({ transaction, depth }: FundingSpent, outpoint: Funding | undefined): boolean =>
+const spends = ({ transaction, depth }: FundingSpent | SpliceFound, outpoint: Funding | undefined): boolean =>
   depth > 0 && outpoint !== undefined && inputSpending({ outpoint }, Transaction.fromBuffer(transaction)) !== undefined;
 
 /** Tells whether the peer's signatures are for the announcement of a former funding, or of a splice that is not locked. */

@@ -43,7 +43,7 @@ export const spliceGuards = {
   spendsSplice: ({ context, event }: Arguments) =>
     event.type === 'fundingSpent' && locking.spendsSplice(context.data, event),
   spendsFormerFunding: ({ context, event }: Arguments) =>
-    event.type === 'fundingSpent' && locking.spendsFormerFunding(context.data, event),
+    (event.type === 'fundingSpent' || event.type === 'spliceFound') && locking.spendsFormerFunding(context.data, event),
   hasLatestCommitment: ({ context }: Arguments) => locking.hasLatestCommitment(context.data),
   namesUnknownSplice: ({ context, event }: Arguments) =>
     event.type === 'channel_reestablish' && namesUnknownSplice(context.data, event),

@@ -1,6 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onSpentFunding } from '../../../machines/channel/found-splices.ts';
 import { isMutualClose } from '../../../machines/channel/spending.ts';
 import { SIMPLE_CLOSE_SEQUENCE } from '../../../machines/commitment/simple-closing-transaction.ts';
 import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
@@ -12,7 +13,7 @@ import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../protocols/un
  */
 export function ownFeeOf(data: ChannelData, transaction: Transaction): Sat {
   const { ins, outs } = transaction;
-  const feeSat = data.fundingSatoshis - sumOf(outs.map(({ value }) => value));
+  const feeSat = onSpentFunding(data).fundingSatoshis - sumOf(outs.map(({ value }) => value));
   const isSimple = ins[0]?.sequence === SIMPLE_CLOSE_SEQUENCE && isMutualClose(data, transaction);
   if (!isSimple) return data.isOpener ? feeSat : 0n;
   const ours = outs.filter(({ script }) => equals(script, data.localShutdownScript));

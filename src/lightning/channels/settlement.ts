@@ -3,6 +3,7 @@ import { equals } from 'uint8arrays';
 import { balancesBeside, commitmentSpec, type Version } from '../../../machines/channel/balances.ts';
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { ChannelData, FundingSpend } from '../../../machines/channel/data.ts';
+import { onSpentFunding } from '../../../machines/channel/found-splices.ts';
 import { isMutualClose } from '../../../machines/channel/spending.ts';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
@@ -33,9 +34,10 @@ export function settlementOf({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
     const { localMsat, remoteMsat } = balancesBeside(data, htlcs);
     return { localMsat, remoteMsat, pending: [...htlcs.rows()] };
   }
-  if (ending === undefined) return withoutCommitment(data, fundingSpend);
+  const spent = onSpentFunding(data);
+  if (ending === undefined) return withoutCommitment(spent, fundingSpend);
   const confirmed = confirmedCommitment(data);
-  return confirmed === undefined ? byOutputs(data, fundingSpend) : byCommitment(data, htlcs, ...confirmed);
+  return confirmed === undefined ? byOutputs(spent, fundingSpend) : byCommitment(data, htlcs, ...confirmed);
 }
 
 /**
@@ -43,7 +45,7 @@ export function settlementOf({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
  * peer had revoked, or that this node cannot rebuild.
  */
 export function confirmedCommitment(data: ChannelData): readonly [Side, Version] | undefined {
-  const { ending, localSignatures, localCommitmentNumber, remoteCommitmentNumber } = data;
+  const { ending, localSignatures, localCommitmentNumber, remoteCommitmentNumber } = onSpentFunding(data);
   if (
     ending?.perCommitmentPoint === undefined ||
     ending.perCommitmentSecret !== undefined ||

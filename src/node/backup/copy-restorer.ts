@@ -163,6 +163,7 @@ export class CopyRestorer {
     const history = new FundingHistory(
       lost.map(({ funding }) => funding),
       scripts,
+      wanted.restored.map(({ local }) => local.fundingPubkey),
       from,
     );
     job.history = history;

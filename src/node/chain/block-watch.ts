@@ -1,8 +1,10 @@
 import type { Transaction } from 'bitcoinjs-lib';
+import type { Funding } from '../../../machines/channel/data.ts';
+import { peerKeyIn, possibleFundings } from '../../../machines/channel/found-splices.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { fundingsToWatch, isOwnSplice } from './splice-feed.ts';
+import { fundingsToWatch } from './splice-feed.ts';
 
 /**
  * Finds the transactions of one block that concern channels: those that make or spend a funding output, and those that
@@ -17,6 +19,8 @@ export class BlockWatch {
   readonly #fundings = new Map<string, LiveChannel[]>();
   /** These are the same outputs, and those of pending splices. */
   readonly #spendable = new Map<string, LiveChannel[]>();
+  /** These outputs of splices that the node did not know may be fundings. Only the witness of a spend tells. */
+  readonly #possible = new Map<string, LiveChannel[]>();
   readonly #outputs = new Map<string, LiveChannel[]>();
   readonly #relevant = new Map<LiveChannel, Uint8Array[]>();
 
@@ -26,6 +30,7 @@ export class BlockWatch {
       if (funding !== undefined) add(this.#fundings, keyOf(funding.txid, funding.outputIndex), channel);
       for (const { txid, outputIndex } of fundingsToWatch(channel.data))
         add(this.#spendable, keyOf(txid, outputIndex), channel);
+      for (const { txid, outputIndex } of possibleFundings(channel.data)) this.follow(txid, [outputIndex], channel);
       for (const { outpoint } of outputs) {
         if (outpoint !== undefined) add(this.#outputs, keyOf(outpoint.txid, outpoint.outputIndex), channel);
       }
@@ -35,14 +40,33 @@ export class BlockWatch {
   /** The channels whose funding output the transaction spends. */
   fundingsSpentBy({ ins }: Transaction): LiveChannel[] {
     if (this.#fundings.size === 0) return [];
-    return ins.flatMap(({ hash, index }) => this.#spendable.get(keyOf(hash, index)) ?? []);
+    return ins.flatMap((input) => {
+      const key = keyOf(input.hash, input.index);
+      const found = this.#possible.get(key)?.filter((channel) => hasFundingKey(input, channel)) ?? [];
+      return [...(this.#spendable.get(key) ?? []), ...found];
+    });
+  }
+
+  /** Watches these outputs of a splice that the channel did not know. */
+  follow(txid: Txid, outputIndexes: readonly number[], channel: LiveChannel): void {
+    for (const outputIndex of outputIndexes) add(this.#possible, keyOf(txid, outputIndex), channel);
+  }
+
+  /** Returns those of the followed outputs that the transaction shows to be no funding. */
+  ruledOutBy({ ins }: Transaction): { readonly channel: LiveChannel; readonly outpoint: Funding }[] {
+    if (this.#possible.size === 0) return [];
+    return ins.flatMap((input) =>
+      (this.#possible.get(keyOf(input.hash, input.index)) ?? [])
+        .filter((channel) => !hasFundingKey(input, channel))
+        .map((channel) => ({ channel, outpoint: { txid: Uint8Array.from(input.hash), outputIndex: input.index } })),
+    );
   }
 
   /**
    * Notes the transaction for the channels that watch an output which it spends, and watches its own outputs for them.
+   * It ends the channels in `ending`.
    */
-  noteSpends(transaction: Transaction): void {
-    const ending = this.fundingsSpentBy(transaction).filter(({ data }) => !isOwnSplice(data, transaction));
+  noteSpends(transaction: Transaction, ending: readonly LiveChannel[]): void {
     for (const channel of ending) {
       this.#watchOutputsOf(transaction, channel);
       if (!this.#relevant.has(channel)) this.#relevant.set(channel, []);
@@ -85,5 +109,8 @@ function add(watched: Map<string, LiveChannel[]>, key: string, channel: LiveChan
   if (those === undefined) watched.set(key, [channel]);
   else if (!those.includes(channel)) those.push(channel);
 }
+
+const hasFundingKey = ({ witness }: Transaction['ins'][number], { data }: LiveChannel): boolean =>
+  peerKeyIn(witness, data.local.fundingPubkey) !== undefined;
 
 const keyOf = (txid: Txid, outputIndex: number): string => `${hexOf(txid)}:${outputIndex}`;

@@ -13,7 +13,7 @@ import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
 import { walletEntry } from '../feed/feed-events.ts';
 import { BlockWatch } from './block-watch.ts';
-import { isOwnSplice, spliceAt, spliceConfirmed } from './splice-feed.ts';
+import { foundSplicesRemoved, isOwnSplice, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
 
 export const chainMigrations: readonly Migration[] = [
   {
@@ -138,12 +138,21 @@ export class ChainFeed {
     const watch = new BlockWatch(channels);
     const confirmed = new Set<LiveChannel>();
     for (const [transactionIndex, transaction] of placed) {
+      const ending: LiveChannel[] = [];
       for (const channel of watch.fundingsSpentBy(transaction)) {
-        const splice = spliceConfirmed(channel.data, transaction, { blockHeight: height, transactionIndex });
+        const { data } = channel;
+        const isKnown = isOwnSplice(data, transaction);
+        const splice = isKnown
+          ? spliceConfirmed(data, transaction, { blockHeight: height, transactionIndex })
+          : spliceFound(data, transaction, height);
+        if (splice?.type === 'spliceFound') watch.follow(transaction.getHash(), splice.outputIndexes, channel);
         if (splice !== undefined) tell(channel, splice, turn);
-        else if (!isOwnSplice(channel.data, transaction)) this.#fundingSpent(channel, transaction, height, turn);
+        else if (!isKnown) ending.push(channel);
       }
-      watch.noteSpends(transaction);
+      for (const channel of ending) this.#fundingSpent(channel, transaction, height, turn);
+      for (const { channel, outpoint } of watch.ruledOutBy(transaction))
+        tell(channel, { type: 'outputRuledOut', ...outpoint }, turn);
+      watch.noteSpends(transaction, ending);
       for (const { channel, output } of watch.fundingsMadeBy(transaction)) {
         const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
         tell(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
@@ -233,6 +242,7 @@ export class ChainFeed {
       if (fundingSpend !== undefined && fundingSpend.blockHeight >= height) {
         tell(channel, { type: 'fundingSpent', ...fundingSpend, depth: 0 }, turn);
       }
+      for (const event of foundSplicesRemoved(channel.data, height)) tell(channel, event, turn);
       if (confirmation !== undefined && confirmation.blockHeight >= height) {
         const { blockHeight, transactionIndex, amountSat, script } = confirmation;
         tell(channel, { type: 'fundingDepth', depth: 0, blockHeight, transactionIndex, amountSat, script }, turn);

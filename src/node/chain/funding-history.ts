@@ -1,5 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Funding } from '../../../machines/channel/data.ts';
+import { peerKeyIn } from '../../../machines/channel/found-splices.ts';
+import { isP2wsh } from '../../../machines/commitment/scripts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 
@@ -11,19 +13,27 @@ export interface Excerpt {
 
 /**
  * Collects what old blocks say about some funding outputs: the transactions that make them, those that spend them, and
- * those that spend the outputs of these. A restored channel has no HTLCs, so nothing further concerns it.
+ * those that spend the outputs of these. If such an output is spent with one of our funding keys, it was the funding
+ * after a splice. A restored channel has no HTLCs, so nothing further concerns it.
  */
 export class FundingHistory {
   readonly #fundingTxids: ReadonlySet<string>;
   readonly #fundings: ReadonlySet<string>;
-  /** The txids of the transactions that spend a funding output. */
+  readonly #fundingKeys: readonly Uint8Array[];
+  /** The txids of the transactions that spend a funding output, splices included. */
   readonly #endings = new Set<string>();
   readonly #scripts: Uint8Array[];
   #excerpts: Excerpt[] = [];
   #tip: BlockRef;
 
-  /** `scripts` are those of the funding outputs. */
-  constructor(fundings: readonly Funding[], scripts: readonly Uint8Array[], from: BlockRef) {
+  /** `scripts` are those of the funding outputs, and `fundingKeys` are ours in the Lightning channels among them. */
+  constructor(
+    fundings: readonly Funding[],
+    scripts: readonly Uint8Array[],
+    fundingKeys: readonly Uint8Array[],
+    from: BlockRef,
+  ) {
+    this.#fundingKeys = fundingKeys;
     this.#scripts = [...scripts];
     this.#fundingTxids = new Set(fundings.map(({ txid }) => hexOf(txid)));
     this.#fundings = new Set(fundings.map(({ txid, outputIndex }) => `${hexOf(txid)}:${outputIndex}`));
@@ -64,10 +74,11 @@ export class FundingHistory {
     const transactions = new Map<number, Transaction>();
     for (const [place, transaction] of all.entries()) {
       const txid = hexOf(transaction.getHash());
-      const spent = transaction.ins.map((input) => ({ txid: hexOf(input.hash), index: input.index }));
-      if (spent.some((each) => this.#fundings.has(`${each.txid}:${each.index}`))) {
+      const spent = transaction.ins.map((input) => ({ txid: hexOf(input.hash), input }));
+      if (spent.some((each) => this.#spendsFunding(each.txid, each.input))) {
         this.#endings.add(txid);
-        this.#scripts.push(...transaction.outs.map(({ script }) => Uint8Array.from(script)).filter(isScriptHash));
+        // Channels claim only P2WSH outputs. Any other output of a close may be an address that is paid in every block.
+        this.#scripts.push(...transaction.outs.map(({ script }) => Uint8Array.from(script)).filter(isP2wsh));
       }
       if (this.#fundingTxids.has(txid) || [txid, ...spent.map((each) => each.txid)].some((id) => this.#endings.has(id)))
         transactions.set(place, transaction);
@@ -75,7 +86,9 @@ export class FundingHistory {
     if (transactions.size > 0) this.#excerpts.push({ height, transactions });
     this.#tip = { height, hash };
   }
-}
 
-/** Channels claim only P2WSH outputs. Any other output of a close may be an address that is paid in every block. */
-const isScriptHash = (script: Uint8Array): boolean => script.length === 34 && script[0] === 0;
+  #spendsFunding(txid: string, { index, witness }: Transaction['ins'][number]): boolean {
+    if (this.#fundings.has(`${txid}:${index}`)) return true;
+    return this.#endings.has(txid) && this.#fundingKeys.some((key) => peerKeyIn(witness, key) !== undefined);
+  }
+}

@@ -3,23 +3,39 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcing.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
-import type { SpliceDepth } from '../../../machines/channel/events.ts';
+import type { SpliceDepth, SpliceFound } from '../../../machines/channel/events.ts';
+import { isFoundSplice } from '../../../machines/channel/found-splices.ts';
+import { outputsToFollow } from '../../../machines/channel/spending.ts';
 import { confirmedSplice, spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 
 /**
- * Returns the outputs whose spend concerns the channel: its funding, and that of each pending splice. The funding before
- * the last splice counts too while a reorg has removed that splice.
+ * Returns the outputs whose spend concerns the channel: its funding, and that of each pending splice. The former
+ * fundings count too while a reorg has removed the last splice.
  */
 export function fundingsToWatch(data: ChannelData): Funding[] {
-  const former = data.confirmation === undefined ? data.formerFundings?.at(-1) : undefined;
-  return [data, former, ...splicesOf(data)].flatMap((each) => each?.funding ?? []);
+  const formers = data.confirmation === undefined ? (data.formerFundings ?? []) : [];
+  return [data, ...formers, ...splicesOf(data)].flatMap(({ funding }) => funding ?? []);
 }
 
-/** Tells whether a transaction that spends one of these outputs is a splice of the channel, pending or locked. */
+/** Tells whether a transaction that spends one of these outputs is a splice that the channel knows. */
 export function isOwnSplice(data: ChannelData, transaction: Transaction): boolean {
   const txid = transaction.getHash();
-  return spliceNamed(data, txid) !== undefined || (data.funding !== undefined && equals(data.funding.txid, txid));
+  return fundingsToWatch(data).some((funding) => equals(funding.txid, txid)) || isFoundSplice(data, txid);
 }
+
+/** Returns the event for any other spend of the funding, if it looks like a splice. */
+export function spliceFound(data: ChannelData, transaction: Transaction, blockHeight: number): SpliceFound | undefined {
+  const outputIndexes = outputsToFollow(data, transaction);
+  if (outputIndexes.length === 0) return undefined;
+  return { type: 'spliceFound', transaction: transaction.toBuffer(), blockHeight, outputIndexes, depth: 1 };
+}
+
+/** Returns the events for the found splices that a reorg removes with the block of this height, the last one first. */
+export const foundSplicesRemoved = ({ foundSplices = [] }: ChannelData, height: number): SpliceFound[] =>
+  foundSplices
+    .filter(({ blockHeight }) => blockHeight >= height)
+    .map((each): SpliceFound => ({ type: 'spliceFound', depth: 0, ...each }))
+    .toReversed();
 
 /** Returns the event for a transaction in a new block, if it is a pending splice. */
 export function spliceConfirmed(

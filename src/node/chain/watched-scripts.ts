@@ -1,4 +1,5 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { possibleFundings } from '../../../machines/channel/found-splices.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { p2wsh } from '../../../machines/commitment/scripts.ts';
 import { returnScript, streamScript } from '../../../machines/stream/script.ts';
@@ -31,12 +32,14 @@ export function watchedScripts({ wallet, channels, streams }: WatchedScriptsOpti
 }
 
 /** Returns the scripts of all outputs for which `BlockWatch` looks: the fundings, and those of the channel's ending. */
-function scriptsOfChannel({ local, remote, outputs, splices = [], formerFundings = [] }: ChannelData): Uint8Array[] {
+function scriptsOfChannel(data: ChannelData): Uint8Array[] {
+  const { local, remote, outputs, confirmation, splices = [], formerFundings = [] } = data;
   if (remote === undefined) return [];
-  const others = [...formerFundings.slice(-1), ...splices];
+  const others = [...(confirmation === undefined ? formerFundings : []), ...splices];
   const keys = [remote.fundingPubkey, ...others.map(({ remoteFundingPubkey }) => remoteFundingPubkey)];
   return [
     ...keys.map((key) => fundingOutput(local.fundingPubkey, key).scriptPubkey),
+    ...possibleFundings(data).map(({ script }) => Uint8Array.from(script)),
     ...outputs.flatMap(({ outpoint, witnessScript }) => (outpoint === undefined ? [] : [p2wsh(witnessScript)])),
   ];
 }
