@@ -3,6 +3,7 @@ import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcing.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/deadlines.ts';
 import { depthNeeded } from '../../../machines/channel/maturity.ts';
 import { revokedNumberOf } from '../../../machines/channel/spending.ts';
+import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
@@ -146,8 +147,10 @@ export class ChainFeed {
           ? spliceConfirmed(data, transaction, { blockHeight: height, transactionIndex })
           : spliceFound(data, transaction, height);
         if (splice?.type === 'spliceFound') watch.follow(transaction.getHash(), splice.outputIndexes, channel);
-        if (splice !== undefined) tell(channel, splice, turn);
-        else if (!isKnown) ending.push(channel);
+        if (splice !== undefined) {
+          tell(channel, splice, turn);
+          confirmed.add(channel);
+        } else if (!isKnown) ending.push(channel);
       }
       for (const channel of ending) this.#fundingSpent(channel, transaction, height, turn);
       for (const { channel, outpoint } of watch.ruledOutBy(transaction))
@@ -258,6 +261,8 @@ export class ChainFeed {
     // A block that is read a second time must not be taken for a reorg.
     const splice = spliceAt(channel.data, height);
     if (splice !== undefined && splice.depth > 1) tell(channel, splice, turn);
+    // The splice may become the funding by that event, and the old funding's output would then be a wrong one.
+    if (confirmedSplice(channel.data) !== undefined) return;
     if (confirmation === undefined) {
       this.#timeOut(channel, height, turn);
       return;
