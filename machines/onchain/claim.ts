@@ -100,9 +100,11 @@ export interface CommitmentBump {
   /** The transaction has all its signatures. */
   readonly commitment: Transaction;
   readonly isInMempool: boolean;
-  /** The txid of our own commitment, by which the owner knows the close. It differs while we pay for the peer's. */
+  /** The txid of our own commitment, by which the owner knows the close. It differs while we pay for another. */
   readonly ownTxid: DisplayTxid;
   readonly feeSat: Sat;
+  /** The commitment spends this splice, which waits for a block too. So the child pays for both. */
+  readonly splice?: { readonly weight: number; readonly feeSat: Sat };
   /** Undefined where the commitment has no anchor of ours. Then it pays us nothing. */
   readonly anchor: Claim | undefined;
   /** All our money in the commitment, HTLCs included. Its confirmation may cost a part of this. */

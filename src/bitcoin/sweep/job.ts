@@ -1,6 +1,6 @@
 import { claimTransactionWeight, pairedOutputs } from '../../../machines/onchain/claim-transaction.ts';
 import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
-import { minOf, type Sat } from '../../../protocols/units.ts';
+import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
 import { budgetSat, type FeerateLimits, feeOf, feerateOf } from './fee-policy.ts';
 import { earliest } from './grouping.ts';
 import type { ChannelClaim } from './sweep.ts';
@@ -96,24 +96,37 @@ export const followingSat = ({ parent, hasteBudgetSat }: Job, feeratePerKw: numb
 export const costSat = (job: Job, feeratePerKw: number): Sat =>
   feeOf(jobWeight(job), feeratePerKw) + parentGapSat(job, feeratePerKw);
 
+/**
+ * Returns the sets of transactions that a miner may have to take together with the child of a commitment. A splice
+ * that pays well gets into a block by itself, and so does not help the commitment.
+ */
+function ancestorsOf({ commitment, feeSat, splice }: CommitmentBump): { weight: number; feeSat: Sat }[] {
+  const weight = commitment.weight();
+  return [{ weight, feeSat }, ...(splice ? [{ weight: weight + splice.weight, feeSat: feeSat + splice.feeSat }] : [])];
+}
+
+/** Returns the feerate that miners get for a commitment, together with a child of this fee and weight. */
+export const parentFeerate = (parent: CommitmentBump, feeSat: Sat = 0n, weight = 0): number =>
+  Math.min(...ancestorsOf(parent).map((each) => feerateOf(feeSat + each.feeSat, weight + each.weight)));
+
 /** Returns the budgets as feerates. */
 export function budgetFeerates(job: Job): FeerateLimits {
   const { parent, budgetSat, hasteBudgetSat } = job;
-  const weight = jobWeight(job) + (parent?.commitment.weight() ?? 0);
-  const paidSat = parent?.feeSat ?? 0n;
-  return { most: feerateOf(budgetSat + paidSat, weight), inHaste: feerateOf(hasteBudgetSat + paidSat, weight) };
+  const weight = jobWeight(job);
+  const feerateFor = (feeSat: Sat): number =>
+    parent === undefined ? feerateOf(feeSat, weight) : parentFeerate(parent, feeSat, weight);
+  return { most: feerateFor(budgetSat), inHaste: feerateFor(hasteBudgetSat) };
 }
 
 /** Returns the fee that the transaction must pay beyond its own, so that its parent reaches the feerate too. */
 export function parentGapSat({ parent }: Job, feeratePerKw: number): Sat {
   if (parent === undefined) return 0n;
-  const gap = feeOf(parent.commitment.weight(), feeratePerKw) - parent.feeSat;
-  return gap > 0n ? gap : 0n;
+  return ancestorsOf(parent).reduce((most, { weight, feeSat }) => maxOf(most, feeOf(weight, feeratePerKw) - feeSat), 0n);
 }
 
 /** Returns the feerate of a transaction that pays `feeSat`, or the common one with its parent if that is lower. */
 export function effectiveFeerate({ parent }: Job, feeSat: Sat, weight: number): number {
   const own = feerateOf(feeSat, weight);
   if (parent === undefined) return own;
-  return Math.min(own, feerateOf(feeSat + parent.feeSat, weight + parent.commitment.weight()));
+  return Math.min(own, parentFeerate(parent, feeSat, weight));
 }

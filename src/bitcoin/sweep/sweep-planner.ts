@@ -10,13 +10,12 @@ import {
   blocksLeft,
   estimateFor,
   type FeeEstimates,
-  feerateOf,
   isWorthReplacing,
   leastFeerate,
   wantedFeerate,
 } from './fee-policy.ts';
 import { byHaste, groupClaims, hasOnlyAllies, isUrgent, mayStayTogether, type Situation } from './grouping.ts';
-import { anchorJob, budgetFeerates, claimJob, effectiveFeerate, type Job, largerHalf, worthSat } from './job.ts';
+import { anchorJob, budgetFeerates, claimJob, effectiveFeerate, type Job, largerHalf, parentFeerate, worthSat } from './job.ts';
 import { byPriority, jobOf, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
@@ -170,7 +169,7 @@ export class SweepPlanner {
     const claims = keys.flatMap((key) => round?.claims.get(key) ?? []);
     if (round === undefined || claims.length === 0) return undefined;
     const job = jobOf(claims, round);
-    const paid = replaced?.feeratePerKw ?? feerateOf(job.parent?.feeSat ?? 0n, job.parent?.commitment.weight() ?? 0);
+    const paid = replaced?.feeratePerKw ?? (job.parent === undefined ? 0 : parentFeerate(job.parent));
     if (feeratePerKw <= paid) throw new FeeTooLowError(txid, paid + INCREMENTAL_FEERATE_PER_KW);
     return { job: { ...job, budgetSat: worthSat(job) }, round, replaced };
   }
@@ -245,7 +244,7 @@ export class SweepPlanner {
     this.#watchBudget(job, round);
     if (parent !== undefined) {
       const isRefused = this.#options.rejectionOf(parent.commitment.getId())?.kind === 'fee';
-      if (!isRefused && feerateOf(parent.feeSat, parent.commitment.weight()) >= wanted) return;
+      if (!isRefused && parentFeerate(parent) >= wanted) return;
     } else if (wanted < leastFeerate(round.estimates)) {
       this.#postpone(job);
       return;
