@@ -22,6 +22,7 @@ import type { FundingSpent } from './events.ts';
 import { foundFundingIn, readTransaction } from './found-splices.ts';
 import { isAwaitingRevocation } from './reestablish.ts';
 import { localCommitment, previousRemoteCommitment, remoteCommitment, type CommitmentRequest } from './requests.ts';
+import { onSplice, splicesOf } from './splice/fundings.ts';
 
 /**
  * These kinds of transactions can spend the funding output (BOLT 5, "General Nomenclature"). `ahead` is a commitment of
@@ -96,9 +97,11 @@ export function revokedNumberOf(data: ChannelData, transaction: Transaction): nu
   return number !== undefined && number < data.remoteRevocations ? number : undefined;
 }
 
-/** Returns the txids of the commitments that the peer may broadcast without cheating. */
+/** Returns the txids of the commitments that the peer may broadcast without cheating, on any funding. */
 export function remoteCommitmentTxids({ data, htlcs, environment }: ChannelContext): Txid[] {
-  return knownCommitments(negotiated(data), htlcs, environment).flatMap(([kind, number, request]) => {
+  const channels = [negotiated(data), ...splicesOf(data).map((splice) => onSplice(data, splice))];
+  const known = channels.flatMap((channel) => knownCommitments(channel, htlcs, environment));
+  return known.flatMap(([kind, number, request]) => {
     if (kind === 'local') return [];
     const { parameters, keys, spec } = request();
     return [buildCommitment(parameters, number, keys, spec).txid];

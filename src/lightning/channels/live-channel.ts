@@ -17,7 +17,8 @@ import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { localCommitment, prepareKeys } from '../../../machines/channel/requests.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
 import { remoteCommitmentTxids } from '../../../machines/channel/spending.ts';
-import { knowsSplicing } from '../../../machines/channel/splice/fundings.ts';
+import { knowsSplicing, onSplice } from '../../../machines/channel/splice/fundings.ts';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { secretStoreOf } from '../../../machines/commitment/secrets.ts';
 import type { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
@@ -228,17 +229,21 @@ export class LiveChannel {
 
   /**
    * Our commitment waits for a block. It also waits where a reorg took out the peer's commitment, which may not come
-   * back before the deadlines of its HTLCs.
+   * back before the deadlines of its HTLCs. A revoked one is worth waiting for, unless a splice may take its place or
+   * its funding with it.
    *
    * This is false until a block holds the funding. That may not exist, so a commitment that spends it is worth no fee.
    */
   get awaitsCommitment(): boolean {
     const { lifecycle } = this.value;
     const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
+    const { fundingSpend, localSignatures, splices, unlockedSplice, foundSplices, failure } = this.data;
+    const mayBeVoid =
+      ending === 'revoked' && (splices ?? unlockedSplice) !== undefined && failure?.code !== 'fallen_behind';
     const mayBeOurs =
-      lifecycle === 'failed' || ending === 'local' || (typeof ending === 'object' && 'remote' in ending);
-    const { fundingSpend, localSignatures } = this.data;
-    return mayBeOurs && this.isConfirmed && fundingSpend === undefined && localSignatures !== undefined;
+      lifecycle === 'failed' || ending === 'local' || (typeof ending === 'object' && 'remote' in ending) || mayBeVoid;
+    const isUnspent = fundingSpend === undefined && foundSplices === undefined;
+    return mayBeOurs && this.isConfirmed && isUnspent && localSignatures !== undefined;
   }
 
   /** Returns the txids of the peer's commitments that compete with ours while it waits for a block. */
@@ -251,14 +256,21 @@ export class LiveChannel {
     return this.bumpBeside(undefined, () => undefined);
   }
 
-  /** Returns the commitment to pay for while `inMempool` spends the funding output. See `bumpOf`. */
-  bumpBeside(inMempool: Transaction | undefined, upstreamExpiryOf: UpstreamExpiryOf): CommitmentBump | undefined {
-    const { context } = this.#actor.getSnapshot();
-    const { data, htlcs, environment } = context;
+  /**
+   * Returns the commitment to pay for while `inMempool` spends the funding output, or that of a pending splice. See
+   * `bumpOf`.
+   */
+  bumpBeside(
+    inMempool: Transaction | undefined,
+    upstreamExpiryOf: UpstreamExpiryOf,
+    splice?: Splice,
+  ): CommitmentBump | undefined {
+    const { htlcs, environment } = this.#actor.getSnapshot().context;
+    const data = splice === undefined ? this.data : onSplice(this.data, splice);
     if (!this.awaitsCommitment || data.localSignatures === undefined) return undefined;
     const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
     const own = signedCommitment(request, data.localSignatures.signature, this.keys);
-    return bumpOf(context, own, inMempool, upstreamExpiryOf);
+    return bumpOf({ data, htlcs, environment }, own, inMempool, upstreamExpiryOf);
   }
 
   /**

@@ -18,7 +18,7 @@ import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { MempoolView, watchedInMempool } from './mempool-view.ts';
+import { likelyInMempool, MempoolView, watchedInMempool, type WaitingSplice } from './mempool-view.ts';
 
 /** Blocks that a funding may be missing after a reorg before an alarm is raised. Most reorgs are over by then. */
 const PATIENCE_BLOCKS = 6;
@@ -144,7 +144,7 @@ export class Endings {
     const watched = this.#ending().flatMap(watchedInMempool);
     let mempool = new MempoolView();
     try {
-      const likely = chain.light === undefined ? [] : this.#ending().flatMap(({ rivalTxids }) => rivalTxids);
+      const likely = chain.light === undefined ? [] : this.#ending().flatMap(likelyInMempool);
       if (watched.length > 0) mempool = await MempoolView.of(chain, watched, likely);
     } catch (error) {
       if (!(error instanceof ChainUnavailableError))
@@ -186,7 +186,7 @@ export class Endings {
           .claimsBeside(upstreamExpiryOf)
           .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
         claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
-        const [bump, other] = this.#bumps(channel, mempool.fundingSpends(channel), upstreamExpiryOf);
+        const [bump, other] = this.#bumps(channel, mempool, upstreamExpiryOf);
         if (bump !== undefined) bumps.push({ channelIndex, bump, ...(other && { other }) });
       } catch (error) {
         // A fault in one channel must not keep the others from their money.
@@ -196,23 +196,36 @@ export class Endings {
     return { height: this.#options.blockHeight(), claims: [...claims, ...this.#options.streamClaims()], bumps };
   }
 
-  /** Returns the commitments to pay for, given the spends of the funding that the mempool showed. The first is due. */
-  #bumps(channel: LiveChannel, spends: readonly Transaction[], expiryOf: UpstreamExpiryOf): CommitmentBump[] {
+  /**
+   * Returns the commitments to pay for, given what the mempool showed. The first is due.
+   *
+   * A splice in the mempool keeps our commitment out, and no package can replace one that has two descendants. So the
+   * node pays for the splice and for a commitment that spends it.
+   */
+  #bumps(channel: LiveChannel, mempool: MempoolView, expiryOf: UpstreamExpiryOf): CommitmentBump[] {
     const { chain, sweeper, blockHeight } = this.#options;
+    const bumpOn = (on: WaitingSplice | undefined, inMempool: Transaction | undefined): CommitmentBump[] => {
+      const bump = channel.bumpBeside(inMempool, expiryOf, on?.splice);
+      if (bump === undefined || on === undefined) return bump === undefined ? [] : [bump];
+      const splice = { weight: on.weight, feeSat: on.splice.feeSat };
+      return [{ ...bump, ownTxid: channel.bump?.ownTxid ?? bump.ownTxid, splice }];
+    };
+    const splice = mempool.waitingSplice(channel);
     if (chain.light === undefined) {
-      const [waiting] = spends;
+      const [waiting] = mempool.endings(channel, splice?.splice);
       const isFull = waiting !== undefined && sweeper.isFull(channel.index, waiting.getId());
-      const bump = channel.bumpBeside(isFull ? undefined : waiting, expiryOf);
-      return bump === undefined ? [] : [bump];
+      return bumpOn(splice, isFull ? undefined : waiting);
     }
-    // A Bitcoin peer may show a commitment that no miner has, and nobody says whether the child of a real one is taken.
-    // So the peer's commitment and ours take turns, block by block, and each is offered together with its child.
-    const rivals = spends.length > 0 ? channel.rivalTxids : [];
-    const shown = spends.find((spend) => rivals.includes(spend.getId()));
-    const turns = shown === undefined ? [undefined] : blockHeight() % 2 === 0 ? [shown, undefined] : [undefined, shown];
-    return turns
-      .flatMap((each) => channel.bumpBeside(each, expiryOf) ?? [])
-      .map((bump) => ({ ...bump, isInMempool: false }));
+    // A Bitcoin peer may show a transaction that no miner has, and nobody says whether the child of a real one is taken.
+    // So the peer's commitments and ours take turns, block by block, and each is offered together with its child.
+    const turns = (splice === undefined ? [undefined] : [splice, undefined]).flatMap((on) => {
+      const spends = mempool.endings(channel, on?.splice);
+      const rivals = spends.length > 0 ? channel.rivalTxids : [];
+      const shown = spends.find((spend) => rivals.includes(spend.getId()));
+      return [...(shown === undefined ? [] : bumpOn(on, shown)), ...bumpOn(on, undefined)];
+    });
+    const due = blockHeight() % Math.max(1, turns.length);
+    return [...turns.slice(due), ...turns.slice(0, due)].map((bump) => ({ ...bump, isInMempool: false }));
   }
 
   #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {

@@ -1,4 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
+import type { Funding } from '../../../machines/channel/data.ts';
+import { spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { isOpenOffer, preimageIn } from '../../../machines/onchain/spend.ts';
@@ -11,7 +14,19 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 /** Returns the outputs of a channel whose spends matter before a block holds them. */
 export function watchedInMempool({ awaitsCommitment, data }: LiveChannel): Outpoint[] {
   const htlcs = data.outputs.filter(isOpenOffer).flatMap(({ outpoint }) => outpoint ?? []);
-  return awaitsCommitment && data.funding !== undefined ? [data.funding, ...htlcs] : htlcs;
+  const fundings = awaitsCommitment ? [data, ...splicesOf(data)].flatMap(({ funding }) => funding ?? []) : [];
+  return [...fundings, ...htlcs];
+}
+
+/** Returns the txids that a light chain should ask its peers for: the peer's commitments, and the pending splices. */
+export function likelyInMempool({ awaitsCommitment, rivalTxids, data }: LiveChannel): DisplayTxid[] {
+  return awaitsCommitment ? [...rivalTxids, ...splicesOf(data).map(({ funding }) => displayTxid(funding.txid))] : [];
+}
+
+/** The mempool holds this attempt of a splice, which has this weight with its witnesses. */
+export interface WaitingSplice {
+  readonly splice: Splice;
+  readonly weight: number;
 }
 
 /**
@@ -40,8 +55,21 @@ export class MempoolView {
     return new MempoolView(await chain.mempoolSpends(named, likely));
   }
 
-  /** Returns the transactions that spend the channel's funding output. */
-  fundingSpends({ data: { funding } }: LiveChannel): Transaction[] {
+  /** Returns the transactions that would end the channel on its funding, or on a pending splice. */
+  endings({ data }: LiveChannel, splice?: Splice): Transaction[] {
+    return this.#spendsOf((splice ?? data).funding).filter((each) => spliceNamed(data, each.getHash()) === undefined);
+  }
+
+  waitingSplice({ data }: LiveChannel): WaitingSplice | undefined {
+    const shown = this.#spendsOf(data.funding).flatMap((transaction) => {
+      const splice = spliceNamed(data, transaction.getHash());
+      return splice === undefined ? [] : { splice, weight: transaction.weight() };
+    });
+    // A light chain may show several attempts, or one with a padded witness. Miners prefer the best feerate.
+    return shown.toSorted((a, b) => b.splice.feeratePerKw - a.splice.feeratePerKw || a.weight - b.weight)[0];
+  }
+
+  #spendsOf(funding: Funding | undefined): Transaction[] {
     return (funding && this.#spends.get(outpointKey(funding)))?.map(({ transaction }) => transaction) ?? [];
   }
 
