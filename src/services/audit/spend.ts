@@ -1,15 +1,30 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { compare, equals } from 'uint8arrays';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onSpentFunding } from '../../../machines/channel/found-splices.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { verifyEcdsa } from '../../bitcoin/script/signature.ts';
 import { AuditError } from './errors.ts';
+
+/** Checks the transaction that ended the channel, and the splices that a node without its state found before it. */
+export function expectSigned(data: ChannelData): void {
+  const { foundSplices = [], fundingSpend, ending, remote } = data;
+  if (fundingSpend === undefined) return;
+  for (const [place, splice] of foundSplices.entries())
+    expectSignedOn(onSpentFunding({ ...data, foundSplices: foundSplices.slice(0, place), fundingSpend: splice }));
+  const spent = onSpentFunding(data);
+  expectSignedOn(spent);
+  // The node may have put an output with two keys of its own into such a splice, to accuse the peer.
+  const isPeersKey = remote && spent.remote && equals(remote.fundingPubkey, spent.remote.fundingPubkey);
+  if (ending?.perCommitmentSecret !== undefined && isPeersKey !== true)
+    throw unsigned("nothing shows that the revoked commitment has a signature of the peer's");
+}
 
 /**
  * Checks by Bitcoin's own rules that a transaction can spend the funding output. Both nodes must have signed it then,
  * so neither could have invented it. Throws `AuditError`.
  */
-export function expectSigned({ fundingSpend, funding, fundingSatoshis, local, remote }: ChannelData): void {
+function expectSignedOn({ fundingSpend, funding, fundingSatoshis, local, remote }: ChannelData): void {
   if (fundingSpend === undefined) return;
   if (funding === undefined || remote === undefined) throw unsigned('there is no funding output yet');
   const transaction = readSpend(fundingSpend.transaction);
