@@ -72,6 +72,7 @@ function heightIn(event: JournalEvent): number | undefined {
     case 'fundingDepth':
     case 'spliceDepth':
     case 'fundingSpent':
+    case 'spliceFound':
       return event.depth > 0 ? event.blockHeight + event.depth - 1 : undefined;
     default:
       return undefined;

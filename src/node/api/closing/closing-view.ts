@@ -5,6 +5,7 @@ import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { closingRequest } from '../../../../machines/channel/closing.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { onSpentFunding } from '../../../../machines/channel/found-splices.ts';
 import { leadingClose, simpleClosing } from '../../../../machines/channel/simple-closes.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
 import type { BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
@@ -84,7 +85,7 @@ export function closingOf(subject: PendingSubject, here: Here): Closing | undefi
   const anchor = own?.outputs.find((output) => output.kind === 'local_anchor');
   const isOurs = isWaiting && kind === 'local';
   const sweep = isOurs && own && anchor ? sweepOf({ txid: own.txid, outputIndex: anchor.index }) : undefined;
-  const feeSat = transaction && data.fundingSatoshis - paidBy(transaction);
+  const feeSat = transaction && onSpentFunding(data).fundingSatoshis - paidBy(transaction);
   const child = isWaiting && kind === 'mutual' && txid !== undefined ? childOf(txid, undefined) : undefined;
   const bump = sweep
     ? transactionView(sweep)

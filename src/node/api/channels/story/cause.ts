@@ -74,6 +74,12 @@ export function causeOf(scene: Scene): string | undefined {
         : `the funding transaction has ${confirmations(event.depth)}`;
     case 'fundingSpent':
       return spendWords(scene, event);
+    case 'spliceFound':
+      return event.depth === 0
+        ? `a reorg took a splice that this node did not remember out of block ${event.blockHeight}`
+        : `block ${event.blockHeight} holds what looks like a splice that this node does not remember`;
+    case 'outputRuledOut':
+      return `output ${event.outputIndex} of what looked like a splice was spent without our funding key`;
     case 'preimageSeen':
       return 'a transaction in the mempool showed the preimage of an HTLC that this node had offered';
     case 'blockConnected':

@@ -32,6 +32,7 @@ const occasions: Readonly<Record<string, Condition>> = {
   hasTheirSignatures: linked,
   knowsSecondPoint: linked,
   fundingSpent: funded,
+  spliceFound: funded,
   fundingTimedOut: funded,
   fundingDoubleSpent: funded,
   isUnconfirmed: mayBeUnconfirmed,
