@@ -95,7 +95,9 @@ export function forgetFoundSplice({ data: { foundSplices = [] } }: ChannelContex
 /** A witness has shown the output's script, so no reorg can make it the funding again. */
 export function ruleOutOutput({ data }: ChannelContext, { txid, outputIndex }: OutputRuledOut): Step {
   const foundSplices = data.foundSplices?.map((each) =>
-    hasTxid(each, txid) ? { ...each, outputIndexes: each.outputIndexes.filter((index) => index !== outputIndex) } : each,
+    hasTxid(each, txid)
+      ? { ...each, outputIndexes: each.outputIndexes.filter((index) => index !== outputIndex) }
+      : each,
   );
   return { data: { foundSplices } };
 }

@@ -68,29 +68,39 @@ async function expectClaimInTime(pair: HeldPair, expiry: number): Promise<void> 
   await mesh.chain.setFees({ estimate: BUSY_PER_KW });
   while (mesh.chain.height < expiry - FULFILMENT_BLOCKS - 1) mesh.chain.mineAbove(BUSY_PER_KW);
   const claimOf = () => channelOf(accepter, opener).data.outputs.find(({ kind }) => kind === 'htlc')?.spend;
-  await mineUntil(mesh, 'the HTLC is spent', () => claimOf() !== undefined, () => mineAbove(mesh, BUSY_PER_KW));
+  await mineUntil(
+    mesh,
+    'the HTLC is spent',
+    () => claimOf() !== undefined,
+    () => mineAbove(mesh, BUSY_PER_KW),
+  );
   expect(claimOf()?.by).toBe('us');
   expect(claimOf()?.blockHeight).toBeLessThan(expiry - FULFILMENT_BLOCKS / 2);
 }
 
 describe('a force close while a splice is being signed', () => {
-  it.each(['its own', "the peer's"])('spends the old funding if the peer is gone and the splice is %s', async (whose) => {
-    const pair = await setUp();
-    const { mesh, opener, accepter } = pair;
-    // The accepter brings no coins, and so signs first.
-    accepter.loses = (type) => type === 'tx_signatures';
-    opener.node.splicer.splice(channelOf(opener, accepter), SPLICE_IN).catch(() => {});
-    await mesh.runFor(1_000);
-    const [node, peer] = whose === 'its own' ? [opener, accepter] : [accepter, opener];
-    expect(channelOf(node, peer).value.funding).toEqual({ signing: node === opener ? 'awaitingSignatures' : 'signedFirst' });
-    peer.crash();
-    const [commitment] = commitmentsOn(node, peer);
-    await forceClose(pair, node, peer);
-    await mineAbove(mesh);
-    expect([isConfirmed(pair, commitment), node.node.wallet.reservations()]).toEqual([true, []]);
-    await expectCleanEnd(pair);
-    expect(peer.node.wallet.reservations()).toEqual([]);
-  });
+  it.each(['its own', "the peer's"])(
+    'spends the old funding if the peer is gone and the splice is %s',
+    async (whose) => {
+      const pair = await setUp();
+      const { mesh, opener, accepter } = pair;
+      // The accepter brings no coins, and so signs first.
+      accepter.loses = (type) => type === 'tx_signatures';
+      opener.node.splicer.splice(channelOf(opener, accepter), SPLICE_IN).catch(() => {});
+      await mesh.runFor(1_000);
+      const [node, peer] = whose === 'its own' ? [opener, accepter] : [accepter, opener];
+      expect(channelOf(node, peer).value.funding).toEqual({
+        signing: node === opener ? 'awaitingSignatures' : 'signedFirst',
+      });
+      peer.crash();
+      const [commitment] = commitmentsOn(node, peer);
+      await forceClose(pair, node, peer);
+      await mineAbove(mesh);
+      expect([isConfirmed(pair, commitment), node.node.wallet.reservations()]).toEqual([true, []]);
+      await expectCleanEnd(pair);
+      expect(peer.node.wallet.reservations()).toEqual([]);
+    },
+  );
 
   it('meets the deadline of an HTLC if the peer broadcasts the splice and keeps its signatures', async () => {
     const pair = await setUp();
@@ -131,15 +141,18 @@ describe('a force close with a splice in the mempool', () => {
     await expectCleanEnd(pair);
   });
 
-  it.each(['full', 'light'] as const)('meets a deadline on a %s chain although a large child holds the splice', async (chain) => {
-    const pair = await setUp(chain);
-    const { mesh, opener, accepter, accepterHolds } = pair;
-    const paymentHash = await hold(pair, opener, accepterHolds, HTLC_MSAT);
-    const made = await splice(mesh, opener, accepter, spliceOutTo(opener.node.wallet.payoutScript(), 100_000n, 300));
-    await bigChild(mesh, opener, made);
-    await expectClaimInTime(pair, await fulfillAlone(pair, paymentHash));
-    expect(isConfirmed(pair, made)).toBe(true);
-  });
+  it.each(['full', 'light'] as const)(
+    'meets a deadline on a %s chain although a large child holds the splice',
+    async (chain) => {
+      const pair = await setUp(chain);
+      const { mesh, opener, accepter, accepterHolds } = pair;
+      const paymentHash = await hold(pair, opener, accepterHolds, HTLC_MSAT);
+      const made = await splice(mesh, opener, accepter, spliceOutTo(opener.node.wallet.payoutScript(), 100_000n, 300));
+      await bigChild(mesh, opener, made);
+      await expectClaimInTime(pair, await fulfillAlone(pair, paymentHash));
+      expect(isConfirmed(pair, made)).toBe(true);
+    },
+  );
 
   it('does not take a splice with the script of its anchor for a commitment', async () => {
     const pair = await setUp();

@@ -121,7 +121,10 @@ export function budgetFeerates(job: Job): FeerateLimits {
 /** Returns the fee that the transaction must pay beyond its own, so that its parent reaches the feerate too. */
 export function parentGapSat({ parent }: Job, feeratePerKw: number): Sat {
   if (parent === undefined) return 0n;
-  return ancestorsOf(parent).reduce((most, { weight, feeSat }) => maxOf(most, feeOf(weight, feeratePerKw) - feeSat), 0n);
+  return ancestorsOf(parent).reduce(
+    (most, { weight, feeSat }) => maxOf(most, feeOf(weight, feeratePerKw) - feeSat),
+    0n,
+  );
 }
 
 /** Returns the feerate of a transaction that pays `feeSat`, or the common one with its parent if that is lower. */

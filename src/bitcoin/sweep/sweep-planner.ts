@@ -15,7 +15,16 @@ import {
   wantedFeerate,
 } from './fee-policy.ts';
 import { byHaste, groupClaims, hasOnlyAllies, isUrgent, mayStayTogether, type Situation } from './grouping.ts';
-import { anchorJob, budgetFeerates, claimJob, effectiveFeerate, type Job, largerHalf, parentFeerate, worthSat } from './job.ts';
+import {
+  anchorJob,
+  budgetFeerates,
+  claimJob,
+  effectiveFeerate,
+  type Job,
+  largerHalf,
+  parentFeerate,
+  worthSat,
+} from './job.ts';
 import { byPriority, jobOf, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';

@@ -10,7 +10,15 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { decodeBackup } from '../../../src/lightning/backup/backup-codec.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
-import { anchorOf, channelsOf, LossyMesh, paidTo, statesOf, toRemoteOf, walletSat } from '../../harness/backup/lossy-mesh.ts';
+import {
+  anchorOf,
+  channelsOf,
+  LossyMesh,
+  paidTo,
+  statesOf,
+  toRemoteOf,
+  walletSat,
+} from '../../harness/backup/lossy-mesh.ts';
 import { makeLight } from '../../harness/chain/as-light.ts';
 import { ELSEWHERE } from '../../harness/channel/splices.ts';
 import { quiet, tell } from '../../harness/endings/endings.ts';
@@ -156,16 +164,19 @@ describe('a node that has lost what it knew of splices', { timeout: 120_000 }, (
     await expectToGet(amountSat);
   });
 
-  it.each(['backup', 'old database'] as const)('finds a commitment in the block of the splice, from its %s', async (from) => {
-    const { mesh, alice, bob, comeBack, expectToGet } = await setUp('light');
-    const made = await splice(mesh, bob, alice, SPLICE_IN);
-    const amountSat = channelsOf(bob)[0]!.data.toLocalMsat / 1_000n + SPLICE_IN.amountSat;
-    const [, commitment] = commitmentsOn(alice, bob);
-    for (const node of [alice, bob]) node.crash();
-    mesh.chain.mineOnly([made, commitment!]);
-    await comeBack(from);
-    await expectToGet(amountSat);
-  });
+  it.each(['backup', 'old database'] as const)(
+    'finds a commitment in the block of the splice, from its %s',
+    async (from) => {
+      const { mesh, alice, bob, comeBack, expectToGet } = await setUp('light');
+      const made = await splice(mesh, bob, alice, SPLICE_IN);
+      const amountSat = channelsOf(bob)[0]!.data.toLocalMsat / 1_000n + SPLICE_IN.amountSat;
+      const [, commitment] = commitmentsOn(alice, bob);
+      for (const node of [alice, bob]) node.crash();
+      mesh.chain.mineOnly([made, commitment!]);
+      await comeBack(from);
+      await expectToGet(amountSat);
+    },
+  );
 
   it.each([
     ['backup', 'full', 'one block'],
