@@ -229,19 +229,16 @@ export class LiveChannel {
 
   /**
    * Our commitment waits for a block. It also waits where a reorg took out the peer's commitment, which may not come
-   * back before the deadlines of its HTLCs. A revoked one is worth waiting for, unless a splice may take its place or
-   * its funding with it.
+   * back before the deadlines of its HTLCs.
    *
    * This is false until a block holds the funding. That may not exist, so a commitment that spends it is worth no fee.
    */
   get awaitsCommitment(): boolean {
     const { lifecycle } = this.value;
     const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
-    const { fundingSpend, localSignatures, splices, unlockedSplice, foundSplices, failure } = this.data;
-    const mayBeVoid =
-      ending === 'revoked' && (splices ?? unlockedSplice) !== undefined && failure?.code !== 'fallen_behind';
     const mayBeOurs =
-      lifecycle === 'failed' || ending === 'local' || (typeof ending === 'object' && 'remote' in ending) || mayBeVoid;
+      lifecycle === 'failed' || ending === 'local' || (typeof ending === 'object' && 'remote' in ending);
+    const { fundingSpend, foundSplices, localSignatures } = this.data;
     const isUnspent = fundingSpend === undefined && foundSplices === undefined;
     return mayBeOurs && this.isConfirmed && isUnspent && localSignatures !== undefined;
   }
