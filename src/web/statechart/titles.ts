@@ -130,6 +130,8 @@ export const phrases: ByChart = {
     dropConnection: 'link ends',
     reestablished: 'caught up',
     fallBehind: 'state is old',
+    spliceFound: 'unknown splice',
+    spendsFormerFunding: 'former funding',
     turnEnded: 'we sign',
     revocationSent: 'we revoke',
     blockConnected: 'block',
